@@ -1,7 +1,7 @@
 //! The command line.
 
 use crate::workspace::Workspace;
-use crate::{check, ci, doctor, fuzz, spec, test, tidy};
+use crate::{check, ci, doctor, fuzz, hosts, spec, test, tidy};
 use clap::builder::RangedU64ValueParser;
 use clap::{Args, CommandFactory, Parser, Subcommand};
 use std::process::ExitCode;
@@ -52,6 +52,8 @@ enum Command {
     ///
     /// `cargo xtask sim --list` names the kinds of world and the bugs that can be planted.
     Sim(Rest),
+    /// Debian hosts on this machine, with systemd and ssh, in a network of their own. Needs root.
+    Hosts(hosts::HostsArgs),
     /// Show what Gavel does: hands over to `gavel demo`.
     Demo(Rest),
     /// What .ci/run runs: doctor, check, test, and short runs of the whole system.
@@ -129,6 +131,7 @@ fn run(command: Command) -> anyhow::Result<bool> {
         Command::Spec => spec::run(&workspace),
         Command::Test(args) => test::run(&workspace, &args),
         Command::Fuzz(args) => fuzz::run(&workspace, &args),
+        Command::Hosts(args) => hosts::run(&args),
         Command::Sim(args) => hand_over(&workspace, "gavel-sim", "gavel-sim", &[], &args.rest),
         Command::Demo(args) => hand_over(&workspace, "gavel-cli", "gavel", &["demo"], &args.rest),
         Command::Ci => ci::run(&workspace),

@@ -14,6 +14,7 @@ mod ci;
 mod cli;
 mod doctor;
 mod fuzz;
+mod hosts;
 mod slowest;
 mod source;
 mod spec;

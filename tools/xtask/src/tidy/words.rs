@@ -31,6 +31,8 @@ const SLEEPERS: &[(&str, &str)] = &[
     ("tools/cli/src/pause.rs", "the pause of a driver that polls; its head says where and why"),
     ("engine/io/src/files.rs", "a bound on speed, if the operator set one; nothing to wait on"),
     ("engine/io/tests/tcp.rs", "real time between a real socket's events is what is tested"),
+    ("tuning/src/measure/probe.rs", "a sleep and an idle connection are what it measures"),
+    ("tools/xtask/src/hosts/mod.rs", "the interval at which a condition on a host is polled"),
     ("tools/client/src/client.rs", "the pause between two attempts to connect; nothing to wait on"),
 ];
 
