@@ -18,7 +18,7 @@ use crate::figures::Times;
 use crate::workload::Tally;
 use anyhow::{Context, Result, ensure};
 use gavel_book::Book;
-use gavel_contract::{BookPlan, Machine, Progress, SymbolSpec};
+use gavel_contract::{BookPlan, Machine, StepResult, SymbolSpec};
 use gavel_types::limits::BURST;
 use gavel_types::{LogRecord, Price, Qty, SessionSlot, StpInstruction, SymbolId};
 use records::Maker;
@@ -247,7 +247,7 @@ impl<S: Sink> Running<S> {
             if sink.free() < BURST {
                 return false;
             }
-            place.is_paused = machine.resume(sink) == Progress::Paused;
+            place.is_paused = machine.resume(sink) == StepResult::Paused;
         }
         for at in place.begun..records.len() {
             if sink.free() < BURST {
@@ -259,7 +259,7 @@ impl<S: Sink> Running<S> {
             }
             place.begun = at + 1;
             let mut progress = machine.apply(&records[at], sink);
-            while progress == Progress::Paused {
+            while progress == StepResult::Paused {
                 if sink.free() < BURST {
                     place.is_paused = true;
                     return false;

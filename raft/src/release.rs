@@ -14,7 +14,7 @@
 
 use crate::port::Role;
 use crate::raft::{Raft, planted};
-use gavel_types::{Index, LogPosition};
+use gavel_types::{AckRule, Index, LogPosition};
 
 /// Up to where each rule releases; 0 is nothing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -25,6 +25,34 @@ pub struct Released {
     pub held: Index,
     /// Committed.
     pub quorum: Index,
+}
+
+impl Released {
+    /// A committed record counts as held too.
+    #[must_use]
+    pub fn new(local: Index, held: Index, quorum: Index) -> Self {
+        Self { local, held: held.max(quorum), quorum }
+    }
+
+    /// The last index released under `rule`. Meeting a stronger rule meets this one too.
+    #[must_use]
+    pub fn under(&self, rule: AckRule) -> Index {
+        match rule {
+            AckRule::Local => self.local.max(self.held),
+            AckRule::Held => self.held,
+            AckRule::Quorum => self.quorum,
+        }
+    }
+
+    /// The strongest rule that this index meets.
+    #[must_use]
+    pub fn met(&self, index: Index) -> AckRule {
+        match index {
+            index if index <= self.quorum => AckRule::Quorum,
+            index if index <= self.held => AckRule::Held,
+            _ => AckRule::Local,
+        }
+    }
 }
 
 impl Raft {

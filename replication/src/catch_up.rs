@@ -3,16 +3,16 @@
 //! ```text
 //! core: fetch -> how much is here? -> Ask -> Part -> written -> Ask -> ... -> whole, checked
 //!   -> what clients were told of is in an archive, the members are in the vote
-//!   -> the log turns behind the snapshot -> that is durable -> the process begins anew
+//!   -> the log is truncated behind the snapshot -> that is durable -> the process begins anew
 //! ```
 //!
 //! A member has its state from recovery alone, so a snapshot takes effect by a new start. Until the
-//! log has turned it counts for nothing: the member says nothing of what it holds.
+//! log has been truncated it counts for nothing: the member says nothing of what it holds.
 //!
 //! Inputs -> outputs: what the core wants, notes of peers, news of the files -> notes, parts, and
-//! the log's turn.
-//! Invariants: a log turns only behind a snapshot that was checked as a whole, that reaches beyond
-//! what is committed here, and that the log contradicts or does not reach. After the turn this
+//! the log's truncation.
+//! Invariants: a log is truncated only behind a snapshot that was checked as a whole, that reaches beyond
+//! what is committed here, and that the log contradicts or does not reach. After the truncation this
 //! process says nothing more: its core does not know of it.
 //! Limits: one part on its way to others and one from them, [`PART_EVERY_NS`] apart at least, so at
 //! most 64 MB/s; a part that does not come is asked for again.
@@ -63,8 +63,8 @@ pub(crate) struct CatchUp {
     /// What this node could hand out, if the core does not know it yet.
     kept: Option<(LogId, LogId)>,
     rests_until: Nanos,
-    /// The log's generation behind the snapshot, once it turns.
-    turns_to: Option<u32>,
+    /// The log's generation behind the snapshot, once it is truncated.
+    truncates_to: Option<u32>,
 }
 
 impl CatchUp {
@@ -76,14 +76,14 @@ impl CatchUp {
             whole: None,
             kept: None,
             rests_until: Nanos(0),
-            turns_to: None,
+            truncates_to: None,
         }
     }
 
-    /// True once the log turns: this process has nothing more to say.
+    /// True once the log is truncated: this process has nothing more to say.
     #[inline]
     pub(crate) fn is_over(&self) -> bool {
-        self.turns_to.is_some()
+        self.truncates_to.is_some()
     }
 }
 
@@ -245,7 +245,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// A snapshot is here, and checked: the log turns behind it, as soon as it may.
+    /// A snapshot is here, and checked: the log is truncated behind it, as soon as it may.
     #[cold]
     fn install(&mut self) {
         let Some((last, config)) = self.catch_up.whole else { return };
@@ -274,7 +274,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if self.votes.are_settled() {
             let generation = self.generation() + 1;
             self.links.inputs.push(FromReplicator::Restore { last, generation });
-            self.catch_up.turns_to = Some(generation);
+            self.catch_up.truncates_to = Some(generation);
             self.counts.snapshots_taken += 1;
         }
     }
@@ -288,15 +288,15 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.first_told(first).is_none_or(|first| self.tail.has(&self.window, first))
     }
 
-    /// The log turns. Once that is durable, the process may begin anew.
+    /// The log is truncated. Once that is durable, the process may begin anew.
     #[cold]
-    pub(crate) fn wait_for_turn(&mut self) -> usize {
-        let Some(generation) = self.catch_up.turns_to else { return 0 };
+    pub(crate) fn wait_for_truncation(&mut self) -> usize {
+        let Some(generation) = self.catch_up.truncates_to else { return 0 };
         let is_durable = self.links.durable.read().generation >= generation;
-        if (is_durable || planted!(self, TurnNotAwaited)) && self.links.inputs.has_room(1) {
+        if (is_durable || planted!(self, TruncationNotAwaited)) && self.links.inputs.has_room(1) {
             self.links.inputs.push(FromReplicator::StartAnew);
             // Said once.
-            self.catch_up.turns_to = Some(u32::MAX);
+            self.catch_up.truncates_to = Some(u32::MAX);
         }
         0
     }

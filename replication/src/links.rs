@@ -1,7 +1,7 @@
 //! The links between the replicator and the rest of its node.
 
 use crate::{ControlLinks, RECORDS_PER_APPEND, SnapshotLinks};
-use gavel_link::{LeaseWriter, Reader, Watermark, WatermarkWriter, Writer};
+use gavel_link::{Flag, LeaseWriter, Reader, Watermark, WatermarkWriter, Writer};
 use gavel_types::limits::COMMAND_BODY_BYTES;
 use gavel_types::{Command, Index, LogRecord, Nanos, NodeId, SeqNo, SessionSlot, Stamp, Term};
 
@@ -115,8 +115,8 @@ pub struct ReplicatorLinks {
     /// How far the log is durable here. It begins in the generation that the start names, and each
     /// cut raises that by one.
     pub durable: Watermark,
-    /// Parity of its index: odd, the disk is full (SAFETY 14).
-    pub intake: Watermark,
+    /// Set while the disk is full (SAFETY 14).
+    pub intake: Flag,
     /// How far the log is committed. Its generation stays as it is. It does not pass a cut before
     /// `durable` is in the generation of that cut: until then the records there are others.
     pub commit: WatermarkWriter,

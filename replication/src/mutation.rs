@@ -12,8 +12,8 @@ pub enum Mutation {
     SaysBeforeVoid,
     /// What clients were told of is cut off without an archive.
     TailNotArchived,
-    /// A process begins anew before its log has turned behind the snapshot.
-    TurnNotAwaited,
+    /// A process begins anew before its log has been truncated behind the snapshot.
+    TruncationNotAwaited,
     /// A node founds a cluster without asking the others.
     FoundsAlone,
     /// One copy is enough for a cluster that was just founded.
@@ -36,7 +36,7 @@ impl Mutation {
         Self::SaysBeforeVote,
         Self::SaysBeforeVoid,
         Self::TailNotArchived,
-        Self::TurnNotAwaited,
+        Self::TruncationNotAwaited,
         Self::FoundsAlone,
         Self::ServesAlone,
         Self::ServesTooFew,

@@ -91,7 +91,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// member that had it may have ended since.
     fn release(&mut self) -> Index {
         let (may, commit) = (self.raft.released(), self.raft.commit());
-        if may == gavel_raft::Released::default() {
+        if may == Released::default() {
             self.released = commit;
             return commit;
         }

@@ -20,6 +20,7 @@
 
 use alloc::vec::Vec;
 use gavel_contract::AckBounds;
+pub use gavel_raft::Released;
 use gavel_raft::{Now, Timing};
 use gavel_types::{AckRule, Index};
 
@@ -31,42 +32,6 @@ pub const APPENDS_TIMED: usize = 4_096;
 const CALM_NS: u64 = 10_000_000;
 
 const _: () = assert!(APPENDS_TIMED.is_power_of_two());
-
-/// How far reports may go.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Released {
-    local: Index,
-    held: Index,
-    quorum: Index,
-}
-
-impl Released {
-    /// What is known to hold of the log.
-    #[must_use]
-    pub fn new(local: Index, held: Index, quorum: Index) -> Self {
-        Self { local, held: held.max(quorum), quorum }
-    }
-
-    /// Under this rule: what meets a stronger one meets it too.
-    #[must_use]
-    pub fn under(&self, rule: AckRule) -> Index {
-        match rule {
-            AckRule::Local => self.local.max(self.held),
-            AckRule::Held => self.held,
-            AckRule::Quorum => self.quorum,
-        }
-    }
-
-    /// The strongest rule that this index meets.
-    #[must_use]
-    pub fn met(&self, index: Index) -> AckRule {
-        match index {
-            index if index <= self.quorum => AckRule::Quorum,
-            index if index <= self.held => AckRule::Held,
-            _ => AckRule::Local,
-        }
-    }
-}
 
 /// The bound of `local`, at one leader in one term.
 #[derive(Clone, Debug)]

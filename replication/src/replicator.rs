@@ -20,7 +20,7 @@ use crate::mutation::Mutation;
 use crate::outbox::Outbox;
 use crate::release::Exposure;
 use crate::rules::Rules;
-use crate::state::{Membership, Told, member_state};
+use crate::state::{ExposedTerms, Membership, member_state};
 use crate::tail::Tail;
 use crate::votes::Votes;
 use crate::window::Window;
@@ -88,7 +88,7 @@ pub struct Replicator<P, V, A> {
     pub(crate) outbox: Outbox,
     pub(crate) votes: Votes<V>,
     pub(crate) tail: Tail<A>,
-    pub(crate) told: Told,
+    pub(crate) told: ExposedTerms,
     pub(crate) members: Members,
     pub(crate) builds: Builds,
     pub(crate) catch_up: CatchUp,
@@ -423,7 +423,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// SAFETY 14: who cannot write does not lead.
     fn look_at_fitness(&mut self) {
-        let is_fit = self.links.intake.read().index.0.is_multiple_of(2);
+        let is_fit = !self.links.intake.is_set();
         if is_fit != self.is_fit {
             self.is_fit = is_fit;
             self.step(Input::Fit(is_fit));
@@ -458,7 +458,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
             return 0;
         }
         if self.catch_up.is_over() {
-            return self.wait_for_turn();
+            return self.wait_for_truncation();
         }
         self.mono = now.mono;
         self.look_at_clocks();

@@ -8,7 +8,7 @@
 //!
 //! Under a rule that asks for less than a majority, clients may hear of records that are lost.
 //! What such a leader told is archived before it is cut off, and its vote must say first that it
-//! may tell them (`Told`). A rule that becomes so weak while a node leads counts once its vote says
+//! may tell them (`ExposedTerms`). A rule that becomes so weak while a node leads counts once its vote says
 //! so.
 //!
 //! Inputs -> outputs: the configuration's rule, records of the log, how far that is committed ->
@@ -22,7 +22,7 @@
 use crate::FromReplicator;
 use crate::control::RuleRefusal;
 use crate::replicator::{Replicator, planted};
-use crate::state::Told;
+use crate::state::ExposedTerms;
 use gavel_contract::{AckRule, CopyRule, CopyRuleAt, Peers, TailArchive, VoteStore};
 use gavel_raft::Role;
 use gavel_types::{Command, CommandKind, Index, LogRecord, SetAck, Term};
@@ -152,18 +152,18 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// The terms in which clients may have been told of what is not committed, once this one is
     /// among them.
-    pub(crate) fn told_in(&self, term: Term) -> Told {
+    pub(crate) fn told_in(&self, term: Term) -> ExposedTerms {
         let (mut last, commit) = (self.raft.log().last().index, self.raft.commit());
         for run in self.raft.log().runs().iter().rev() {
             if last <= commit {
                 break;
             }
             if self.told.has(run.term) {
-                return Told { first: self.told.first, last: term };
+                return ExposedTerms { first: self.told.first, last: term };
             }
             last = Index(run.first_index.0 - 1);
         }
-        Told { first: term, last: term }
+        ExposedTerms { first: term, last: term }
     }
 
     /// Puts another rule into the log.

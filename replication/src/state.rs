@@ -14,7 +14,7 @@ use gavel_types::{Command, CommandKind, Index, LogRecord, NodeId, SeqNo, Term};
 /// Bytes of a hard state: term, vote, generation, barred nodes, lives, whether it is superseded.
 pub const HARD_BYTES: usize = 8 + 1 + 4 + 4 + 4 * NODES_MAX + 1;
 
-/// Bytes of all that a member writes: a hard state, and the terms of [`Told`].
+/// Bytes of all that a member writes: a hard state, and the terms of [`ExposedTerms`].
 pub const MEMBER_BYTES: usize = HARD_BYTES + 16;
 
 /// Bytes of a configuration before its disks: five sets, and who has a disk.
@@ -44,14 +44,14 @@ pub struct Membership {
 /// The terms in which this node may have told clients of records that were not committed: from the
 /// first to the last, and perhaps not in all between them. None if the last is 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Told {
+pub struct ExposedTerms {
     /// The first.
     pub first: Term,
     /// The last.
     pub last: Term,
 }
 
-impl Told {
+impl ExposedTerms {
     /// True if a record of that term may be one of them.
     #[must_use]
     pub fn has(&self, term: Term) -> bool {
@@ -102,7 +102,7 @@ pub fn hard_state(bytes: &[u8]) -> Option<HardState> {
 
 /// All that a member writes.
 #[must_use]
-pub fn member_bytes(hard: &HardState, told: Told) -> [u8; MEMBER_BYTES] {
+pub fn member_bytes(hard: &HardState, told: ExposedTerms) -> [u8; MEMBER_BYTES] {
     let mut bytes = [0; MEMBER_BYTES];
     bytes[..HARD_BYTES].copy_from_slice(&hard_bytes(hard));
     bytes[HARD_BYTES..HARD_BYTES + 8].copy_from_slice(&told.first.0.to_le_bytes());
@@ -113,13 +113,15 @@ pub fn member_bytes(hard: &HardState, told: Told) -> [u8; MEMBER_BYTES] {
 /// And back; of a member that never wrote anything, the default. Nothing if there are too few
 /// bytes.
 #[must_use]
-pub fn member_state(bytes: &[u8]) -> Option<(HardState, Told)> {
+pub fn member_state(bytes: &[u8]) -> Option<(HardState, ExposedTerms)> {
     if bytes.is_empty() {
-        return Some((HardState::default(), Told::default()));
+        return Some((HardState::default(), ExposedTerms::default()));
     }
     let bytes = bytes.get(..MEMBER_BYTES)?;
-    let told =
-        Told { first: Term(long(bytes, HARD_BYTES)), last: Term(long(bytes, HARD_BYTES + 8)) };
+    let told = ExposedTerms {
+        first: Term(long(bytes, HARD_BYTES)),
+        last: Term(long(bytes, HARD_BYTES + 8)),
+    };
     Some((hard_state(bytes)?, told))
 }
 
@@ -243,12 +245,12 @@ mod tests {
             is_superseded: true,
         };
         hard.seen[31] = Incarnation(u32::MAX);
-        let told = Told { first: Term(7), last: Term(u64::MAX) };
+        let told = ExposedTerms { first: Term(7), last: Term(u64::MAX) };
         assert_eq!(member_state(&member_bytes(&hard, told)), Some((hard, told)));
         assert_eq!(hard_state(&hard_bytes(&hard)), Some(hard));
-        assert_eq!(member_state(&[]), Some((HardState::default(), Told::default())));
+        assert_eq!(member_state(&[]), Some((HardState::default(), ExposedTerms::default())));
         assert_eq!(member_state(&[1; MEMBER_BYTES - 1]), None);
-        assert!(told.has(Term(8)) && !told.has(Term(6)) && !Told::default().has(Term(0)));
+        assert!(told.has(Term(8)) && !told.has(Term(6)) && !ExposedTerms::default().has(Term(0)));
     }
 
     #[test]
@@ -263,7 +265,7 @@ mod tests {
         assert_eq!(config_of(&LogRecord { stamp, command: Command::tick() }), None);
         for config in [None, Some(at)] {
             let membership = Membership { disk: DiskId(7), config };
-            let mut vote = member_bytes(&HardState::default(), Told::default()).to_vec();
+            let mut vote = member_bytes(&HardState::default(), ExposedTerms::default()).to_vec();
             assert_eq!(super::membership(&vote), None, "it is an older one");
             vote.extend_from_slice(&membership_bytes(&membership));
             assert_eq!(super::membership(&vote), Some(membership));

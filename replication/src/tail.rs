@@ -14,7 +14,7 @@
 //! leave more: then the oldest are cut off without an archive. A
 //! process that ends between archive and cut archives the same records again: whoever keeps them
 //! knows them by index and term.
-//! Not here: which records those are (`Told`), files.
+//! Not here: which records those are (`ExposedTerms`), files.
 
 use crate::window::Window;
 use gavel_contract::TailArchive;

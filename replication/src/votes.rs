@@ -6,7 +6,9 @@
 //! one copy may be all there is.
 //! Not here: what waits for it (outbox.rs).
 
-use crate::state::{MEMBER_BYTES, Membership, Told, VOTE_BYTES, member_bytes, membership_bytes};
+use crate::state::{
+    ExposedTerms, MEMBER_BYTES, Membership, VOTE_BYTES, member_bytes, membership_bytes,
+};
 use gavel_contract::{StoreFault, VoteStore};
 use gavel_raft::{ConfigAt, DurablePoint, HardState};
 
@@ -28,7 +30,7 @@ impl<V: VoteStore> Votes<V> {
     pub(crate) fn new(
         store: V,
         seq: u64,
-        (hard, told): (&HardState, Told),
+        (hard, told): (&HardState, ExposedTerms),
         membership: Membership,
     ) -> Self {
         let newest = DurablePoint(0);
@@ -59,12 +61,12 @@ impl<V: VoteStore> Votes<V> {
     }
 
     /// Writes the newest version once more: what stands beside it has changed.
-    pub(crate) fn write_again(&mut self, hard: &HardState, told: Told) {
+    pub(crate) fn write_again(&mut self, hard: &HardState, told: ExposedTerms) {
         self.write(self.newest, hard, told);
     }
 
     /// Writes a version, now or when the disk is done with the one before.
-    pub(crate) fn write(&mut self, point: DurablePoint, hard: &HardState, told: Told) {
+    pub(crate) fn write(&mut self, point: DurablePoint, hard: &HardState, told: ExposedTerms) {
         self.newest = point;
         let mut bytes = [0; VOTE_BYTES];
         bytes[..MEMBER_BYTES].copy_from_slice(&member_bytes(hard, told));

@@ -9,7 +9,7 @@
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
 use gavel_book::Book;
-use gavel_contract::{BookPlan, Machine, Outbox, Progress, SymbolSpec};
+use gavel_contract::{BookPlan, Machine, Outbox, StepResult, SymbolSpec};
 use gavel_types::{
     Account, CancelOrder, ClOrdId, Command, Index, LogRecord, Nanos, NewOrder, OrdType, OrderId,
     Price, Qty, Report, ReportKind, SeqNo, SessionSlot, Side, Stamp, StpInstruction, SymbolId,
@@ -154,7 +154,7 @@ impl Venue {
         self.book.prefetch(&self.waiting);
         for record in self.waiting.drain(..) {
             let progress = self.book.apply(&record, &mut self.out);
-            assert!(progress == Progress::Done, "there is room");
+            assert!(progress == StepResult::Done, "there is room");
         }
     }
 }

@@ -8,7 +8,7 @@
 //! For absolute figures the machine must be quiet; on a shared one compare runs side by side.
 
 use gavel_book::Book;
-use gavel_contract::{BookPlan, Machine, Outbox, Progress, SymbolSpec};
+use gavel_contract::{BookPlan, Machine, Outbox, StepResult, SymbolSpec};
 use gavel_types::limits::BURST;
 use gavel_types::*;
 use std::time::Instant;
@@ -195,7 +195,7 @@ fn main() {
     let run = |book: &mut Book, out: &mut Sink, commands: &[Command]| {
         for &command in commands {
             let mut progress = book.apply(&LogRecord { stamp, command }, out);
-            while progress == Progress::Paused {
+            while progress == StepResult::Paused {
                 out.slots.clear();
                 progress = book.resume(out);
             }

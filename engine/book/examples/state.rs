@@ -9,7 +9,7 @@
 
 use gavel_book::Book;
 use gavel_contract::{
-    BadState, BookPlan, Machine, Outbox, Progress, StateSink, StateSource, SymbolSpec,
+    BadState, BookPlan, Machine, Outbox, StateSink, StateSource, StepResult, SymbolSpec,
 };
 use gavel_types::*;
 use std::time::{Duration, Instant};
@@ -95,7 +95,7 @@ fn mixed(plan: &BookPlan, orders: usize) -> Book {
     let stamp = Stamp { index: Index(1), term: Term(1), time: Nanos(1) };
     let mut run = |command| {
         let progress = book.apply(&LogRecord { stamp, command }, &mut Nowhere);
-        assert_eq!(progress, Progress::Done);
+        assert_eq!(progress, StepResult::Done);
     };
     let mut live = Vec::with_capacity(orders);
     for name in 1..=2 * orders as u64 {

@@ -214,7 +214,7 @@ impl Book {
             self.fill_collected(slot, matched, emit);
         }
         for slot in [bid, ask] {
-            emit.trade(self.counters.exec(), self.shown(slot), matched, Aggressor::No);
+            emit.trade(self.counters.exec(), self.view(slot), matched, Aggressor::No);
             if self.orders.order(slot).is(flag::RISK_TRACKED) {
                 self.count_trade(slot, qty);
             }

@@ -18,14 +18,15 @@ use crate::orders::{Order, Orders, Slot, flag};
 use crate::pages::Pages;
 use crate::phases::Leaving;
 use crate::prefetch::PrefetchThresholds;
-use crate::reports::{Counters, Emit, Shown};
+use crate::reports::{Counters, Emit, OrderView};
 use crate::risk::Risk;
 use crate::session_orders::SessionOrders;
 use crate::symbol::{BookIndex, LadderIndex, Places, Rules, SymbolBook, resting, waiting};
 use crate::timers::Timers;
 use alloc::vec::Vec;
 use gavel_contract::{
-    BadState, BookPlan, Conventions, Machine, Outbox, Progress, StateSink, StateSource, SymbolSpec,
+    BadState, BookPlan, Conventions, Machine, Outbox, StateSink, StateSource, StepResult,
+    SymbolSpec,
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
@@ -202,17 +203,17 @@ impl Book {
 
     /// An order as reports show it.
     #[inline]
-    pub(crate) fn shown(&self, slot: Slot) -> Shown<'_> {
+    pub(crate) fn view(&self, slot: Slot) -> OrderView<'_> {
         let order = self.orders.order(slot);
         let symbol = self.books[order.book.index()].rules.symbol;
-        Shown { order, id: self.orders.id(slot), symbol, open: self.orders.open(slot) }
+        OrderView { order, id: self.orders.id(slot), symbol, open: self.orders.open(slot) }
     }
 
     /// An order that hides nothing, as reports showed it while it was so.
     #[inline]
-    pub(crate) fn shown_as<'a>(&self, slot: Slot, order: &'a Order) -> Shown<'a> {
+    pub(crate) fn shown_as<'a>(&self, slot: Slot, order: &'a Order) -> OrderView<'a> {
         let symbol = self.books[order.book.index()].rules.symbol;
-        Shown { order, id: self.orders.id(slot), symbol, open: order.leaves }
+        OrderView { order, id: self.orders.id(slot), symbol, open: order.leaves }
     }
 
     /// The first order of a side that rests, or of the stops of a side that wait.
@@ -280,15 +281,15 @@ impl Book {
 
     /// Takes steps until all is done or there is a pause.
     #[inline]
-    fn run(&mut self, mut step: Step, emit: &mut Emit<'_, impl Outbox>) -> Progress {
+    fn run(&mut self, mut step: Step, emit: &mut Emit<'_, impl Outbox>) -> StepResult {
         while step == Step::Continue {
             step = self.step(emit);
         }
         if step == Step::Done {
-            return Progress::Done;
+            return StepResult::Done;
         }
         self.paused = Some(emit.stamp());
-        Progress::Paused
+        StepResult::Paused
     }
 
     fn step(&mut self, emit: &mut Emit<'_, impl Outbox>) -> Step {
@@ -305,7 +306,7 @@ impl Book {
     }
 
     fn begin_record(&mut self, emit: &mut Emit<'_, impl Outbox>) -> Step {
-        if self.expire(emit) == Progress::Paused {
+        if self.expire(emit) == StepResult::Paused {
             return self.pause(Task::Begin);
         }
         // The record itself wants room as if it came alone.
@@ -361,7 +362,7 @@ impl Book {
 
 impl Machine for Book {
     #[inline]
-    fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> Progress {
+    fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         assert!(self.paused.is_none(), "a paused record is finished before another one enters");
         let mut emit = Emit::begin(out, &record.stamp);
         self.now = record.stamp.time;
@@ -374,18 +375,18 @@ impl Machine for Book {
         self.run(step, &mut emit)
     }
 
-    fn advance(&mut self, stamp: Stamp, out: &mut impl Outbox) -> Progress {
+    fn advance(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
         assert!(self.paused.is_none(), "a paused record is finished before another one enters");
         self.now = stamp.time;
         if self.timers.due() > self.now {
-            return Progress::Done;
+            return StepResult::Done;
         }
         let mut emit = Emit::begin(out, &stamp);
         let step = self.continue_with(Task::Begin);
         self.run(step, &mut emit)
     }
 
-    fn resume(&mut self, out: &mut impl Outbox) -> Progress {
+    fn resume(&mut self, out: &mut impl Outbox) -> StepResult {
         let stamp = self.paused.take().expect("only a paused record is resumed");
         let mut emit = Emit::resume(out, &stamp);
         self.run(Step::Continue, &mut emit)
@@ -425,7 +426,7 @@ impl Machine for Book {
         session: SessionSlot,
         why: CancelReason,
         out: &mut impl Outbox,
-    ) -> Progress {
+    ) -> StepResult {
         assert!(self.paused.is_none(), "a paused record is finished before another one enters");
         let mut emit = Emit::resume(out, &stamp);
         let mass = self.whole_session(session, why);

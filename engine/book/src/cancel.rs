@@ -97,7 +97,7 @@ impl Book {
             self.cancel_resting(slot, CancelReason::Requested, asked.cl_ord_id, emit);
         } else {
             self.decrease(slot, asked.by, emit);
-            emit.replaced(self.counters.exec(), self.shown(slot), order.cl_ord_id);
+            emit.replaced(self.counters.exec(), self.view(slot), order.cl_ord_id);
             if order.is(flag::ALL_OR_NONE) && self.is_continuous(order.book) {
                 return self.retry_one_aon(slot);
             }
@@ -142,7 +142,7 @@ impl Book {
             self.refuse_past(session, target, emit);
             return None;
         };
-        let shown = self.shown(slot);
+        let shown = self.view(slot);
         if shown.symbol != target.symbol || shown.order.side != target.side {
             self.refuse(slot, target, CancelRejectReason::Mismatch, emit);
             return None;

@@ -11,7 +11,7 @@
 //! overwritten: a chain ends where it leads to an entry that is too old. A hash map was not chosen,
 //! since each order that ends would take another out of it.
 
-use crate::reports::Shown;
+use crate::reports::OrderView;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_types::{
@@ -49,7 +49,7 @@ const _: () = assert!(size_of::<EndedOrder>() == 48);
 impl EndedOrder {
     /// The order as it was when it ended so; without a status, when it was renamed.
     #[inline]
-    pub(crate) fn of(shown: Shown<'_>, status: Option<OrdStatus>) -> Self {
+    pub(crate) fn of(shown: OrderView<'_>, status: Option<OrdStatus>) -> Self {
         Self {
             order_id: shown.id,
             cl_ord_id: shown.order.cl_ord_id,

@@ -73,7 +73,7 @@ impl Book {
                 if order.is(flag::EXTRA) {
                     self.insert_extra(slot, &extra_of(asked));
                 }
-                emit.accepted(self.counters.exec(), self.shown(slot));
+                emit.accepted(self.counters.exec(), self.view(slot));
                 self.go_in(slot, emit)
             }
             Err(Refusal { reason, price }) => {

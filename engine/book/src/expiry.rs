@@ -7,19 +7,19 @@
 
 use crate::book::Book;
 use crate::reports::Emit;
-use gavel_contract::{Outbox, Progress};
+use gavel_contract::{Outbox, StepResult};
 use gavel_types::CancelReason;
 
 impl Book {
     /// Ends what is due.
-    pub(crate) fn expire(&mut self, emit: &mut Emit<'_, impl Outbox>) -> Progress {
+    pub(crate) fn expire(&mut self, emit: &mut Emit<'_, impl Outbox>) -> StepResult {
         while let Some(slot) = self.timers.first().filter(|_| self.timers.due() <= self.now) {
             if !emit.has_room(1) {
-                return Progress::Paused;
+                return StepResult::Paused;
             }
             let own_name = self.orders.order(slot).cl_ord_id;
             self.cancel_resting(slot, CancelReason::Expired, own_name, emit);
         }
-        Progress::Done
+        StepResult::Done
     }
 }

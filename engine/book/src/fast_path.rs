@@ -19,7 +19,7 @@ use crate::matching::Sweep;
 use crate::order_kinds::is_plain;
 use crate::orders::{Order, Slot, flag, handle};
 use crate::replace::is_supported;
-use crate::reports::{Aggressor, Emit, Match, Shown};
+use crate::reports::{Aggressor, Emit, Match, OrderView};
 use crate::symbol::{BookIndex, SymbolBook, resting};
 use gavel_contract::Outbox;
 use gavel_types::{
@@ -118,7 +118,7 @@ impl Book {
         let id = self.add_to_level_fast(slot, order, ticks);
         self.cl_ord_ids.insert(vacancy, slot);
         self.index_live(slot, &order);
-        let shown = Shown { order: &order, id, symbol, open: order.qty };
+        let shown = OrderView { order: &order, id, symbol, open: order.qty };
         emit.accepted(self.counters.exec(), shown);
         self.publish_order(slot, EventKind::Add, order.leaves, emit);
         self.finish(emit)
@@ -160,7 +160,10 @@ impl Book {
         let slot = self.orders.take(&order);
         let id = self.orders.id(slot);
         let symbol = self.books[order.book.index()].rules.symbol;
-        emit.accepted(self.counters.exec(), Shown { order: &order, id, symbol, open: order.qty });
+        emit.accepted(
+            self.counters.exec(),
+            OrderView { order: &order, id, symbol, open: order.qty },
+        );
         let mut incoming = Incoming { slot, id, order, ticks, vacancy: Some(vacancy) };
         self.cross(&mut incoming, emit)
     }
@@ -229,13 +232,13 @@ impl Book {
         let symbol = book.rules.symbol;
         book.last = price;
         let open = incoming.order.leaves;
-        let shown = Shown { order: &incoming.order, id: incoming.id, symbol, open };
+        let shown = OrderView { order: &incoming.order, id: incoming.id, symbol, open };
         emit.trade(self.counters.exec(), shown, matched, Aggressor::Yes);
         let node = self.orders.node_mut(maker);
         book.digest = book.digest.wrapping_sub(term(symbol, &node.order, Qty(0)));
         node.order.leaves.0 -= qty.0;
         let id = handle(node.generation, maker);
-        let shown = Shown { order: &node.order, id, symbol, open: node.order.leaves };
+        let shown = OrderView { order: &node.order, id, symbol, open: node.order.leaves };
         emit.trade(self.counters.exec(), shown, matched, Aggressor::No);
         let is_gone = node.order.leaves == Qty(0);
         if is_gone {
@@ -281,7 +284,7 @@ impl Book {
         self.cl_ord_ids.clear(spot);
         self.session_orders.remove(session, slot);
         let id = self.orders.release(slot);
-        let shown = Shown { order: &order, id, symbol, open: order.leaves };
+        let shown = OrderView { order: &order, id, symbol, open: order.leaves };
         self.ended.push(session, EndedOrder::of(shown, Some(OrdStatus::Canceled)));
         emit.canceled(self.counters.exec(), shown, CancelReason::Requested, asked.cl_ord_id);
         Some(self.finish_symbol(order.book, emit))
@@ -359,7 +362,7 @@ impl Book {
         if new.is(flag::RISK_TRACKED) {
             self.opened(slot, old.leaves, new.leaves);
         }
-        let shown = Shown { order: &new, id, symbol, open: new.leaves };
+        let shown = OrderView { order: &new, id, symbol, open: new.leaves };
         emit.replaced(self.counters.exec(), shown, old.cl_ord_id);
         if !rests {
             return self.aggress(slot, emit);
@@ -400,7 +403,7 @@ impl Book {
             return self.leave_to_sweep(incoming, emit);
         }
         let symbol = self.books[order.book.index()].rules.symbol;
-        let shown = Shown { order: &order, id: incoming.id, symbol, open: order.leaves };
+        let shown = OrderView { order: &order, id: incoming.id, symbol, open: order.leaves };
         let mut status = OrdStatus::Filled;
         if order.leaves != Qty(0) {
             status = OrdStatus::Canceled;

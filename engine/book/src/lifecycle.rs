@@ -11,7 +11,7 @@ use crate::cl_ord_ids::Vacancy;
 use crate::digest::term;
 use crate::ended::EndedOrder;
 use crate::orders::{Extra, Order, Slot, flag};
-use crate::reports::{Emit, Shown, ended_by};
+use crate::reports::{Emit, OrderView, ended_by};
 use crate::session_orders::about;
 use crate::symbol::{BookIndex, LadderIndex, resting, waiting};
 use crate::timers::TimerIndex;
@@ -52,7 +52,7 @@ impl Book {
     /// An order that rests nowhere any more has filled: it is gone, and remembered so.
     #[inline]
     pub(crate) fn remove_filled(&mut self, slot: Slot) {
-        let shown = self.shown(slot);
+        let shown = self.view(slot);
         let session = shown.order.session;
         self.ended.push(session, EndedOrder::of(shown, Some(OrdStatus::Filled)));
         self.remove_live(slot);
@@ -184,7 +184,7 @@ impl Book {
             return self.cancel_aggressor(slot, why, request, emit);
         }
         let (id, symbol) = (self.orders.id(slot), self.books[order.book.index()].rules.symbol);
-        let shown = Shown { order: &order, id, symbol, open: order.leaves };
+        let shown = OrderView { order: &order, id, symbol, open: order.leaves };
         self.ended.push(order.session, EndedOrder::of(shown, Some(ended_by(why))));
         emit.canceled(self.counters.exec(), shown, why, request);
         self.remove_live(slot);
@@ -199,8 +199,8 @@ impl Book {
         request: ClOrdId,
         emit: &mut Emit<'_, impl Outbox>,
     ) {
-        emit.canceled(self.counters.exec(), self.shown(slot), why, request);
-        let ended = EndedOrder::of(self.shown(slot), Some(ended_by(why)));
+        emit.canceled(self.counters.exec(), self.view(slot), why, request);
+        let ended = EndedOrder::of(self.view(slot), Some(ended_by(why)));
         self.ended.push(self.orders.order(slot).session, ended);
         self.remove_live(slot);
     }

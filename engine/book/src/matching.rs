@@ -195,8 +195,8 @@ impl Book {
         let book = aggressor.book;
         self.books[book.index()].last = price;
         let is_gone = self.fill_resting(maker, qty);
-        emit.trade(self.counters.exec(), self.shown(slot), matched, Aggressor::Yes);
-        emit.trade(self.counters.exec(), self.shown(maker), matched, Aggressor::No);
+        emit.trade(self.counters.exec(), self.view(slot), matched, Aggressor::Yes);
+        emit.trade(self.counters.exec(), self.view(maker), matched, Aggressor::No);
         self.publish_trade(maker, matched, aggressor.side.code(), emit);
         if known != 0 {
             self.count_trades([slot, maker], qty);
@@ -305,7 +305,7 @@ impl Book {
             if self.orders.order(maker).leaves == Qty(0) {
                 self.display_anew(maker, emit);
             }
-            emit.restated(self.counters.exec(), self.shown(maker));
+            emit.restated(self.counters.exec(), self.view(maker));
         }
         if aggressor.leaves == by {
             self.cancel_aggressor(slot, why, aggressor.cl_ord_id, emit);
@@ -317,7 +317,7 @@ impl Book {
         if order.is(flag::RISK_TRACKED) {
             self.opened(slot, aggressor.leaves, Qty(aggressor.leaves.0 - by.0));
         }
-        emit.restated(self.counters.exec(), self.shown(slot));
+        emit.restated(self.counters.exec(), self.view(slot));
         false
     }
 

@@ -37,7 +37,7 @@ mod verify;
 use crate::digest::{LiveOrder, StateDigest};
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
-use gavel_contract::{BadState, BookPlan, Machine, Outbox, Progress, StateSink, StateSource};
+use gavel_contract::{BadState, BookPlan, Machine, Outbox, StateSink, StateSource, StepResult};
 use gavel_types::{
     Account, Body, CancelReason, Command, CommandKind, Index, LogRecord, Nanos, Price, Qty, Regime,
     Report, RulesVersion, SessionSlot, Side, Stamp, SymbolId, Term, TimeInForce, VenueLimits,
@@ -200,12 +200,12 @@ impl ReferenceBook {
         self.plan.positions_max = limits.positions_max;
     }
 
-    fn deliver(&mut self, out: &mut impl Outbox) -> Progress {
+    fn deliver(&mut self, out: &mut impl Outbox) -> StepResult {
         while out.free() > 0 {
-            let Some(report) = self.pending.pop_front() else { return Progress::Done };
+            let Some(report) = self.pending.pop_front() else { return StepResult::Done };
             out.push(report);
         }
-        if self.pending.is_empty() { Progress::Done } else { Progress::Paused }
+        if self.pending.is_empty() { StepResult::Done } else { StepResult::Paused }
     }
 }
 
@@ -226,7 +226,7 @@ fn symbol_of(body: &Body<'_>) -> Option<SymbolId> {
 }
 
 impl Machine for ReferenceBook {
-    fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> Progress {
+    fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         assert!(self.pending.is_empty(), "a paused record is finished before another one enters");
         self.stamp = record.stamp;
         self.now = record.stamp.time;
@@ -243,7 +243,7 @@ impl Machine for ReferenceBook {
         self.deliver(out)
     }
 
-    fn advance(&mut self, stamp: Stamp, out: &mut impl Outbox) -> Progress {
+    fn advance(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
         assert!(self.pending.is_empty(), "a paused record is finished before another one enters");
         self.stamp = stamp;
         self.now = stamp.time;
@@ -251,7 +251,7 @@ impl Machine for ReferenceBook {
         self.deliver(out)
     }
 
-    fn resume(&mut self, out: &mut impl Outbox) -> Progress {
+    fn resume(&mut self, out: &mut impl Outbox) -> StepResult {
         assert!(!self.pending.is_empty(), "only a paused record is resumed");
         self.deliver(out)
     }
@@ -291,7 +291,7 @@ impl Machine for ReferenceBook {
         session: SessionSlot,
         why: CancelReason,
         out: &mut impl Outbox,
-    ) -> Progress {
+    ) -> StepResult {
         assert!(self.pending.is_empty(), "a paused record is finished before another one enters");
         // It is part of a record, which has moved the time already.
         self.stamp = stamp;

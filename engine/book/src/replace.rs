@@ -90,7 +90,7 @@ impl Book {
         if by > Qty(0) {
             self.decrease(slot, by, emit);
         }
-        emit.replaced(self.counters.exec(), self.shown(slot), old.cl_ord_id);
+        emit.replaced(self.counters.exec(), self.view(slot), old.cl_ord_id);
     }
 
     /// The order under its new terms leaves its place and goes in again.
@@ -122,7 +122,7 @@ impl Book {
         if old.is(flag::RISK_TRACKED) {
             self.opened(slot, open, leaves);
         }
-        emit.replaced(self.counters.exec(), self.shown(slot), old.cl_ord_id);
+        emit.replaced(self.counters.exec(), self.view(slot), old.cl_ord_id);
         self.go_in(slot, emit)
     }
 
@@ -132,7 +132,7 @@ impl Book {
         let order = self.orders.order(slot);
         let (session, old) = (order.session, order.cl_ord_id);
         if old != asked.cl_ord_id {
-            self.ended.push(session, EndedOrder::of(self.shown(slot), None));
+            self.ended.push(session, EndedOrder::of(self.view(slot), None));
             self.cl_ord_ids.remove(session, old, slot);
             let vacancy = self.cl_ord_ids.vacancy(&self.orders, session, asked.cl_ord_id);
             let vacancy = vacancy.expect("the name was looked for");

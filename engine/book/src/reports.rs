@@ -63,7 +63,7 @@ pub(crate) struct Emit<'a, O> {
 
 /// An order with its names, as reports show it.
 #[derive(Clone, Copy)]
-pub(crate) struct Shown<'a> {
+pub(crate) struct OrderView<'a> {
     pub(crate) order: &'a Order,
     pub(crate) id: OrderId,
     pub(crate) symbol: SymbolId,
@@ -71,7 +71,7 @@ pub(crate) struct Shown<'a> {
     pub(crate) open: Qty,
 }
 
-impl Shown<'_> {
+impl OrderView<'_> {
     #[inline]
     fn state(&self, leaves: Qty, status: OrdStatus, detail: u8) -> OrderState {
         OrderState {
@@ -192,7 +192,7 @@ impl<'a, O: Outbox> Emit<'a, O> {
     }
 
     #[inline]
-    pub(crate) fn accepted(&mut self, exec_id: ExecId, shown: Shown<'_>) {
+    pub(crate) fn accepted(&mut self, exec_id: ExecId, shown: OrderView<'_>) {
         let order = shown.now(0);
         let body = ExecNew { order, exec_id };
         self.push(Report::exec_new(*self.stamp, shown.order.session, &body));
@@ -202,7 +202,7 @@ impl<'a, O: Outbox> Emit<'a, O> {
     pub(crate) fn trade(
         &mut self,
         exec_id: ExecId,
-        shown: Shown<'_>,
+        shown: OrderView<'_>,
         matched: Match,
         aggressor: Aggressor,
     ) {
@@ -217,7 +217,12 @@ impl<'a, O: Outbox> Emit<'a, O> {
     }
 
     #[inline]
-    pub(crate) fn replaced(&mut self, exec_id: ExecId, shown: Shown<'_>, orig_cl_ord_id: ClOrdId) {
+    pub(crate) fn replaced(
+        &mut self,
+        exec_id: ExecId,
+        shown: OrderView<'_>,
+        orig_cl_ord_id: ClOrdId,
+    ) {
         let order = shown.now(0);
         let body = ExecReplaced { order, exec_id, orig_cl_ord_id };
         self.push(Report::exec_replaced(*self.stamp, shown.order.session, &body));
@@ -228,7 +233,7 @@ impl<'a, O: Outbox> Emit<'a, O> {
     pub(crate) fn canceled(
         &mut self,
         exec_id: ExecId,
-        shown: Shown<'_>,
+        shown: OrderView<'_>,
         reason: CancelReason,
         request_cl_ord_id: ClOrdId,
     ) {
@@ -237,12 +242,12 @@ impl<'a, O: Outbox> Emit<'a, O> {
         self.push(Report::exec_canceled(*self.stamp, shown.order.session, &body));
     }
 
-    pub(crate) fn triggered(&mut self, exec_id: ExecId, shown: Shown<'_>) {
+    pub(crate) fn triggered(&mut self, exec_id: ExecId, shown: OrderView<'_>) {
         let body = ExecTriggered { order: shown.now(0), exec_id };
         self.push(Report::exec_triggered(*self.stamp, shown.order.session, &body));
     }
 
-    pub(crate) fn restated(&mut self, exec_id: ExecId, shown: Shown<'_>) {
+    pub(crate) fn restated(&mut self, exec_id: ExecId, shown: OrderView<'_>) {
         let body = ExecRestated { order: shown.now(0), exec_id };
         self.push(Report::exec_restated(*self.stamp, shown.order.session, &body));
     }
@@ -336,7 +341,7 @@ impl<'a, O: Outbox> Emit<'a, O> {
     }
 
     /// The order as it is, under a name that it has or had.
-    pub(crate) fn status(&mut self, shown: Shown<'_>, cl_ord_id: ClOrdId) {
+    pub(crate) fn status(&mut self, shown: OrderView<'_>, cl_ord_id: ClOrdId) {
         let order = OrderState { cl_ord_id, ..shown.now(0) };
         self.push(Report::exec_status(*self.stamp, shown.order.session, &ExecStatus { order }));
     }

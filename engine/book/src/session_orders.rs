@@ -182,7 +182,7 @@ mod tests {
     const A: SessionSlot = SessionSlot(0);
     const B: SessionSlot = SessionSlot(1);
 
-    fn shown(owners: &SessionOrders, session: SessionSlot) -> Vec<Slot> {
+    fn view(owners: &SessionOrders, session: SessionSlot) -> Vec<Slot> {
         let some = |slot: Slot| (slot != Slot::NIL).then_some(slot);
         let list: Vec<Slot> =
             core::iter::successors(some(owners.first(session)), |&slot| some(owners.after(slot)))

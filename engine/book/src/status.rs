@@ -42,7 +42,7 @@ impl Book {
     ) {
         let session = command.session;
         let named = self.named(session, asked.order_id, asked.cl_ord_id);
-        let meant = named.map(|slot| self.shown(slot)).filter(|shown| {
+        let meant = named.map(|slot| self.view(slot)).filter(|shown| {
             // What is said of an order must be true of it, else another one is meant.
             shown.symbol == asked.symbol && shown.order.side == asked.side
         });
@@ -54,7 +54,7 @@ impl Book {
         }
         let OrderStatusQuery { order_id, cl_ord_id, symbol, side, .. } = *asked;
         match self.past(session, &Sought { order_id, cl_ord_id, symbol, side }) {
-            Past::Renamed(slot) => emit.status(self.shown(slot), cl_ord_id),
+            Past::Renamed(slot) => emit.status(self.view(slot), cl_ord_id),
             Past::Ended(order) => {
                 let name = if order_id == OrderId(0) { cl_ord_id } else { order.cl_ord_id };
                 emit.ended_status(session, order, name);

@@ -15,7 +15,7 @@ mod steering;
 use dice::Dice;
 use flow::Flow;
 use gavel_book::Book;
-use gavel_contract::{EVENTS_PER_REPORT, Machine, Outbox, Progress};
+use gavel_contract::{EVENTS_PER_REPORT, Machine, Outbox, StepResult};
 use gavel_types::limits::BURST;
 use gavel_types::{CancelReason, Event, Index, LogRecord, Report, SessionSlot, Stamp, Term};
 
@@ -72,7 +72,7 @@ fn run<const EVENTS: bool>(seed: u64) -> u64 {
         let stamp = Stamp { index: Index(n), term: Term(1), time };
         let record = LogRecord { stamp, command };
         let ends = dice.one_in(2_000).then(|| SessionSlot(dice.below(4) as u32));
-        let mut progress = Progress::Done;
+        let mut progress = StepResult::Done;
         let mut count = allocations(|| {
             book.prefetch(&[record, record]);
             progress = match ends {
@@ -88,7 +88,7 @@ fn run<const EVENTS: bool>(seed: u64) -> u64 {
             out.reports.iter().for_each(|report| flow.saw(report));
             out.reports.clear();
             out.events.clear();
-            if progress == Progress::Done {
+            if progress == StepResult::Done {
                 break;
             }
             count += allocations(|| progress = book.resume(&mut out));

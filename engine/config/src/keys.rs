@@ -3,7 +3,7 @@
 use crate::ConfigError;
 use crate::error::{from_toml, line_of};
 use gavel_contract::SessionKey;
-use gavel_types::{Identity, Role, SessionUuid};
+use gavel_types::{Identity, KeyRole, SessionUuid};
 use serde::Deserialize;
 
 #[derive(Deserialize)]
@@ -100,9 +100,9 @@ fn one(
         return Err(refuse("name", "is empty".into(), "Name it after its client"));
     }
     let role = match entry.role.as_str() {
-        "trade" => Role::Trade,
-        "read" => Role::Read,
-        "admin" => Role::Admin,
+        "trade" => KeyRole::Trade,
+        "read" => KeyRole::Read,
+        "admin" => KeyRole::Admin,
         other => {
             return Err(refuse("role", format!("is {other:?}"), "Choose trade, read or admin"));
         }
@@ -156,11 +156,11 @@ mod tests {
         let text = entry(7, "desk", 'a', &format!("sessions = [{uuid:?}]"))
             + &entry(8, "screen", 'b', "role = 'read'");
         let keys = parse_keys("k.toml", &text, is_key).unwrap();
-        assert_eq!(keys[0].identity, Identity { key_id: 7, role: Role::Trade });
+        assert_eq!(keys[0].identity, Identity { key_id: 7, role: KeyRole::Trade });
         assert_eq!(keys[0].public_key, [0xAA; 32]);
         assert_eq!(keys[0].sessions.len(), 1);
         assert_eq!(keys[0].sessions[0].to_string(), uuid);
-        assert_eq!(keys[1].identity, Identity { key_id: 8, role: Role::Read });
+        assert_eq!(keys[1].identity, Identity { key_id: 8, role: KeyRole::Read });
         assert!(keys[1].sessions.is_empty());
     }
 

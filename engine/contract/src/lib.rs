@@ -30,7 +30,9 @@ pub use copies::{BadCopyRule, Copies, CopyRule, CopyRuleAt};
 pub use credentials::{SessionKey, Verifier};
 pub use files::{Codec, FileInfo, FileName, FileStore};
 pub use gavel_types::AckRule;
-pub use machine::{BadState, EVENTS_PER_REPORT, Machine, Outbox, Progress, StateSink, StateSource};
+pub use machine::{
+    BadState, EVENTS_PER_REPORT, Machine, Outbox, StateSink, StateSource, StepResult,
+};
 pub use peers::{
     DATAGRAM_BYTES_MAX, Lane, LeaseClocks, PEER_FRAME_BYTES_MAX, PeerEvent, Peers, TailArchive,
     VoteStore,

@@ -8,7 +8,7 @@ use gavel_types::{
 /// Whether a machine finished with a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
-pub enum Progress {
+pub enum StepResult {
     /// The record is applied whole.
     Done,
     /// The outbox ran out of room between two steps, or enough was done for one turn: call
@@ -95,31 +95,31 @@ impl core::error::Error for BadState {}
 ///
 /// Callers apply a record only when the outbox has at least `gavel_types::limits::BURST` free
 /// slots, and give a machine that paused so many again sooner or later: what was due before a
-/// record may have used up what the record itself wants. A machine returns [`Progress::Paused`]
+/// record may have used up what the record itself wants. A machine returns [`StepResult::Paused`]
 /// rather than exceed what is free.
 pub trait Machine {
     /// Applies one record.
-    fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> Progress;
+    fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult;
 
     /// Takes note of a record that the machine is not shown: its time is that of the stamp from
     /// here on, and what is due by then ends, as [`Machine::apply`] does before all else. Takes as
     /// much room as a record, and pauses and resumes like one.
-    fn advance(&mut self, stamp: Stamp, out: &mut impl Outbox) -> Progress {
+    fn advance(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
         let _ = (stamp, out);
-        Progress::Done
+        StepResult::Done
     }
 
     /// Goes on with the record that paused.
     ///
     /// # Panics
     /// If nothing is paused.
-    fn resume(&mut self, out: &mut impl Outbox) -> Progress;
+    fn resume(&mut self, out: &mut impl Outbox) -> StepResult;
 
     /// Applies one record whole, in as many turns as it takes. For whoever reads a log back: the
     /// outbox always has room.
     fn apply_whole(&mut self, record: &LogRecord, out: &mut impl Outbox) {
         let mut progress = self.apply(record, out);
-        while progress == Progress::Paused {
+        while progress == StepResult::Paused {
             progress = self.resume(out);
         }
     }
@@ -168,7 +168,7 @@ pub trait Machine {
         session: SessionSlot,
         why: CancelReason,
         out: &mut impl Outbox,
-    ) -> Progress;
+    ) -> StepResult;
 
     /// The next records are answered under these limits and rules. A machine that was just made has
     /// the limits of its Plan and the newest rules; limits that are not said stay as they are.

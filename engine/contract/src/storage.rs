@@ -10,6 +10,18 @@ use alloc::vec::Vec;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SegmentNo(pub u64);
 
+impl From<u64> for SegmentNo {
+    fn from(number: u64) -> Self {
+        Self(number)
+    }
+}
+
+impl From<SegmentNo> for u64 {
+    fn from(segment: SegmentNo) -> Self {
+        segment.0
+    }
+}
+
 /// Number of one of the store's write buffers, from 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BufferId(pub usize);

@@ -107,28 +107,28 @@ impl BlockBuilder {
         self.used < word.end && word.end <= end && unit > 0 && self.image[word] == MAGIC
     }
 
-    /// The last record taken, or turned to.
+    /// The last record taken, or truncated to.
     pub(crate) fn last(&self) -> Stamp {
         self.last
     }
 
-    /// Makes a block that turns the log to `last`, and writes it to the head of `into`.
+    /// Makes a block that truncates the log to `last`, and writes it to the head of `into`.
     ///
     /// # Panics
     /// If records wait to be closed, or there is no room for a unit.
-    pub(crate) fn turn(
+    pub(crate) fn truncate(
         &mut self,
         last: Stamp,
-        turn: TruncationFields,
+        truncation: TruncationFields,
         frame: &BlockFrame,
         into: &mut [u8],
     ) -> BlockFields {
         self.begin(UNIT_BYTES);
         (self.first, self.last) = (last, last);
         self.used += TRUNCATION_BYTES;
-        let bytes = TruncationBytes::from(turn);
+        let bytes = TruncationBytes::from(truncation);
         self.image[HEADER_BYTES..self.used].copy_from_slice(bytes.as_bytes());
-        self.finish(BlockKind::Turn, frame, into)
+        self.finish(BlockKind::Truncation, frame, into)
     }
 
     /// Closes the block (a seal if no record was taken) and writes it to the head of `into`.

@@ -59,7 +59,7 @@ pub const HEADER_BYTES: usize = 128;
 pub const RECORD_HEAD_BYTES: usize = 20;
 
 /// The newest version that is written; it and all before it are read. A block is of the oldest one
-/// that has its kind: a log without turns is one of version 1.
+/// that has its kind: a log without truncations is one of version 1.
 pub const FORMAT_VERSION: u16 = 2;
 
 /// First bytes of every header.
@@ -94,7 +94,7 @@ pub enum BlockKind {
     /// No record: says how far the log is durable when nothing follows that would.
     Seal,
     /// No record: says from where the log goes on ([`TruncationFields`]).
-    Turn,
+    Truncation,
 }
 
 impl BlockKind {
@@ -102,7 +102,7 @@ impl BlockKind {
         match self {
             Self::Data => 1,
             Self::Seal => 2,
-            Self::Turn => 3,
+            Self::Truncation => 3,
         }
     }
 
@@ -110,7 +110,7 @@ impl BlockKind {
     const fn version(self) -> u16 {
         match self {
             Self::Data | Self::Seal => 1,
-            Self::Turn => 2,
+            Self::Truncation => 2,
         }
     }
 }

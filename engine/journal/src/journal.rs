@@ -14,7 +14,7 @@ mod no_room;
 mod segments;
 #[cfg(test)]
 mod tests;
-mod turns;
+mod truncations;
 
 use crate::block::{BlockBuilder, BlockFrame};
 use crate::format::{
@@ -27,12 +27,12 @@ use alloc::vec::Vec;
 use gavel_contract::{
     Agent, BufferId, JournalPlan, LogDone, LogStore, LogWrite, Now, SegmentNo, StoreFault,
 };
-use gavel_link::{LogPosition, Reader, Watermark, WatermarkWriter};
+use gavel_link::{Counter, FlagWriter, LogPosition, Reader, Watermark, WatermarkWriter};
 use gavel_types::{Index, LogRecord, Nanos, Stamp, Term};
 use no_room::Refused;
 use segments::{Intake, Segments};
-pub use turns::LogTruncation;
-use turns::Turns;
+pub use truncations::LogTruncation;
+use truncations::Truncations;
 
 /// Where a journal goes on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -88,15 +88,15 @@ pub struct JournalLinks {
     /// Records, in log order.
     pub records: Reader<LogRecord>,
     /// How far the log is committed. On a single node: a reader of `durable`. What a newer
-    /// generation says is not looked at before the log has turned to that: it may speak of records
+    /// generation says is not looked at before the log has been truncated to that: it may speak of records
     /// that lie in the place of those that are still to be written here.
     pub commit: Watermark,
-    /// Its index is a segment's number: those below it are not needed any more.
-    pub floor: Watermark,
+    /// Segments below this one are not needed any more.
+    pub floor: Counter<SegmentNo>,
     /// How far the log is durable here.
     pub durable: WatermarkWriter,
-    /// Its index is even while records are taken, odd while the disk has no room for them.
-    pub intake: WatermarkWriter,
+    /// Set while intake is stopped because the disk is full.
+    pub intake: FlagWriter,
 }
 
 /// What a journal did since it was made.
@@ -154,7 +154,7 @@ pub struct Journal<S: LogStore> {
     chain: u64,
     durable: DurableMark,
     marked: LogPosition,
-    turns: Turns,
+    truncations: Truncations,
     /// What the last block that was issued says of what is durable, and of `commit`.
     issued: (LogPosition, Index),
     /// Told how far the log is durable, by blocks.
@@ -184,7 +184,7 @@ impl<S: LogStore> Journal<S> {
         assert!(start.next_block_seq > 0 && start.segment.0 > 0, "blocks and segments begin at 1");
         assert_eq!(start.durable.index, start.last.index, "what was recovered is durable");
         assert!(start.marked <= start.durable, "no block says more than is durable");
-        assert!(links.intake.at().index.0.is_multiple_of(2), "intake begins open");
+        assert!(!links.intake.is_set(), "intake begins open");
         links.durable.raise(start.durable);
         Self {
             builder: BlockBuilder::new(block, start.last),
@@ -199,7 +199,7 @@ impl<S: LogStore> Journal<S> {
             chain: start.chain,
             durable: DurableMark { position: start.durable, block_seq: start.next_block_seq - 1 },
             marked: start.marked,
-            turns: Turns::new(start.durable, start.floor, start.is_mended),
+            truncations: Truncations::new(start.durable, start.floor, start.is_mended),
             issued: (start.marked, start.commit),
             marks: None,
             seal_after: millis(plan.seal_after_ms),
@@ -229,7 +229,7 @@ impl<S: LogStore> Journal<S> {
     /// True while records are not taken for want of disk space.
     #[must_use]
     pub fn is_stopped(&self) -> bool {
-        self.links.intake.at().index.0 % 2 == 1
+        self.links.intake.is_set()
     }
 
     /// Where the log that was issued so far ends: a point to go on from once all of it is durable.
@@ -240,7 +240,7 @@ impl<S: LogStore> Journal<S> {
         let last = self.builder.last();
         let (block_seq, index) = (self.next.block_seq, last.index.next());
         let (marked, commit) = self.issued;
-        let is_sure = !self.turns.is_unsure();
+        let is_sure = !self.truncations.is_unsure();
         is_sure.then_some(LogPoint {
             end: Place { segment, offset_bytes, block_seq, index },
             chain: self.chain,
@@ -259,7 +259,7 @@ impl<S: LogStore> Journal<S> {
     }
 
     /// Tells others how far the log is durable as [`Journal::durable_mark`] does: the watermark's
-    /// index is the number of a block. For whoever reads a log that turns, and for the vote.
+    /// index is the number of a block. For whoever reads a log that is truncated, and for the vote.
     pub fn tell_marks(&mut self, marks: WatermarkWriter) {
         self.marks = Some(marks);
         self.tell_mark();
@@ -331,21 +331,17 @@ impl<S: LogStore> Journal<S> {
     /// Asks for the segment that is wanted next; opens or stops intake.
     fn tend_segments(&mut self, now: Nanos) {
         if let Some(segment) = self.segments.wanted(now) {
-            let free_below = SegmentNo(self.links.floor.read().index.0);
+            let free_below = self.links.floor.read();
             self.store.prepare(segment, free_below);
         }
         let intake = if self.refused > 0 { Intake::Stop } else { self.segments.intake() };
-        let turn = match (intake, self.is_stopped()) {
+        match (intake, self.is_stopped()) {
             (Intake::Stop, false) => {
                 self.counts.stops += 1;
-                true
+                self.links.intake.set(true);
             }
-            (Intake::Go, true) => true,
-            _ => false,
-        };
-        if turn {
-            let at = self.links.intake.at();
-            self.links.intake.raise(LogPosition { index: at.index.next(), ..at });
+            (Intake::Go, true) => self.links.intake.set(false),
+            _ => {}
         }
     }
 
@@ -355,13 +351,13 @@ impl<S: LogStore> Journal<S> {
         if room == 0 {
             return 0;
         }
-        if self.turn_if_due() {
+        if self.truncate_if_due() {
             return 1;
         }
         if self.links.records.peek().is_none() {
             return 0;
         }
-        let records_max = self.turns.records_before(self.counts.records);
+        let records_max = self.truncations.records_before(self.counts.records);
         self.builder.begin(room);
         while let Some(record) = self.links.records.peek() {
             if u64::from(self.builder.count()) == records_max || !self.builder.offer(record) {
@@ -373,7 +369,7 @@ impl<S: LogStore> Journal<S> {
         let taken = self.builder.count();
         assert!(taken > 0, "the first record of a block always fits");
         self.counts.records += u64::from(taken);
-        self.turns.pass(self.builder.last());
+        self.truncations.pass(self.builder.last());
         self.submit(BlockBuilder::close);
         taken as usize
     }

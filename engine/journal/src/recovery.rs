@@ -127,13 +127,13 @@ pub enum Step<'r> {
     Record(&'r LogRecord),
     /// The log goes on from here: what was handed out behind this record is not part of it. If a
     /// snapshot stands for all up to here, nothing is that was handed out.
-    Turn {
+    Truncation {
         /// The record.
         last: Stamp,
         /// Whether.
         behind_snapshot: bool,
     },
-    /// Behind each block: of what was handed out, all up to here is decided. No later turn takes it
+    /// Behind each block: of what was handed out, all up to here is decided. No later truncation takes it
     /// back.
     Decided(Index),
 }
@@ -251,15 +251,15 @@ pub fn scan<R: LogReader>(
     visit: &mut impl FnMut(&LogRecord),
 ) -> Result<Recovered, Refusal> {
     let mut scan = Scan::new(reader, segment_bytes, from)?;
-    let mut is_turned = false;
+    let mut is_truncated = false;
     scan.read(&mut |step| match step {
         Step::Record(record) => visit(record),
-        Step::Turn { .. } => is_turned = true,
+        Step::Truncation { .. } => is_truncated = true,
         Step::Decided(_) => {}
     })?;
     let found = scan.close();
-    if is_turned {
-        return Err(Refusal::Broken { place: found.end, breach: Breach::Turned });
+    if is_truncated {
+        return Err(Refusal::Broken { place: found.end, breach: Breach::Truncated });
     }
     Ok(found)
 }

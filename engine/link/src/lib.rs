@@ -1,6 +1,7 @@
-//! The two kinds of link between agents: a **ring** carries data forward (one writer, one reader,
-//! bounded), a **watermark** carries progress (one writer, monotone, any readers). Beside them, in
-//! a cluster, one **lease**: until when a primary may speak.
+//! Links between agents: a **ring** carries data forward (one writer, one reader,
+//! bounded), a **watermark** carries progress (one writer, monotone, any readers). A **counter**
+//! carries a rising number, a **flag** one bit, a **lease** the time until which a primary may
+//! answer clients.
 //!
 //! Inputs -> outputs: values in, the same values out, in order; positions in, the newest out.
 //! Invariants: one writer per link, by type (writers are not Clone); a watermark never falls within
@@ -13,10 +14,12 @@
 
 extern crate alloc;
 
+mod counter;
 mod lease;
 mod ring;
 mod watermark;
 
+pub use counter::{Counter, CounterWriter, Flag, FlagWriter, counter, flag};
 pub use gavel_types::LogPosition;
 pub use lease::{Lease, LeaseWriter, lease};
 pub use ring::{Reader, Writer, ring, touched_ring};

@@ -28,7 +28,6 @@ use gavel_io::storage::{self, FileLogStore, LogDirectory, StoreOptions, TailingR
 use gavel_io::tcp::{self, TcpEgress, TcpIngress};
 use gavel_io::{cpu, hot_alloc, memory};
 use gavel_journal::Journal;
-use gavel_link::LogPosition;
 use gavel_pipeline::{Assembly, Authenticator, AuthenticatorLinks, Handles, Ports};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -318,7 +317,7 @@ fn run(
     if let Some(control) = control {
         control.step_down();
     }
-    handles.stop.raise(LogPosition { generation: 0, index: gavel_types::Index(1) });
+    handles.stop.set(true);
     let deadline = Instant::now() + STOP_GRACE;
     while Instant::now() < deadline && signals.wait(Watch::EVERY) != Some(Signal::Stop) {}
     stop.store(true, Ordering::Release);
@@ -378,11 +377,7 @@ fn serve_on(
     loop {
         match signals.wait(Watch::EVERY) {
             Some(Signal::Stop) => return Ending::Stop,
-            Some(Signal::Snapshot) => {
-                let asked = handles.snapshot_asked.at();
-                let index = asked.index.next();
-                handles.snapshot_asked.raise(LogPosition { index, ..asked });
-            }
+            Some(Signal::Snapshot) => handles.snapshot_asked.add(1),
             Some(Signal::ReadAgain) => read_again(start, authenticator),
             Some(Signal::Pause) => say::no_pause(),
             None => {}

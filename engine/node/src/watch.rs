@@ -4,13 +4,13 @@ use crate::say;
 use crate::set_back::SetBack;
 use crate::store::NoRoom;
 use gavel_contract::Now;
-use gavel_link::{Reader, Watermark};
+use gavel_link::{Flag, Reader};
 use gavel_pipeline::Handles;
 use std::time::{Duration, Instant};
 
 /// What was last seen.
 pub(crate) struct Watch {
-    intake: Watermark,
+    intake: Flag,
     /// What the store says of a full disk.
     full_disk: Reader<NoRoom>,
     why: String,
@@ -49,7 +49,7 @@ impl Watch {
                 ),
             };
         }
-        let stopped = self.intake.read().index.0 % 2 == 1;
+        let stopped = self.intake.is_set();
         match (self.stopped, stopped) {
             (None, true) => {
                 self.stopped = Some(Instant::now());

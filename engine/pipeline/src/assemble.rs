@@ -27,11 +27,13 @@ use alloc::vec::Vec;
 pub use former::assemble_former_member;
 use gavel_contract::{
     Clock, Codec, Egress as EgressPort, FileStore, Ingress, LogReader, LogStore, Machine,
-    MemoryLine, Outbox, Plan,
+    MemoryLine, Outbox, Plan, SegmentNo,
 };
 use gavel_journal::recovery::Recovered;
 use gavel_journal::{Journal, JournalLinks, JournalStart};
-use gavel_link::{LogPosition, Reader, Watermark, WatermarkWriter, Writer, watermark};
+use gavel_link::{
+    Counter, CounterWriter, Flag, FlagWriter, LogPosition, Reader, Watermark, Writer, watermark,
+};
 use gavel_types::{
     AdminStart, Command, Index, LogRecord, Nanos, Report, SeqNo, SessionSlot, SymbolId, Term,
 };
@@ -87,10 +89,10 @@ pub type Assembled<M, S, I, E, R, F, C, N> = Result<Assembly<M, S, I, E, R, F, C
 pub struct Handles {
     /// The node's own commands.
     pub control: Writer<Command>,
-    /// Raise above 0: every connection is told that the node stops.
-    pub stop: WatermarkWriter,
-    /// Raise by one: the shadow is asked for a snapshot now.
-    pub snapshot_asked: WatermarkWriter,
+    /// Set it to tell every connection that the node stops.
+    pub stop: FlagWriter,
+    /// Add one to ask the shadow for a snapshot now.
+    pub snapshot_asked: CounterWriter,
     /// How far the log is durable.
     pub durable: Watermark,
     /// How far it is applied.
@@ -100,11 +102,11 @@ pub struct Handles {
     /// Index of the newest snapshot.
     pub snapshot: Watermark,
     /// First segment of the log that is still needed.
-    pub floor: Watermark,
+    pub floor: Counter<SegmentNo>,
     /// What the shadow has to say.
     pub news: Reader<ShadowNews>,
-    /// Parity of its index: odd, the disk is full and intake has stopped.
-    pub intake: Watermark,
+    /// Set while intake is stopped because the disk is full.
+    pub intake: Flag,
     /// What the start began with.
     pub restart: Restart,
     /// What recovery found in the log.

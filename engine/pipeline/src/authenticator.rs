@@ -99,7 +99,7 @@ impl<V: Verifier> Agent for Authenticator<V> {
 mod tests {
     use super::*;
     use gavel_link::ring;
-    use gavel_types::{Nanos, Role, SessionUuid};
+    use gavel_types::{KeyRole, Nanos, SessionUuid};
     use gavel_wire::client::Credentials;
     use gavel_wire::credentials::Signed;
 
@@ -131,7 +131,7 @@ mod tests {
     const CONN: ConnId = ConnId(5);
     const UUID: SessionUuid = SessionUuid([7; 16]);
 
-    fn key(byte: u8, role: Role, sessions: &[SessionUuid]) -> SessionKey {
+    fn key(byte: u8, role: KeyRole, sessions: &[SessionUuid]) -> SessionKey {
         let identity = Identity { key_id: u64::from(byte), role };
         SessionKey {
             name: "k".into(),
@@ -152,11 +152,12 @@ mod tests {
     fn only_a_listed_key_that_signed_exactly_this_is_somebody() {
         let (mut ask, questions) = ring(64);
         let (answers, mut told) = ring(2);
-        let keys = vec![key(9, Role::Read, &[]), key(4, Role::Admin, &[SessionUuid([8; 16])])];
+        let keys =
+            vec![key(9, KeyRole::Read, &[]), key(4, KeyRole::Admin, &[SessionUuid([8; 16])])];
         let mut agent = Authenticator::new(keys, AuthenticatorLinks { questions, answers }, Sum);
         let good = claim(9, UUID, Signed::Negotiate);
-        let reader = Some(Identity { key_id: 9, role: Role::Read });
-        let admin = Some(Identity { key_id: 4, role: Role::Admin });
+        let reader = Some(Identity { key_id: 9, role: KeyRole::Read });
+        let admin = Some(Identity { key_id: 4, role: KeyRole::Admin });
         let cases = [
             (CONN, good, reader),
             (ConnId(6), good, None), // signed for another connection
@@ -184,8 +185,8 @@ mod tests {
         assert_eq!(heard.last(), Some(&FromAuthenticator::Challenge { conn: CONN, nonce }));
 
         // Other keys from now on.
-        agent.know(vec![key(3, Role::Trade, &[])]);
-        let trader = Some(Identity { key_id: 3, role: Role::Trade });
+        agent.know(vec![key(3, KeyRole::Trade, &[])]);
+        let trader = Some(Identity { key_id: 3, role: KeyRole::Trade });
         for (claim, identity) in [(good, None), (claim(3, UUID, Signed::Negotiate), trader)] {
             ask.push(ToAuthenticator::Verify { conn: CONN, claim });
             assert_eq!(agent.duty_cycle(now), 1);

@@ -1,20 +1,20 @@
 //! A member's log, read from the disk behind the hot path: only what is decided.
 //!
 //! ```text
-//! blocks on the disk   1..80 | 81..100 | turn: behind 85 | 86..99 | ...
+//! blocks on the disk   1..80 | 81..100 | truncation: behind 85 | 86..99 | ...
 //! handed out           1..80 | 81..85                    | 86..99          once committed
 //! ```
 //!
-//! A member's log turns, and what a turn takes back lies before it on the disk: whoever reads 81 to
+//! A member's log is truncated, and what a truncation takes back lies before it on the disk: whoever reads 81 to
 //! 100 does not know yet that 86 comes again. So records are kept until they are decided.
 //!
 //! Inputs -> outputs: the log's files, how far they are durable by blocks, how far the log is
 //! decided -> records, each once, and points between blocks from where reading can go on.
 //! Invariants: nothing is handed out that is not both durable and committed (SAFETY 2). What is
 //! said of a newer generation than was read counts for nothing: it may speak of records behind a
-//! turn that is still to be read. What the blocks themselves say of `commit` always counts.
+//! truncation that is still to be read. What the blocks themselves say of `commit` always counts.
 //! Limits: what is kept is what lies above `commit` in the log, which the sequencer bounds.
-//! Not here: the single node's log, which never turns (`Tail` alone will do).
+//! Not here: the single node's log, which is never truncated (`Tail` alone will do).
 
 use alloc::collections::VecDeque;
 use gavel_contract::LogReader;
@@ -101,7 +101,7 @@ impl<R: LogReader> DecidedTail<R> {
         let mut taken_back = None;
         let read = tail.step(blocks, &mut |step| match step {
             Step::Record(record) => records.push_back(*record),
-            Step::Turn { last, behind_snapshot } => {
+            Step::Truncation { last, behind_snapshot } => {
                 while records.back().is_some_and(|record| record.stamp.index > last.index) {
                     records.pop_back();
                 }
@@ -116,7 +116,7 @@ impl<R: LogReader> DecidedTail<R> {
         })?;
         let behind = self.tail.point();
         if taken_back.is_some() {
-            return Err(Refusal::Broken { place: behind.end, breach: Breach::Turned });
+            return Err(Refusal::Broken { place: behind.end, breach: Breach::Truncated });
         }
         if self.is_over {
             return Ok(false);

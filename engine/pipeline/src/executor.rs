@@ -9,7 +9,7 @@
 //! Not here: clocks, I/O, the question whether a report may be seen yet (egress asks `release`).
 
 use crate::session::{NEVER, Sessioned};
-use gavel_contract::{Agent, Machine, Now, Outbox, Progress};
+use gavel_contract::{Agent, Machine, Now, Outbox, StepResult};
 use gavel_link::{LogPosition, Reader, WatermarkWriter, Writer};
 use gavel_types::limits::BURST;
 use gavel_types::{LogRecord, Nanos, Report};
@@ -140,7 +140,7 @@ impl<M: Machine> Agent for Executor<M> {
             } else {
                 break;
             };
-            self.paused = progress == Progress::Paused;
+            self.paused = progress == StepResult::Paused;
             steps += 1;
         }
         let index = self.machine.applied();

@@ -29,7 +29,7 @@ use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::{Agent, Ingress, IngressEvent, Now, Received, SessionPlan};
-use gavel_link::{Reader, Watermark, Writer};
+use gavel_link::{Flag, Reader, Writer};
 use gavel_replication::Standing;
 use gavel_types::limits::{GATEWAY_ROOM_MIN, SPARE_CONNECTIONS};
 use gavel_types::{BusinessRejectReason, Command, ConnId, DisconnectCause, Nanos, TerminationCode};
@@ -66,10 +66,10 @@ pub struct GatewayLinks {
     pub events: Reader<FromEgress>,
     /// To the authenticator and back, where keys are configured.
     pub authenticator: Option<AuthenticatorRings>,
-    /// Parity of its index: even, the journal takes records; odd, its disk is full.
-    pub intake: Watermark,
-    /// Index above 0: the node is stopping.
-    pub stop: Watermark,
+    /// Set while intake is stopped because the disk is full.
+    pub intake: Flag,
+    /// Set when the node is stopping.
+    pub stop: Flag,
     /// From the replicator, in a cluster: who leads.
     pub standing: Option<Reader<Standing>>,
 }
@@ -461,7 +461,7 @@ impl<P: Ingress> Agent for Gateway<P> {
         let events = self.take_events() + self.take_answers();
         self.follow_standing(now.mono);
         self.follow_intake(now.mono);
-        self.is_stopping |= self.links.stop.read().index.0 > 0;
+        self.is_stopping |= self.links.stop.is_set();
         self.poll_transport(now);
         let moved = self.take_turns(now.mono);
         self.check_timers(now.mono);

@@ -19,7 +19,6 @@ mod connection;
 mod decided;
 mod egress;
 mod executor;
-mod fetch;
 mod gateway;
 #[cfg(feature = "mutate")]
 mod mutation;
@@ -28,6 +27,7 @@ mod sequencer;
 pub mod session;
 mod shadow;
 pub mod snapshot;
+mod stored_pages;
 mod supplier;
 #[cfg(test)]
 mod testing;
@@ -59,6 +59,6 @@ pub use sequencer::{
 };
 pub use shadow::{
     BLOCKS_PER_CYCLE, FETCHES_PER_CYCLE, NEWS_MAX, Shadow, ShadowCounts, ShadowLinks, ShadowNews,
-    ShadowPorts, TurningLinks,
+    ShadowPorts, TruncationLinks,
 };
 pub use supplier::Supplier;

@@ -152,7 +152,7 @@ impl Restart {
     /// What the log refuses, seen with the snapshots that there were.
     fn refusal_of(&self, refusal: Refusal) -> StartRefusal {
         match refusal {
-            Refusal::Broken { breach: Breach::Turned, .. } => StartRefusal::Member,
+            Refusal::Broken { breach: Breach::Truncated, .. } => StartRefusal::Member,
             Refusal::FirstMissing { .. } => {
                 StartRefusal::NoSnapshot { refusal, passed_over: self.passed_over.clone() }
             }

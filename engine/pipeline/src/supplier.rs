@@ -18,9 +18,9 @@ use crate::decided::DecidedTail;
 use crate::wires::SupplyEnds;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
-use gavel_contract::{Agent, Codec, FileStore, LogReader, Now};
+use gavel_contract::{Agent, Codec, FileStore, LogReader, Now, SegmentNo};
 use gavel_journal::{LogPoint, Tail};
-use gavel_link::{Reader, Watermark, Writer};
+use gavel_link::{Counter, Reader, Watermark, Writer};
 use gavel_replication::{SnapshotEnds, Supply};
 use gavel_types::{Command, Index, LogRecord, Stamp};
 use snapshots::Snapshots;
@@ -44,7 +44,7 @@ pub struct Supplier<R, F, C> {
     /// From the shadow: ends of segments.
     passed: Reader<LogPoint>,
     /// First segment of the log that is still there.
-    floor: Watermark,
+    floor: Counter<SegmentNo>,
     tail: DecidedTail<R>,
     segment_bytes: u64,
     /// Where reading can begin, by rising index: about one a segment.
@@ -69,7 +69,7 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
     pub(crate) fn new(
         (log, segment_bytes, points): (R, u64, Vec<LogPoint>),
         links: SupplyEnds,
-        (marks, floor): (Watermark, Watermark),
+        (marks, floor): (Watermark, Counter<SegmentNo>),
         rim: SnapshotRim<F, C>,
     ) -> Self {
         let SnapshotRim { ports, links: snapshot_links, given, newest } = rim;
@@ -98,7 +98,7 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
                 self.points.push(point);
             }
         }
-        let (floor, segment_bytes) = (self.floor.read().index.0, self.segment_bytes);
+        let (floor, segment_bytes) = (self.floor.read().0, self.segment_bytes);
         self.points.retain(|point| point.next_segment(segment_bytes).0 >= floor);
     }
 
@@ -109,7 +109,7 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
         let before = self.points.iter().rev().find(|point| point.last.index < ask.from);
         // Reading on is as good as beginning at the last place before.
         let is_on_the_way = next <= ask.from
-            && at.next_segment(self.segment_bytes).0 >= self.floor.read().index.0
+            && at.next_segment(self.segment_bytes).0 >= self.floor.read().0
             && before.is_none_or(|point| point.last.index <= at.last.index);
         if !is_on_the_way && let Some(before) = before {
             self.ready.clear();

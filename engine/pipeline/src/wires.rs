@@ -13,12 +13,13 @@ use crate::authenticator::AuthenticatorLinks;
 use crate::egress::{EgressLinks, FetchLinks, SpeakerLinks};
 use crate::gateway::{AuthenticatorRings, GatewayLinks};
 use crate::sequencer::{MemberLinks, SequencerLinks};
-use crate::shadow::{NEWS_MAX, ShadowLinks, ShadowNews, TurningLinks};
+use crate::shadow::{NEWS_MAX, ShadowLinks, ShadowNews, TruncationLinks};
 use crate::{FromAuthenticator, FromEgress, ToAuthenticator, ToEgress};
-use gavel_contract::{Plan, ReportStorePlan, RingPlan};
+use gavel_contract::{Plan, ReportStorePlan, RingPlan, SegmentNo};
 use gavel_journal::{JournalLinks, LogPoint, LogTruncation};
 use gavel_link::{
-    LogPosition, Reader, Watermark, WatermarkWriter, Writer, lease, ring, touched_ring, watermark,
+    Counter, CounterWriter, Flag, FlagWriter, LogPosition, Reader, Watermark, WatermarkWriter,
+    Writer, counter, flag, lease, ring, touched_ring, watermark,
 };
 use gavel_replication::{
     ControlEnds, FromReplicator, INPUTS_SLOTS_MIN, ReplicatorLinks, SequencerEnds, SnapshotEnds,
@@ -46,13 +47,13 @@ pub(crate) struct Wires {
 /// The ends that the outside of the pipeline holds.
 pub(crate) struct Outside {
     pub(crate) control: Writer<Command>,
-    pub(crate) stop: WatermarkWriter,
-    pub(crate) snapshot_asked: WatermarkWriter,
+    pub(crate) stop: FlagWriter,
+    pub(crate) snapshot_asked: CounterWriter,
     pub(crate) durable: Watermark,
-    pub(crate) intake: Watermark,
+    pub(crate) intake: Flag,
     pub(crate) shadowed: Watermark,
     pub(crate) snapshot: Watermark,
-    pub(crate) floor: Watermark,
+    pub(crate) floor: Counter<SegmentNo>,
     pub(crate) news: Reader<ShadowNews>,
     pub(crate) authenticator: Option<AuthenticatorLinks>,
 }
@@ -66,15 +67,15 @@ struct Authority {
     /// In a cluster: where the node stands.
     to_gateway: Option<Reader<Standing>>,
     speaker: Option<SpeakerLinks>,
-    /// Of a log that turns.
-    turning: Option<TurningLinks>,
+    /// Of a log that is truncated.
+    truncation: Option<TruncationLinks>,
 }
 
 /// What a member has beside the links of every node.
 pub(crate) struct MemberWires {
     pub(crate) sequencer: MemberLinks,
-    /// To the journal: where the log turns.
-    pub(crate) turns: Reader<LogTruncation>,
+    /// To the journal: where the log is truncated.
+    pub(crate) truncations: Reader<LogTruncation>,
     /// From the journal: how far the log is durable, by blocks.
     pub(crate) marks: (WatermarkWriter, Watermark),
     pub(crate) must_restart: Watermark,
@@ -99,7 +100,7 @@ pub(crate) struct SupplyEnds {
 pub(crate) const REPLICATOR_SLOTS: usize = 8_192;
 const _: () = assert!(REPLICATOR_SLOTS >= INPUTS_SLOTS_MIN);
 /// Slots for cuts and for terms: more wait in the ring before.
-const TURNS_DEPTH: usize = 64;
+const TRUNCATIONS_DEPTH: usize = 64;
 /// Slots for words about who leads.
 const STANDINGS_DEPTH: usize = 64;
 /// Slots for records that are read from the disk for peers.
@@ -113,16 +114,16 @@ impl Wires {
         Self::leading(plan, None)
     }
 
-    /// Makes them, for a node that leads alone and was a member: its log may have turned. The
+    /// Makes them, for a node that leads alone and was a member: its log may have been truncated. The
     /// journal is to tell by this watermark which of its blocks are durable.
     pub(crate) fn former(plan: &Plan) -> (Self, WatermarkWriter) {
         let (marks_in, marks) = watermark(LogPosition::default());
         // Nobody reads the log for peers.
         let (points, _) = ring(1);
-        (Self::leading(plan, Some(TurningLinks { marks, points })), marks_in)
+        (Self::leading(plan, Some(TruncationLinks { marks, points })), marks_in)
     }
 
-    fn leading(plan: &Plan, turning: Option<TurningLinks>) -> Self {
+    fn leading(plan: &Plan, truncation: Option<TruncationLinks>) -> Self {
         // The journal raises `durable` to what recovery found; until then it stands at nothing.
         let durable = watermark(LogPosition::default());
         let authority = Authority {
@@ -130,7 +131,7 @@ impl Wires {
             release: durable.1.clone(),
             to_gateway: None,
             speaker: None,
-            turning,
+            truncation,
         };
         Self::new(plan, durable, authority)
     }
@@ -147,8 +148,8 @@ impl Wires {
         let (lease_in, lease) = lease();
         let (to_gateway_in, to_gateway) = ring(STANDINGS_DEPTH);
         let (to_egress_in, to_egress) = ring(STANDINGS_DEPTH);
-        let (runs_in, runs) = ring(TURNS_DEPTH);
-        let (turns_in, turns) = ring(TURNS_DEPTH);
+        let (runs_in, runs) = ring(TRUNCATIONS_DEPTH);
+        let (truncations_in, truncations) = ring(TRUNCATIONS_DEPTH);
         let (asks_in, asks) = ring(1);
         let (supplied_in, supplied) = touched_ring(SUPPLY_DEPTH, no_record());
         let (control_ends, control) = control_links();
@@ -166,7 +167,7 @@ impl Wires {
                 commit: commit_out.clone(),
                 held,
             }),
-            turning: Some(TurningLinks { marks: marks.1.clone(), points: points_in }),
+            truncation: Some(TruncationLinks { marks: marks.1.clone(), points: points_in }),
         };
         let durable_out = durable.1.clone();
         let mut wires = Self::new(plan, durable, authority);
@@ -179,12 +180,12 @@ impl Wires {
                     inputs: inputs.1,
                     commit: commit_out,
                 },
-                turns: turns_in,
+                truncations: truncations_in,
                 runs: runs_in,
                 decided: decided_in,
                 must_restart: must_restart_in,
             },
-            turns,
+            truncations,
             marks,
             must_restart,
             replicator: ReplicatorLinks {
@@ -214,12 +215,12 @@ impl Wires {
         (durable_in, durable): (WatermarkWriter, Watermark),
         authority: Authority,
     ) -> Self {
-        let Authority { commit, release, to_gateway, speaker, turning } = authority;
+        let Authority { commit, release, to_gateway, speaker, truncation } = authority;
         let rings = Rings::new(&plan.ring);
         let bytes = rings.memory_bytes();
-        let (intake_in, intake) = watermark(LogPosition::default());
-        let (stop, stop_out) = watermark(LogPosition::default());
-        let (shadow, ends) = shadow_links(&plan.reports, &durable, &commit, turning);
+        let (intake_in, intake) = flag();
+        let (stop, stop_out) = flag();
+        let (shadow, ends) = shadow_links(&plan.reports, &durable, &commit, truncation);
         let (authenticator_rings, authenticator) = authenticator_rings(plan).unzip();
         Self {
             egress: EgressLinks {
@@ -326,8 +327,8 @@ impl Rings {
 /// The other ends of the shadow's links.
 struct ShadowEnds {
     stored: Option<FetchLinks>,
-    floor: Watermark,
-    asked: WatermarkWriter,
+    floor: Counter<SegmentNo>,
+    asked: CounterWriter,
     shadowed: Watermark,
     snapshot: Watermark,
     news: Reader<ShadowNews>,
@@ -337,10 +338,10 @@ fn shadow_links(
     plan: &ReportStorePlan,
     durable: &Watermark,
     commit: &Watermark,
-    turning: Option<TurningLinks>,
+    truncation: Option<TruncationLinks>,
 ) -> (ShadowLinks, ShadowEnds) {
-    let (floor_in, floor) = watermark(LogPosition::default());
-    let (asked_in, asked) = watermark(LogPosition::default());
+    let (floor_in, floor) = counter();
+    let (asked_in, asked) = counter();
     let (shadowed_in, shadowed) = watermark(LogPosition::default());
     let (snapshot_in, snapshot) = watermark(LogPosition::default());
     let (news_in, news) = ring(NEWS_MAX);
@@ -352,7 +353,7 @@ fn shadow_links(
     let links = ShadowLinks {
         durable: durable.clone(),
         commit: commit.clone(),
-        turning,
+        truncation,
         floor: floor_in,
         asked,
         fetches,

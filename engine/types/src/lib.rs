@@ -53,7 +53,10 @@ pub use report::{
     ReportKind, SteeringReport,
 };
 pub use session::{
-    AckRule, ExecType, FlowType, Identity, IntakeReason, IntakeState, RetransmitRejectCode, Role,
+    AckRule, ExecType, FlowType, Identity, IntakeReason, IntakeState, KeyRole, RetransmitRejectCode,
 };
+
+// Names of earlier releases. Client programs import them, so they stay.
+pub use session::{AckRule as AckRuleCode, KeyRole as Role};
 
 const _: () = assert!(cfg!(target_endian = "little"), "layouts are little endian");

@@ -71,7 +71,7 @@ code! {
     /// What the holder of a key may do. Zero is the role of everybody where no keys are configured,
     /// and what a log says that was written before there were any: whoever has it without a key
     /// (key 0) may steer the venue as well, since there is nobody else who could.
-    Role {
+    KeyRole {
         /// Everything that a trading session does.
         Trade = 0,
         /// Ask, not trade: MarketDataRequest and OrderStatusRequest.
@@ -82,7 +82,7 @@ code! {
     }
 }
 
-impl Role {
+impl KeyRole {
     /// True if it may enter, change and end orders.
     #[must_use]
     pub const fn may_trade(self) -> bool {
@@ -118,7 +118,7 @@ pub struct Identity {
     /// Names the key, not 0.
     pub key_id: u64,
     /// What it may do.
-    pub role: Role,
+    pub role: KeyRole,
 }
 
 code! {

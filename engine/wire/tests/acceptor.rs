@@ -21,7 +21,7 @@ const LIMITS: Limits = Limits {
     cod_window_max_ms: 20_000,
     needs_credentials: false,
 };
-const WHO: Identity = Identity { key_id: 17, role: Role::Read };
+const WHO: Identity = Identity { key_id: 17, role: KeyRole::Read };
 
 fn ms(ms: u64) -> Nanos {
     Nanos(ms * 1_000_000)
@@ -99,7 +99,7 @@ fn negotiate_establish_trade_terminate() {
     let mut acceptor = fresh();
     let command = logged(acceptor.on_message(ms(1_001), &negotiate()));
     let Negotiate { uuid, timestamp, .. } = samples::negotiate();
-    let (key_id, role, reserved) = (0, Role::Trade, [0; 7]);
+    let (key_id, role, reserved) = (0, KeyRole::Trade, [0; 7]);
     let body = NegotiateSession { uuid, conn: CONN, timestamp, key_id, role, reserved };
     assert_eq!(command.parse(), Ok(Body::Negotiate(&body)));
     assert_eq!((command.session, command.client_seq), (SessionSlot::NONE, SeqNo(0)));
@@ -119,7 +119,7 @@ fn negotiate_establish_trade_terminate() {
         last_number: ask.last.number,
         keepalive_ms: ask.keepalive_ms,
         cod_type: 0,
-        role: Role::Trade,
+        role: KeyRole::Trade,
         reserved: [0; 2],
         cod_window_ms: 0,
         key_id: 0,
@@ -562,13 +562,13 @@ fn a_spare_connection_is_an_operators_alone() {
     logged(operator.on_message(ms(1_001), &ClientMessage::Negotiate(says_so)));
 
     // Where there are keys, the key decides and nothing else.
-    for role in [Role::Trade, Role::Read, Role::Admin] {
+    for role in [KeyRole::Trade, KeyRole::Read, KeyRole::Admin] {
         let mut acceptor = spare(true);
         let message = ClientMessage::Negotiate(Negotiate { credentials: signed(), ..says_so });
         assert!(matches!(acceptor.on_message(ms(1_001), &message), Verdict::Verify(_)));
         match acceptor.on_verified(Some(Identity { key_id: 17, role })) {
-            Verdict::Log(_) => assert_eq!(role, Role::Admin),
-            verdict => assert!(verdict == Verdict::Close(NO_ROOM) && role != Role::Admin),
+            Verdict::Log(_) => assert_eq!(role, KeyRole::Admin),
+            verdict => assert!(verdict == Verdict::Close(NO_ROOM) && role != KeyRole::Admin),
         }
     }
     let mut silent = spare(false);

@@ -258,7 +258,7 @@ fn answer(acceptor: &mut Acceptor, seen: &mut Seen, is_yes: bool) {
     }
     if seen.verifies {
         seen.verifies = false;
-        let who = Identity { key_id: 9, role: Role::Trade };
+        let who = Identity { key_id: 9, role: KeyRole::Trade };
         match acceptor.on_verified(is_yes.then_some(who)) {
             Verdict::Log(command) => match command.parse().expect("a command with a meaning") {
                 Body::Negotiate(body) => {

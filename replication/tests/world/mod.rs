@@ -8,7 +8,7 @@ use gavel_raft::Role;
 use gavel_replication::memory::{Net, Random};
 use gavel_replication::{ControlRequest, Mutation, rule_of};
 use gavel_types::{LogRecord, NodeId, Term};
-use node::{BOUNDS, Node, Told};
+use node::{Acknowledged, BOUNDS, Node};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -59,7 +59,7 @@ pub(crate) struct World {
     committed: Vec<LogRecord>,
     looked_at: [usize; 4],
     leaders: BTreeMap<Term, usize>,
-    told: Vec<Told>,
+    told: Vec<Acknowledged>,
     /// What ends when.
     mends: Vec<(u64, Mend)>,
     /// Who does not run until then.
@@ -309,8 +309,9 @@ impl World {
         // SAFETY 6: on as many disks as the rule asks for when it is told. A disk may be lost right
         // behind that.
         if self.wiped == 0 {
-            let copies =
-                |told: &Told| self.nodes.iter().filter(|node| node.keeps(&told.record)).count();
+            let copies = |told: &Acknowledged| {
+                self.nodes.iter().filter(|node| node.keeps(&told.record)).count()
+            };
             if let Some(told) = self.told[told..].iter().find(|told| copies(told) < told.disks) {
                 let (index, found, disks) = (told.record.stamp.index, copies(told), told.disks);
                 return Err(format!("record {index} was told, and is on {found} of {disks} disks"));
@@ -373,7 +374,7 @@ impl World {
         if !self.nodes[0].log.starts_with(&self.committed) {
             return Err("something committed is lost".to_owned());
         }
-        for Told { record, exposed, met, promise, .. } in &self.told {
+        for Acknowledged { record, exposed, met, promise, .. } in &self.told {
             let index = record.stamp.index;
             let bound = if *promise == AckRule::Local { BOUNDS.records } else { 0 };
             if *exposed > bound {

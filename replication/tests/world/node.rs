@@ -7,7 +7,8 @@ use gavel_contract::{
     StoreFault, TailArchive, VoteStore,
 };
 use gavel_link::{
-    Lease, LogPosition, Reader, Watermark, WatermarkWriter, Writer, lease, watermark,
+    FlagWriter, Lease, LogPosition, Reader, Watermark, WatermarkWriter, Writer, flag, lease,
+    watermark,
 };
 use gavel_raft::{ConfigAt, DiskId, Incarnation, LogId, TermRun};
 use gavel_replication::memory::{Net, Random, Wire};
@@ -103,7 +104,7 @@ pub(super) struct Process {
     pub(super) replicator: Replicator<Wire, Votes, Archive>,
     ends: SequencerEnds,
     durable: WatermarkWriter,
-    _intake: WatermarkWriter,
+    _intake: FlagWriter,
     release: Watermark,
     lease: Lease,
     standings: [Reader<Standing>; 2],
@@ -145,7 +146,7 @@ pub(super) struct Node {
 
 /// What clients were told.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Told {
+pub(super) struct Acknowledged {
     pub(super) record: LogRecord,
     /// How many records up to it were neither committed nor held then.
     pub(super) exposed: u64,
@@ -258,7 +259,7 @@ impl Node {
         let (stamped, records) = ring();
         let (inputs, from_replicator) = ring();
         let (durable, durable_out) = watermark(at);
-        let (intake, intake_out) = watermark(LogPosition::default());
+        let (intake, intake_out) = flag();
         let at_start = LogPosition { generation: 0, index: self.disk.commit };
         let ((commit, commit_out), (release, release_out)) =
             (watermark(at_start), watermark(at_start));
@@ -367,7 +368,7 @@ impl Node {
     }
 
     /// One cycle of all its agents. False if the process has to start anew.
-    pub(super) fn cycle(&mut self, net: &Net, rate: u64, told: &mut Vec<Told>) -> bool {
+    pub(super) fn cycle(&mut self, net: &Net, rate: u64, told: &mut Vec<Acknowledged>) -> bool {
         let mono = self.stopped_at.take().unwrap_or_else(|| net.clocks(self.id).boot);
         let Some(process) = &mut self.process else { return true };
         process.replicator.duty_cycle(Now { mono, utc: Nanos(0) });
@@ -510,7 +511,7 @@ impl Node {
     }
 
     /// Egress.
-    fn speak(&mut self, net: &Net, told: &mut Vec<Told>) {
+    fn speak(&mut self, net: &Net, told: &mut Vec<Acknowledged>) {
         let may_speak = self.holds_lease(net);
         let Some(process) = &mut self.process else { return };
         process.standings.iter_mut().for_each(|standings| while standings.pop().is_some() {});
@@ -536,7 +537,7 @@ impl Node {
                 index if index <= held => AckRule::Held,
                 _ => AckRule::Local,
             };
-            told.push(Told {
+            told.push(Acknowledged {
                 record: self.log[index as usize - 1],
                 met,
                 exposed: if index > held { index.saturating_sub(commit) } else { 0 },

@@ -5,7 +5,7 @@
 
 use crate::mutation::Mutation;
 use gavel_book::Book;
-use gavel_contract::{BadState, Machine, Outbox, Progress, StateSink, StateSource};
+use gavel_contract::{BadState, Machine, Outbox, StateSink, StateSource, StepResult};
 use gavel_types::{
     Body, CancelReason, Command, Event, LogRecord, Nanos, NewOrder, Qty, Regime, Report,
     ReportBody, SessionSlot, Side, Stamp, SymbolId,
@@ -96,7 +96,7 @@ impl<O: Outbox> Outbox for Leaky<'_, O> {
 }
 
 impl Machine for SimBook {
-    fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> Progress {
+    fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         let progress = match self.mutation {
             None => self.book.apply(record, out),
             Some(Mutation::QuantityLost) => {
@@ -109,17 +109,17 @@ impl Machine for SimBook {
             }
         };
         self.rests =
-            progress == Progress::Done && record.stamp.index.0.is_multiple_of(RESTS_ONE_IN);
-        if self.rests { Progress::Paused } else { progress }
+            progress == StepResult::Done && record.stamp.index.0.is_multiple_of(RESTS_ONE_IN);
+        if self.rests { StepResult::Paused } else { progress }
     }
 
-    fn advance(&mut self, stamp: Stamp, out: &mut impl Outbox) -> Progress {
+    fn advance(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
         self.book.advance(stamp, out)
     }
 
-    fn resume(&mut self, out: &mut impl Outbox) -> Progress {
+    fn resume(&mut self, out: &mut impl Outbox) -> StepResult {
         if core::mem::take(&mut self.rests) {
-            return Progress::Done;
+            return StepResult::Done;
         }
         self.book.resume(out)
     }
@@ -154,7 +154,7 @@ impl Machine for SimBook {
         session: SessionSlot,
         why: CancelReason,
         out: &mut impl Outbox,
-    ) -> Progress {
+    ) -> StepResult {
         self.book.cancel_session(stamp, session, why, out)
     }
 

@@ -16,7 +16,6 @@ use crate::timeline::Happened;
 use gavel_book::Book;
 use gavel_contract::{Agent, Clock, Now, Plan, SegmentNo};
 use gavel_journal::memory::MemoryDisk;
-use gavel_link::LogPosition;
 use gavel_pipeline::snapshot::Plain;
 use gavel_pipeline::{Assembly, Handles, Ports, ShadowNews, assemble};
 use gavel_types::Index;
@@ -216,7 +215,7 @@ impl Node {
             let what = format!("the shadow applied record {at}, and a crash now would keep {sure}");
             return Err(Violation::new("durable", what));
         }
-        let (newest, floor) = (handles.snapshot.read().index, handles.floor.read().index.0);
+        let (newest, floor) = (handles.snapshot.read().index, handles.floor.read().0);
         if newest > self.announced {
             // What was there when the process started was looked at then.
             let is_new = handles.restart.snapshot != Some(newest);
@@ -263,9 +262,7 @@ impl Node {
 
     /// Asks for a snapshot.
     pub fn ask_snapshot(&mut self) {
-        let asked = &mut self.assembly.handles.snapshot_asked;
-        let at = asked.at();
-        asked.raise(LogPosition { index: at.index.next(), ..at });
+        self.assembly.handles.snapshot_asked.add(1);
     }
 
     /// Its fate.
@@ -288,7 +285,7 @@ impl Node {
 
     /// Tells it to stop.
     pub fn stop(&mut self) {
-        self.assembly.handles.stop.raise(LogPosition { generation: 0, index: Index(1) });
+        self.assembly.handles.stop.set(true);
     }
 
     /// Checks the book against itself, and against the oracle, once all that was stamped is applied

@@ -8,7 +8,7 @@ use super::shadow::{Collected, Shadow};
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, LiveOrder};
 use gavel_contract::{
-    BadState, BookPlan, EVENTS_PER_REPORT, Machine, Outbox, Progress, StateSink, StateSource,
+    BadState, BookPlan, EVENTS_PER_REPORT, Machine, Outbox, StateSink, StateSource, StepResult,
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
@@ -144,7 +144,7 @@ impl Pair {
         fast.promise(BURST.max(room));
         let mut progress = self.fast.apply(record, &mut fast);
         let mut turns = 0;
-        while progress == Progress::Paused {
+        while progress == StepResult::Paused {
             met.pauses += 1;
             turns += 1;
             // What was due may have ended: then the record waits for the room of a whole one.
@@ -153,7 +153,7 @@ impl Pair {
         }
         let mut naive = Room::default();
         naive.promise(usize::MAX);
-        assert_eq!(self.naive.apply(record, &mut naive), Progress::Done);
+        assert_eq!(self.naive.apply(record, &mut naive), StepResult::Done);
         let reports = self.agree(&format!("{record:?}"), fast, naive);
         self.remember(record, &reports);
         reports
@@ -180,14 +180,14 @@ impl Pair {
         let mut fast = Room::default();
         fast.promise(gavel_types::limits::BURST.max(room));
         let mut progress = self.fast.advance(stamp, &mut fast);
-        while progress == Progress::Paused {
+        while progress == StepResult::Paused {
             met.pauses += 1;
             fast.promise(room);
             progress = self.fast.resume(&mut fast);
         }
         let mut naive = Room::default();
         naive.promise(usize::MAX);
-        assert_eq!(self.naive.advance(stamp, &mut naive), Progress::Done);
+        assert_eq!(self.naive.advance(stamp, &mut naive), StepResult::Done);
         self.agree("time passes", fast, naive)
     }
 
@@ -202,7 +202,7 @@ impl Pair {
         let mut fast = Room::default();
         fast.promise(room);
         let mut progress = self.fast.cancel_session(stamp, session, why, &mut fast);
-        while progress == Progress::Paused {
+        while progress == StepResult::Paused {
             met.pauses += 1;
             fast.promise(room);
             progress = self.fast.resume(&mut fast);
@@ -210,7 +210,7 @@ impl Pair {
         let mut naive = Room::default();
         naive.promise(usize::MAX);
         let done = self.naive.cancel_session(stamp, session, why, &mut naive);
-        assert_eq!(done, Progress::Done);
+        assert_eq!(done, StepResult::Done);
         self.agree("the end of a session", fast, naive)
     }
 

@@ -60,7 +60,7 @@ fn run(book: &mut ReferenceBook, order: &NewOrder) -> Vec<Report> {
     let mut out = All(Vec::new());
     let command = Command::new_order(SessionSlot(0), SeqNo(1), order);
     let record = LogRecord { stamp: book.stamp, command };
-    assert_eq!(book.apply(&record, &mut out), Progress::Done);
+    assert_eq!(book.apply(&record, &mut out), StepResult::Done);
     book.verify();
     out.0
 }
@@ -113,7 +113,7 @@ fn a_record_of_an_unknown_kind_only_moves_the_time() {
     let command = Command { kind: 200, ..Command::tick() };
     let stamp = Stamp { time: Nanos(5), ..book.stamp };
     let mut out = All(Vec::new());
-    assert_eq!(book.apply(&LogRecord { stamp, command }, &mut out), Progress::Done);
+    assert_eq!(book.apply(&LogRecord { stamp, command }, &mut out), StepResult::Done);
     assert!(matches!(out.0[0].parse(), Ok(ReportBody::Canceled(_))), "{:?}", out.0);
     assert_eq!(out.0.len(), 1);
 }

@@ -6,7 +6,7 @@ use super::*;
 use crate::ended::EndedRow;
 use crate::orders::{Slot, flag};
 use crate::testing::limit;
-use gavel_contract::{BookPlan, Machine, Outbox, Progress, SymbolSpec};
+use gavel_contract::{BookPlan, Machine, Outbox, StepResult, SymbolSpec};
 use gavel_types::limits::BURST;
 use gavel_types::{
     BandAction, CancelOrder, Command, DefineSymbol, Index, Kill, KillAction, KillScope, LogRecord,
@@ -88,7 +88,7 @@ impl Desk {
         let stamp = Stamp { index: Index(self.index), term: Term(1), time };
         let mut out = Heap::default();
         let progress = self.book.apply(&LogRecord { stamp, command }, &mut out);
-        assert_eq!(progress, Progress::Done);
+        assert_eq!(progress, StepResult::Done);
         out.0
     }
 

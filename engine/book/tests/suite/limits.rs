@@ -169,7 +169,7 @@ fn what_is_due_leaves_room_for_the_record<M: Subject>() {
         let record = LogRecord { stamp, command: market_data(0, 1, 64) };
         let mut out = Slots { reports: Vec::new(), free: burst };
         let mut progress = venue.machine.apply(&record, &mut out);
-        while progress == gavel_contract::Progress::Paused {
+        while progress == gavel_contract::StepResult::Paused {
             out.free = burst;
             progress = venue.machine.resume(&mut out);
         }

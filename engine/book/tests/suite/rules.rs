@@ -20,7 +20,7 @@ mod steering;
 mod stops;
 
 use crate::support::{Held, Left, Subject, both as examples, limit};
-use gavel_contract::{BookPlan, Conventions, Outbox, Progress, SymbolSpec};
+use gavel_contract::{BookPlan, Conventions, Outbox, StepResult, SymbolSpec};
 use gavel_types::limits::BURST;
 use gavel_types::*;
 
@@ -112,7 +112,7 @@ impl<M: Subject> Desk<M> {
         let mut out = Out { reports: Vec::new(), free: BURST };
         let mut progress = self.machine.apply(&record, &mut out);
         let mut turns = 0;
-        while progress == Progress::Paused {
+        while progress == StepResult::Paused {
             turns += 1;
             // A burst is promised to a record that begins, and sooner or later to one that goes on;
             // until then it has the least there is.

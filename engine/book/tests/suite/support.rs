@@ -4,7 +4,7 @@
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, LiveOrder};
 use gavel_contract::{
-    BadState, BookPlan, Machine, Outbox, Progress, StateSink, StateSource, SymbolSpec,
+    BadState, BookPlan, Machine, Outbox, StateSink, StateSource, StepResult, SymbolSpec,
 };
 use gavel_types::limits::BURST;
 use gavel_types::*;
@@ -193,7 +193,7 @@ impl<M: Subject> Venue<M> {
         &mut self,
         free: usize,
         is_mass: bool,
-        begin: impl FnOnce(&mut M, Stamp, &mut Slots) -> Progress,
+        begin: impl FnOnce(&mut M, Stamp, &mut Slots) -> StepResult,
     ) -> Vec<Report> {
         self.index += 1;
         let time = Nanos(1_000 * self.index);
@@ -201,7 +201,7 @@ impl<M: Subject> Venue<M> {
         let mut out = Slots { reports: Vec::new(), free };
         let mut progress = begin(&mut self.machine, stamp, &mut out);
         let (mut before, mut idle_turns) = (0, 0);
-        while progress == Progress::Paused {
+        while progress == StepResult::Paused {
             // A mass cancel may also have looked at enough orders for one turn.
             assert!(out.free < 2 || is_mass, "a machine pauses when the next step has no room");
             idle_turns = if out.reports.len() > before { 0 } else { idle_turns + 1 };

@@ -1,11 +1,11 @@
 //! Lives of one log: a start, a journal, a tail that frees segments, an end.
 
-use gavel_contract::{Agent, JournalPlan, LogStore, Now};
+use gavel_contract::{Agent, JournalPlan, LogStore, Now, SegmentNo};
 use gavel_io::faults::{Failed, Failpoints, Failure};
 use gavel_io::storage::{DurableMode, LogDirectory, StoreOptions};
 use gavel_journal::recovery::{self, LogPoint, Recovered, Refusal};
 use gavel_journal::{Journal, JournalLinks, Tail};
-use gavel_link::{LogPosition, WatermarkWriter, ring, watermark};
+use gavel_link::{CounterWriter, LogPosition, counter, flag, ring, watermark};
 use gavel_types::{Command, Index, LogRecord, Nanos, SeqNo, SessionSlot, Stamp, Term};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -116,8 +116,8 @@ impl World {
         let tail = Tail::new(reader, PLAN.segment_bytes, newest);
         let (records_in, records) = ring(1_024);
         let (durable_in, durable) = watermark(LogPosition::default());
-        let (intake, _) = watermark(LogPosition::default());
-        let (floor_in, floor) = watermark(LogPosition::default());
+        let (intake, _) = flag();
+        let (floor_in, floor) = counter();
         let links =
             JournalLinks { records, commit: durable.clone(), floor, durable: durable_in, intake };
         let start = found.start(incarnation).unwrap();
@@ -218,8 +218,7 @@ impl World {
             self.points.push(point);
             let surplus = self.points.len().saturating_sub(2);
             self.points.drain(..surplus);
-            let index = Index(self.points[0].end.segment.0);
-            life.floor.raise(LogPosition { generation: 0, index });
+            life.floor.raise(self.points[0].end.segment);
         }
         Ok(())
     }
@@ -230,7 +229,7 @@ struct Life<S: LogStore> {
     journal: Journal<S>,
     records: gavel_link::Writer<LogRecord>,
     durable: gavel_link::Watermark,
-    floor: WatermarkWriter,
+    floor: CounterWriter<SegmentNo>,
     tail: Tail<gavel_io::storage::TailingReader>,
     mono: Nanos,
 }

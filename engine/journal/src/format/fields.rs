@@ -40,7 +40,7 @@ pub struct BlockFields {
     pub kind: BlockKind,
     /// Of all its records.
     pub term: Term,
-    /// Of its first record; of the next one if it has none (behind a turn, as it says).
+    /// Of its first record; of the next one if it has none (behind a truncation, as it says).
     pub first_index: Index,
     /// Records.
     pub count: u32,
@@ -113,7 +113,7 @@ impl BlockHeader {
     /// The values, if they hold together. (The CRC is good: if they do not, whoever wrote them was
     /// wrong.)
     pub(crate) fn fields(&self) -> Option<BlockFields> {
-        let kinds = [BlockKind::Data, BlockKind::Seal, BlockKind::Turn];
+        let kinds = [BlockKind::Data, BlockKind::Seal, BlockKind::Truncation];
         let kind = kinds.into_iter().find(|k| k.code() == self.kind)?;
         let fields = BlockFields {
             name: BlockName {
@@ -148,9 +148,9 @@ impl BlockFields {
         let records = match self.kind {
             BlockKind::Data => self.count > 0,
             BlockKind::Seal => self.count == 0 && self.payload_bytes == 0,
-            BlockKind::Turn => {
-                let is_turned = self.durable.position.generation > 0;
-                self.count == 0 && self.payload_bytes as usize == TRUNCATION_BYTES && is_turned
+            BlockKind::Truncation => {
+                let is_truncated = self.durable.position.generation > 0;
+                self.count == 0 && self.payload_bytes as usize == TRUNCATION_BYTES && is_truncated
             }
         };
         let last = self.first_index.0.checked_add(u64::from(self.count));

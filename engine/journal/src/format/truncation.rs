@@ -1,8 +1,8 @@
-//! A turn: the log goes on from another place than its end.
+//! A truncation: the log goes on from another place than its end.
 //!
 //! ```text
-//! blocks ... 90 | 91..100 | turn to 80 | 81..85 | ...      the log: ... 80, 81..85
-//! blocks ... 90 | turn to 500, behind a snapshot | 501 ... the log: the snapshot, 501 ...
+//! blocks ... 90 | 91..100 | truncation to 80 | 81..85 | ...      the log: ... 80, 81..85
+//! blocks ... 90 | truncation to 500, behind a snapshot | 501 ... the log: the snapshot, 501 ...
 //! ```
 //!
 //! A member of a cluster cuts off what its leader contradicts, goes on behind a snapshot that it
@@ -10,14 +10,14 @@
 //! which the header names the record that is the last one now and raises the generation
 //! (SAFETY 1, 3).
 //!
-//! Inputs -> outputs: [`TruncationFields`] <-> the bytes that a turn's block holds.
-//! Not here: when a log turns; what is durable then (journal.rs).
+//! Inputs -> outputs: [`TruncationFields`] <-> the bytes that a truncation's block holds.
+//! Not here: when a log is truncated; what is durable then (journal.rs).
 
 use gavel_types::{Index, LogId, Term};
 use zerocopy::little_endian::U64;
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 
-/// What a turn says besides its header.
+/// What a truncation says besides its header.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TruncationFields {
     /// What the log held, as far as anybody may have been told, reached up to here at most; the
@@ -27,7 +27,7 @@ pub struct TruncationFields {
     pub behind_snapshot: bool,
 }
 
-/// Bytes of a turn behind its header.
+/// Bytes of a truncation behind its header.
 #[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
 #[repr(C)]
 pub(crate) struct TruncationBytes {

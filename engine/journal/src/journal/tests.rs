@@ -4,7 +4,7 @@ use super::{Journal, JournalCounts, JournalLinks, JournalStart};
 use crate::memory::{MemoryDisk, Pace};
 use crate::tests::{MS, Rig, plan, record, records_of, scan_all};
 use gavel_contract::{Agent, JournalPlan, SegmentNo, StoreFaultKind};
-use gavel_link::{LogPosition, ring, watermark};
+use gavel_link::{Counter, LogPosition, counter, flag, ring, watermark};
 use gavel_types::{Index, Nanos, Stamp, Term};
 
 /// A rig whose first two segments are there.
@@ -233,7 +233,7 @@ fn a_full_disk_stops_intake_when_the_last_segment_is_full_and_not_before() {
     // Both segments were used to the end.
     assert_eq!(rig.journal.counts().bytes, 2 * 64 * 1_024);
     assert_eq!(rig.durable_index(), next - 1, "what was taken is durable");
-    assert_eq!((rig.intake.read().index, rig.journal.counts().stops), (Index(1), 1));
+    assert_eq!((rig.intake.changes(), rig.journal.counts().stops), (1, 1));
     assert_eq!(rig.journal.fault(), None);
     rig.push(&records_of(next, 10));
     rig.cycle(0);
@@ -242,14 +242,14 @@ fn a_full_disk_stops_intake_when_the_last_segment_is_full_and_not_before() {
     for _ in 0..10 {
         rig.cycle(20 * MS);
         assert_eq!(rig.disk.pending(), 1, "asked again");
-        assert_eq!(rig.intake.read().index, Index(1), "and still stopped");
+        assert_eq!(rig.intake.changes(), 1, "and still stopped");
         rig.settle();
     }
     assert_eq!(rig.durable_index(), next - 1);
     rig.disk.set_full(0);
     rig.cycle(20 * MS);
     rig.settle();
-    assert_eq!(rig.intake.read().index, Index(2), "open");
+    assert_eq!(rig.intake.changes(), 2, "open");
     assert_eq!(rig.durable_index(), next + 9);
     assert_eq!(read_back(&rig), next as usize + 9);
 }
@@ -280,7 +280,7 @@ fn a_disk_that_is_full_for_a_while_is_not_noticed_while_there_is_room() {
         rig.cycle(20 * MS);
     }
     rig.settle();
-    assert_eq!((rig.durable_index(), rig.intake.read().index), (5, Index(0)));
+    assert_eq!((rig.durable_index(), rig.intake.changes()), (5, 0));
     assert_eq!(rig.disk.bytes(SegmentNo(2)).len(), 64 * 1_024);
 }
 
@@ -309,12 +309,12 @@ fn a_block_that_finds_no_room_stops_intake_and_is_written_when_there_is() {
         rig.cycle(MS);
         assert_eq!(rig.disk.pending(), 1, "that one, and no other");
         rig.settle();
-        assert_eq!((rig.durable_index(), rig.intake.read().index), (2, Index(1)));
+        assert_eq!((rig.durable_index(), rig.intake.changes()), (2, 1));
         assert_eq!(read_back(&rig), 2, "a crash now loses nothing that was acknowledged");
     }
     rig.cycle(20 * MS);
     rig.settle();
-    assert_eq!((rig.durable_index(), rig.intake.read().index), (15, Index(2)));
+    assert_eq!((rig.durable_index(), rig.intake.changes()), (15, 2));
     assert_eq!((read_back(&rig), rig.journal.counts().stops), (15, 1));
     assert_eq!(rig.journal.fault(), None);
 }
@@ -371,7 +371,7 @@ fn a_generation_is_kept() {
 fn commit_as_known_is_in_the_block() {
     let (mut commit, commit_reader) = watermark(LogPosition::default());
     let (durable, _) = watermark(LogPosition::default());
-    let (intake, _) = watermark(LogPosition::default());
+    let (intake, _) = flag();
     let (mut writer, records) = ring(16);
     let disk = MemoryDisk::new(plan().segment_bytes);
     disk.set_pace(Pace::AtOnce);
@@ -423,12 +423,12 @@ fn a_plan_that_does_not_fit_the_store_is_a_bug() {
     let large = JournalPlan { block_bytes_max: 64 * 1_024, ..plan() };
     let (_, records) = ring(16);
     let (durable, commit) = watermark(LogPosition::default());
-    let (intake, _) = watermark(LogPosition::default());
+    let (intake, _) = flag();
     let links = JournalLinks { records, commit, durable, intake, floor: no_floor() };
     let _ = Journal::new(&large, disk.store(1, 4_096), JournalStart::empty(1), links);
 }
 
 /// Nothing is given up.
-fn no_floor() -> gavel_link::Watermark {
-    watermark(LogPosition::default()).1
+fn no_floor() -> Counter<SegmentNo> {
+    counter().1
 }

@@ -86,8 +86,8 @@ impl LogPoint {
         if fields.chain != self.chain {
             return Err(Breach::Chain);
         }
-        if fields.kind == BlockKind::Turn {
-            self.turn(fields, payload, visit)?;
+        if fields.kind == BlockKind::Truncation {
+            self.truncate(fields, payload, visit)?;
             self.pass(place, fields);
             visit(Step::Decided(self.commit));
             return Ok(());
@@ -115,9 +115,9 @@ impl LogPoint {
         Ok(())
     }
 
-    /// The log goes on from where a turn says. A truncation lowers the durable mark: the generation
+    /// The log goes on from where a truncation says. A truncation lowers the durable mark: the generation
     /// compares first (SAFETY 1, 3).
-    fn turn(
+    fn truncate(
         &mut self,
         fields: &BlockFields,
         payload: &[u8],
@@ -138,7 +138,7 @@ impl LogPoint {
         let index = Index(fields.first_index.0 - 1);
         self.last = Stamp { index, term: fields.term, time: fields.time_base };
         self.floor = floor;
-        visit(Step::Turn { last: self.last, behind_snapshot });
+        visit(Step::Truncation { last: self.last, behind_snapshot });
         Ok(())
     }
 

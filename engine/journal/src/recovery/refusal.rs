@@ -99,15 +99,15 @@ pub enum Breach {
         /// Its length.
         bytes: usize,
     },
-    /// It turns the log, and does not raise the generation.
+    /// It truncates the log, and does not raise the generation.
     Generation {
         /// The generation before.
         before: u32,
         /// Its own.
         found: u32,
     },
-    /// It turns the log, as only those of a cluster's members do.
-    Turned,
+    /// It truncates the log, as only those of a cluster's members do.
+    Truncated,
     /// Its bytes make no record.
     Record {
         /// The record that cannot be read.
@@ -315,10 +315,10 @@ impl Display for Breach {
                 write!(f, "a record's time is {found} ns after one of {before} ns")
             }
             Self::Generation { before, found } => {
-                write!(f, "it turns the log from generation {before} to {found}")
+                write!(f, "it truncates the log from generation {before} to {found}")
             }
-            Self::Turned => {
-                f.write_str("it turns the log, as only the log of a cluster's member does")
+            Self::Truncated => {
+                f.write_str("it truncates the log, as only the log of a cluster's member does")
             }
             Self::Length { bytes } => write!(f, "its {bytes} bytes reach beyond the segment"),
             Self::Record { index } => write!(f, "the bytes at index {index} make no record"),

@@ -5,7 +5,9 @@ use crate::format::{BlockFields, BlockName, CHAIN_ORIGIN, DurableMark, UNIT_BYTE
 use crate::memory::{MemoryDisk, MemoryStore, Random};
 use crate::{Journal, JournalLinks, JournalStart, LogPoint, Recovered, Refusal, recovery};
 use gavel_contract::{Agent, JournalPlan, Now, SegmentNo};
-use gavel_link::{LogPosition, Watermark, WatermarkWriter, Writer, ring, watermark};
+use gavel_link::{
+    CounterWriter, Flag, LogPosition, Watermark, Writer, counter, flag, ring, watermark,
+};
 use gavel_types::{Command, Index, LogRecord, Nanos, SeqNo, SessionSlot, Stamp, Term};
 
 pub(crate) const MS: u64 = 1_000_000;
@@ -202,8 +204,8 @@ pub(crate) struct Rig {
     pub(crate) disk: MemoryDisk,
     pub(crate) ring: Writer<LogRecord>,
     pub(crate) durable: Watermark,
-    pub(crate) intake: Watermark,
-    pub(crate) floor: WatermarkWriter,
+    pub(crate) intake: Flag,
+    pub(crate) floor: CounterWriter<SegmentNo>,
     pub(crate) mono: Nanos,
 }
 
@@ -211,8 +213,8 @@ impl Rig {
     pub(crate) fn new(plan: &JournalPlan, disk: &MemoryDisk, start: JournalStart) -> Self {
         let (ring, records) = ring(1_024);
         let (durable_writer, durable) = watermark(LogPosition::default());
-        let (intake_writer, intake) = watermark(LogPosition::default());
-        let (floor, floor_reader) = watermark(LogPosition::default());
+        let (intake_writer, intake) = flag();
+        let (floor, floor_reader) = counter();
         let links = JournalLinks {
             floor: floor_reader,
             records,

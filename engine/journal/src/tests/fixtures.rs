@@ -80,24 +80,24 @@ fn cases() -> Vec<Case> {
     gone_on.settle();
     cases.push(case("gone_on_after_a_cut", &gone_on.disk));
     cases.push(recycled());
-    cases.push(Case { version: 2, ..case("turned", &turned().disk) });
+    cases.push(Case { version: 2, ..case("turned", &truncated().disk) });
     cases.push(Case { version: 2, ..case("mended", &mended().disk) });
     cases
 }
 
 /// Seven records, cut to four, two more; and then on behind a snapshot.
-fn turned() -> Rig {
+fn truncated() -> Rig {
     let left = written(&[3, 4]).disk.crash(0);
     let found = scan_from(&left, SEGMENT, &LogPoint::ORIGIN).expect("a log that is served").0;
     let mut rig = Rig::new(&PLAN, &left, found.start(2).expect("a new start"));
-    let (mut turns, reader) = gavel_link::ring(4);
-    rig.journal.follow_turns(reader);
+    let (mut truncations, reader) = gavel_link::ring(4);
+    rig.journal.follow_truncations(reader);
     let last = records_of(4, 1)[0].stamp;
-    turns.push(LogTruncation { after_records: 0, last, behind_snapshot: false });
+    truncations.push(LogTruncation { after_records: 0, last, behind_snapshot: false });
     rig.push(&records_of(5, 2));
     rig.settle();
     let last = records_of(90, 1)[0].stamp;
-    turns.push(LogTruncation { after_records: 2, last, behind_snapshot: true });
+    truncations.push(LogTruncation { after_records: 2, last, behind_snapshot: true });
     rig.push(&records_of(91, 1));
     rig.settle();
     rig
@@ -143,8 +143,10 @@ impl Case {
             scan_member(&mut self.disk.reader(), SEGMENT, &self.from, &vouched, &mut |step| {
                 match step {
                     Step::Record(record) => records.push(*record),
-                    Step::Turn { behind_snapshot: true, .. } => records.clear(),
-                    Step::Turn { last, .. } => records.retain(|r| r.stamp.index <= last.index),
+                    Step::Truncation { behind_snapshot: true, .. } => records.clear(),
+                    Step::Truncation { last, .. } => {
+                        records.retain(|r| r.stamp.index <= last.index)
+                    }
                     Step::Decided(_) => {}
                 }
             });

@@ -1,4 +1,4 @@
-//! Logs that turn, and logs that are damaged: what a member of a cluster finds at its next start.
+//! Truncated logs, and logs that are damaged: what a member of a cluster finds at its next start.
 
 use super::{MS, Placed, plan, record};
 use crate::format::{DurableMark, LogId, Probe, UNIT_BYTES, probe};
@@ -6,7 +6,7 @@ use crate::memory::{MemoryDisk, MemoryStore, Pace, Random};
 use crate::recovery::{Breach, Corruption, Damaged, Refusal, Step, scan, scan_member};
 use crate::{Journal, JournalLinks, JournalStart, LogPoint, LogTruncation, Recovered};
 use gavel_contract::{Agent, Now, SegmentNo};
-use gavel_link::{LogPosition, Watermark, Writer, ring, watermark};
+use gavel_link::{LogPosition, Watermark, Writer, counter, flag, ring, watermark};
 use gavel_types::{Index, LogRecord, Nanos, Stamp, Term};
 
 /// A member's journal, and the log as its owner sees it.
@@ -14,7 +14,7 @@ struct Member {
     journal: Journal<MemoryStore>,
     disk: MemoryDisk,
     ring: Writer<LogRecord>,
-    turns: Writer<LogTruncation>,
+    truncations: Writer<LogTruncation>,
     durable: Watermark,
     pushed: u64,
     generation: u32,
@@ -31,19 +31,19 @@ fn stamp(index: u64, term: u64) -> Stamp {
 impl Member {
     fn new(disk: &MemoryDisk, start: JournalStart, log: Vec<LogRecord>) -> Self {
         let (ring, records) = ring(4_096);
-        let (turns, turns_reader) = gavel_link::ring(64);
+        let (truncations, truncations_reader) = gavel_link::ring(64);
         let (durable_writer, durable) = watermark(LogPosition::default());
-        let (intake, _) = watermark(LogPosition::default());
-        let (_, floor) = watermark(LogPosition::default());
+        let (intake, _) = flag();
+        let (_, floor) = counter();
         let commit = durable.clone();
         let links = JournalLinks { records, commit, floor, durable: durable_writer, intake };
         let store = disk.store(plan().blocks_in_flight_max + 1, plan().block_bytes_max);
         let generation = start.durable.generation;
         let base = start.last.index.0 - log.len() as u64;
         let mut journal = Journal::new(&plan(), store, start, links);
-        journal.follow_turns(turns_reader);
+        journal.follow_truncations(truncations_reader);
         let (disk, mono) = (disk.clone(), Nanos(0));
-        Self { journal, disk, ring, turns, durable, pushed: 0, generation, log, base, mono }
+        Self { journal, disk, ring, truncations, durable, pushed: 0, generation, log, base, mono }
     }
 
     fn fresh() -> Self {
@@ -67,7 +67,11 @@ impl Member {
     fn cut(&mut self, keep: u64) {
         self.log.truncate((keep - self.base) as usize);
         let last = self.last();
-        self.turns.push(LogTruncation { after_records: self.pushed, last, behind_snapshot: false });
+        self.truncations.push(LogTruncation {
+            after_records: self.pushed,
+            last,
+            behind_snapshot: false,
+        });
         self.generation += 1;
     }
 
@@ -75,7 +79,11 @@ impl Member {
         let last = stamp(index, term);
         self.log.clear();
         self.base = index;
-        self.turns.push(LogTruncation { after_records: self.pushed, last, behind_snapshot: true });
+        self.truncations.push(LogTruncation {
+            after_records: self.pushed,
+            last,
+            behind_snapshot: true,
+        });
         self.generation += 1;
     }
 
@@ -106,8 +114,10 @@ fn read(disk: &MemoryDisk, vouched: &DurableMark) -> Result<(Recovered, Log), Re
             vouched,
             &mut |step| match step {
                 Step::Record(record) => log.push(*record),
-                Step::Turn { behind_snapshot: true, .. } => log.clear(),
-                Step::Turn { last, .. } => log.retain(|record| record.stamp.index <= last.index),
+                Step::Truncation { behind_snapshot: true, .. } => log.clear(),
+                Step::Truncation { last, .. } => {
+                    log.retain(|record| record.stamp.index <= last.index)
+                }
                 Step::Decided(_) => {}
             },
         )?;
@@ -191,14 +201,14 @@ fn a_log_goes_on_behind_a_snapshot() {
 }
 
 #[test]
-fn the_log_of_a_single_node_never_turns() {
+fn the_log_of_a_single_node_is_never_truncated() {
     let mut member = Member::fresh();
     member.push(4, 1);
     member.cut(2);
     member.settle();
     let bytes = plan().segment_bytes;
     let refusal = scan(&mut member.disk.reader(), bytes, &LogPoint::ORIGIN, &mut |_| ());
-    let Err(Refusal::Broken { breach: Breach::Turned, .. }) = refusal else {
+    let Err(Refusal::Broken { breach: Breach::Truncated, .. }) = refusal else {
         panic!("{refusal:?}");
     };
 }
@@ -338,11 +348,11 @@ fn a_mend_that_is_torn_leaves_the_damage_in_sight() {
         let (damage, found, log) = damaged(&member.disk, &DurableMark::default());
         let start = found.start_unsure(2, damage.floor.expect("it is told")).expect("a start");
         let mut mended = Member::new(&member.disk, start, log);
-        // The segment is made ready, and the turn is on its way.
+        // The segment is made ready, and the truncation is on its way.
         mended.cycle(0);
         mended.disk.complete_next();
         mended.cycle(0);
-        assert_eq!(mended.disk.pending(), 2, "a turn, and the segment behind");
+        assert_eq!(mended.disk.pending(), 2, "a truncation, and the segment behind");
         let left = mended.disk.crash(seed);
         let (found, log) = read(&left, &DurableMark::default()).expect("it is served");
         let floor = found.damaged.map_or(Some(found.floor), |damage| damage.floor);

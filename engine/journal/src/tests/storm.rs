@@ -6,7 +6,6 @@ use crate::memory::{MemoryDisk, MemoryReader, Random};
 use crate::tests::{record, scan_from};
 use crate::{JournalStart, LogPoint, Mutation, Refusal, Tail};
 use gavel_contract::{JournalPlan, LogReader, SegmentNo};
-use gavel_link::LogPosition;
 use gavel_types::{Index, LogRecord, Nanos, Stamp, Term};
 
 /// What a storm plants.
@@ -107,8 +106,7 @@ impl Storm {
             self.points.push(tail.point());
             let surplus = self.points.len().saturating_sub(2);
             self.points.drain(..surplus);
-            let index = Index(self.points[0].end.segment.0);
-            rig.floor.raise(LogPosition { generation: 0, index });
+            rig.floor.raise(self.points[0].end.segment);
         }
         Ok(())
     }

@@ -244,7 +244,7 @@ where
     )?;
     let Loaded { machine, restart, .. } = loaded;
     let start = log.start(incarnation)?;
-    // The journal begins with a turn that says so if the log is unsure.
+    // The journal begins with a truncation that says so if the log is unsure.
     let generation = start.durable.generation + u32::from(start.is_mended);
     egress.restore_runs(machine.term_runs());
     let base = points.first().map_or(loaded.point.last, |point| point.last);
@@ -254,7 +254,8 @@ where
     let found = MemberFound::new(opening, &machine, &log, (base, snapshot), rim.vote, generation);
 
     let MemberLog { recovered, commit, applied, tail, .. } = log;
-    let MemberWires { sequencer, turns, marks, must_restart, replicator, supply, .. } = member;
+    let MemberWires { sequencer, truncations, marks, must_restart, replicator, supply, .. } =
+        member;
     let MemberWires { snapshots, control, .. } = member;
     let snapshot_rim = SnapshotRim {
         ports: (rim.files, rim.codec),
@@ -282,7 +283,7 @@ where
     let midnight = midnight(clock.now().utc);
     let state = Found { machine, restart, recovered, start, applied, midnight };
     let mut assembly = put_together(plan, new_machine, ports, sequencer, rest, state);
-    assembly.journal.follow_turns(turns);
+    assembly.journal.follow_truncations(truncations);
     assembly.journal.tell_marks(marks.0);
     let bytes = limits.tail_max * size_of::<LogRecord>();
     assembly.handles.memory.push(MemoryLine { what: "records to be decided", bytes });

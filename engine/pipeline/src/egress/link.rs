@@ -7,7 +7,7 @@
 //! pages of stored reports.
 
 use super::window::{Cursor, Windows, frame_length};
-use crate::fetch::{Flow, Page};
+use crate::stored_pages::{Flow, Page};
 use alloc::boxed::Box;
 use gavel_contract::{Deadline, Egress as Port, Sent};
 use gavel_types::{ConnId, Nanos, ReportNo, SessionSlot, SessionUuid, TerminationCode};

@@ -8,7 +8,7 @@
 
 use super::link::{Announce, LinkState, Pumped};
 use super::{Egress, HOLD_NS};
-use crate::fetch::{Answer, Fetch, Fetched, Flow, PAGE_BYTES, Page};
+use crate::stored_pages::{Answer, Fetch, Fetched, Flow, PAGE_BYTES, Page};
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;

@@ -2,9 +2,9 @@
 //! whatever falls out of the windows meanwhile.
 
 use super::*;
-use crate::fetch::{Answer, Fetch, Fetched};
 use crate::shadow::store::{Found, ReportStore};
 use crate::snapshot::Plain;
+use crate::stored_pages::{Answer, Fetch, Fetched};
 use crate::testing::{plan, report, sessions, uuid};
 use gavel_contract::{Deadline, Sent};
 use gavel_journal::memory::{MemoryDisk, MemoryFiles, Random};

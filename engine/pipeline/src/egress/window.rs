@@ -16,7 +16,7 @@
 //! Limits: the pool; a frame is at most `frame_bytes_max`.
 //! Not here: what a frame says, beyond the length in its first four bytes (SOFH).
 
-use crate::fetch::Page;
+use crate::stored_pages::Page;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::RetransmitPlan;

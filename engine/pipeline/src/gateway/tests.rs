@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::testing::Net;
-use gavel_link::{LogPosition, ring, watermark};
+use gavel_link::{flag, ring};
 use gavel_types::{MarketDataQuery, MdReqId, SeqNo, SessionSlot, SymbolId};
 use gavel_wire::client::{LastReport, encode_market_data};
 
@@ -24,8 +24,8 @@ impl Bench {
             requests: to_egress,
             events: from_egress,
             authenticator: None,
-            intake: watermark(LogPosition::default()).1,
-            stop: watermark(LogPosition::default()).1,
+            intake: flag().1,
+            stop: flag().1,
             standing: None,
         };
         let net = Net::default();

@@ -34,7 +34,7 @@ impl<P: Ingress> Gateway<P> {
 
     /// Follows the journal's word on whether there is room for more.
     pub(super) fn follow_intake(&mut self, now: Nanos) {
-        let stopped = self.links.intake.read().index.0 % 2 == 1;
+        let stopped = self.links.intake.is_set();
         if stopped == self.intake_stopped || !self.links.requests.has_room(1) {
             return;
         }

@@ -78,7 +78,7 @@ struct Reading<'a, M, O> {
     newest_max: usize,
     configs: Vec<ConfigAt>,
     refusal: Option<StartRefusal>,
-    /// A turn takes back what is decided, or speaks of a snapshot that is not here.
+    /// A truncation takes back what is decided, or speaks of a snapshot that is not here.
     is_broken: bool,
 }
 
@@ -93,7 +93,7 @@ impl<M: Machine, O: Outbox> Reading<'_, M, O> {
                 self.newest.push_back(*record);
                 self.configs.extend(config_of(record));
             }
-            Step::Turn { last, behind_snapshot } => {
+            Step::Truncation { last, behind_snapshot } => {
                 self.is_broken |= behind_snapshot || last.index < self.applied.index;
                 let kept = last.index.0.saturating_sub(self.applied.index.0);
                 self.tail.truncate(kept as usize);
@@ -163,7 +163,7 @@ impl<M: Machine> Loaded<M> {
         reading.batch.finish(reading.machine, reading.out);
         let Reading { applied, given, tail, newest, configs, refusal, is_broken, .. } = reading;
         if is_broken {
-            let breach = Breach::Turned;
+            let breach = Breach::Truncated;
             return Err(Refusal::Broken { place: recovered.end, breach }.into());
         }
         if let Some(refusal) = refusal {

@@ -2,14 +2,14 @@
 //!
 //! | the log from the newest snapshot on     | that snapshot | then                        |
 //! |-----------------------------------------|---------------|-----------------------------|
-//! | ends with a turn behind a snapshot      | came          | is the newest               |
-//! | ends with a turn behind a snapshot      | is not there  | refused, as a hole is       |
+//! | ends with a truncation behind a snapshot      | came          | is the newest               |
+//! | ends with a truncation behind a snapshot      | is not there  | refused, as a hole is       |
 //! | ends otherwise                          | anything      | left: the rest is fetched   |
 //!
 //! Inputs -> outputs: files, a log -> the files, with one snapshot in the place of the older ones.
 //! Invariants: nothing is changed unless the log says that the snapshot stands for what is before.
 //! Limits: the log behind the newest snapshot is read once more, and only if something came.
-//! Not here: what comes, and when a log turns (replication).
+//! Not here: what comes, and when a log is truncated (replication).
 
 use super::{StartRefusal, Vouched};
 use crate::snapshot;
@@ -40,7 +40,9 @@ pub(crate) fn take_received(
     let mark = vote.map_or(DurableMark::default(), |vote| vote.mark);
     let mut behind = None;
     let read = scan_member(log, plan.journal.segment_bytes, &from, &mark, &mut |step| match step {
-        Step::Turn { last, behind_snapshot } => behind = behind_snapshot.then_some(last.index),
+        Step::Truncation { last, behind_snapshot } => {
+            behind = behind_snapshot.then_some(last.index)
+        }
         Step::Record(_) => behind = None,
         Step::Decided(_) => {}
     });

@@ -16,7 +16,7 @@
 //! wait for a release for ever.
 //!
 //! Inputs -> outputs: as the single node's sequencer, and what the replicator says, in log order
-//! (SAFETY 5) -> records for the journal, the executor and the replicator; turns of the log; how
+//! (SAFETY 5) -> records for the journal, the executor and the replicator; truncations of the log; how
 //! far it is decided.
 //! Invariants: a record reaches the executor only if this node leads, or once `commit` has passed
 //! it; `commit` counts only once all that was said before it was taken, or it would speak of
@@ -44,7 +44,7 @@ pub struct MemberLinks {
     /// To and from the replicator.
     pub replicator: SequencerEnds,
     /// To the journal: where the log goes on from another place than its end.
-    pub turns: Writer<LogTruncation>,
+    pub truncations: Writer<LogTruncation>,
     /// To egress: the first record of each term, before the executor has it.
     pub runs: Writer<TermRun>,
     /// How far the log is decided, in its generation: `commit`, as ordered with the records.
@@ -222,7 +222,7 @@ impl Member {
     fn has_room(&self, log: &Sequencer) -> bool {
         log.links.journal.has_room(1)
             && self.links.replicator.records.has_room(1)
-            && self.links.turns.has_room(1)
+            && self.links.truncations.has_room(1)
             && self.tail.len() < self.limits.tail_max
     }
 
@@ -252,8 +252,9 @@ impl Member {
         self.tail.truncate((keep.0 - self.given.index.0) as usize);
         let last = self.tail.back().map_or(self.given, |record| record.stamp);
         assert!(last.index == keep, "the tail lies behind what was executed");
-        let turn = LogTruncation { after_records: self.journaled, last, behind_snapshot: false };
-        self.links.turns.push(turn);
+        let truncation =
+            LogTruncation { after_records: self.journaled, last, behind_snapshot: false };
+        self.links.truncations.push(truncation);
         log.end = NextRecord { next: keep.next(), term: last.term, time: last.time };
     }
 
@@ -261,8 +262,9 @@ impl Member {
     fn restore(&mut self, last: Stamp, generation: u32) {
         assert!(self.role == Role::Follows, "a leader never gives up its own log");
         assert!(generation == self.generation + 1, "journal and core count the same truncations");
-        let turn = LogTruncation { after_records: self.journaled, last, behind_snapshot: true };
-        self.links.turns.push(turn);
+        let truncation =
+            LogTruncation { after_records: self.journaled, last, behind_snapshot: true };
+        self.links.truncations.push(truncation);
     }
 
     fn start_anew(&mut self, cause: RestartCause) {

@@ -4,7 +4,7 @@ use super::numbering::Numbering;
 use super::timers::Pause;
 use super::{Sessioned, TERM_RUNS_MAX};
 use alloc::vec::Vec;
-use gavel_contract::{BadState, CopyRuleAt, Machine, Outbox, Progress, StateSink, StateSource};
+use gavel_contract::{BadState, CopyRuleAt, Machine, Outbox, StateSink, StateSource, StepResult};
 use gavel_types::limits::BURST;
 use gavel_types::{
     Body, BusinessRejectReason, CancelReason, Command, Index, LogRecord, Nanos, Regime,
@@ -13,7 +13,7 @@ use gavel_types::{
 use gavel_wire::client::{business_reject, refusal};
 
 impl<M: Machine> Machine for Sessioned<M> {
-    fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> Progress {
+    fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         assert!(self.pause.is_none(), "a paused record is finished before the next enters");
         assert!(record.stamp.index == self.applied.next(), "records are applied in log order");
         self.note_term(record.stamp);
@@ -23,30 +23,30 @@ impl<M: Machine> Machine for Sessioned<M> {
         } else {
             self.end_due_then(record, &body, out)
         };
-        if progress == Progress::Done {
+        if progress == StepResult::Done {
             self.applied = record.stamp.index;
         }
         progress
     }
 
-    fn resume(&mut self, out: &mut impl Outbox) -> Progress {
+    fn resume(&mut self, out: &mut impl Outbox) -> StepResult {
         let pause = self.pause.take().expect("only a paused record is resumed");
         let is_inside = !matches!(pause, Pause::Waiting(_) | Pause::Sweep(_));
         if is_inside {
             let mut numbering = Numbering { out, sessions: &mut self.sessions };
-            if self.machine.resume(&mut numbering) == Progress::Paused {
+            if self.machine.resume(&mut numbering) == StepResult::Paused {
                 self.pause = Some(pause);
-                return Progress::Paused;
+                return StepResult::Paused;
             }
         }
         let progress = match pause {
-            Pause::Machine => Progress::Done,
+            Pause::Machine => StepResult::Done,
             Pause::Cancelling(stamp) | Pause::Sweep(stamp) => self.tick(stamp, out),
             Pause::Ending(record) | Pause::Waiting(record) => {
                 self.handle_with_room(&record, &parse(&record.command), out)
             }
         };
-        if progress == Progress::Done {
+        if progress == StepResult::Done {
             self.applied = self.applied.next();
         }
         progress
@@ -54,7 +54,7 @@ impl<M: Machine> Machine for Sessioned<M> {
 
     /// # Panics
     /// Always: time passes by records, or their replay would not.
-    fn advance(&mut self, _stamp: Stamp, _out: &mut impl Outbox) -> Progress {
+    fn advance(&mut self, _stamp: Stamp, _out: &mut impl Outbox) -> StepResult {
         panic!("time passes by records")
     }
 
@@ -83,7 +83,7 @@ impl<M: Machine> Machine for Sessioned<M> {
         _session: SessionSlot,
         _why: CancelReason,
         _out: &mut impl Outbox,
-    ) -> Progress {
+    ) -> StepResult {
         panic!("a session's orders are cancelled by a record")
     }
 
@@ -183,12 +183,12 @@ impl<M: Machine> Sessioned<M> {
         record: &LogRecord,
         body: &Body<'_>,
         out: &mut impl Outbox,
-    ) -> Progress {
+    ) -> StepResult {
         let room = out.free();
         let mut numbering = Numbering { out, sessions: &mut self.sessions };
-        if self.machine.advance(record.stamp, &mut numbering) == Progress::Paused {
+        if self.machine.advance(record.stamp, &mut numbering) == StepResult::Paused {
             self.pause = Some(Pause::Ending(*record));
-            return Progress::Paused;
+            return StepResult::Paused;
         }
         if out.free() == room {
             return self.handle(record, body, out);
@@ -202,16 +202,16 @@ impl<M: Machine> Sessioned<M> {
         record: &LogRecord,
         body: &Body<'_>,
         out: &mut impl Outbox,
-    ) -> Progress {
+    ) -> StepResult {
         if out.free() < BURST {
             self.pause = Some(Pause::Waiting(*record));
-            return Progress::Paused;
+            return StepResult::Paused;
         }
         self.handle(record, body, out)
     }
 
     #[inline]
-    fn handle(&mut self, record: &LogRecord, body: &Body<'_>, out: &mut impl Outbox) -> Progress {
+    fn handle(&mut self, record: &LogRecord, body: &Body<'_>, out: &mut impl Outbox) -> StepResult {
         let (stamp, slot) = (record.stamp, record.command.session);
         match body {
             Body::AdminStart(start) => self.start(stamp, start),
@@ -221,7 +221,7 @@ impl<M: Machine> Sessioned<M> {
             Body::Finish(finish) => self.finish_sending(stamp, slot, finish, out),
             Body::SetAck(ack) => {
                 self.ack = Some(CopyRuleAt { index: stamp.index, rule: (**ack).into() });
-                Progress::Done
+                StepResult::Done
             }
             Body::Tick => self.tick(stamp, out),
             Body::Skip(skip) => self.skip(stamp, slot, skip.until, out),
@@ -243,10 +243,10 @@ impl<M: Machine> Sessioned<M> {
     }
 
     /// A command of the node itself, which the machine does and answers to nobody.
-    fn of_the_node(&mut self, record: &LogRecord, out: &mut impl Outbox) -> Progress {
+    fn of_the_node(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         let mut numbering = Numbering { out, sessions: &mut self.sessions };
         let progress = self.machine.apply(record, &mut numbering);
-        if progress == Progress::Paused {
+        if progress == StepResult::Paused {
             self.pause = Some(Pause::Machine);
         }
         progress
@@ -270,11 +270,11 @@ impl<M: Machine> Sessioned<M> {
         slot: SessionSlot,
         until: SeqNo,
         out: &mut impl Outbox,
-    ) -> Progress {
+    ) -> StepResult {
         if self.sessions.get(slot.0 as usize).is_some_and(|session| !session.is_finished) {
             self.burn_until(stamp, slot, until, out);
         }
-        Progress::Done
+        StepResult::Done
     }
 
     /// Takes the client's number. False if it was taken before, a duplicate, or lies beyond the end
@@ -298,11 +298,11 @@ impl<M: Machine> Sessioned<M> {
         record: &LogRecord,
         why: &RejectedMessage,
         out: &mut impl Outbox,
-    ) -> Progress {
+    ) -> StepResult {
         if self.take_seq(record, out) {
             self.refuse(record, why, out);
         }
-        Progress::Done
+        StepResult::Done
     }
 
     fn refuse(&mut self, record: &LogRecord, why: &RejectedMessage, out: &mut impl Outbox) {
@@ -318,19 +318,19 @@ impl<M: Machine> Sessioned<M> {
         record: &LogRecord,
         body: &Body<'_>,
         out: &mut impl Outbox,
-    ) -> Progress {
+    ) -> StepResult {
         if !self.take_seq(record, out) {
-            return Progress::Done;
+            return StepResult::Done;
         }
         let right = Right::of(body).expect("the machine answers it");
         if !self.sessions[record.command.session.0 as usize].may(right) {
             let why = refusal(&record.command, BusinessRejectReason::NotAuthorized);
             self.refuse(record, &why, out);
-            return Progress::Done;
+            return StepResult::Done;
         }
         let mut numbering = Numbering { out, sessions: &mut self.sessions };
         let progress = self.machine.apply(record, &mut numbering);
-        if progress == Progress::Paused {
+        if progress == StepResult::Paused {
             self.pause = Some(Pause::Machine);
         }
         progress

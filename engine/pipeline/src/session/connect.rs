@@ -3,7 +3,7 @@
 
 use super::numbering::Numbering;
 use super::{NEVER, Sessioned};
-use gavel_contract::{Machine, Outbox, Progress};
+use gavel_contract::{Machine, Outbox, StepResult};
 use gavel_types::limits::GAP_MAX;
 use gavel_types::{
     AdminStart, ConnectionClosed, DisconnectCause, DisconnectSession, EstablishSession,
@@ -21,7 +21,7 @@ const COD_ON_TERMINATE: u8 = 2;
 impl<M: Machine> Sessioned<M> {
     /// A new leader has no connections: whatever the log says of them is over, and every time that
     /// a client has to return begins now (SAFETY 21).
-    pub(super) fn start(&mut self, stamp: Stamp, start: &AdminStart) -> Progress {
+    pub(super) fn start(&mut self, stamp: Stamp, start: &AdminStart) -> StepResult {
         self.note_who_is_away(stamp, start);
         self.idle_expiry_ns = start.idle_expiry_ms.saturating_mul(1_000_000);
         for slot in (0..self.sessions.len() as u32).map(SessionSlot) {
@@ -42,7 +42,7 @@ impl<M: Machine> Sessioned<M> {
             self.sessions.iter_mut().for_each(|session| session.cod_at = NEVER);
         }
         self.deadlines.rebuild(&self.sessions);
-        Progress::Done
+        StepResult::Done
     }
 
     /// The limits and rules of this start; and since when each session has been away by them.
@@ -71,7 +71,7 @@ impl<M: Machine> Sessioned<M> {
         stamp: Stamp,
         ask: &NegotiateSession,
         out: &mut impl Outbox,
-    ) -> Progress {
+    ) -> StepResult {
         let NegotiateSession { uuid, conn, timestamp, .. } = *ask;
         let refusal = match self.find(&uuid) {
             Ok(_) => NegotiationRejectCode::DuplicateId,
@@ -94,12 +94,12 @@ impl<M: Machine> Sessioned<M> {
                 });
                 let body = NegotiationAccepted { uuid, conn, timestamp, slot, reserved: [0; 4] };
                 out.push(Report::negotiation_accepted(stamp, SessionSlot::NONE, &body));
-                return Progress::Done;
+                return StepResult::Done;
             }
         };
         let body = NegotiationRefused { uuid, conn, timestamp, code: refusal, reserved: [0; 7] };
         out.push(Report::negotiation_refused(stamp, SessionSlot::NONE, &body));
-        Progress::Done
+        StepResult::Done
     }
 
     pub(super) fn establish(
@@ -107,7 +107,7 @@ impl<M: Machine> Sessioned<M> {
         stamp: Stamp,
         ask: &EstablishSession,
         out: &mut impl Outbox,
-    ) -> Progress {
+    ) -> StepResult {
         match self.may_establish(ask) {
             Ok(slot) => self.bind(stamp, slot, ask, out),
             Err((code, known)) => {
@@ -128,7 +128,7 @@ impl<M: Machine> Sessioned<M> {
                 out.push(Report::establishment_refused(stamp, SessionSlot::NONE, &body));
             }
         }
-        Progress::Done
+        StepResult::Done
     }
 
     /// The session, or why not, with the session whose numbers the client may be told.
@@ -211,7 +211,7 @@ impl<M: Machine> Sessioned<M> {
         stamp: Stamp,
         gone: &DisconnectSession,
         out: &mut impl Outbox,
-    ) -> Progress {
+    ) -> StepResult {
         let slot = self.slot_of(gone.conn);
         if let Some(slot) = slot {
             let covers = match gone.cause {
@@ -234,7 +234,7 @@ impl<M: Machine> Sessioned<M> {
             slot.unwrap_or(SessionSlot::NONE),
             &ConnectionClosed { conn: gone.conn, code: gone.code, reserved: [0; 7] },
         ));
-        Progress::Done
+        StepResult::Done
     }
 
     /// FIXP FinishedSending: what never came of the flow is burnt, and the flow is over.
@@ -244,10 +244,10 @@ impl<M: Machine> Sessioned<M> {
         slot: SessionSlot,
         ask: &FinishSending,
         out: &mut impl Outbox,
-    ) -> Progress {
+    ) -> StepResult {
         let session = self.sessions.get(slot.0 as usize);
         let Some(session) = session.filter(|session| session.conn == Some(ask.conn)) else {
-            return Progress::Done;
+            return StepResult::Done;
         };
         let (uuid, is_finished) = (session.uuid, session.is_finished);
         if !is_finished {
@@ -255,7 +255,7 @@ impl<M: Machine> Sessioned<M> {
             self.sessions[slot.0 as usize].is_finished = true;
         }
         self.say_finished(stamp, slot, uuid, out);
-        Progress::Done
+        StepResult::Done
     }
 
     fn say_finished(

@@ -58,7 +58,7 @@ use alloc::vec::Vec;
 use apply::Right;
 use gavel_contract::{CopyRuleAt, Machine, SessionPlan};
 use gavel_types::{
-    ConnId, Index, Nanos, Regime, ReportNo, Role, RulesVersion, SeqNo, SessionSlot, SessionUuid,
+    ConnId, Index, KeyRole, Nanos, Regime, ReportNo, RulesVersion, SeqNo, SessionSlot, SessionUuid,
     Term, TermRun, VenueLimits,
 };
 use timers::{Deadlines, Pause};
@@ -94,7 +94,7 @@ pub struct Session {
     /// Key that negotiated it, 0 if none was asked for.
     pub key_id: u64,
     /// What that key may do, as of the last Establish.
-    pub role: Role,
+    pub role: KeyRole,
     /// The client will send no more application messages.
     pub is_finished: bool,
     /// Cancel-on-disconnect type of the last Establish.
@@ -120,7 +120,7 @@ impl Session {
         expected_seq: SeqNo(1),
         next_number: ReportNo(1),
         key_id: 0,
-        role: Role::Trade,
+        role: KeyRole::Trade,
         // So that a stray message finds no flow to enter.
         is_finished: true,
         cod_type: 0,

@@ -19,7 +19,7 @@
 use super::{NEVER, Session, Sessioned, TERM_RUNS_MAX};
 use gavel_contract::{BadState, CopyRule, CopyRuleAt, Machine, StateSink, StateSource};
 use gavel_types::{
-    ConnId, Index, Nanos, Regime, ReportNo, Role, RulesVersion, SeqNo, SessionSlot, SessionUuid,
+    ConnId, Index, KeyRole, Nanos, Regime, ReportNo, RulesVersion, SeqNo, SessionSlot, SessionUuid,
     SetAck, Term, TermRun,
 };
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
@@ -145,7 +145,7 @@ impl SavedSession {
             expected_seq: SeqNo(self.expected_seq),
             next_number: ReportNo(self.next_number),
             key_id: self.key_id,
-            role: Role::from_code(self.role).ok_or(bad("a role is unknown"))?,
+            role: KeyRole::from_code(self.role).ok_or(bad("a role is unknown"))?,
             is_finished: self.is_finished == 1,
             cod_type: self.cod_type,
             cod_window_ns: self.cod_window_ns,

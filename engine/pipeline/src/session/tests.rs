@@ -11,7 +11,7 @@ use super::*;
 use alloc::collections::VecDeque;
 use alloc::vec;
 use echo::Echo;
-use gavel_contract::{Outbox, Progress};
+use gavel_contract::{Outbox, StepResult};
 use gavel_types::limits::GAP_MAX;
 use gavel_types::{
     AdminStart, ClOrdId, Command, DisconnectCause, DisconnectSession, EstablishSession,
@@ -46,10 +46,10 @@ struct Bench {
 #[derive(Clone, Copy, Debug)]
 struct Who {
     key_id: u64,
-    role: Role,
+    role: KeyRole,
 }
 
-const NOBODY: Who = Who { key_id: 0, role: Role::Trade };
+const NOBODY: Who = Who { key_id: 0, role: KeyRole::Trade };
 const MS: u64 = 1_000_000;
 
 fn plan(sessions_max: u32) -> SessionPlan {
@@ -90,7 +90,7 @@ fn establish(uuid: u8, conn: u64, next_seq: u64) -> EstablishSession {
         last_number: ReportNo(0),
         keepalive_ms: 1_000,
         cod_type: 0,
-        role: Role::Trade,
+        role: KeyRole::Trade,
         reserved: [0; 2],
         cod_window_ms: 0,
         key_id: 0,
@@ -129,7 +129,7 @@ impl Bench {
         Self { machine: Sessioned::new(&plan(sessions_max), Echo::default()), out, now: 0 }
     }
 
-    fn feed(&mut self, command: Command) -> Progress {
+    fn feed(&mut self, command: Command) -> StepResult {
         self.now += 1;
         let index = self.machine.applied().next();
         let stamp = Stamp { index, term: Term(1), time: Nanos(self.now) };
@@ -137,7 +137,7 @@ impl Bench {
     }
 
     fn apply(&mut self, command: Command) -> Vec<Report> {
-        assert_eq!(self.feed(command), Progress::Done);
+        assert_eq!(self.feed(command), StepResult::Done);
         self.out.reports.drain(..).collect()
     }
 
@@ -310,7 +310,7 @@ fn a_disconnect_is_always_answered_and_unbinds_only_its_own_connection() {
 fn a_sweep_longer_than_the_outbox_pauses_and_loses_no_report() {
     let mut bench = established();
     bench.out.room = 4;
-    assert_eq!(bench.feed(order(0, 1, 10)), Progress::Paused);
+    assert_eq!(bench.feed(order(0, 1, 10)), StepResult::Paused);
     let before = bench.machine.applied();
     let mut seen = vec![];
     loop {

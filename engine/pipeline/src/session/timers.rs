@@ -10,7 +10,7 @@
 use super::numbering::Numbering;
 use super::{LINGER_NS, NEVER, Session, Sessioned};
 use alloc::vec::Vec;
-use gavel_contract::{Machine, Outbox, Progress};
+use gavel_contract::{Machine, Outbox, StepResult};
 use gavel_types::limits::BURST;
 use gavel_types::{CancelReason, LogRecord, Nanos, SessionSlot, Stamp};
 
@@ -105,7 +105,7 @@ impl<M: Machine> Sessioned<M> {
     }
 
     /// Does what is due.
-    pub(super) fn tick(&mut self, stamp: Stamp, out: &mut impl Outbox) -> Progress {
+    pub(super) fn tick(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
         while let Some(slot) = self.deadlines.first(stamp.time) {
             if self.sessions[slot.0 as usize].cod_at > stamp.time {
                 self.expire(slot, stamp.time);
@@ -114,18 +114,18 @@ impl<M: Machine> Sessioned<M> {
             // The machine is entered as with a record of its own: with room for a burst.
             if out.free() < BURST {
                 self.pause = Some(Pause::Sweep(stamp));
-                return Progress::Paused;
+                return StepResult::Paused;
             }
             self.change(slot, |session| session.cod_at = NEVER);
             let mut numbering = Numbering { out, sessions: &mut self.sessions };
             let why = CancelReason::CancelOnDisconnect;
             let progress = self.machine.cancel_session(stamp, slot, why, &mut numbering);
-            if progress == Progress::Paused {
+            if progress == StepResult::Paused {
                 self.pause = Some(Pause::Cancelling(stamp));
                 return progress;
             }
         }
-        Progress::Done
+        StepResult::Done
     }
 
     fn expire(&mut self, slot: SessionSlot, now: Nanos) {

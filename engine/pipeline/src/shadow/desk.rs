@@ -8,7 +8,7 @@
 
 use super::store::{Found, ReportStore};
 use super::{FETCHES_PER_CYCLE, Rim};
-use crate::fetch::{Answer, Fetch, Fetched};
+use crate::stored_pages::{Answer, Fetch, Fetched};
 use alloc::vec::Vec;
 use gavel_contract::{Codec, FileStore};
 use gavel_link::{Reader, Writer};

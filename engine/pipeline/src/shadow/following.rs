@@ -3,7 +3,7 @@
 use super::desk::Desk;
 use super::kept::{Kept, KeptList};
 use super::store::ReportStore;
-use super::{BLOCKS_PER_CYCLE, NoTime, Rim, ShadowNews, Sizes, TurningLinks};
+use super::{BLOCKS_PER_CYCLE, NoTime, Rim, ShadowNews, Sizes, TruncationLinks};
 use crate::configuration::Given;
 use crate::decided::DecidedTail;
 use crate::session::Sessioned;
@@ -32,7 +32,7 @@ pub(super) struct Origin<R> {
     /// How far the log is decided.
     pub(super) decided: Watermark,
     /// Of a member's log.
-    pub(super) turning: Option<TurningLinks>,
+    pub(super) truncation: Option<TruncationLinks>,
 }
 
 /// A log that is followed.
@@ -44,9 +44,9 @@ enum Source<R> {
 impl<R: LogReader> Source<R> {
     fn new(origin: Origin<R>, segment_bytes: u64, point: LogPoint) -> Self {
         let tail = Tail::new(origin.log, segment_bytes, point);
-        match origin.turning {
+        match origin.truncation {
             None => Self::Alone(tail),
-            Some(TurningLinks { marks, points }) => {
+            Some(TruncationLinks { marks, points }) => {
                 let tail = Box::new(DecidedTail::new(tail, marks, origin.decided));
                 Self::Member { tail, points, segment_bytes }
             }
@@ -85,7 +85,7 @@ pub(super) struct Following<M, R> {
     given: Given,
     kept: KeptList,
     /// Requests of the operator that were heard.
-    asked: Index,
+    asked: u64,
     /// How far the log was durable when the last one was heard, if it is not met: what the operator
     /// saw acknowledged is to be in the snapshot, however far behind the shadow is.
     wanted: Option<Index>,
@@ -142,7 +142,7 @@ impl<M: Machine, R: LogReader> Following<M, R> {
             store,
             given: sizes.given.clone(),
             kept,
-            asked: Index(0),
+            asked: 0,
             wanted: None,
             retry_at: Nanos(0),
             failures: 0,
@@ -207,7 +207,7 @@ impl<M: Machine, R: LogReader> Following<M, R> {
     pub(super) fn keep<F: FileStore, C: Codec>(
         &mut self,
         now: Now,
-        (asked, limit): (Index, Index),
+        (asked, limit): (u64, Index),
         plan: &SnapshotPlan,
         rim: &mut Rim<F, C>,
         desk: &mut Desk,
@@ -396,9 +396,8 @@ fn one_further(mut header: Header) -> Header {
 }
 
 fn raise_floor<F, C>(rim: &mut Rim<F, C>, segment: SegmentNo) {
-    let index = Index(segment.0);
-    if index > rim.links.floor.at().index {
-        rim.links.floor.raise(LogPosition { generation: 0, index });
+    if segment > rim.links.floor.at() {
+        rim.links.floor.raise(segment);
     }
 }
 

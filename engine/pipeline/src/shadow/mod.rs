@@ -26,16 +26,16 @@ pub(crate) mod store;
 mod tests;
 
 use crate::configuration::Given;
-use crate::fetch::{Fetch, Fetched};
+use crate::stored_pages::{Fetch, Fetched};
 use alloc::string::String;
 use desk::Desk;
 use following::{Following, Origin};
 use gavel_contract::{
-    Agent, Clock, Codec, FileStore, LogReader, Machine, Now, Plan, ReportStorePlan, SessionPlan,
-    SnapshotPlan,
+    Agent, Clock, Codec, FileStore, LogReader, Machine, Now, Plan, ReportStorePlan, SegmentNo,
+    SessionPlan, SnapshotPlan,
 };
 use gavel_journal::LogPoint;
-use gavel_link::{LogPosition, Reader, Watermark, WatermarkWriter, Writer};
+use gavel_link::{Counter, CounterWriter, LogPosition, Reader, Watermark, WatermarkWriter, Writer};
 use gavel_types::Index;
 
 /// Most blocks of the log applied in one duty cycle.
@@ -103,9 +103,9 @@ pub struct ShadowCounts {
     pub pages: u64,
 }
 
-/// What a shadow needs beside the others to follow a log that turns.
+/// What a shadow needs beside the others to follow a log that is truncated.
 #[derive(Debug)]
-pub struct TurningLinks {
+pub struct TruncationLinks {
     /// How far the log is durable, by blocks.
     pub marks: Watermark,
     /// To whoever reads the log for peers: the end of each segment that was read. One for which
@@ -120,12 +120,12 @@ pub struct ShadowLinks {
     pub durable: Watermark,
     /// How far it is committed.
     pub commit: Watermark,
-    /// Of a member's log, which turns.
-    pub turning: Option<TurningLinks>,
+    /// Of a member's log, which is truncated.
+    pub truncation: Option<TruncationLinks>,
     /// First segment of the log that is still needed.
-    pub floor: WatermarkWriter,
+    pub floor: CounterWriter<SegmentNo>,
     /// How often a snapshot was asked for.
-    pub asked: Watermark,
+    pub asked: Counter,
     /// From egress: pages to fill.
     pub fetches: Reader<Fetch>,
     /// To egress.
@@ -162,7 +162,7 @@ struct Rim<F, C> {
 /// Links on which the shadow speaks.
 #[derive(Debug)]
 struct Outgoing {
-    floor: WatermarkWriter,
+    floor: CounterWriter<SegmentNo>,
     shadowed: WatermarkWriter,
     snapshot: WatermarkWriter,
     news: Writer<ShadowNews>,
@@ -205,7 +205,7 @@ pub struct Shadow<M, R, F, C, N> {
     desk: Desk,
     durable: Watermark,
     commit: Watermark,
-    asked: Watermark,
+    asked: Counter,
     sizes: Sizes,
 }
 
@@ -239,7 +239,7 @@ where
     ) -> Self {
         assert!(plan.snapshot.keep >= 1, "a snapshot is kept at least until the next");
         let ShadowPorts { log, files, codec } = ports;
-        let ShadowLinks { durable, commit, turning, floor, asked, fetches, fetched, .. } = links;
+        let ShadowLinks { durable, commit, truncation, floor, asked, fetches, fetched, .. } = links;
         let decided = commit.clone();
         let ShadowLinks { shadowed, snapshot: newest, news, .. } = links;
         let sizes = Sizes {
@@ -251,7 +251,7 @@ where
         };
         Self {
             new_machine,
-            state: State::Fresh(Origin { log, snapshot, decided, turning }),
+            state: State::Fresh(Origin { log, snapshot, decided, truncation }),
             rim: Rim {
                 files,
                 codec,
@@ -311,7 +311,7 @@ where
     fn follow(&mut self, now: Now) -> usize {
         let State::Following(following) = &mut self.state else { return 0 };
         // Read first: what was durable when it was asked for is at or below the limit then.
-        let asked = self.asked.read().index;
+        let asked = self.asked.read();
         // SAFETY 2: what could still be lost, or truncated, is not looked at.
         let limit = self.durable.read().index.min(self.commit.read().index);
         #[cfg(feature = "mutate")]

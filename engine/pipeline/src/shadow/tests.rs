@@ -1,10 +1,10 @@
 //! The shadow behind a real journal on a simulated disk.
 
 use super::*;
-use crate::fetch::{Answer, Flow, Page};
 use crate::snapshot::{self, Plain};
+use crate::stored_pages::{Answer, Flow, Page};
 use crate::testing::{Deaf, LogRig, Tally, negotiate, order, plan, uuid};
-use gavel_contract::{FileName, Machine as _, StoreFaultKind};
+use gavel_contract::{FileName, Machine as _, SegmentNo, StoreFaultKind};
 use gavel_journal::memory::Random;
 use gavel_types::{ConnId, ReportNo, SessionSlot, Term};
 use gavel_wire::numbers::Numbers;
@@ -104,7 +104,7 @@ fn it_follows_the_log_and_has_the_same_state() {
     let machine = rig.shadow.machine().unwrap();
     assert_eq!(machine.node_digest(), rig.truth.node_digest());
     assert_eq!(rig.shadowed.read().index, rig.truth.applied());
-    assert_eq!((snapshots(&rig), rig.floor.read().index), (vec![], Index(0)));
+    assert_eq!((snapshots(&rig), rig.floor.read()), (vec![], SegmentNo(0)));
 }
 
 #[test]
@@ -143,7 +143,7 @@ fn the_log_is_given_up_behind_the_oldest_kept_and_not_before_there_are_enough() 
     let mut last_floor = 0;
     for round in 1..=8 {
         orders(&mut rig, 150);
-        let floor = rig.floor.read().index.0;
+        let floor = rig.floor.read().0;
         let kept = snapshots(&rig);
         if round < 2 {
             assert_eq!(floor, 0);
@@ -166,8 +166,7 @@ fn an_operator_gets_a_snapshot_when_he_asks_and_hears_if_there_is_one() {
     orders(&mut rig, 200);
     assert_eq!(snapshots(&rig), []);
     let ask = |rig: &mut LogRig| {
-        let asked = rig.asked.at().index.next();
-        rig.asked.raise(LogPosition { generation: 0, index: asked });
+        rig.asked.add(1);
         rig.settle();
     };
     ask(&mut rig);
@@ -195,7 +194,7 @@ fn a_snapshot_that_cannot_be_written_is_given_up_and_tried_again_later() {
     let told = rig.news();
     let gave_up = told.iter().filter(|news| matches!(news, ShadowNews::GaveUp { .. })).count();
     assert!(gave_up >= 1, "{told:?}");
-    assert_eq!((snapshots(&rig), rig.floor.read().index), (vec![], Index(0)));
+    assert_eq!((snapshots(&rig), rig.floor.read()), (vec![], SegmentNo(0)));
     let half = |name: &FileName| matches!(name, FileName::SnapshotHalf(_));
     assert!(!rig.disk.file_names().iter().any(half), "nothing is left of it");
     assert!(!rig.shadow.is_stopped());
@@ -217,7 +216,7 @@ fn a_restart_goes_on_from_the_snapshot_with_all_reports() {
         let kept = snapshots(&rig);
         assert_eq!(kept.len(), 2);
         let from = Index(if fall_back { kept[1] } else { kept[0] });
-        let floor = rig.floor.read().index;
+        let floor = rig.floor.read();
         let mut rig = rig.restart(Some(from));
         assert_eq!(rig.shadowed.read().index, Index(0));
         rig.settle();
@@ -226,10 +225,10 @@ fn a_restart_goes_on_from_the_snapshot_with_all_reports() {
             let said = rig.truth.sessions()[slot as usize].next_number.0 as usize - 1;
             assert_eq!(fetch_all(&mut rig, slot), Ok(said), "complete up to the snapshot and on");
         }
-        assert_eq!(rig.floor.read().index, floor, "two are kept again, or still");
+        assert_eq!(rig.floor.read(), floor, "two are kept again, or still");
         orders(&mut rig, 250);
         assert_snapshots_true(&rig);
-        assert!(rig.floor.read().index > floor);
+        assert!(rig.floor.read() > floor);
     }
 }
 
@@ -268,7 +267,7 @@ fn an_older_snapshot_that_rotted_does_not_count_for_a_kept_one() {
     let (newest, older) = (Index(kept[0]), Index(kept[1]));
     rig.disk.flip_file_bit(FileName::Snapshot(older), 300, 1);
     let header = snapshot::header(&mut rig.disk.files(), older).expect("its header is good");
-    let needs = Index(header.point.end.segment.0);
+    let needs = SegmentNo(header.point.end.segment.0);
     let mut rig = rig.restart(Some(newest));
     rig.settle();
     assert_eq!(rig.shadow.machine().unwrap().node_digest(), rig.truth.node_digest());
@@ -277,10 +276,10 @@ fn an_older_snapshot_that_rotted_does_not_count_for_a_kept_one() {
     let says =
         |news: &ShadowNews| matches!(news, ShadowNews::Litter { what } if what.contains(&name));
     assert!(told.iter().any(says), "{told:?}");
-    assert!(rig.floor.read().index < needs, "the log is given up behind good ones only");
+    assert!(rig.floor.read() < needs, "the log is given up behind good ones only");
     orders(&mut rig, 250);
     assert_snapshots_true(&rig);
-    assert!(rig.floor.read().index > needs);
+    assert!(rig.floor.read() > needs);
 }
 
 #[test]
@@ -387,7 +386,7 @@ fn whichever_call_fails_the_shadow_goes_on_and_nothing_false_stands() {
             assert!(!rig.disk.file_names().iter().any(half), "call {calls}: a half is left");
             assert_snapshots_true(&rig);
             assert!(!snapshots(&rig).is_empty());
-            let floor = rig.floor.read().index.0;
+            let floor = rig.floor.read().0;
             let newest = snapshots(&rig)[0];
             for index in snapshots(&rig).into_iter().take(2) {
                 let header = snapshot::header(&mut rig.disk.files(), Index(index)).unwrap();

@@ -6,7 +6,7 @@ use crate::Given;
 use crate::session::Sessioned;
 use crate::shadow::NoTime;
 use crate::testing::{Deaf, Tally, negotiate, plan};
-use gavel_contract::{Machine, Progress, StoreFaultKind};
+use gavel_contract::{Machine, StepResult, StoreFaultKind};
 use gavel_journal::memory::MemoryDisk;
 use gavel_journal::recovery::LogPoint;
 use gavel_types::{Command, LogRecord, Nanos, Stamp, Term};
@@ -20,7 +20,7 @@ fn machine(words: usize) -> Sessioned<Tally> {
         let stamp = Stamp { index: Index(index), term: Term(1), time: Nanos(index) };
         let command = if index == 1 { negotiate(0) } else { Command::tick() };
         let record = LogRecord { stamp, command };
-        assert_eq!(machine.apply(&record, &mut Deaf), Progress::Done);
+        assert_eq!(machine.apply(&record, &mut Deaf), StepResult::Done);
     }
     machine
 }

@@ -5,7 +5,7 @@
 //! Invariants: a snapshot is called whole only when it is durable, every checksum is good, and it
 //! is of this node's configuration. What came before a process ended is gone on with.
 //! Limits: one snapshot from elsewhere at a time; one part in memory.
-//! Not here: what is fetched from whom (replication); how the log turns (its journal).
+//! Not here: what is fetched from whom (replication); how the log is truncated (its journal).
 
 use crate::configuration::Given;
 use crate::snapshot;

@@ -64,8 +64,8 @@ fn carry(from: &mut MemberRig, to: &mut MemberRig, mark: LogId, damages: bool) -
     }
 }
 
-/// The log turns behind a snapshot that is here.
-fn turn(rig: &mut MemberRig, last: Stamp) {
+/// The log is truncated behind a snapshot that is here.
+fn truncate(rig: &mut MemberRig, last: Stamp) {
     let generation = rig.member.found.generation + 1;
     rig.input(FromReplicator::Restore { last, generation });
     rig.settle();
@@ -89,7 +89,7 @@ fn a_member_goes_on_behind_another_ones_snapshot() {
             panic!("it is whole")
         };
         assert_eq!((last.index, last.term), (mark.index, mark.term));
-        turn(&mut to, last);
+        truncate(&mut to, last);
         let mut to = to.restart(2);
         assert_eq!(to.applied(), mark.index.0);
         assert_eq!((to.member.found.base, to.member.found.snapshot), (mark, mark));
@@ -114,7 +114,7 @@ fn what_is_damaged_on_its_way_is_no_snapshot() {
     assert_eq!(carry(&mut from, &mut to, mark, true), SnapshotNews::Failed(mark));
     assert!(!to.disk.file_names().contains(&FileName::SnapshotPart(mark.index)));
     assert!(matches!(carry(&mut from, &mut to, mark, false), SnapshotNews::Whole(_)));
-    // The log did not turn: the next start has what it had, and what came.
+    // The log was not truncated: the next start has what it had, and what came.
     let mut to = to.restart(2);
     assert_eq!(to.applied(), 0);
     let resumed = ask(&mut to, SnapshotAsk::Resume(mark));
@@ -126,7 +126,7 @@ fn a_start_that_fails_on_the_way_is_gone_on_with_by_the_next() {
     let (mut from, mark) = giver();
     let mut to = MemberRig::new();
     let SnapshotNews::Whole(last) = carry(&mut from, &mut to, mark, false) else { panic!("whole") };
-    turn(&mut to, last);
+    truncate(&mut to, last);
     let (mut disk, vote) = (to.disk.crash(1), Some(to.vote()));
     for calls in 0..100 {
         disk.fail_file_call_after(calls, StoreFaultKind::Io);

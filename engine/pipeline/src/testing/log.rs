@@ -1,22 +1,24 @@
 //! A log on a simulated disk, and a shadow that follows it.
 
 use super::{Tally, uuid};
-use crate::fetch::{Fetch, Fetched};
 use crate::session::Sessioned;
 use crate::snapshot::Plain;
+use crate::stored_pages::{Fetch, Fetched};
 use crate::{Shadow, ShadowLinks, ShadowNews, ShadowPorts};
 use gavel_contract::{
     AckRule, Agent, BookPlan, JournalPlan, Machine, Now, Outbox, Plan, ReportStorePlan,
-    RetransmitPlan, RingPlan, SessionPlan, SnapshotPlan,
+    RetransmitPlan, RingPlan, SegmentNo, SessionPlan, SnapshotPlan,
 };
 use gavel_journal::memory::{MemoryDisk, MemoryFiles, MemoryReader, MemoryStore, Pace};
 use gavel_journal::recovery::{self, LogPoint, Place};
 use gavel_journal::{Journal, JournalLinks};
-use gavel_link::{LogPosition, Reader, Watermark, WatermarkWriter, Writer, ring, watermark};
+use gavel_link::{
+    Counter, CounterWriter, LogPosition, Reader, Watermark, Writer, counter, flag, ring, watermark,
+};
 use gavel_types::{
-    Account, ClOrdId, Command, ConnId, Index, LogRecord, Nanos, NegotiateSession, NewOrder,
-    OrdType, Price, Qty, Report, Role, SeqNo, SessionSlot, Side, Stamp, StpInstruction, SymbolId,
-    Term, TimeInForce,
+    Account, ClOrdId, Command, ConnId, Index, KeyRole, LogRecord, Nanos, NegotiateSession,
+    NewOrder, OrdType, Price, Qty, Report, SeqNo, SessionSlot, Side, Stamp, StpInstruction,
+    SymbolId, Term, TimeInForce,
 };
 
 const SEGMENT_BYTES: u64 = 32 << 10;
@@ -76,7 +78,7 @@ pub(crate) fn negotiate(n: u64) -> Command {
         conn: ConnId(n),
         timestamp: Nanos(1),
         key_id: 0,
-        role: Role::Trade,
+        role: KeyRole::Trade,
         reserved: [0; 7],
     };
     Command::negotiate(SessionSlot::NONE, SeqNo(0), &body)
@@ -128,10 +130,10 @@ pub(crate) struct LogRig {
     /// What the log says, by a machine that nobody restored.
     pub(crate) truth: Sessioned<Tally>,
     pub(crate) durable: Watermark,
-    pub(crate) floor: Watermark,
+    pub(crate) floor: Counter<SegmentNo>,
     pub(crate) shadowed: Watermark,
     pub(crate) snapshot: Watermark,
-    pub(crate) asked: WatermarkWriter,
+    pub(crate) asked: CounterWriter,
     pub(crate) news: Reader<ShadowNews>,
     pub(crate) fetches: Writer<Fetch>,
     pub(crate) fetched: Reader<Fetched>,
@@ -167,8 +169,8 @@ impl LogRig {
             recovery::scan(&mut disk.reader(), segment_bytes, &point, &mut |_| {}).unwrap();
         let start = scanned.start(incarnation).unwrap();
         let (durable_in, durable) = watermark(LogPosition::default());
-        let (intake_in, _) = watermark(LogPosition::default());
-        let (floor_in, floor) = watermark(LogPosition::default());
+        let (intake_in, _) = flag();
+        let (floor_in, floor) = counter();
         let (records, records_out) = ring(1_024);
         let links = JournalLinks {
             records: records_out,
@@ -179,7 +181,7 @@ impl LogRig {
         };
         let store = disk.store(plan.journal.blocks_in_flight_max + 1, BLOCK_BYTES);
         let journal = Journal::new(&plan.journal, store, start, links);
-        let (asked, asked_out) = watermark(LogPosition::default());
+        let (asked, asked_out) = counter();
         let (shadowed_in, shadowed) = watermark(LogPosition::default());
         let (snapshot_in, newest) = watermark(LogPosition::default());
         let (news_in, news) = ring(crate::NEWS_MAX);
@@ -188,7 +190,7 @@ impl LogRig {
         let links = ShadowLinks {
             durable: durable.clone(),
             commit: durable.clone(),
-            turning: None,
+            truncation: None,
             floor: floor_in,
             asked: asked_out,
             fetches: fetches_out,

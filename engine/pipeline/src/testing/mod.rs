@@ -32,7 +32,7 @@ pub(crate) fn sessions(count: u64) -> Vec<crate::session::Session> {
         };
         let record = gavel_types::LogRecord { stamp, command: negotiate(n) };
         let progress = machine.apply(&record, &mut Deaf);
-        assert_eq!(progress, gavel_contract::Progress::Done);
+        assert_eq!(progress, gavel_contract::StepResult::Done);
     }
     machine.sessions().to_vec()
 }

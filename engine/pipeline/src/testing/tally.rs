@@ -2,7 +2,7 @@
 //! in a turn: it pauses whatever room there is, as a machine may.
 
 use core::cell::RefCell;
-use gavel_contract::{BadState, Machine, Outbox, Progress, StateSink, StateSource};
+use gavel_contract::{BadState, Machine, Outbox, StateSink, StateSource, StepResult};
 use gavel_types::{
     Body, CancelReason, ClOrdId, ExecId, ExecNew, Index, LogRecord, OrdStatus, OrderId, OrderState,
     Price, Qty, Regime, Report, SessionSlot, Side, Stamp, SymbolId,
@@ -41,24 +41,24 @@ pub(crate) fn report(stamp: Stamp, session: SessionSlot, name: u64) -> Report {
 }
 
 impl Machine for Tally {
-    fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> Progress {
-        let Ok(Body::NewOrder(order)) = record.command.parse() else { return Progress::Done };
+    fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
+        let Ok(Body::NewOrder(order)) = record.command.parse() else { return StepResult::Done };
         self.orders.push(order.cl_ord_id.0);
         self.owed = Some((record.stamp, record.command.session, order.qty.0));
         self.resume(out)
     }
 
-    fn resume(&mut self, out: &mut impl Outbox) -> Progress {
+    fn resume(&mut self, out: &mut impl Outbox) -> StepResult {
         let (stamp, session, owed) = self.owed.take().expect("only a paused record is resumed");
         let name = *self.orders.last().expect("there is the order that is answered");
         for _ in 0..owed.min(TURN) {
             out.push(report(stamp, session, name));
         }
         if owed <= TURN {
-            return Progress::Done;
+            return StepResult::Done;
         }
         self.owed = Some((stamp, session, owed - TURN));
-        Progress::Paused
+        StepResult::Paused
     }
 
     fn prefetch(&self, records: &[LogRecord]) {
@@ -75,8 +75,8 @@ impl Machine for Tally {
         _session: SessionSlot,
         _why: CancelReason,
         _out: &mut impl Outbox,
-    ) -> Progress {
-        Progress::Done
+    ) -> StepResult {
+        StepResult::Done
     }
 
     fn govern(&mut self, _regime: &Regime) -> Result<(), BadState> {

@@ -2,7 +2,7 @@
 
 use crate::limits::COMMAND_BODY_BYTES;
 use crate::{
-    BusinessRejectReason, ConnId, DisconnectCause, Index, Nanos, Regime, ReportNo, Role, SeqNo,
+    BusinessRejectReason, ConnId, DisconnectCause, Index, KeyRole, Nanos, Regime, ReportNo, SeqNo,
     SessionUuid, Term, TerminationCode,
 };
 use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
@@ -46,7 +46,7 @@ body! {
         /// Key that proved who asks, 0 if none was asked for.
         key_id: u64,
         /// What that key may do.
-        role: Role,
+        role: KeyRole,
         /// Zero.
         reserved: [u8; 7],
     }
@@ -73,7 +73,7 @@ body! {
         /// Cancel-on-disconnect type (0 = off).
         cod_type: u8,
         /// What the key may do.
-        role: Role,
+        role: KeyRole,
         /// Zero.
         reserved: [u8; 2],
         /// Cancel-on-disconnect window (ms).

@@ -8,12 +8,12 @@ use super::{
 use crate::client::{Credentials, Establish, Negotiate};
 use crate::credentials::Signed;
 use gavel_types::{
-    Command, EstablishSession, EstablishmentRejectCode, FlowType, Identity, NegotiateSession,
-    NegotiationRejectCode, Role, SeqNo, SessionSlot, SessionUuid,
+    Command, EstablishSession, EstablishmentRejectCode, FlowType, Identity, KeyRole,
+    NegotiateSession, NegotiationRejectCode, SeqNo, SessionSlot, SessionUuid,
 };
 
 /// Who asks where no keys are configured.
-const NOBODY: Identity = Identity { key_id: 0, role: Role::Trade };
+const NOBODY: Identity = Identity { key_id: 0, role: KeyRole::Trade };
 
 /// What is asked of the log once it is known who asks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -34,7 +34,7 @@ pub(super) fn run(args: &CatArgs) -> Result<Outcome> {
             return;
         }
         for record in records.flatten() {
-            if survey.turns.cut(seen, record.stamp.index) {
+            if survey.truncations.cut(seen, record.stamp.index) {
                 continue;
             }
             let index = record.stamp.index.0;

@@ -146,7 +146,7 @@ pub fn digest(dir: &Path, settings: &Settings) -> Result<LogDigest> {
     }
     let (recovered, undecided) = match read {
         Ok(read) => read,
-        Err(Refusal::Broken { breach: Breach::Turned, .. }) => bail!(
+        Err(Refusal::Broken { breach: Breach::Truncated, .. }) => bail!(
             "{}: the log goes on behind a snapshot that another node sent, and that this one has not \
              taken over yet: start it once",
             dir.display()

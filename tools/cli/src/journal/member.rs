@@ -29,7 +29,7 @@ pub(super) fn read(
     let (mut applied, mut is_broken) = (from.last.index, false);
     let recovered = scan_member(reader, segment_bytes, from, mark, &mut |step| match step {
         Step::Record(record) => tail.push_back(*record),
-        Step::Turn { last, behind_snapshot } => {
+        Step::Truncation { last, behind_snapshot } => {
             is_broken |= behind_snapshot || last.index < applied;
             tail.truncate(last.index.0.saturating_sub(applied.0) as usize);
         }
@@ -41,7 +41,7 @@ pub(super) fn read(
         }
     })?;
     if is_broken {
-        return Err(Refusal::Broken { place: recovered.end, breach: Breach::Turned });
+        return Err(Refusal::Broken { place: recovered.end, breach: Breach::Truncated });
     }
     if let Some(Damaged { place, how, .. }) = recovered.damaged {
         return Err(Refusal::Corrupt { place, how });
@@ -52,26 +52,26 @@ pub(super) fn read(
 
 /// Where a log goes on from another place: there, and the first record that follows.
 #[derive(Debug, Default)]
-pub(super) struct Turns(Vec<((SegmentNo, u64), Index)>);
+pub(super) struct Truncations(Vec<((SegmentNo, u64), Index)>);
 
-impl Turns {
+impl Truncations {
     /// Looks at every block.
     ///
     /// # Errors
     /// If a segment cannot be read.
     pub(super) fn of(reader: &mut impl LogReader) -> Result<Self, StoreFault> {
-        let mut turns = Vec::new();
+        let mut truncations = Vec::new();
         inspect::blocks(reader, &mut |seen, _| {
-            if seen.fields.kind == BlockKind::Turn && seen.damage.is_none() {
-                turns.push(((seen.segment, seen.offset_bytes), seen.fields.first_index));
+            if seen.fields.kind == BlockKind::Truncation && seen.damage.is_none() {
+                truncations.push(((seen.segment, seen.offset_bytes), seen.fields.first_index));
             }
         })?;
-        Ok(Self(turns))
+        Ok(Self(truncations))
     }
 
     /// True if a record of this block was cut off later.
     pub(super) fn cut(&self, seen: &BlockSeen, record: Index) -> bool {
         let at = (seen.segment, seen.offset_bytes);
-        self.0.iter().any(|(turn, first)| *turn > at && record >= *first)
+        self.0.iter().any(|(truncation, first)| *truncation > at && record >= *first)
     }
 }

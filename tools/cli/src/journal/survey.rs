@@ -7,7 +7,7 @@
 //! Not here: what is in the blocks.
 
 use super::Which;
-use super::member::{self, Turns};
+use super::member::{self, Truncations};
 use crate::progress;
 use anyhow::{Result, anyhow, ensure};
 use gavel_contract::{LogReader, SegmentInfo, SegmentNo};
@@ -53,7 +53,7 @@ pub(super) struct Survey {
     /// What its vote says of the log of a cluster's member.
     vote: Option<DurableMark>,
     /// Where that goes on from another place.
-    pub(super) turns: Turns,
+    pub(super) truncations: Truncations,
 }
 
 impl Survey {
@@ -83,11 +83,11 @@ impl Survey {
         });
         let snapshots = snapshots.collect();
         let vote = alone::vouched(&dir).map_err(|why| anyhow!(why))?.map(|vote| vote.mark);
-        let turns = match vote {
-            Some(_) => Turns::of(&mut SegmentReader::new(&dir))?,
-            None => Turns::default(),
+        let truncations = match vote {
+            Some(_) => Truncations::of(&mut SegmentReader::new(&dir))?,
+            None => Truncations::default(),
         };
-        Ok(Self { dir, segment_bytes, segments, snapshots, vote, turns })
+        Ok(Self { dir, segment_bytes, segments, snapshots, vote, truncations })
     }
 
     /// Reads the snapshots whose headers are good to their ends.

@@ -13,7 +13,7 @@ use gavel_book::Book;
 use gavel_contract::{Machine, Outbox, Plan};
 use gavel_pipeline::session::Sessioned;
 use gavel_types::{
-    AckRule, Command, ConnId, Index, LogRecord, Nanos, NegotiateSession, Report, Role, SeqNo,
+    AckRule, Command, ConnId, Index, KeyRole, LogRecord, Nanos, NegotiateSession, Report, SeqNo,
     SessionSlot, SessionUuid, Stamp, Term,
 };
 use gavel_wire::frame::split_server;
@@ -56,7 +56,7 @@ pub(crate) fn run(plan: &Plan, sessions: &[(SessionUuid, &[Answered])]) -> Unint
             conn: ConnId(0),
             timestamp: Nanos(0),
             key_id: 0,
-            role: Role::Trade,
+            role: KeyRole::Trade,
             reserved: [0; 7],
         };
         apply(&mut machine, Command::negotiate(SessionSlot::NONE, SeqNo(0), &body));

@@ -18,7 +18,7 @@ pub(crate) const SYMBOL: SymbolId = SymbolId(1);
 
 /// An event that was told.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Told {
+pub(crate) enum SeenEvent {
     Established {
         next_seq: u64,
         resent: u64,
@@ -43,22 +43,26 @@ pub(crate) enum Told {
     Other(String),
 }
 
-fn told(event: Event<'_>) -> Told {
+fn told(event: Event<'_>) -> SeenEvent {
     match event {
-        Event::Established(how) => {
-            Told::Established { next_seq: how.next_seq.0, resent: how.resent, missing: how.missing }
-        }
+        Event::Established(how) => SeenEvent::Established {
+            next_seq: how.next_seq.0,
+            resent: how.resent,
+            missing: how.missing,
+        },
         Event::Report(report) => {
-            Told::Report { number: report.number.0, what: short(&report.body) }
+            SeenEvent::Report { number: report.number.0, what: short(&report.body) }
         }
-        Event::HistoryLost { from, until } => Told::Lost { from: from.0, until: until.0 },
+        Event::HistoryLost { from, until } => SeenEvent::Lost { from: from.0, until: until.0 },
         Event::RolledBack { last, surviving, lost, is_complete } => {
             let names = lost.iter().map(|answer| answer.name).collect();
-            Told::RolledBack(last, surviving, names, is_complete)
+            SeenEvent::RolledBack(last, surviving, names, is_complete)
         }
-        Event::Finished { until } => Told::Finished(until.0),
-        Event::Renumbered { from, to, count } => Told::Renumbered { from: from.0, to: to.0, count },
-        other => Told::Other(format!("{other:?}")),
+        Event::Finished { until } => SeenEvent::Finished(until.0),
+        Event::Renumbered { from, to, count } => {
+            SeenEvent::Renumbered { from: from.0, to: to.0, count }
+        }
+        other => SeenEvent::Other(format!("{other:?}")),
     }
 }
 
@@ -78,7 +82,7 @@ pub(crate) fn short(body: &SequencedBody<'_>) -> String {
 pub(crate) struct ClientSide {
     pub(crate) initiator: Initiator,
     pub(crate) now: Now,
-    pub(crate) told: Vec<Told>,
+    pub(crate) told: Vec<SeenEvent>,
     input: Vec<u8>,
 }
 
@@ -138,15 +142,15 @@ impl ClientSide {
     }
 
     /// The events since the last call.
-    pub(crate) fn events(&mut self) -> Vec<Told> {
+    pub(crate) fn events(&mut self) -> Vec<SeenEvent> {
         std::mem::take(&mut self.told)
     }
 }
 
 /// Numbers of the reports among events.
-pub(crate) fn numbers(events: &[Told]) -> Vec<u64> {
-    let number = |event: &Told| match event {
-        Told::Report { number, .. } => Some(*number),
+pub(crate) fn numbers(events: &[SeenEvent]) -> Vec<u64> {
+    let number = |event: &SeenEvent| match event {
+        SeenEvent::Report { number, .. } => Some(*number),
         _ => None,
     };
     events.iter().filter_map(number).collect()

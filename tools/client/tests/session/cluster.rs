@@ -1,6 +1,6 @@
 //! Scripts of a cluster: who is believed when several nodes say who leads.
 
-use crate::client_side::{ClientSide, Told, UUID, config, last, numbers, order};
+use crate::client_side::{ClientSide, SeenEvent, UUID, config, last, numbers, order};
 use crate::scripted::{ack_of, bytes, established, new, new_from, reestablish, refused_at};
 use gavel_client::DisconnectReason;
 use gavel_types::{EstablishmentRejectCode, SeqNo, Term};
@@ -76,7 +76,7 @@ fn only_a_log_of_the_newest_term_can_roll_back() {
     // It falls silent soon. What still says so is an older copy that was put back.
     client.now.mono.0 += 11_000_000_000;
     assert_eq!(ask(&mut client, &lost), Err(DisconnectReason::RolledBack));
-    assert!(matches!(client.events()[..], [Told::RolledBack(..)]));
+    assert!(matches!(client.events()[..], [SeenEvent::RolledBack(..)]));
 }
 
 /// SAFETY 18: what was acknowledged and lost is named, what was not is sent again.
@@ -95,7 +95,7 @@ fn a_new_leader_that_lacks_the_tail_names_it_and_gets_the_rest_again() {
     // Records 101 to 103 answered them; the new leader's term begins at 102.
     let told = refused_at(EstablishmentRejectCode::RolledBack, 2, 500, &[(1, 1), (102, 2)]);
     let reason = ask(&mut client, &told).unwrap_err();
-    let lost = Told::RolledBack(last(1, 103, 3), last(1, 101, 1), vec![2, 3], true);
+    let lost = SeenEvent::RolledBack(last(1, 103, 3), last(1, 101, 1), vec![2, 3], true);
     assert_eq!(client.events(), [lost]);
     client.disconnect(reason);
     client.initiator.confirm_rollback();
@@ -106,7 +106,7 @@ fn a_new_leader_that_lacks_the_tail_names_it_and_gets_the_rest_again() {
     let again =
         [ClientMessage::Sequence { next_seq: SeqNo(2) }, ClientMessage::Application(order(4))];
     assert_eq!(sent, again, "acknowledged orders are the application's to repeat");
-    assert!(client.events().contains(&Told::Renumbered { from: 4, to: 2, count: 1 }));
+    assert!(client.events().contains(&SeenEvent::Renumbered { from: 4, to: 2, count: 1 }));
     client.receive(&new_from(2, 4, 2)).unwrap();
     assert_eq!(numbers(&client.events()), [2]);
 }

@@ -1,7 +1,7 @@
 //! The real machine behind one connection that a test feeds and cuts.
 
 use gavel_book::Book;
-use gavel_contract::{BookPlan, Machine, Outbox, Progress, SessionPlan, SymbolSpec};
+use gavel_contract::{BookPlan, Machine, Outbox, SessionPlan, StepResult, SymbolSpec};
 use gavel_pipeline::session::Sessioned;
 use gavel_types::{
     AckRule, AdminStart, Command, ConnId, DisconnectCause, Index, LogRecord, Nanos, Price, Qty,
@@ -181,7 +181,7 @@ impl Engine {
         let record = LogRecord { stamp, command };
         let mut all = All(Vec::new());
         let mut progress = self.machine.apply(&record, &mut all);
-        while progress == Progress::Paused {
+        while progress == StepResult::Paused {
             progress = self.machine.resume(&mut all);
         }
         if command.client_seq > SeqNo(0) && all.0.iter().any(Report::is_sequenced) {

@@ -1,6 +1,6 @@
 //! Exactly once, both ways, over connections that break at any byte and an engine that crashes.
 
-use crate::client_side::{ClientSide, Told, cancel, config, order, query, short};
+use crate::client_side::{ClientSide, SeenEvent, cancel, config, order, query, short};
 use crate::engine::Engine;
 use gavel_client::{Checkpoint, ClientConfig, DisconnectReason};
 use gavel_types::{Body, LogRecord};
@@ -43,7 +43,7 @@ struct World {
     config: ClientConfig,
     submitted: Vec<u64>,
     next_id: u64,
-    told: Vec<Told>,
+    told: Vec<SeenEvent>,
 }
 
 impl World {
@@ -147,18 +147,22 @@ fn applied(log: &[LogRecord]) -> Vec<u64> {
 }
 
 /// What the engine reported, in order.
-fn reported(engine: &Engine) -> Vec<Told> {
+fn reported(engine: &Engine) -> Vec<SeenEvent> {
     let report = |bytes: &Vec<u8>| {
         let frame = split_server(bytes).unwrap().unwrap();
         let ServerMessage::Sequenced(report) = decode(&frame).unwrap() else { panic!() };
-        Told::Report { number: report.number.0, what: short(&report.body) }
+        SeenEvent::Report { number: report.number.0, what: short(&report.body) }
     };
     engine.reports().iter().map(report).collect()
 }
 
 fn check(world: &World, client_died: bool) {
-    let delivered: Vec<_> =
-        world.told.iter().filter(|told| matches!(told, Told::Report { .. })).cloned().collect();
+    let delivered: Vec<_> = world
+        .told
+        .iter()
+        .filter(|told| matches!(told, SeenEvent::Report { .. }))
+        .cloned()
+        .collect();
     assert_eq!(delivered, reported(&world.engine), "every report once, in order");
     let applied = applied(&world.engine.log);
     if !client_died {

@@ -1,7 +1,7 @@
 //! Scripts of what ends: rollbacks, sessions that are forgotten, flows that are finished; and of
 //! keys, mass actions and statuses.
 
-use crate::client_side::{ClientSide, Told, UUID, config, last, order};
+use crate::client_side::{ClientSide, SeenEvent, UUID, config, last, order};
 use crate::scripted::{
     CONN, SLOT, ack, bytes, established, established_with, negotiated, new, not_applied,
     not_negotiated, reestablish, refused_at, sequenced, stamp,
@@ -47,7 +47,7 @@ fn a_rollback_names_exactly_what_was_lost() {
         let mut client = acknowledged();
         assert_eq!(client.receive(&told).unwrap_err(), DisconnectReason::RolledBack);
         let kept = if kept == 0 { LastReport::default() } else { last(1, 100 + kept, kept) };
-        assert_eq!(client.events(), [Told::RolledBack(last(1, 104, 4), kept, lost, true)]);
+        assert_eq!(client.events(), [SeenEvent::RolledBack(last(1, 104, 4), kept, lost, true)]);
     }
 }
 
@@ -66,7 +66,7 @@ fn a_rollback_beyond_what_is_remembered_says_so() {
     let told = refused_at(EstablishmentRejectCode::RolledBack, 2, 500, &[(1, 1)]);
     client.receive(&told).unwrap_err();
     let nothing = LastReport::default();
-    let said = Told::RolledBack(last(1, 104, 4), nothing, vec![3, 4], false);
+    let said = SeenEvent::RolledBack(last(1, 104, 4), nothing, vec![3, 4], false);
     assert_eq!(client.events(), [said]);
 }
 
@@ -116,7 +116,7 @@ fn the_end_is_said_until_it_is_heard() {
     assert_eq!(finishes(&client.sent()), [1]);
     client.events();
     client.receive(&finished_receiving(2)).unwrap();
-    assert_eq!(client.events(), [Told::Finished(2)]);
+    assert_eq!(client.events(), [SeenEvent::Finished(2)]);
     assert!(!client.initiator.is_finished(), "a report is missing");
     assert!(client.sent().is_empty(), "it may be on its way, and is not asked for");
     client.receive(&new(1, 1)).unwrap();

@@ -1,7 +1,7 @@
 //! Scripts: what the server says, and what the client then does.
 
 use crate::client_side::{
-    ClientSide, Told, UTC, UUID, cancel, config, last, numbers, order, query,
+    ClientSide, SeenEvent, UTC, UUID, cancel, config, last, numbers, order, query,
 };
 use gavel_client::{Checkpoint, ClientConfig, DisconnectReason, LastReport, SubmitError};
 use gavel_types::{
@@ -163,7 +163,7 @@ pub(crate) fn established_with(config: &ClientConfig) -> ClientSide {
     client.receive(&negotiated()).unwrap();
     assert!(matches!(client.sent()[..], [ClientMessage::Establish(_)]));
     client.receive(&ack(1, 1)).unwrap();
-    assert_eq!(client.events(), [Told::Established { next_seq: 1, resent: 0, missing: 0 }]);
+    assert_eq!(client.events(), [SeenEvent::Established { next_seq: 1, resent: 0, missing: 0 }]);
     client
 }
 
@@ -327,11 +327,11 @@ fn lost_history_is_said_and_counted() {
     client.receive(&not_applied(6, 90, 1)).unwrap();
     assert_eq!(requests(&client.sent()), [(1, 5)]);
     client.receive(&retransmit_reject(4, RetransmitRejectCode::OutOfRange)).unwrap();
-    assert_eq!(client.events(), [Told::Lost { from: 1, until: 4 }]);
+    assert_eq!(client.events(), [SeenEvent::Lost { from: 1, until: 4 }]);
     assert_eq!(requests(&client.sent()), [(4, 2)]);
     client.receive(&retransmit_reject(9, RetransmitRejectCode::OutOfRange)).unwrap();
     let events = client.events();
-    assert_eq!(events[0], Told::Lost { from: 4, until: 6 }, "no more than the gap is lost");
+    assert_eq!(events[0], SeenEvent::Lost { from: 4, until: 6 }, "no more than the gap is lost");
     assert_eq!(numbers(&events), [6]);
     assert_eq!(client.initiator.counters().history_lost, 5);
 }
@@ -415,7 +415,7 @@ fn a_checkpoint_is_where_a_client_goes_on() {
     assert_eq!(client.submit(&order(1)), SeqNo(11));
     assert_eq!(client.initiator.in_flight(), 1, "numbers burnt before are none of this process's");
     let told = client.events();
-    assert_eq!(told[1], Told::Report { number: 8, what: "not applied 9+2".into() });
+    assert_eq!(told[1], SeenEvent::Report { number: 8, what: "not applied 9+2".into() });
     let checkpoint = client.initiator.checkpoint();
     assert_eq!((checkpoint.next_seq, checkpoint.last), (SeqNo(12), last(1, 108, 8)));
 }
@@ -433,7 +433,7 @@ fn what_the_engine_has_is_not_sent_again() {
     // The engine has applied 2; its report was lost on the way.
     client.events();
     client.receive(&ack(3, 3)).unwrap();
-    assert_eq!(client.events(), [Told::Established { next_seq: 5, resent: 2, missing: 1 }]);
+    assert_eq!(client.events(), [SeenEvent::Established { next_seq: 5, resent: 2, missing: 1 }]);
     let sent = client.sent();
     let orders: Vec<_> = sent
         .iter()
@@ -507,7 +507,7 @@ fn nothing_flows_after_a_rollback_until_it_is_confirmed() {
     let reason = client.receive(&told).unwrap_err();
     client.disconnect(reason);
     let (all, kept) = (last(1, 102, 2), last(1, 101, 1));
-    assert_eq!(client.events(), [Told::RolledBack(all, kept, vec![2], true)]);
+    assert_eq!(client.events(), [SeenEvent::RolledBack(all, kept, vec![2], true)]);
     assert!(client.initiator.is_rolled_back());
     assert_eq!(client.initiator.submit(&order(9), Nanos(0)), Err(SubmitError::Halted));
     client.initiator.confirm_rollback();
@@ -520,8 +520,8 @@ fn nothing_flows_after_a_rollback_until_it_is_confirmed() {
     assert_eq!(
         client.events(),
         [
-            Told::Renumbered { from: 3, to: 2, count: 1 },
-            Told::Established { next_seq: 3, resent: 1, missing: 0 }
+            SeenEvent::Renumbered { from: 3, to: 2, count: 1 },
+            SeenEvent::Established { next_seq: 3, resent: 1, missing: 0 }
         ]
     );
     let sent = client.sent();
@@ -700,7 +700,7 @@ fn what_was_never_sent_is_not_called_sent_again() {
     client.sent();
     client.events();
     client.receive(&ack(1, 1)).unwrap();
-    assert_eq!(client.events(), [Told::Established { next_seq: 3, resent: 1, missing: 0 }]);
+    assert_eq!(client.events(), [SeenEvent::Established { next_seq: 3, resent: 1, missing: 0 }]);
     assert_eq!(client.sent().len(), 2);
 }
 

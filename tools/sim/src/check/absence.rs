@@ -201,8 +201,8 @@ mod tests {
     use super::*;
     use gavel_types::{
         AdminStart, CancelOrder, ClOrdId, Command, DisconnectSession, EstablishmentAccepted,
-        ExecCanceled, ExecId, ExecNew, Index, NegotiationAccepted, OrdStatus, OrderId, OrderState,
-        Price, Qty, ReportNo, Role, SeqNo, SessionUuid, Side, Stamp, SymbolId, Term,
+        ExecCanceled, ExecId, ExecNew, Index, KeyRole, NegotiationAccepted, OrdStatus, OrderId,
+        OrderState, Price, Qty, ReportNo, SeqNo, SessionUuid, Side, Stamp, SymbolId, Term,
         TerminationCode,
     };
 
@@ -266,7 +266,7 @@ mod tests {
             last_number: ReportNo(0),
             keepalive_ms: 1_000,
             cod_type: 1,
-            role: Role::Trade,
+            role: KeyRole::Trade,
             reserved: [0; 2],
             cod_window_ms: 2_000,
             key_id: 0,

@@ -25,7 +25,7 @@ pub(super) const ENVELOPE: Envelope =
     Envelope { sender_term: Term(0), commit: Index(0), rule: AckRule::Local };
 
 #[derive(Clone, Copy, Debug)]
-struct Told {
+struct SeenReport {
     hash: u64,
     index: Index,
     term: Term,
@@ -36,7 +36,7 @@ struct Told {
 #[derive(Debug, Default)]
 pub struct SessionLedger {
     /// By number, from 1.
-    told: Vec<Option<Told>>,
+    told: Vec<Option<SeenReport>>,
     /// Reports that were walked without a gap.
     walked: usize,
     /// Numbers that the oracle has not confirmed.
@@ -91,7 +91,8 @@ impl Ledger {
         let (number, index) = (report.number.0, report.stamp.index);
         let hash = xxh3_64(bare);
         timeline.note(Happened::Received { client, number, hash });
-        let told = Told { hash, index, term: report.stamp.term, says: answer_of(&report.body) };
+        let told =
+            SeenReport { hash, index, term: report.stamp.term, says: answer_of(&report.body) };
         self.session(client).write(client, number, told)
     }
 
@@ -118,7 +119,7 @@ impl Ledger {
 }
 
 impl SessionLedger {
-    fn write(&mut self, client: usize, number: u64, told: Told) -> Verdict {
+    fn write(&mut self, client: usize, number: u64, told: SeenReport) -> Verdict {
         if number == 0 {
             return fail(format!("client {client} received a report without a number"));
         }

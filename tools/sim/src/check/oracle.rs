@@ -36,7 +36,7 @@ pub fn uuid(session: usize) -> SessionUuid {
 }
 
 #[derive(Default)]
-struct Told {
+struct ExpectedReports {
     /// By slot: the session that has it.
     slots: Vec<SessionUuid>,
     /// By session: hash of each report's frame, by number from 1.
@@ -47,7 +47,7 @@ struct Told {
     verdict: Option<Violation>,
 }
 
-impl Told {
+impl ExpectedReports {
     fn begin(&mut self, slot: SessionSlot, uuid: SessionUuid) {
         let at = slot.0 as usize;
         if self.slots.len() <= at {
@@ -58,7 +58,7 @@ impl Told {
     }
 }
 
-impl Outbox for Told {
+impl Outbox for ExpectedReports {
     fn free(&self) -> usize {
         usize::MAX
     }
@@ -90,7 +90,7 @@ impl Outbox for Told {
 struct History {
     machine: Sessioned<ReferenceBook>,
     records: Vec<LogRecord>,
-    told: Told,
+    told: ExpectedReports,
     /// A record that is not what it was.
     changed: Option<Index>,
 }
@@ -144,7 +144,7 @@ impl Oracle {
             history: History {
                 machine: Sessioned::new(&plan.session, ReferenceBook::new(&plan.book)),
                 records: Vec::new(),
-                told: Told::default(),
+                told: ExpectedReports::default(),
                 changed: None,
             },
             points: vec![LogPoint::ORIGIN],

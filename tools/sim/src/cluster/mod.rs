@@ -50,7 +50,7 @@ pub use fault::{Fault, FaultCounts};
 pub use mutation::Mutation;
 pub use profile::{PROFILES, Profile};
 pub use settle::PATIENCE_NS;
-use trace::Told;
+use trace::SharedTrace;
 pub use world::World;
 
 use crate::check::{Sights, Violation};
@@ -109,7 +109,7 @@ pub struct Outcome {
 }
 
 thread_local! {
-    static RUNNING: RefCell<Option<(Case, Told)>> = const { RefCell::new(None) };
+    static RUNNING: RefCell<Option<(Case, SharedTrace)>> = const { RefCell::new(None) };
 }
 
 /// What runs on this thread, and its last events: for a hook, in builds that do not unwind.

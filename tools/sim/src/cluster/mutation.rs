@@ -70,7 +70,7 @@ pub enum Mutation {
     /// A vote is said to be on the disk before it is.
     VoteNotSynced,
     /// A start overlooks that the log was cut.
-    TurnForgotten,
+    TruncationForgotten,
     /// A write that failed is taken for one that was done later. In a crash what the kernel had
     /// dropped is gone, and a later block says that it was durable: the node takes it for damage.
     WriteRetried,
@@ -110,7 +110,7 @@ impl Mutation {
         ("mark-ignored", Self::MarkIgnored),
         ("old-completions", Self::OldCompletions),
         ("vote-not-synced", Self::VoteNotSynced),
-        ("turn-forgotten", Self::TurnForgotten),
+        ("turn-forgotten", Self::TruncationForgotten),
         ("write-retried", Self::WriteRetried),
         ("log-cut-before-snapshot", Self::LogCutBeforeSnapshot),
         ("snapshot-not-synced", Self::SnapshotNotSynced),

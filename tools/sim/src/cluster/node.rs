@@ -281,7 +281,7 @@ impl Node {
             host.complete_log(clocks.read(now), &mut self.out);
         }) {}
         // SAFETY 14: who cannot write does not lead.
-        if let Some(is_open) = storage.intake_turned() {
+        if let Some(is_open) = storage.intake_changed() {
             host.step(clocks.read(now), Input::Fit(is_open), &mut self.out);
         }
     }

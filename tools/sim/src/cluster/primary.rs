@@ -110,7 +110,7 @@ impl Node {
         }
         // SAFETY 6, and rule.rs: nothing before an entry of its own term is committed.
         let may = host.raft.released();
-        if may == gavel_raft::Released::default() {
+        if may == Released::default() {
             return Released::default();
         }
         let (commit, durable) = (may.quorum, may.local);

@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 
 /// A record that somebody was told of before it was committed.
 #[derive(Clone, Copy, Debug)]
-struct Told {
+struct Acknowledged {
     by: NodeId,
     disk: DiskId,
     record: LogId,
@@ -50,9 +50,9 @@ pub struct Promises {
     appended: BTreeMap<(Index, Term), Nanos>,
     /// The first record of each term.
     own_first: BTreeMap<Term, Index>,
-    told: Vec<Told>,
+    told: Vec<Acknowledged>,
     /// Lost, and not yet seen in an archive alone.
-    lost: Vec<Told>,
+    lost: Vec<Acknowledged>,
     /// Lost of each primary's term.
     losses: BTreeMap<(NodeId, Term), u64>,
     /// What clients took for an answer before it was committed.
@@ -88,7 +88,7 @@ impl Promises {
             return Ok(());
         }
         let Some(disk) = node.disk() else { return Ok(()) };
-        let of_node = |told: &&Told| told.by == node.id && told.rule == AckRule::Local;
+        let of_node = |told: &&Acknowledged| told.by == node.id && told.rule == AckRule::Local;
         for told in self.told.iter().chain(&self.lost).filter(of_node) {
             let LogId { index, term } = told.record;
             let archives = node.orphans.holding(index, term);
@@ -104,7 +104,7 @@ impl Promises {
                 );
             }
         }
-        let is_kept = |told: &Told| {
+        let is_kept = |told: &Acknowledged| {
             let LogId { index, term } = told.record;
             let is_gone = disk.id != told.disk || term_at(&disk.entries, index) != Some(term);
             told.by == node.id && is_gone
@@ -165,7 +165,7 @@ impl Promises {
         if stamp.rule == AckRule::Quorum {
             return Ok(());
         }
-        let is_told = |told: &Told| told.by == id && told.record == stamp.record;
+        let is_told = |told: &Acknowledged| told.by == id && told.record == stamp.record;
         if self.told.iter().any(is_told) {
             return Ok(());
         }
@@ -178,7 +178,7 @@ impl Promises {
         let disk = host.disk.id;
         let is_exposed = !config.is_quorum(holders.without(config.witnesses));
         let (record, rule) = (stamp.record, stamp.rule);
-        self.told.push(Told { by: id, disk, record, rule, config, is_exposed });
+        self.told.push(Acknowledged { by: id, disk, record, rule, config, is_exposed });
         Ok(())
     }
 

@@ -1,7 +1,7 @@
 //! What lies under a node: the journal on a simulated disk, and the file of its vote.
 //!
 //! ```text
-//! Host -writes of entries-> records, turns -> Journal -> Store -> MemoryDisk   durable -> Host
+//! Host -writes of entries-> records, truncations -> Journal -> Store -> MemoryDisk   durable -> Host
 //!      -hard states-------> vote file: two slots, two copies each
 //! crash(seed): what was on its way is kept, lost or torn -> recover: the journal's own scan
 //! ```
@@ -21,13 +21,16 @@ use super::mutation::Mutation;
 use super::shelf::Shelf;
 use super::store::{Store, Traffic};
 use crate::crash::CrashPoint;
-use gavel_contract::{Agent, JournalPlan, Now};
+use gavel_contract::{Agent, JournalPlan, Now, SegmentNo};
 use gavel_journal::format::{DurableMark, LogId};
 use gavel_journal::memory::{MemoryDisk, Random};
 use gavel_journal::recovery::{Corruption, Damaged, Recovered, Step, scan_member};
 use gavel_journal::vote::{self, VOTE_FILE_BYTES, VOTE_SLOT_BYTES, VoteRecord};
 use gavel_journal::{Journal, JournalLinks, LogPoint, LogTruncation};
-use gavel_link::{LogPosition, Watermark, WatermarkWriter, Writer, ring, watermark};
+use gavel_link::{
+    CounterWriter, Flag, LogPosition, Watermark, WatermarkWriter, Writer, counter, flag, ring,
+    watermark,
+};
 use gavel_raft::HardState;
 use gavel_raft::memory::{Disk, Entry, Host};
 use gavel_replication::state::{hard_bytes, hard_state};
@@ -48,9 +51,9 @@ const PLAN: JournalPlan = JournalPlan {
 
 /// Depth of the ring into the journal; more waits outside.
 const RING_SLOTS: usize = 512;
-const TURN_SLOTS: usize = 16;
+const TRUNCATION_SLOTS: usize = 16;
 
-/// Most time between two turns of the journal (ns): for what it does by the clock.
+/// Most time between two cycles of the journal (ns): for what it does by the clock.
 const CYCLE_NS: u64 = 5_000_000;
 
 /// Blocks between two points to go on from, and how many are kept.
@@ -61,18 +64,18 @@ const POINTS_MAX: usize = 32;
 #[derive(Clone, Copy, Debug)]
 enum Item {
     Record(LogRecord),
-    Turn(LogTruncation),
+    Truncation(LogTruncation),
 }
 
 /// The journal of a process that runs.
 struct Running {
     journal: Journal<Store>,
     ring: Writer<LogRecord>,
-    turns: Writer<LogTruncation>,
+    truncations: Writer<LogTruncation>,
     durable: Watermark,
-    intake: Watermark,
+    intake: Flag,
     commit: WatermarkWriter,
-    floor: WatermarkWriter,
+    floor: CounterWriter<SegmentNo>,
     /// What found no room in the rings yet.
     waiting: VecDeque<Item>,
     records: u64,
@@ -84,7 +87,7 @@ struct Running {
     points: VecDeque<LogPoint>,
     blocks_at_point: u64,
     was_open: bool,
-    /// Something was handed over, or completed, since the journal had its last turn.
+    /// Something was handed over, or completed, since the journal had its last cycle.
     is_due: bool,
     cycled: Nanos,
 }
@@ -156,12 +159,12 @@ impl Storage {
         self.crash = CrashPoint::default();
         self.disk.set_lying(self.mutation == Some(Mutation::LyingDisk));
         let (ring, records) = ring(RING_SLOTS);
-        let (turns, turns_out) = gavel_link::ring(TURN_SLOTS);
+        let (truncations, truncations_out) = gavel_link::ring(TRUNCATION_SLOTS);
         let at_start = LogPosition { index: start.commit, ..LogPosition::default() };
         let (commit, commit_out) = watermark(at_start);
-        let (floor, floor_out) = watermark(LogPosition::default());
+        let (floor, floor_out) = counter();
         let (durable_in, durable) = watermark(LogPosition::default());
-        let (intake_in, intake) = watermark(LogPosition::default());
+        let (intake_in, intake) = flag();
         let links = JournalLinks {
             records,
             commit: commit_out,
@@ -175,11 +178,11 @@ impl Storage {
         let (traffic, crash) = (self.traffic.clone(), self.crash.clone());
         let store = Store { inner, traffic, crash, retries };
         let mut journal = Journal::new(&PLAN, store, start, links);
-        journal.follow_turns(turns_out);
+        journal.follow_truncations(truncations_out);
         let mut running = Running {
             journal,
             ring,
-            turns,
+            truncations,
             durable,
             intake,
             commit,
@@ -196,7 +199,7 @@ impl Storage {
             cycled: Nanos(0),
         };
         if let Some(mark) = found.behind_snapshot {
-            running.turn(mark, true);
+            running.truncate(mark, true);
         }
         self.running = Some(running);
         // What one copy of a torn write had is in two again.
@@ -218,7 +221,7 @@ impl Storage {
             && !restored.keeps_tail
         {
             running.fed.clear();
-            running.turn(restored.mark, true);
+            running.truncate(restored.mark, true);
         }
         for place in running.fed.len()..host.log_writes.len() {
             let (keep, entries) = host.log_writes[place].parts();
@@ -296,9 +299,9 @@ impl Storage {
     }
 
     /// Whether records are taken, if that changed.
-    pub fn intake_turned(&mut self) -> Option<bool> {
+    pub fn intake_changed(&mut self) -> Option<bool> {
         let running = self.running.as_mut()?;
-        let is_open = running.intake.read().index.0.is_multiple_of(2);
+        let is_open = !running.intake.is_set();
         let was_open = std::mem::replace(&mut running.was_open, is_open);
         (is_open != was_open).then_some(is_open)
     }
@@ -339,16 +342,17 @@ impl Storage {
         let vouched = newest.map_or(DurableMark::default(), |record| record.mark);
         self.vote_seq = newest.map_or(0, |record| record.seq);
         let mut log: Vec<Entry> = told.entries[..self.base.last.index.0 as usize].to_vec();
-        let forgets_turns = self.mutation == Some(Mutation::TurnForgotten);
+        let forgets_truncations = self.mutation == Some(Mutation::TruncationForgotten);
         let mut step = |step: Step<'_>| match step {
-            Step::Record(record) if forgets_turns && record.stamp.index.0 <= log.len() as u64 => {}
+            Step::Record(record)
+                if forgets_truncations && record.stamp.index.0 <= log.len() as u64 => {}
             Step::Record(record) => log.push(entry(record)),
-            Step::Turn { .. } if forgets_turns => {}
-            Step::Turn { last, behind_snapshot: true } => {
+            Step::Truncation { .. } if forgets_truncations => {}
+            Step::Truncation { last, behind_snapshot: true } => {
                 let held = &told.entries[..told.snapshot.0.min(last.index.0) as usize];
                 log = held.to_vec();
             }
-            Step::Turn { last, .. } => log.truncate(last.index.0 as usize),
+            Step::Truncation { last, .. } => log.truncate(last.index.0 as usize),
             Step::Decided(_) => {}
         };
         let mut reader = self.disk.reader();
@@ -395,9 +399,8 @@ impl Storage {
     pub(super) fn cuts_log(&mut self, point: &LogPoint) {
         self.base = *point;
         let Some(running) = &mut self.running else { return };
-        let (segment, at) = (Index(point.end.segment.0), running.floor.at());
-        if segment > at.index {
-            running.floor.raise(LogPosition { index: segment, ..at });
+        if point.end.segment > running.floor.at() {
+            running.floor.raise(point.end.segment);
         }
     }
 
@@ -415,10 +418,10 @@ impl Storage {
 
 impl Running {
     /// The log goes on from here.
-    fn turn(&mut self, mark: LogId, behind_snapshot: bool) {
+    fn truncate(&mut self, mark: LogId, behind_snapshot: bool) {
         let last = stamp(mark.index, mark.term);
-        let turn = LogTruncation { after_records: self.records, last, behind_snapshot };
-        self.waiting.push_back(Item::Turn(turn));
+        let truncation = LogTruncation { after_records: self.records, last, behind_snapshot };
+        self.waiting.push_back(Item::Truncation(truncation));
         self.is_due = true;
         self.generation += 1;
         self.end = mark.index;
@@ -428,7 +431,7 @@ impl Running {
     fn feed(&mut self, all: &[Entry], keep: Index, entries: &[Entry]) {
         if keep < self.end {
             let term = keep.0.checked_sub(1).map_or(Term(0), |place| all[place as usize].term);
-            self.turn(LogId { term, index: keep }, false);
+            self.truncate(LogId { term, index: keep }, false);
         }
         for one in entries {
             self.end = self.end.next();
@@ -462,7 +465,9 @@ impl Running {
         while let Some(item) = self.waiting.front() {
             match item {
                 Item::Record(record) if self.ring.has_room(1) => self.ring.push(*record),
-                Item::Turn(turn) if self.turns.has_room(1) => self.turns.push(*turn),
+                Item::Truncation(truncation) if self.truncations.has_room(1) => {
+                    self.truncations.push(*truncation)
+                }
                 _ => return,
             }
             self.waiting.pop_front();

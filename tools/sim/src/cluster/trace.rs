@@ -20,11 +20,11 @@ pub const LINES_KEPT: usize = 120;
 #[derive(Default)]
 pub struct Trace {
     hash: Xxh3Default,
-    told: Told,
+    told: SharedTrace,
 }
 
 /// The last lines, which outlive a world whose build does not unwind.
-pub type Told = Rc<RefCell<Lines>>;
+pub type SharedTrace = Rc<RefCell<Lines>>;
 
 /// The last lines, oldest first.
 #[derive(Debug, Default)]
@@ -73,7 +73,7 @@ impl Trace {
 
     /// The lines, for somebody who asks when the world cannot be asked.
     #[must_use]
-    pub fn told(&self) -> Told {
+    pub fn told(&self) -> SharedTrace {
         Rc::clone(&self.told)
     }
 }

@@ -385,7 +385,7 @@ impl Member {
         loop {
             let read = tail.step(blocks, &mut |step| match step {
                 Step::Record(record) => records.push(*record),
-                Step::Turn { last, .. } => records.truncate(last.index.0 as usize),
+                Step::Truncation { last, .. } => records.truncate(last.index.0 as usize),
                 Step::Decided(_) => {}
             });
             match read {

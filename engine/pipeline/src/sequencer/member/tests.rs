@@ -32,7 +32,7 @@ struct Rig {
     stamped: Reader<LogRecord>,
     journal: Reader<LogRecord>,
     executor: Reader<LogRecord>,
-    turns: Reader<LogTruncation>,
+    truncations: Reader<LogTruncation>,
     runs: Reader<TermRun>,
     decided: gavel_link::Watermark,
     must_restart: gavel_link::Watermark,
@@ -53,12 +53,12 @@ impl Rig {
         let (commit_in, commit) = watermark(LogPosition::default());
         let (decided_in, decided) = watermark(LogPosition::default());
         let (must_restart_in, must_restart) = watermark(LogPosition::default());
-        let (turns_in, turns) = ring(4);
+        let (truncations_in, truncations) = ring(4);
         let (runs_in, runs) = ring(4);
         let links = SequencerLinks { control, gateway, journal, executor, ticks };
         let member = MemberLinks {
             replicator: SequencerEnds { records, inputs, commit },
-            turns: turns_in,
+            truncations: truncations_in,
             runs: runs_in,
             decided: decided_in,
             must_restart: must_restart_in,
@@ -79,7 +79,7 @@ impl Rig {
             stamped,
             journal: journal_out,
             executor: executor_out,
-            turns,
+            truncations,
             runs,
             decided,
             must_restart,
@@ -88,13 +88,13 @@ impl Rig {
         }
     }
 
-    fn turn(&mut self) -> usize {
+    fn cycle(&mut self) -> usize {
         self.sequencer.duty_cycle(Now { mono: Nanos(0), utc: Nanos(1_000_000) })
     }
 
     fn settle(&mut self) {
         for _ in 0..10_000 {
-            if self.turn() == 0 {
+            if self.cycle() == 0 {
                 return;
             }
         }
@@ -129,7 +129,7 @@ fn a_follower_writes_verbatim_and_executes_once_committed() {
 }
 
 #[test]
-fn a_cut_takes_back_what_was_not_executed_and_turns_the_journal() {
+fn a_cut_takes_back_what_was_not_executed_and_truncates_the_journal() {
     let mut rig = Rig::new(64);
     (1..=5).for_each(|index| rig.inputs.push(FromReplicator::Append(record(index, 2))));
     rig.committed(2);
@@ -137,8 +137,9 @@ fn a_cut_takes_back_what_was_not_executed_and_turns_the_journal() {
     rig.inputs.push(FromReplicator::Cut { keep: Index(3), generation: 1 });
     rig.inputs.push(FromReplicator::Append(record(4, 3)));
     rig.settle();
-    let turn = LogTruncation { after_records: 5, last: record(3, 2).stamp, behind_snapshot: false };
-    assert_eq!((rig.turns.pop(), rig.turns.pop()), (Some(turn), None));
+    let truncation =
+        LogTruncation { after_records: 5, last: record(3, 2).stamp, behind_snapshot: false };
+    assert_eq!((rig.truncations.pop(), rig.truncations.pop()), (Some(truncation), None));
     assert_eq!(rig.decided.read(), LogPosition { generation: 1, index: Index(2) });
     rig.committed(4);
     rig.settle();
@@ -151,7 +152,7 @@ fn commit_counts_only_once_the_cut_that_stands_before_it_was_taken() {
     let mut rig = Rig::new(1_024);
     let many = COMMANDS_PER_CYCLE as u64;
     (1..=many).for_each(|index| rig.inputs.push(FromReplicator::Append(record(index, 2))));
-    rig.turn();
+    rig.cycle();
     // More than one duty cycle takes, the cut last.
     for index in many + 1..=2 * many {
         rig.inputs.push(FromReplicator::Append(record(index, 2)));
@@ -159,7 +160,7 @@ fn commit_counts_only_once_the_cut_that_stands_before_it_was_taken() {
     rig.inputs.push(FromReplicator::Cut { keep: Index(1), generation: 1 });
     (2..=3).for_each(|index| rig.inputs.push(FromReplicator::Append(record(index, 3))));
     rig.committed(3);
-    rig.turn();
+    rig.cycle();
     assert_eq!(stamps(&mut rig.executor), []);
     rig.settle();
     assert_eq!(stamps(&mut rig.executor), [(1, 2), (2, 3), (3, 3)]);
@@ -267,7 +268,7 @@ fn a_follower_that_is_sent_much_that_is_committed_does_not_stand_still() {
         // As far behind as it may be.
         rig.committed(last.saturating_sub(2 * UNCOMMITTED));
         for _ in 0..3 {
-            rig.turn();
+            rig.cycle();
         }
     }
     rig.committed(last);

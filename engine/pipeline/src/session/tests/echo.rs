@@ -1,7 +1,7 @@
 //! A machine that answers every order by as many New reports as it asks for, and keeps its name as
 //! a live order, until its ExpireTime if it has one.
 
-use gavel_contract::{BadState, Machine, Outbox, Progress, StateSink, StateSource};
+use gavel_contract::{BadState, Machine, Outbox, StateSink, StateSource, StepResult};
 use gavel_types::{
     Body, CancelReason, ClOrdId, ExecCanceled, ExecId, ExecNew, LogRecord, Nanos, OrdStatus,
     OrderId, OrderState, Price, Qty, Regime, Report, SessionSlot, Side, Stamp, SteeringReport,
@@ -55,7 +55,7 @@ impl Echo {
     }
 
     /// The record itself, when nothing is due any more.
-    fn enter(&mut self, record: &LogRecord, out: &mut impl Outbox) -> Progress {
+    fn enter(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         let session = record.command.session;
         match record.command.parse() {
             Ok(Body::NewOrder(order)) => {
@@ -79,9 +79,9 @@ impl Echo {
                     reserved: [0; 6],
                 };
                 out.push(Report::steering(record.stamp, session, &body));
-                Progress::Done
+                StepResult::Done
             }
-            _ => Progress::Done,
+            _ => StepResult::Done,
         }
     }
 }
@@ -93,12 +93,12 @@ fn canceled(stamp: Stamp, ended: Live, why: CancelReason) -> Report {
 }
 
 impl Machine for Echo {
-    fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> Progress {
+    fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         self.left = Some(Left::Ends(record.stamp, Some(*record)));
         self.resume(out)
     }
 
-    fn advance(&mut self, stamp: Stamp, out: &mut impl Outbox) -> Progress {
+    fn advance(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
         self.left = Some(Left::Ends(stamp, None));
         self.resume(out)
     }
@@ -107,7 +107,7 @@ impl Machine for Echo {
         self.live.iter().map(|live| live.until).min().unwrap_or(Nanos(u64::MAX))
     }
 
-    fn resume(&mut self, out: &mut impl Outbox) -> Progress {
+    fn resume(&mut self, out: &mut impl Outbox) -> StepResult {
         loop {
             let report = match self.left.expect("something is left") {
                 Left::News(_, 0) => break,
@@ -116,7 +116,7 @@ impl Machine for Echo {
                     let body = ExecNew { order, exec_id: ExecId(1) };
                     Report::exec_new(record.stamp, record.command.session, &body)
                 }
-                Left::Cancels(..) | Left::Ends(..) if out.free() == 0 => return Progress::Paused,
+                Left::Cancels(..) | Left::Ends(..) if out.free() == 0 => return StepResult::Paused,
                 Left::Cancels(stamp, session, why) => {
                     let Some(live) = self.take_first(|live| live.session == session) else { break };
                     canceled(stamp, live, why)
@@ -133,7 +133,7 @@ impl Machine for Echo {
                 }
             };
             if out.free() == 0 {
-                return Progress::Paused;
+                return StepResult::Paused;
             }
             out.push(report);
             if let Some(Left::News(_, left)) = &mut self.left {
@@ -141,7 +141,7 @@ impl Machine for Echo {
             }
         }
         self.left = None;
-        Progress::Done
+        StepResult::Done
     }
 
     fn live_orders(&self, session: SessionSlot) -> u32 {
@@ -154,7 +154,7 @@ impl Machine for Echo {
         session: SessionSlot,
         why: CancelReason,
         out: &mut impl Outbox,
-    ) -> Progress {
+    ) -> StepResult {
         self.left = Some(Left::Cancels(stamp, session, why));
         self.resume(out)
     }

@@ -111,8 +111,8 @@ fn every_record_ends_what_is_due_before_it_is_handled() {
 #[test]
 fn what_a_key_may_not_do_ends_what_is_due() {
     let mut bench = dated(1_000);
-    bench.apply(negotiate(9, Who { key_id: 5, role: Role::Read }));
-    bench.ask(EstablishSession { key_id: 5, role: Role::Read, ..establish(9, 3, 1) });
+    bench.apply(negotiate(9, Who { key_id: 5, role: KeyRole::Read }));
+    bench.ask(EstablishSession { key_id: 5, role: KeyRole::Read, ..establish(9, 3, 1) });
     bench.now = 1_000 * MS;
     let reports = bench.apply(order(2, 1, 7));
     assert_eq!(expired(&reports), [(2, 1, 1)]);
@@ -146,7 +146,7 @@ fn a_pause_before_a_record_loses_and_doubles_nothing() {
         let before = tight.machine.applied();
         let (mut seen, mut turns) = (vec![], 0);
         let mut progress = tight.feed(command);
-        while progress == Progress::Paused {
+        while progress == StepResult::Paused {
             assert_eq!(tight.machine.applied(), before, "{name}: not applied before it is done");
             seen.extend(tight.out.reports.drain(..));
             progress = tight.machine.resume(&mut tight.out);
@@ -167,11 +167,11 @@ fn a_record_waits_for_room_after_what_was_due() {
     let mut bench = dated(1_000);
     bench.now = 1_000 * MS;
     bench.out.room = BURST;
-    assert_eq!(bench.feed(rejected(0, 3)), Progress::Paused, "one slot is taken");
+    assert_eq!(bench.feed(rejected(0, 3)), StepResult::Paused, "one slot is taken");
     assert_eq!(expired(bench.out.reports.make_contiguous()), [(2, 1, 1)]);
-    assert_eq!(bench.machine.resume(&mut bench.out), Progress::Paused, "it still is");
+    assert_eq!(bench.machine.resume(&mut bench.out), StepResult::Paused, "it still is");
     bench.out.reports.clear();
-    assert_eq!(bench.machine.resume(&mut bench.out), Progress::Done);
+    assert_eq!(bench.machine.resume(&mut bench.out), StepResult::Done);
     assert_eq!(bench.out.reports.len(), 2, "NotApplied and the reject");
 }
 
@@ -189,10 +189,10 @@ fn kill(slot: u32, seq: u64) -> Command {
 #[test]
 fn who_may_steer_the_venue() {
     for (key_id, role, may) in [
-        (0, Role::Trade, true), // no keys are configured, so everybody is somebody
-        (5, Role::Trade, false),
-        (5, Role::Read, false),
-        (5, Role::Admin, true),
+        (0, KeyRole::Trade, true), // no keys are configured, so everybody is somebody
+        (5, KeyRole::Trade, false),
+        (5, KeyRole::Read, false),
+        (5, KeyRole::Admin, true),
     ] {
         let mut bench = Bench::new(2);
         bench.apply(negotiate(7, Who { key_id, role }));

@@ -94,23 +94,23 @@ fn operators_find_room_when_everybody_is_there() {
         bench.establish(uuid, uuid.into(), 1, (0, 0));
     }
     assert!(!is_accepted(&bench.negotiate(4)));
-    assert!(!is_accepted(&bench.apply(negotiate(4, Who { key_id: 5, role: Role::Trade }))));
+    assert!(!is_accepted(&bench.apply(negotiate(4, Who { key_id: 5, role: KeyRole::Trade }))));
     // By its key; and where there are no keys, by what it says.
     let ask = |uuid, key_id, role| {
         let (conn, timestamp, reserved) = (ConnId(50), Nanos(0), [0; 7]);
         let body = NegotiateSession { uuid, conn, timestamp, key_id, role, reserved };
         Command::negotiate(SessionSlot::NONE, SeqNo(0), &body)
     };
-    assert!(!is_accepted(&bench.apply(ask(operator, 5, Role::Trade))), "a key says who it is");
-    assert!(is_accepted(&bench.apply(ask(operator, 0, Role::Trade))));
-    assert!(is_accepted(&bench.apply(ask(SessionUuid([8; 16]), 6, Role::Admin))));
+    assert!(!is_accepted(&bench.apply(ask(operator, 5, KeyRole::Trade))), "a key says who it is");
+    assert!(is_accepted(&bench.apply(ask(operator, 0, KeyRole::Trade))));
+    assert!(is_accepted(&bench.apply(ask(SessionUuid([8; 16]), 6, KeyRole::Admin))));
     assert!(!is_accepted(&bench.negotiate(4)), "their places are nobody else's");
     bench.now += AWAITED_NS;
     assert!(!is_accepted(&bench.negotiate(4)), "also when they are away");
     assert_eq!(known(&bench).len(), 5, "and none of them gave way in vain");
     for n in 0..100 {
         bench.now += AWAITED_NS;
-        assert!(is_accepted(&bench.apply(ask(SessionUuid([100 + n; 16]), 6, Role::Admin))));
+        assert!(is_accepted(&bench.apply(ask(SessionUuid([100 + n; 16]), 6, KeyRole::Admin))));
     }
     assert_eq!(known(&bench)[..3], [1, 2, 3]);
 }

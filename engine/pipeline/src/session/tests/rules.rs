@@ -135,7 +135,7 @@ fn a_sweep_over_several_sessions_pauses_and_cancels_each_order_once() {
     loop {
         let reports: Vec<_> = bench.out.reports.drain(..).collect();
         seen.extend(reports.iter().map(|report| (report.session.0, report.number.0)));
-        if progress == Progress::Done {
+        if progress == StepResult::Done {
             break;
         }
         pauses += 1;
@@ -231,7 +231,7 @@ fn an_expiry_of_the_configuration_holds_from_the_start_on() {
 #[test]
 fn a_session_is_established_by_the_key_that_negotiated_it() {
     let mut bench = Bench::new(2);
-    let who = Who { key_id: 5, role: Role::Trade };
+    let who = Who { key_id: 5, role: KeyRole::Trade };
     bench.apply(negotiate(7, who));
     for key_id in [0, 6] {
         let reports = bench.ask(EstablishSession { key_id, ..establish(7, 1, 1) });
@@ -249,8 +249,8 @@ fn a_session_is_established_by_the_key_that_negotiated_it() {
 #[test]
 fn a_reader_asks_and_does_not_trade() {
     let mut bench = Bench::new(2);
-    bench.apply(negotiate(7, Who { key_id: 5, role: Role::Read }));
-    bench.ask(EstablishSession { key_id: 5, role: Role::Read, ..establish(7, 1, 1) });
+    bench.apply(negotiate(7, Who { key_id: 5, role: KeyRole::Read }));
+    bench.ask(EstablishSession { key_id: 5, role: KeyRole::Read, ..establish(7, 1, 1) });
     let reports = bench.order(0, 1, 3);
     let ReportBody::BusinessReject(reject) = reports[0].parse().unwrap() else { panic!() };
     assert_eq!(reject.reason, BusinessRejectReason::NotAuthorized);
@@ -267,7 +267,7 @@ fn a_reader_asks_and_does_not_trade() {
     assert_eq!(bench.apply(Command::order_status(SessionSlot(0), SeqNo(2), &query)), []);
     bench.disconnect(1);
     // The key's role is that of the configuration, as the newest Establish says.
-    bench.ask(EstablishSession { key_id: 5, role: Role::Admin, ..establish(7, 2, 3) });
+    bench.ask(EstablishSession { key_id: 5, role: KeyRole::Admin, ..establish(7, 2, 3) });
     assert_eq!(bench.order(0, 3, 2).len(), 2);
 }
 
@@ -291,7 +291,7 @@ fn terms_without_end_are_told_apart_as_far_as_they_are_kept() {
     for n in 1..=terms {
         let stamp = Stamp { index: Index(n), term: Term(2 * n), time: Nanos(n) };
         let record = LogRecord { stamp, command: Command::tick() };
-        assert_eq!(bench.machine.apply(&record, &mut bench.out), Progress::Done);
+        assert_eq!(bench.machine.apply(&record, &mut bench.out), StepResult::Done);
     }
     assert_eq!(bench.machine.term_runs().len(), TERM_RUNS_MAX);
     let holds = |term, index| bench.machine.holds(Term(term), Index(index));

@@ -43,7 +43,7 @@ pub(super) fn restored(bytes: &[u8], sessions_max: u32) -> Result<Sessioned<Echo
 /// One record, and how much later than the one before.
 fn record() -> impl Strategy<Value = (Command, u64)> {
     let (uuid, slot, conn) = (0..6_u8, 0..5_u32, 1..6_u64);
-    let who = (0..2_u64, proptest::sample::select(Role::ALL));
+    let who = (0..2_u64, proptest::sample::select(KeyRole::ALL));
     let who = who.prop_map(|(key_id, role)| Who { key_id, role });
     let command = prop_oneof![
         2 => (0..3_u64).prop_map(|n| start(n * 700)),
@@ -184,7 +184,7 @@ fn the_node_digest_covers_every_field_of_a_session() {
         |session| session.expected_seq.0 += 1,
         |session| session.next_number.0 += 1,
         |session| session.key_id += 1,
-        |session| session.role = Role::Read,
+        |session| session.role = KeyRole::Read,
         |session| session.is_finished = true,
         |session| session.cod_type += 1,
         |session| session.cod_window_ns += 1,

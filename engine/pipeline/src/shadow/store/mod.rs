@@ -22,7 +22,7 @@ mod serve;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use crate::fetch::PAGE_BYTES;
+pub(crate) use crate::stored_pages::PAGE_BYTES;
 use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec;

@@ -1,7 +1,7 @@
 //! Pages filled from what is stored.
 
 use super::{ChunkAt, PAGE_BYTES, ReportStore};
-use crate::fetch::{Fetch, Flow, Page};
+use crate::stored_pages::{Fetch, Flow, Page};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -53,8 +53,8 @@ impl ReportStore {
             }
         }
         let resent = fetch.flow == Flow::Resend;
-        let told = Told { stamps: fetch.stamps, resent, numbers: fetch.numbers };
-        if !page.cut(fetch.from, fetch.until, &told, &mut self.packed) {
+        let encoding = Encoding { stamps: fetch.stamps, resent, numbers: fetch.numbers };
+        if !page.cut(fetch.from, fetch.until, &encoding, &mut self.packed) {
             return self.lose_up_to(slot, 0, "stored reports are no frames".into());
         }
         Found::Filled
@@ -100,7 +100,7 @@ impl ReportStore {
 }
 
 /// How a client is told what is stored.
-struct Told {
+struct Encoding {
     stamps: Stamps,
     resent: bool,
     numbers: Numbers,
@@ -110,7 +110,13 @@ impl Page {
     /// Keeps the frames from `from` to before `until`, as many as still fit, stamped and in the
     /// numbers wanted. `first` names the first frame of the page as it was read. False if the bytes
     /// are no such frames. `kept` is any memory.
-    fn cut(&mut self, from: ReportNo, until: ReportNo, told: &Told, kept: &mut Vec<u8>) -> bool {
+    fn cut(
+        &mut self,
+        from: ReportNo,
+        until: ReportNo,
+        encoding: &Encoding,
+        kept: &mut Vec<u8>,
+    ) -> bool {
         let (mut at, mut number) = (0, self.first);
         while number < from {
             let Some(bytes) = frame_bytes(&self.bytes[at..]) else { return false };
@@ -130,9 +136,9 @@ impl Page {
                 break;
             }
             self.bytes.extend_from_slice(&kept[at..at + bytes]);
-            server::restamp(&mut self.bytes[used..], &told.stamps, told.resent);
+            server::restamp(&mut self.bytes[used..], &encoding.stamps, encoding.resent);
             self.bytes.extend_from_slice(&[0; RETOLD_GROWTH_MAX]);
-            let length = server::retell(&mut self.bytes[used..], told.numbers);
+            let length = server::retell(&mut self.bytes[used..], encoding.numbers);
             self.bytes.truncate(used + length);
             at += bytes;
             number.0 += 1;

@@ -2,9 +2,9 @@
 
 use super::serve::Found;
 use super::*;
-use crate::fetch::{Fetch, Flow, Page};
 use crate::session::Session;
 use crate::snapshot::Plain;
+use crate::stored_pages::{Fetch, Flow, Page};
 use crate::testing::{report, uuid};
 use gavel_journal::memory::{MemoryDisk, MemoryFiles, Random};
 use gavel_types::{ConnId, Nanos, Stamp, Term};

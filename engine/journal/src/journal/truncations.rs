@@ -1,12 +1,12 @@
 //! Where a member's log goes on from another place than its end.
 //!
-//! Inputs -> outputs: turns from a ring, in order with the records -> the turn that is due; what a
+//! Inputs -> outputs: truncations from a ring, in order with the records -> the truncation that is due; what a
 //! block may say of what is durable.
-//! Invariants: a turn takes effect between the two records that it was put between. A mark says
-//! nothing of what was cut off: from the turn on it is of the new generation, and stays until the
-//! turn itself is durable (SAFETY 1, 3).
+//! Invariants: a truncation takes effect between the two records that it was put between. A mark says
+//! nothing of what was cut off: from the truncation on it is of the new generation, and stays until the
+//! truncation itself is durable (SAFETY 1, 3).
 //! Limits: the ring's depth.
-//! Not here: who decides that a log turns.
+//! Not here: who decides that a log is truncated.
 
 use super::Journal;
 use crate::block::BlockFrame;
@@ -27,10 +27,10 @@ pub struct LogTruncation {
     pub behind_snapshot: bool,
 }
 
-/// What a journal knows of turns.
+/// What a journal knows of truncations.
 #[derive(Debug)]
-pub(super) struct Turns {
-    /// None for a log that never turns.
+pub(super) struct Truncations {
+    /// None for a log that is never truncated.
     ring: Option<Reader<LogTruncation>>,
     /// The first block says that the log is unsure.
     mends: bool,
@@ -38,28 +38,28 @@ pub(super) struct Turns {
     floor: LogId,
     /// Of the log as it is now.
     generation: u32,
-    /// What blocks may say of the new generation while its turn is on its way.
+    /// What blocks may say of the new generation while its truncation is on its way.
     mark: LogPosition,
 }
 
-impl Turns {
+impl Truncations {
     pub(super) fn new(durable: LogPosition, floor: LogId, mends: bool) -> Self {
         Self { ring: None, mends, floor, generation: durable.generation, mark: durable }
     }
 
-    /// Records that may be taken before the next turn.
+    /// Records that may be taken before the next truncation.
     pub(super) fn records_before(&self, taken: u64) -> u64 {
         let next = self.ring.as_ref().and_then(Reader::peek);
-        next.map_or(u64::MAX, |turn| turn.after_records - taken)
+        next.map_or(u64::MAX, |truncation| truncation.after_records - taken)
     }
 
-    /// The turn that is due after so many records.
+    /// The truncation that is due after so many records.
     fn due(&mut self, taken: u64, last: Stamp) -> Option<LogTruncation> {
         if self.mends {
             return Some(LogTruncation { after_records: 0, last, behind_snapshot: false });
         }
         let next = self.ring.as_ref().and_then(Reader::peek)?;
-        assert!(next.after_records >= taken, "a turn is put before the records behind it");
+        assert!(next.after_records >= taken, "a truncation is put before the records behind it");
         (next.after_records == taken).then_some(*next)
     }
 
@@ -76,51 +76,61 @@ impl Turns {
 }
 
 impl<S: LogStore> Journal<S> {
-    /// Lets the log turn where this ring says.
+    /// Truncates the log where this ring says.
     ///
     /// # Panics
     /// If records were taken.
-    pub fn follow_turns(&mut self, turns: Reader<LogTruncation>) {
-        assert_eq!(self.counts.records, 0, "turns are counted from the journal's first record on");
-        self.turns.ring = Some(turns);
+    pub fn follow_truncations(&mut self, truncations: Reader<LogTruncation>) {
+        assert_eq!(
+            self.counts.records, 0,
+            "truncations are counted from the journal's first record on"
+        );
+        self.truncations.ring = Some(truncations);
     }
 
     /// The generation of what is issued now.
     pub(super) fn generation(&self) -> u32 {
-        self.turns.generation
+        self.truncations.generation
     }
 
     /// What a block that is issued now says of what is durable.
     pub(super) fn mark(&self) -> DurableMark {
-        let position = match self.durable.position.generation == self.turns.generation {
+        let position = match self.durable.position.generation == self.truncations.generation {
             true => self.durable.position,
-            false => self.turns.mark,
+            false => self.truncations.mark,
         };
         DurableMark { position, ..self.durable }
     }
 
-    /// Issues the turn that is due, if there is one and room for it.
-    pub(super) fn turn_if_due(&mut self) -> bool {
+    /// Issues the truncation that is due, if there is one and room for it.
+    pub(super) fn truncate_if_due(&mut self) -> bool {
         let last = self.builder.last();
-        let Some(turn) = self.turns.due(self.counts.records, last) else { return false };
-        let was_mended = core::mem::take(&mut self.turns.mends);
-        if !was_mended && let Some(ring) = &mut self.turns.ring {
+        let Some(truncation) = self.truncations.due(self.counts.records, last) else {
+            return false;
+        };
+        let was_mended = core::mem::take(&mut self.truncations.mends);
+        if !was_mended && let Some(ring) = &mut self.truncations.ring {
             let taken = ring.pop();
             assert!(taken.is_some(), "what was looked at is taken");
         }
-        assert!(turn.behind_snapshot || turn.last.index <= last.index, "a log is cut within it");
+        assert!(
+            truncation.behind_snapshot || truncation.last.index <= last.index,
+            "a log is cut within it"
+        );
         let before = self.mark().position;
-        let index = match turn.behind_snapshot {
-            true => turn.last.index,
-            false => before.index.min(turn.last.index),
+        let index = match truncation.behind_snapshot {
+            true => truncation.last.index,
+            false => before.index.min(truncation.last.index),
         };
-        self.turns.generation = before.generation + 1;
-        self.turns.mark = LogPosition { generation: self.turns.generation, index };
-        self.turns.pass(turn.last);
-        let fields =
-            TruncationFields { floor: self.turns.floor, behind_snapshot: turn.behind_snapshot };
+        self.truncations.generation = before.generation + 1;
+        self.truncations.mark = LogPosition { generation: self.truncations.generation, index };
+        self.truncations.pass(truncation.last);
+        let fields = TruncationFields {
+            floor: self.truncations.floor,
+            behind_snapshot: truncation.behind_snapshot,
+        };
         self.submit(|builder, frame: &BlockFrame, into| {
-            builder.turn(turn.last, fields, frame, into)
+            builder.truncate(truncation.last, fields, frame, into)
         });
         true
     }
