@@ -33,7 +33,6 @@ impl Times {
         self.0 += &other.0;
     }
 
-    /// How many.
     #[must_use]
     pub fn count(&self) -> u64 {
         self.0.len()

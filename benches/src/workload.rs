@@ -80,7 +80,6 @@ pub struct Op {
     pub qty: u32,
     /// The order.
     pub id: u64,
-    /// Its price.
     pub price: i64,
 }
 
@@ -154,7 +153,6 @@ impl Workload {
 /// Trades, counted and hashed so that their order does not matter.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
-    /// How many.
     pub trades: u64,
     /// The sum of their quantities.
     pub volume: u64,

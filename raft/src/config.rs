@@ -74,7 +74,6 @@ pub struct Change {
     pub learners: NodeSet,
     /// To go.
     pub remove: NodeSet,
-    /// How.
     pub mode: ChangeMode,
     /// Disks of those that are added, or that come with another one.
     pub disks: [DiskId; NODES_MAX],

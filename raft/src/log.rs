@@ -39,7 +39,6 @@ impl Runs {
         has_room
     }
 
-    /// Them.
     #[must_use]
     #[inline]
     pub fn as_slice(&self) -> &[TermRun] {

@@ -72,11 +72,8 @@ pub enum Cargo {
 /// Something on the wire.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Envelope {
-    /// From whom.
     pub from: NodeId,
-    /// To whom.
     pub to: NodeId,
-    /// What.
     pub cargo: Cargo,
 }
 

@@ -24,7 +24,6 @@ pub struct ClusterGeneration(pub u32);
 pub struct Message {
     /// Who says it.
     pub from: NodeId,
-    /// To whom.
     pub to: NodeId,
     /// The sender's cluster generation.
     pub generation: ClusterGeneration,
@@ -34,7 +33,6 @@ pub struct Message {
     pub incarnation: Incarnation,
     /// The sender's term.
     pub term: Term,
-    /// What.
     pub body: Body,
 }
 
@@ -83,7 +81,6 @@ pub enum Body {
     PreVoteAnswer {
         /// As asked.
         next_term: Term,
-        /// Whether.
         granted: bool,
     },
     /// Vote for me.
@@ -95,7 +92,6 @@ pub enum Body {
     },
     /// The answer.
     VoteAnswer {
-        /// Whether.
         granted: bool,
         /// The newest term in which the voter may have helped a leader to a lease; the highest
         /// possible one if it does not know.

@@ -175,7 +175,6 @@ impl Peer {
 pub struct Holder {
     /// Its term; 0 if there was none.
     pub term: Term,
-    /// Who it was.
     pub node: gavel_types::NodeId,
     /// Which life of it.
     pub incarnation: Incarnation,

@@ -44,7 +44,6 @@ impl Default for Window {
 /// What does not change in a node's life.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Options {
-    /// Who it is.
     pub id: NodeId,
     /// Ids of nodes lie below this, at most [`NODES_MAX`]: the same at all nodes of a cluster.
     pub nodes: usize,
@@ -403,7 +402,6 @@ impl Raft {
         config.all_voters().has(self.options.id) && config.disk_of(self.options.id) == self.disk
     }
 
-    /// Who this is.
     #[must_use]
     pub fn id(&self) -> NodeId {
         self.options.id

@@ -66,11 +66,9 @@ pub enum ControlAnswer {
     Status(MemberStatus),
     /// The handover to this node has begun.
     Transferring(NodeId),
-    /// It has not.
     Refused(TransferRefusal),
     /// Another rule is on its way into the log. It counts once that is committed.
     Proposed,
-    /// It is not.
     RuleRefused(RuleRefusal),
     /// The lease is given up.
     Resigned,
@@ -79,7 +77,6 @@ pub enum ControlAnswer {
 /// Another member, as the leader sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PeerStatus {
-    /// Which.
     pub node: NodeId,
     /// True if its vote counts.
     pub is_voter: bool,
@@ -96,11 +93,9 @@ pub struct PeerStatus {
 /// How a member is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MemberStatus {
-    /// Which.
     pub node: NodeId,
     /// What it is now.
     pub role: Role,
-    /// Its term.
     pub term: Term,
     /// Who leads, if it knows.
     pub leader: Option<NodeId>,

@@ -128,9 +128,7 @@ pub struct ReplicatorLinks {
     pub held: WatermarkWriter,
     /// Until when this node may speak.
     pub lease: LeaseWriter,
-    /// To the gateway.
     pub to_gateway: Writer<Standing>,
-    /// To egress.
     pub to_egress: Writer<Standing>,
     /// To and from the reader of the log on disk.
     pub supply: SupplyLinks,

@@ -45,9 +45,7 @@ pub struct Membership {
 /// first to the last, and perhaps not in all between them. None if the last is 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ExposedTerms {
-    /// The first.
     pub first: Term,
-    /// The last.
     pub last: Term,
 }
 

@@ -31,7 +31,6 @@ pub struct Record {
 pub struct Entry {
     /// For which knob.
     pub knob: String,
-    /// Where.
     pub path: String,
     /// How the file shows its value.
     pub format: Format,

@@ -29,7 +29,6 @@ pub enum State {
 /// One file of a knob.
 #[derive(Clone, Debug, Serialize)]
 pub struct Reading {
-    /// Where.
     pub path: String,
     /// As the file shows it.
     #[serde(skip)]
@@ -43,7 +42,6 @@ pub struct Reading {
 /// What was found of one knob.
 #[derive(Clone, Debug)]
 pub struct Finding<'a> {
-    /// The knob.
     pub knob: &'a Knob,
     /// Its value on this host, with the CPUs filled in.
     pub want: String,

@@ -36,7 +36,6 @@ pub struct Count {
     tally: Tally,
     /// The order that was the aggressor of a trade whose other report is still to come.
     aggressor: u64,
-    /// That is so.
     is_half: bool,
 }
 

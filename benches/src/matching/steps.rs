@@ -22,7 +22,6 @@ pub struct Step {
     pub uid: u16,
     /// The order.
     pub id: u64,
-    /// Its price.
     pub price: i64,
     /// Its total quantity; of a reduce, by how much.
     pub qty: u64,

@@ -15,13 +15,10 @@ type Key = (i64, u64);
 /// One live order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Resting {
-    /// Its side.
     pub side: OpSide,
-    /// Its price.
     pub price: i64,
     /// What is left.
     pub open: u64,
-    /// What has filled.
     pub filled: u64,
     key: Key,
 }

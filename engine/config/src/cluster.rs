@@ -25,7 +25,6 @@ pub const FOUNDING_DISK: u32 = 1;
 /// One node of the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PeerSettings {
-    /// Its id.
     pub id: NodeId,
     /// Where the other nodes reach it.
     pub address: SocketAddr,

@@ -12,7 +12,6 @@ pub struct ConfigError {
     pub line: Option<usize>,
     /// What is wrong.
     pub what: String,
-    /// What to do.
     pub fix: String,
 }
 

@@ -56,7 +56,6 @@ pub struct Tile {
 /// A checked topology.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topology {
-    /// Its name.
     pub name: String,
     /// Its threads.
     pub tiles: Vec<Tile>,

@@ -26,14 +26,12 @@ pub struct MemberPlan {
     /// The name of its storage, not 0: drawn, or given, when that was made. With another one it is
     /// somebody else (SAFETY 15).
     pub disk: u32,
-    /// What it does.
     pub role: MemberRole,
 }
 
 /// Where clients reach a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MemberAddress {
-    /// Which one.
     pub node: NodeId,
     /// Where it takes orders.
     pub orders: SocketAddr,

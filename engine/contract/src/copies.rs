@@ -52,7 +52,6 @@ pub struct CopyRule {
 pub struct CopyRuleAt {
     /// That record; 0 for the one of the configuration.
     pub index: Index,
-    /// It.
     pub rule: CopyRule,
 }
 
@@ -72,7 +71,6 @@ pub enum BadCopyRule {
     },
     /// It asks for more members than vote.
     TooMany {
-        /// So many.
         asked: usize,
         /// How many vote.
         voters: usize,

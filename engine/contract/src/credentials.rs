@@ -11,7 +11,6 @@ pub struct SessionKey {
     pub name: String,
     /// What the log calls it, and what it may do.
     pub identity: Identity,
-    /// The public key.
     pub public_key: [u8; 32],
     /// Sessions that it may open; empty = any.
     pub sessions: Vec<SessionUuid>,

@@ -24,7 +24,6 @@ pub enum FileName {
 /// A file as found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FileInfo {
-    /// Its name.
     pub name: FileName,
     /// Its length.
     pub bytes: u64,

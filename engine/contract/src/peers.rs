@@ -34,7 +34,6 @@ pub enum PeerEvent {
     Refused(NodeId),
     /// A frame of so many bytes.
     Frame {
-        /// From whom.
         from: NodeId,
         /// Its length.
         bytes: usize,

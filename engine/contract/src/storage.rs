@@ -31,7 +31,6 @@ pub struct BufferId(pub usize);
 pub enum StoreFaultKind {
     /// No space left (ENOSPC, EDQUOT): may pass.
     Full,
-    /// Not there.
     Missing,
     /// Not permitted, or read-only.
     Denied,
@@ -42,7 +41,6 @@ pub enum StoreFaultKind {
 /// A fault of storage, with the facts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoreFault {
-    /// What kind.
     pub kind: StoreFaultKind,
     /// What was being done, to which path, and what the system said.
     pub facts: String,

@@ -29,7 +29,6 @@ pub struct MemoryBound {
 pub struct Bound {
     /// The file that says so, or what else does.
     pub whose: String,
-    /// What is left.
     pub left: u64,
 }
 

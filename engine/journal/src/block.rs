@@ -225,10 +225,7 @@ fn stamp(image: &[u8], name: BlockName, block: &mut [u8]) {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Damage {
     /// Some sectors were written as part of another block, or never.
-    Torn {
-        /// How many.
-        sectors: usize,
-    },
+    Torn { sectors: usize },
     /// Every sector is the block's own, and yet its checksum is wrong.
     Rotten,
 }

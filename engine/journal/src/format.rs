@@ -229,7 +229,6 @@ pub enum Probe {
     Header(BlockFields),
     /// A header, whole, of a version that this build does not know.
     Foreign {
-        /// Its version.
         version: u16,
         /// Its sector's stamp: every version keeps these.
         stamp: SectorStamp,

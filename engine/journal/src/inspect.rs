@@ -18,7 +18,6 @@ use gavel_types::{Index, LogRecord, Stamp};
 /// A block as found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BlockSeen {
-    /// Its segment.
     pub segment: SegmentNo,
     /// Bytes from the segment's beginning.
     pub offset_bytes: u64,

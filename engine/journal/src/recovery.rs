@@ -130,7 +130,6 @@ pub enum Step<'r> {
     Truncation {
         /// The record.
         last: Stamp,
-        /// Whether.
         behind_snapshot: bool,
     },
     /// Behind each block: of what was handed out, all up to here is decided. No later truncation takes it

@@ -75,7 +75,6 @@ pub struct Status {
     pub node: u8,
     /// leader, follower, candidate or pre-candidate.
     pub role: String,
-    /// Its term.
     pub term: u64,
     /// Who leads, if it knows.
     pub leader: Option<u8>,

@@ -48,7 +48,6 @@ impl Idler {
 /// A running tile.
 #[derive(Debug)]
 pub struct Running {
-    /// Its name.
     pub name: String,
     handle: JoinHandle<()>,
 }

@@ -27,50 +27,38 @@ pub enum ToEgress {
     /// What is said from here on is read in these numbers. Comes before whatever the log is asked
     /// for this connection.
     Reads {
-        /// Who.
         conn: ConnId,
         /// Those of the version that its Negotiate or Establish named.
         numbers: Numbers,
     },
     /// Answer NegotiationReject.
     RefuseNegotiate {
-        /// Where.
         conn: ConnId,
         /// The session.
         uuid: SessionUuid,
         /// The request's timestamp.
         timestamp: Nanos,
-        /// Why.
         code: NegotiationRejectCode,
     },
     /// Answer EstablishmentReject.
     RefuseEstablish {
-        /// Where.
         conn: ConnId,
         /// The session.
         uuid: SessionUuid,
         /// The request's timestamp.
         timestamp: Nanos,
-        /// Why.
         code: EstablishmentRejectCode,
     },
     /// Say Challenge.
     Challenge {
-        /// Where.
         conn: ConnId,
         /// What is to be signed.
         nonce: [u8; 32],
     },
     /// Send reports again, or say why not.
-    Retransmit {
-        /// Where.
-        conn: ConnId,
-        /// Which.
-        request: RetransmitRequest,
-    },
+    Retransmit { conn: ConnId, request: RetransmitRequest },
     /// Say Terminate and let go: a connection of which the log holds nothing that is still open.
     Close {
-        /// Which.
         conn: ConnId,
         /// The session that it named, all zero if none.
         uuid: SessionUuid,
@@ -80,7 +68,6 @@ pub enum ToEgress {
     /// Say who leads, or Terminate, and let go: this node does not lead. The log is not told, and
     /// what is still on its way to the connection is for whoever leads to say.
     Dismiss {
-        /// Which.
         conn: ConnId,
         /// The session that it named, all zero if none.
         uuid: SessionUuid,
@@ -92,23 +79,16 @@ pub enum ToEgress {
         past: Term,
     },
     /// Tell every established session whether intake is stopped.
-    Intake {
-        /// It is.
-        stopped: bool,
-    },
+    Intake { stopped: bool },
 }
 
 /// Gateway to authenticator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ToAuthenticator {
     /// What is the client on this connection to sign?
-    Challenge {
-        /// Which.
-        conn: ConnId,
-    },
+    Challenge { conn: ConnId },
     /// Who is this?
     Verify {
-        /// Where.
         conn: ConnId,
         /// What the client says.
         claim: Claim,
@@ -118,16 +98,13 @@ pub enum ToAuthenticator {
 /// Authenticator to gateway.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FromAuthenticator {
-    /// This.
     Challenge {
-        /// Where.
         conn: ConnId,
         /// What is to be signed.
         nonce: [u8; 32],
     },
     /// Who it is, if it is anybody.
     Verified {
-        /// Where.
         conn: ConnId,
         /// The key's name and what it may do.
         identity: Option<Identity>,
@@ -138,15 +115,9 @@ pub enum FromAuthenticator {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FromEgress {
     /// The machine answered Negotiate.
-    Negotiated {
-        /// Where.
-        conn: ConnId,
-        /// How.
-        accepted: bool,
-    },
+    Negotiated { conn: ConnId, accepted: bool },
     /// The machine bound the session to the connection.
     Established {
-        /// Which.
         conn: ConnId,
         /// The session.
         slot: SessionSlot,
@@ -158,20 +129,13 @@ pub enum FromEgress {
         ended_at: Option<SeqNo>,
     },
     /// The machine did not bind the session.
-    EstablishRefused {
-        /// Where.
-        conn: ConnId,
-    },
+    EstablishRefused { conn: ConnId },
     /// The connection does not drain, or is broken: nothing more will be sent to it.
     Stuck {
-        /// Which.
         conn: ConnId,
         /// It is broken, not slow.
         broken: bool,
     },
     /// Egress will never send to the connection again: its slot may be used anew.
-    Released {
-        /// Which.
-        conn: ConnId,
-    },
+    Released { conn: ConnId },
 }

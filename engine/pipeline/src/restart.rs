@@ -38,7 +38,6 @@ pub(crate) use received::take_received;
 pub struct PassedOver {
     /// Its record.
     pub index: Index,
-    /// Why.
     pub why: BadSnapshot,
 }
 
@@ -247,10 +246,7 @@ pub enum StartRefusal {
         difference: Difference,
     },
     /// The limits given do not go with what the log has come to.
-    Limits {
-        /// Why.
-        why: BadState,
-    },
+    Limits { why: BadState },
 }
 
 impl From<Refusal> for StartRefusal {

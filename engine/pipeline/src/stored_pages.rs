@@ -54,9 +54,7 @@ pub(crate) enum Flow {
 /// Egress to the shadow: fill this page.
 #[derive(Debug)]
 pub struct Fetch {
-    /// For whom.
     pub(crate) conn: ConnId,
-    /// For what.
     pub(crate) flow: Flow,
     /// The session.
     pub(crate) slot: SessionSlot,
@@ -82,9 +80,7 @@ pub struct Fetch {
 /// The shadow to egress.
 #[derive(Debug)]
 pub struct Fetched {
-    /// For whom.
     pub(crate) conn: ConnId,
-    /// For what.
     pub(crate) flow: Flow,
     /// The page, as it came if there is nothing in it.
     pub(crate) page: Box<Page>,

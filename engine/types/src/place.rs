@@ -42,7 +42,6 @@ impl LogPosition {
 /// Records of one term: from `first_index` up to the next run, or the end of the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct TermRun {
-    /// The term.
     pub term: Term,
     /// Index of its first record.
     pub first_index: Index,

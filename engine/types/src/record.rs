@@ -21,9 +21,7 @@ pub struct Stamp {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout)]
 #[repr(C)]
 pub struct LogRecord {
-    /// Where and when.
     pub stamp: Stamp,
-    /// What.
     pub command: Command,
 }
 

@@ -114,7 +114,6 @@ body! {
     NotAppliedRange {
         /// First of them.
         from: SeqNo,
-        /// How many.
         count: u64,
     }
 }
@@ -166,7 +165,6 @@ body! {
 body! {
     /// ExecutionReport New.
     ExecNew {
-        /// The order.
         order: OrderState,
         /// Tag 17.
         exec_id: ExecId,
@@ -305,7 +303,6 @@ body! {
 body! {
     /// ExecutionReport Triggered: a stop order's stop price was reached.
     ExecTriggered {
-        /// The order.
         order: OrderState,
         /// Tag 17.
         exec_id: ExecId,

@@ -124,7 +124,6 @@ pub struct Identity {
 code! {
     /// Whether the engine takes application messages now.
     IntakeState {
-        /// It does.
         Open = 0,
         /// It does not, for the reason given: what is sent waits unread.
         Stopped = 1,

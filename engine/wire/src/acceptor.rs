@@ -128,7 +128,6 @@ pub enum Verdict {
         uuid: SessionUuid,
         /// The request's timestamp.
         timestamp: Nanos,
-        /// Why.
         code: NegotiationRejectCode,
     },
     /// Answer EstablishmentReject; the connection stays.
@@ -137,7 +136,6 @@ pub enum Verdict {
         uuid: SessionUuid,
         /// The request's timestamp.
         timestamp: Nanos,
-        /// Why.
         code: EstablishmentRejectCode,
     },
     /// Nothing.

@@ -16,7 +16,6 @@ use gavel_types::{Index, NodeId, Term};
 /// A rule that did not hold.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// Which.
     pub rule: &'static str,
     /// The facts.
     pub what: String,
@@ -38,11 +37,9 @@ struct Committed {
 /// A node, as checkers see it.
 #[derive(Clone, Copy, Debug)]
 pub struct Node<'a> {
-    /// Who it is.
     pub id: NodeId,
     /// Its process, if it runs.
     pub host: Option<&'a Host>,
-    /// Its disk.
     pub disk: &'a Disk,
 }
 

@@ -56,7 +56,6 @@ pub enum Event<'a> {
         from: SeqNo,
         /// The first one's number from now on.
         to: SeqNo,
-        /// How many.
         count: u64,
     },
     /// The engine takes no messages for now; what is submitted waits.
@@ -204,7 +203,6 @@ pub enum ClientError {
     /// No session could be established for `give_up_after_ms`.
     #[error("gave up after {attempts} attempts to connect, the last one: {last}")]
     GaveUp {
-        /// How many.
         attempts: u32,
         /// How the last one ended.
         last: DisconnectReason,

@@ -148,7 +148,6 @@ pub struct Reduce {
     pub orig_cl_ord_id: ClOrdId,
     /// Tag 37; 0 if the order is named by `orig_cl_ord_id`.
     pub order_id: OrderId,
-    /// By how much.
     pub by: Qty,
     /// Tag 48.
     pub symbol: SymbolId,

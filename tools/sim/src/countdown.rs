@@ -16,7 +16,6 @@ use std::rc::Rc;
 pub struct FailCall {
     /// Its number, from 1.
     pub call: u64,
-    /// How.
     pub kind: StoreFaultKind,
 }
 

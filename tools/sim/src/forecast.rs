@@ -27,9 +27,7 @@ pub fn so_far() -> Vec<Befell> {
 /// A fault that happened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Befell {
-    /// Its number.
     pub number: u64,
-    /// Its kind.
     pub kind: &'static str,
 }
 

@@ -52,7 +52,6 @@ pub struct Node {
 pub struct Start<'a> {
     /// The node's limits.
     pub plan: &'a Plan,
-    /// Its disk.
     pub disk: &'a MemoryDisk,
     /// Its network.
     pub net: &'a Net,

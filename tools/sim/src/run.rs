@@ -23,7 +23,6 @@ pub const ASSERTION: &str = "assertion";
 /// What to run.
 #[derive(Clone, Debug)]
 pub struct Case {
-    /// The seed.
     pub seed: u64,
     /// The kind of world.
     pub profile: &'static Profile,

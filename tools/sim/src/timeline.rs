@@ -27,12 +27,7 @@ pub struct Timeline {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Happened {
     /// An agent had work.
-    Worked {
-        /// Which.
-        agent: &'static str,
-        /// How much.
-        work: u64,
-    },
+    Worked { agent: &'static str, work: u64 },
     /// The journal gave a block to the disk.
     BlockIssued {
         /// Its number.
@@ -46,17 +41,11 @@ pub enum Happened {
         index: u64,
     },
     /// Bytes left the node.
-    Sent {
-        /// Where.
-        conn: u64,
-        /// How many.
-        bytes: u64,
-    },
+    Sent { conn: u64, bytes: u64 },
     /// A report reached a client.
     Received {
         /// The session.
         client: usize,
-        /// Its number.
         number: u64,
         /// Of its frame.
         hash: u64,
@@ -74,7 +63,6 @@ pub enum Happened {
     Client {
         /// The session.
         client: usize,
-        /// How.
         what: String,
     },
     /// A snapshot was announced.
@@ -88,15 +76,9 @@ pub enum Happened {
         below: u64,
     },
     /// The shadow has something to say.
-    Shadow {
-        /// What.
-        what: String,
-    },
+    Shadow { what: String },
     /// The world did something to somebody.
-    Fault {
-        /// What.
-        what: String,
-    },
+    Fault { what: String },
     /// A process started and recovered.
     Started {
         /// Its number.

@@ -22,7 +22,6 @@ const GAP_NS_MAX: u64 = 10_000_000_000;
 /// What one CPU took from the thread that ran on it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Jitter {
-    /// Which.
     pub(super) cpu: usize,
     /// How long it was watched.
     pub(super) watched_ns: u64,

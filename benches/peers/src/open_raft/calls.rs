@@ -12,7 +12,6 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// Who is where.
 pub(super) type Addresses = Rc<RefCell<BTreeMap<u64, Raft<Types>>>>;
 
 type Failed<E> = RPCError<u64, EmptyNode, E>;

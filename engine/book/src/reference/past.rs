@@ -42,7 +42,6 @@ pub(super) struct Meant {
     pub(super) side: Side,
 }
 
-/// What there was.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Past {
     /// It is live, at this place, under another name.

@@ -26,9 +26,7 @@ pub struct Failure {
 /// A step that failed because a test asked for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failed {
-    /// What it was.
     pub step: Step,
-    /// Of what.
     pub path: PathBuf,
 }
 

@@ -45,16 +45,10 @@ impl std::fmt::Debug for ClusterKey {
 pub enum KeyFault {
     /// It cannot be read.
     #[error("the cluster's key file {path} cannot be read: {error}")]
-    Unreadable {
-        /// Which.
-        path: String,
-        /// Why.
-        error: std::io::Error,
-    },
+    Unreadable { path: String, error: std::io::Error },
     /// Somebody else can read it too.
     #[error("others can read the cluster's key file {path} (mode {mode:03o}): chmod 600 {path}")]
     Exposed {
-        /// Which.
         path: String,
         /// Its permissions.
         mode: u32,
@@ -64,10 +58,7 @@ pub enum KeyFault {
         "{path} holds no cluster key: 64 hexadecimal digits are expected. Make one with \
          `gavel cluster key {path}`, and copy it to every node"
     )]
-    Malformed {
-        /// Which.
-        path: String,
-    },
+    Malformed { path: String },
 }
 
 impl ClusterKey {

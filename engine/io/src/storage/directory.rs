@@ -49,7 +49,6 @@ impl LogDirectory {
         Ok(Self { path: path.to_owned(), identity, started: false, lock })
     }
 
-    /// Where it is.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.path

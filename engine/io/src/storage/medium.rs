@@ -30,7 +30,6 @@ pub enum Keeps {
 /// What is known of a directory's file system.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Medium {
-    /// What it keeps.
     pub keeps: Keeps,
     /// What an operator should know of who serves it.
     pub remark: Option<String>,

@@ -26,12 +26,15 @@ pub(super) enum Intake {
 /// What became of the last segment asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Asking {
-    /// It is there.
     Nothing,
     /// There is no answer yet; `refused` if the answer before was "no space".
-    Asked { refused: bool },
+    Asked {
+        refused: bool,
+    },
     /// There was no space then.
-    Refused { when: Nanos },
+    Refused {
+        when: Nanos,
+    },
 }
 
 #[derive(Debug)]

@@ -28,7 +28,6 @@ use gavel_contract::{LogReader, SegmentNo};
 /// A block that was durable and is not whole. Nothing behind it was read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Damaged {
-    /// Where.
     pub place: Place,
     /// How that is known.
     pub how: Corruption,

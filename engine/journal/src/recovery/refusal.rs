@@ -59,10 +59,7 @@ pub enum Corruption {
         block_seq: u64,
     },
     /// It is not whole, and the running node had reported it durable.
-    Live {
-        /// How far.
-        durable: Index,
-    },
+    Live { durable: Index },
     /// The same of a member's log, whose indexes may come again.
     LiveBlock {
         /// The last block that was durable.
@@ -84,7 +81,6 @@ pub enum Breach {
     Term {
         /// The record's before.
         before: Term,
-        /// Its own.
         found: Term,
     },
     /// A record's time is before the last one's.
@@ -103,7 +99,6 @@ pub enum Breach {
     Generation {
         /// The generation before.
         before: u32,
-        /// Its own.
         found: u32,
     },
     /// It truncates the log, as only those of a cluster's members do.
@@ -140,7 +135,6 @@ pub enum Refusal {
     },
     /// A snapshot goes on at a place that no segment of this length has.
     PointOutside {
-        /// That place.
         place: Place,
         /// Length of a segment.
         segment_bytes: u64,
@@ -154,7 +148,6 @@ pub enum Refusal {
     },
     /// A segment has another length than all should have.
     WrongLength {
-        /// Which.
         segment: SegmentNo,
         /// Its length.
         bytes: u64,
@@ -162,29 +155,17 @@ pub enum Refusal {
         expected: u64,
     },
     /// It was written by another version of the format.
-    Version {
-        /// Where.
-        place: Place,
-        /// That version.
-        version: u16,
-    },
+    Version { place: Place, version: u16 },
     /// A block was damaged after it was written.
     Corrupt {
-        /// Where.
         place: Place,
         /// How that is known.
         how: Corruption,
     },
     /// A block is whole, and breaks a rule of the log.
-    Broken {
-        /// Where.
-        place: Place,
-        /// Which.
-        breach: Breach,
-    },
+    Broken { place: Place, breach: Breach },
     /// The process start's number is not new.
     Incarnation {
-        /// What it is.
         given: u64,
         /// The highest that the log has seen.
         found: u64,

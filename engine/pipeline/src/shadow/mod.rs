@@ -58,36 +58,24 @@ pub enum ShadowNews {
         file_bytes: u64,
     },
     /// One was asked for, and the newest is as new as can be.
-    AlreadyThere {
-        /// That one.
-        index: Index,
-    },
+    AlreadyThere { index: Index },
     /// A snapshot could not be written. The node goes on, and so does its log.
     GaveUp {
         /// The record after which it was to be.
         index: Index,
-        /// Why.
         why: String,
         /// It is tried again after so long (ms).
         retry_ms: u64,
     },
     /// Stored reports are lost: some sessions cannot ask for their older reports any more.
-    ReportsLost {
-        /// How many sessions.
-        sessions: u64,
-        /// Why.
-        why: String,
-    },
+    ReportsLost { sessions: u64, why: String },
     /// A file beside the log could not be removed, or is damaged. Nothing depends on it.
     Litter {
         /// Which, and why.
         what: String,
     },
     /// The shadow has stopped: no more snapshots, no stored reports. Orders go on.
-    Stopped {
-        /// Why.
-        why: String,
-    },
+    Stopped { why: String },
 }
 
 /// What has happened so far.

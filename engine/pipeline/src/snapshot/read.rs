@@ -22,7 +22,6 @@ pub enum BadSnapshot {
     Damaged {
         /// What is wrong.
         what: &'static str,
-        /// About where.
         offset_bytes: u64,
     },
     /// The checksums are good, and yet it is no state.
@@ -35,15 +34,9 @@ pub enum BadSnapshot {
         found: u64,
     },
     /// It has another format than this build reads.
-    Format {
-        /// Its version.
-        version: u32,
-    },
+    Format { version: u32 },
     /// It is of another machine than this build has.
-    Machine {
-        /// Its version.
-        version: u32,
-    },
+    Machine { version: u32 },
     /// Its chunks are packed as this build cannot.
     Codec {
         /// The codec's number.
@@ -101,7 +94,6 @@ impl core::error::Error for BadSnapshot {}
 /// What a snapshot that was read through holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Contents {
-    /// Its header.
     pub header: Header,
     /// Bytes of the file.
     pub file_bytes: u64,

@@ -94,7 +94,6 @@ body! {
         duplicate_ms: u32,
         /// The account, or the session's slot.
         target: u32,
-        /// Which of them.
         scope: RiskScope,
         /// Zero.
         reserved: [u8; 3],

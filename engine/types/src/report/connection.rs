@@ -31,7 +31,6 @@ body! {
         conn: ConnId,
         /// The client's timestamp, echoed.
         timestamp: Nanos,
-        /// Why.
         code: NegotiationRejectCode,
         /// Zero.
         reserved: [u8; 7],
@@ -69,7 +68,6 @@ body! {
         conn: ConnId,
         /// The client's timestamp, echoed.
         timestamp: Nanos,
-        /// Why.
         code: EstablishmentRejectCode,
         /// Zero.
         reserved: [u8; 7],

@@ -55,7 +55,6 @@ pub enum ClientMessage {
     Terminate {
         /// The session.
         uuid: SessionUuid,
-        /// Why.
         code: TerminationCode,
     },
     /// The client will send no more application messages.
@@ -74,7 +73,6 @@ pub enum ClientMessage {
 pub struct Credentials {
     /// Whose signature it is.
     pub public_key: [u8; 32],
-    /// The signature.
     pub signature: [u8; 64],
 }
 
@@ -92,7 +90,6 @@ pub struct Negotiate {
     pub timestamp: Nanos,
     /// What the client promises of its flow.
     pub client_flow: FlowType,
-    /// Who it is.
     pub credentials: Credentials,
 }
 
@@ -103,7 +100,6 @@ pub struct LastReport {
     pub term: Term,
     /// Index of its record.
     pub index: Index,
-    /// Its number.
     pub number: ReportNo,
 }
 
@@ -124,7 +120,6 @@ pub struct Establish {
     pub cod_window_ms: u64,
     /// Where the client's knowledge of its reports ends (SAFETY 18).
     pub last: LastReport,
-    /// Who it is.
     pub credentials: Credentials,
 }
 
@@ -138,7 +133,6 @@ pub struct RetransmitRequest {
     pub timestamp: Nanos,
     /// First report.
     pub from: ReportNo,
-    /// How many.
     pub count: u64,
 }
 
@@ -254,13 +248,9 @@ pub enum DecodeFault {
         template: u16,
     },
     /// The block or its groups are too short or too long for the template and version.
-    Size {
-        /// The template.
-        template: u16,
-    },
+    Size { template: u16 },
     /// A field holds a value that its type does not have.
     Value {
-        /// The template.
         template: u16,
         /// The field, as the schema names it.
         field: &'static str,

@@ -106,7 +106,6 @@ impl Stamps {
 pub struct Primary {
     /// Where clients reach it.
     pub address: SocketAddr,
-    /// Its term.
     pub term: Term,
     /// Which cluster under this name it leads: a higher one has taken the place of all lower ones
     /// (SAFETY 16).
@@ -129,7 +128,6 @@ pub enum ServerMessage<'a> {
         uuid: SessionUuid,
         /// The request's timestamp.
         timestamp: Nanos,
-        /// Why.
         code: NegotiationRejectCode,
     },
     /// The session is bound to this connection.
@@ -163,7 +161,6 @@ pub enum ServerMessage<'a> {
         timestamp: Nanos,
         /// Number of the first.
         next: ReportNo,
-        /// How many.
         count: u64,
     },
     /// What was asked for is not there.
@@ -174,35 +171,26 @@ pub enum ServerMessage<'a> {
         timestamp: Nanos,
         /// The oldest number that can be asked for.
         oldest: ReportNo,
-        /// Why.
         code: RetransmitRejectCode,
     },
     /// The server ends the session's connection.
     Terminate {
         /// The session.
         uuid: SessionUuid,
-        /// Why.
         code: TerminationCode,
     },
     /// Whether application messages are taken now.
-    IntakeStatus {
-        /// Whether they are.
-        state: IntakeState,
-        /// Why not.
-        reason: IntakeReason,
-    },
+    IntakeStatus { state: IntakeState, reason: IntakeReason },
     /// The server does not lead. From version 2 on; the connection then closes.
     Redirect {
         /// The session that the client named.
         uuid: SessionUuid,
-        /// Who does.
         primary: Primary,
     },
     /// The server does not lead any more. From version 2 on; the connection then closes.
     NewLeader {
         /// The session.
         uuid: SessionUuid,
-        /// Who does.
         primary: Primary,
         /// The terms of the sender's log since the one in which it served the client, oldest
         /// first.
@@ -236,7 +224,6 @@ pub struct EstablishmentReject<'a> {
     pub uuid: SessionUuid,
     /// The request's timestamp.
     pub timestamp: Nanos,
-    /// Why.
     pub code: EstablishmentRejectCode,
     /// Number of the session's next report; 0 if the engine knows no such session.
     pub next_number: ReportNo,
@@ -251,7 +238,6 @@ pub struct EstablishmentReject<'a> {
 /// A message that takes a number of the server's flow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sequenced<'a> {
-    /// Its number.
     pub number: ReportNo,
     /// Index, term and time of the record that it answers.
     pub stamp: Stamp,

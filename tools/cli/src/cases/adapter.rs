@@ -31,7 +31,6 @@ const STEERING: SessionSlot = SessionSlot(0);
 /// One live order.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Live {
-    /// Whose it is.
     pub(super) session: SessionSlot,
     pub(super) side: Side,
     pub(super) time_in_force: TimeInForce,

@@ -15,7 +15,6 @@ pub(super) struct Convention {
     pub(super) option: &'static str,
     /// What Gavel does.
     pub(super) choice: &'static str,
-    /// Why.
     why: &'static str,
     /// What the option does instead.
     instead: &'static str,

@@ -15,7 +15,6 @@ use std::fmt::Write;
 /// A case that did not agree: the first line that did not.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Failure {
-    /// Its file.
     pub file: String,
     /// Its name.
     pub case: String,
@@ -32,7 +31,6 @@ pub struct Failure {
 /// A case that was not run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Skip {
-    /// Its file.
     pub file: String,
     /// Its name.
     pub case: String,
@@ -43,7 +41,6 @@ pub struct Skip {
 /// A case that agreed under a convention that is not Gavel's own.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Selected {
-    /// Its file.
     pub file: String,
     /// Its name.
     pub case: String,
@@ -56,7 +53,6 @@ pub struct Selected {
 /// What one file came to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct FileTally {
-    /// The file.
     pub file: String,
     /// Cases that agree.
     pub passed: usize,

@@ -27,7 +27,6 @@ pub const NODES: RangeInclusive<u8> = 1..=7;
 /// How a private cluster is made.
 #[derive(Clone, Debug)]
 pub struct ClusterSetup {
-    /// How many nodes.
     pub nodes: u8,
     /// When an order counts as acknowledged: quorum, held or local.
     pub ack: String,

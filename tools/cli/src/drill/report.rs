@@ -56,7 +56,6 @@ pub struct DrillReport {
     pub kill_to_refused_ms: f64,
     /// Shortest silence before an election.
     pub timeout_ms: u64,
-    /// The lease.
     pub lease_ms: u64,
 }
 

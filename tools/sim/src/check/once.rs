@@ -41,7 +41,6 @@ pub enum AskedFor {
 /// What identifies a message of a session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Asked {
-    /// Its kind.
     pub kind: AskedFor,
     /// ClOrdID, MDReqID or the name of a steering request; of an OrderStatusRequest the order's, if
     /// it has one there.

@@ -8,8 +8,11 @@ use super::kind::Kind;
 /// Which worlds.
 pub(super) enum Agenda {
     /// So many seeds of each kind.
-    Seeds { kinds: Vec<Kind>, from: u64, most: u64 },
-    /// These.
+    Seeds {
+        kinds: Vec<Kind>,
+        from: u64,
+        most: u64,
+    },
     List(Vec<(Kind, u64)>),
 }
 

@@ -132,7 +132,6 @@ impl Bug {
 /// A world that is to be run.
 #[derive(Clone, Debug)]
 pub struct Trial {
-    /// The seed.
     pub seed: u64,
     /// The kind of world.
     pub kind: Kind,

@@ -19,7 +19,6 @@ const KEYS_NS: u64 = 4_000_000_000;
 /// A client.
 #[derive(Debug)]
 pub struct Client {
-    /// Its place.
     pub place: usize,
     /// Whom it asks next.
     pub target: NodeId,

@@ -19,7 +19,6 @@ pub struct Session(pub u64);
 /// What an entry of a client's stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Command {
-    /// Whose.
     pub session: Session,
     /// Its number in the session, from 1.
     pub seq: u64,
@@ -32,9 +31,7 @@ pub struct Command {
 /// What became of a client's entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Applied {
-    /// Which command.
     pub command: usize,
-    /// The answer.
     pub answer: RegisterAnswer,
     /// False if it had its effect before.
     pub is_first: bool,

@@ -69,7 +69,6 @@ pub const COMMANDS_MIN: usize = 5_000;
 /// What to run.
 #[derive(Clone, Debug)]
 pub struct Case {
-    /// The seed.
     pub seed: u64,
     /// The kind of weather.
     pub profile: &'static Profile,
@@ -88,7 +87,6 @@ pub struct Outcome {
     pub violation: Option<Violation>,
     /// Of all events.
     pub hash: u64,
-    /// How many events.
     pub events: u64,
     /// Virtual time.
     pub elapsed_ns: u64,

@@ -32,9 +32,7 @@ use std::collections::BTreeMap;
 pub struct Request {
     /// Whose operation.
     pub client: usize,
-    /// Which.
     pub op: OpId,
-    /// What.
     pub ask: Asked,
     /// Under which rule.
     pub rule: AckRule,
@@ -66,9 +64,7 @@ pub enum Reply {
 /// An answer that may not leave yet, and the entry that it depends on.
 #[derive(Clone, Copy, Debug)]
 pub struct Unsent {
-    /// To whom.
     pub client: usize,
-    /// What.
     pub reply: Reply,
     /// The command's entry; the index of the read.
     pub index: Index,
@@ -101,11 +97,9 @@ impl Unsent {
 /// A node, running or not.
 #[derive(Debug)]
 pub struct Node {
-    /// Who.
     pub id: NodeId,
     /// What its core is told at each start.
     pub options: Options,
-    /// Its clocks.
     pub clocks: Clocks,
     /// Its process, if it runs.
     pub host: Option<Host>,

@@ -30,7 +30,6 @@ use std::collections::BTreeSet;
 pub struct Orphan {
     /// Where it lay.
     pub index: Index,
-    /// What it was.
     pub entry: Entry,
 }
 

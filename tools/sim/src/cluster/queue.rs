@@ -15,7 +15,6 @@ use gavel_types::Nanos;
 struct Name {
     /// When, and then which in the order of planning: one number to compare.
     key: u128,
-    /// Where it is.
     place: u32,
 }
 

@@ -32,10 +32,7 @@ pub enum Decision {
     /// There is none.
     Violated(Box<Refutation>),
     /// These keys would take more configurations than allowed; the others are well.
-    Undecided {
-        /// They.
-        keys: Vec<String>,
-    },
+    Undecided { keys: Vec<String> },
 }
 
 /// Whether a history is linearizable. `most` bounds the search of each key:

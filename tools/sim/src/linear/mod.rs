@@ -67,13 +67,10 @@ pub enum Ended<A> {
 /// One operation of a client.
 #[derive(Clone, Debug)]
 pub struct Operation<M: Model> {
-    /// Whose.
     pub client: Client,
     /// What it asked for.
     pub call: M::Call,
-    /// When.
     pub called_at: Nanos,
-    /// How it ended.
     pub ended: Ended<M::Answer>,
     /// When it ended, if it did.
     pub ended_at: Nanos,

@@ -44,9 +44,7 @@ pub enum Register {}
 /// A call to a [`Register`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RegisterCall {
-    /// To which.
     pub key: u64,
-    /// What for.
     pub ask: RegisterAsk,
 }
 

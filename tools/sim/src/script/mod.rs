@@ -43,7 +43,6 @@ pub enum Failure {
     Unplayable {
         /// The command's line.
         line: usize,
-        /// Why not.
         what: String,
     },
 }

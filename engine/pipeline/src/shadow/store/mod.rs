@@ -133,7 +133,6 @@ pub(crate) struct ReportStore {
     files: VecDeque<StoredFile>,
     /// Number of the file that the next chunk goes to.
     number: u64,
-    /// It is there.
     is_begun: bool,
     /// Files with something that is not yet durable.
     unsynced: Vec<u64>,
