@@ -22,7 +22,7 @@ use alloc::vec::Vec;
 use gavel_contract::AckBounds;
 pub use gavel_raft::Released;
 use gavel_raft::{Now, Timing};
-use gavel_types::{AckRule, Index};
+use gavel_types::Index;
 
 /// Appends of which it is remembered when they were made. Of more, the newest counts as old as the
 /// last of these: the bound is reached sooner, never later.
@@ -134,6 +134,7 @@ impl Exposure {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use gavel_types::AckRule;
     use gavel_types::Nanos;
 
     const BOUNDS: AckBounds = AckBounds { records: 4, age_ns: 20_000_000 };

@@ -202,10 +202,10 @@ mod tests {
             owners.remove(A, gone);
             let rest: Vec<Slot> =
                 [3, 0, 2, 1].map(Slot).into_iter().filter(|&slot| slot != gone).collect();
-            assert_eq!(shown(&owners, A), rest);
-            assert_eq!(shown(&owners, B), [7, 4, 6, 5].map(Slot));
+            assert_eq!(view(&owners, A), rest);
+            assert_eq!(view(&owners, B), [7, 4, 6, 5].map(Slot));
             owners.append(A, gone, 0);
-            assert_eq!(shown(&owners, A), [rest, [gone].into()].concat());
+            assert_eq!(view(&owners, A), [rest, [gone].into()].concat());
         }
     }
 
