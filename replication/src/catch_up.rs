@@ -11,9 +11,9 @@
 //!
 //! Inputs -> outputs: what the core wants, notes of peers, news of the files -> notes, parts, and
 //! the log's truncation.
-//! Invariants: a log is truncated only behind a snapshot that was checked as a whole, that reaches beyond
-//! what is committed here, and that the log contradicts or does not reach. After the truncation this
-//! process says nothing more: its core does not know of it.
+//! Invariants: a log is truncated only behind a snapshot that was checked as a whole, that reaches
+//! beyond what is committed here, and that the log contradicts or does not reach. After the
+//! truncation this process says nothing more: its core does not know of it.
 //! Limits: one part on its way to others and one from them, [`PART_EVERY_NS`] apart at least, so at
 //! most 64 MB/s; a part that does not come is asked for again.
 //! Not here: files (whoever has them), who needs one (the core).

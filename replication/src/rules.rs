@@ -6,10 +6,10 @@
 //!   from then on:          by R's rule, at every member
 //! ```
 //!
-//! Under a rule that asks for less than a majority, clients may hear of records that are lost.
-//! What such a leader told is archived before it is cut off, and its vote must say first that it
-//! may tell them (`ExposedTerms`). A rule that becomes so weak while a node leads counts once its vote says
-//! so.
+//! Under a rule that asks for less than a majority, clients may hear of records that are lost. What
+//! such a leader told is archived before it is cut off, and its vote must say first that it may
+//! tell them (`ExposedTerms`). A rule that becomes so weak while a node leads counts once its vote
+//! says so.
 //!
 //! Inputs -> outputs: the configuration's rule, records of the log, how far that is committed ->
 //! the rule in force.

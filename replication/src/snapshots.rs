@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! leader:   files -> Part -> REPLICATOR -frame-> peer
-//! receiver: frame -> REPLICATOR -> Part -> files, checked as a whole -> the log is truncated behind it
+//! receiver: frame -> REPLICATOR -> Part -> files, checked as a whole -> log truncated to it
 //! ```
 //!
 //! Inputs -> outputs: none; types.

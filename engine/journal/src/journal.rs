@@ -88,8 +88,8 @@ pub struct JournalLinks {
     /// Records, in log order.
     pub records: Reader<LogRecord>,
     /// How far the log is committed. On a single node: a reader of `durable`. What a newer
-    /// generation says is not looked at before the log has been truncated to that: it may speak of records
-    /// that lie in the place of those that are still to be written here.
+    /// generation says is not looked at before the log has been truncated to that: it may speak of
+    /// records that lie in the place of those that are still to be written here.
     pub commit: Watermark,
     /// Segments below this one are not needed any more.
     pub floor: Counter<SegmentNo>,

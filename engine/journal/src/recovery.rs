@@ -132,8 +132,8 @@ pub enum Step<'r> {
         last: Stamp,
         behind_snapshot: bool,
     },
-    /// Behind each block: of what was handed out, all up to here is decided. No later truncation takes it
-    /// back.
+    /// Behind each block: of what was handed out, all up to here is decided. No later truncation
+    /// takes it back.
     Decided(Index),
 }
 

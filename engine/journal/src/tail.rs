@@ -13,9 +13,9 @@
 //! be a point that no later start finds. A block that should be durable and is not whole is
 //! corruption, never an end. What was read before it was durable is read again before it is judged.
 //! Limits: one block, [`READ_BYTES`] at a time; no allocation after construction but for a
-//! refusal's text.
-//! A member's log is truncated: the same index may come again. [`Tail::step`] goes by the blocks that are
-//! durable and hands out truncations as well; whoever calls it knows what may still be taken back.
+//! refusal's text. A member's log can be truncated: the same index may come again. [`Tail::step`]
+//! goes by the blocks that are durable and hands out truncations as well; whoever calls it knows
+//! what may still be taken back.
 //! Not here: waiting; what keeps the segment of the point from being recycled (whoever raises the
 //! journal's `floor` must not raise it above).
 

@@ -5,8 +5,9 @@
 //! handed out           1..80 | 81..85                    | 86..99          once committed
 //! ```
 //!
-//! A member's log is truncated, and what a truncation takes back lies before it on the disk: whoever reads 81 to
-//! 100 does not know yet that 86 comes again. So records are kept until they are decided.
+//! A member's log can be truncated, and what a truncation takes back lies before it on the disk:
+//! whoever reads 81 to 100 does not know yet that 86 comes again. So records are kept until they
+//! are decided.
 //!
 //! Inputs -> outputs: the log's files, how far they are durable by blocks, how far the log is
 //! decided -> records, each once, and points between blocks from where reading can go on.

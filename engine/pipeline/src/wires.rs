@@ -114,8 +114,8 @@ impl Wires {
         Self::leading(plan, None)
     }
 
-    /// Makes them, for a node that leads alone and was a member: its log may have been truncated. The
-    /// journal is to tell by this watermark which of its blocks are durable.
+    /// Makes them, for a node that leads alone and was a member: its log may have been truncated.
+    /// The journal is to tell by this watermark which of its blocks are durable.
     pub(crate) fn former(plan: &Plan) -> (Self, WatermarkWriter) {
         let (marks_in, marks) = watermark(LogPosition::default());
         // Nobody reads the log for peers.

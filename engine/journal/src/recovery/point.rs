@@ -115,8 +115,8 @@ impl LogPoint {
         Ok(())
     }
 
-    /// The log goes on from where a truncation says. A truncation lowers the durable mark: the generation
-    /// compares first (SAFETY 1, 3).
+    /// The log goes on from where a truncation says. A truncation lowers the durable mark: the
+    /// generation compares first (SAFETY 1, 3).
     fn truncate(
         &mut self,
         fields: &BlockFields,

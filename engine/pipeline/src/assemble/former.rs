@@ -25,7 +25,8 @@ use gavel_wire::server::TermRun;
 const GENERATION_TERMS: u64 = 1 << 32;
 
 /// Recovers all of a member's log, and makes the agents of a single node. Each later start of that
-/// node is one of a former member as well: its log has terms, and perhaps truncations, of a cluster.
+/// node is one of a former member as well: its log has terms, and perhaps truncations, of a
+/// cluster.
 ///
 /// # Errors
 /// [`StartRefusal`], as `assemble()`.

@@ -16,8 +16,8 @@
 //! wait for a release for ever.
 //!
 //! Inputs -> outputs: as the single node's sequencer, and what the replicator says, in log order
-//! (SAFETY 5) -> records for the journal, the executor and the replicator; truncations of the log; how
-//! far it is decided.
+//! (SAFETY 5) -> records for the journal, the executor and the replicator; truncations of the log;
+//! how far it is decided.
 //! Invariants: a record reaches the executor only if this node leads, or once `commit` has passed
 //! it; `commit` counts only once all that was said before it was taken, or it would speak of
 //! records that a cut is about to replace; the first record of a reign is the replicator's; a

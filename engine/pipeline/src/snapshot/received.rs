@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! snap-<index>.gvs.part   as it came: its header says where *that* node's log goes on
-//!   -> checked -> this node's log is truncated behind it -> the process begins anew -> snap-<index>.gvs
+//!   -> checked -> this node's log is truncated behind it -> restart -> snap-<index>.gvs
 //! ```
 //!
 //! Inputs -> outputs: a file that came -> whether it is whole and of this configuration; a point of

@@ -1,7 +1,7 @@
 //! What lies under a node: the journal on a simulated disk, and the file of its vote.
 //!
 //! ```text
-//! Host -writes of entries-> records, truncations -> Journal -> Store -> MemoryDisk   durable -> Host
+//! Host -entries-> records, truncations -> Journal -> Store -> MemoryDisk   durable -> Host
 //!      -hard states-------> vote file: two slots, two copies each
 //! crash(seed): what was on its way is kept, lost or torn -> recover: the journal's own scan
 //! ```
