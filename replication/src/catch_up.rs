@@ -6,17 +6,18 @@
 //!   -> the log is truncated behind the snapshot -> that is durable -> the process begins anew
 //! ```
 //!
-//! A member has its state from recovery alone, so a snapshot takes effect by a new start. Until the
-//! log has been truncated it counts for nothing: the member says nothing of what it holds.
+//! A member builds its state by recovery only, so installing a snapshot takes a restart. The member
+//! does not acknowledge the snapshot before its log is truncated to it.
 //!
 //! Inputs -> outputs: what the core wants, notes of peers, news of the files -> notes, parts, and
 //! the log's truncation.
-//! Invariants: a log is truncated only behind a snapshot that was checked as a whole, that reaches
-//! beyond what is committed here, and that the log contradicts or does not reach. After the
-//! truncation this process says nothing more: its core does not know of it.
+//! Invariants: the log is truncated only to a fully checked snapshot that is beyond the local
+//! commit index and that the log contradicts or does not reach. After that the process sends
+//! nothing, because its consensus core does not know of the truncation.
 //! Limits: one part on its way to others and one from them, [`PART_EVERY_NS`] apart at least, so at
 //! most 64 MB/s; a part that does not come is asked for again.
-//! Not here: files (whoever has them), who needs one (the core).
+//! Not here: file access (the pipeline's supplier); deciding that a peer needs a snapshot (the
+//! core).
 
 use crate::links::FromReplicator;
 use crate::notes::Note;

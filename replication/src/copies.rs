@@ -1,9 +1,9 @@
-//! How far so many members have the log.
+//! Evaluates rules of the form `durable=D,held=H`.
 //!
-//! Inputs -> outputs: what a leader knows of each member, a rule of two counts -> the last record
-//! that as many have as it asks for.
-//! Invariants: majorities are the core's to count; here are only counts that a rule names. In a
-//! joint configuration both halves have to have as many. Witnesses hold no copy (SAFETY 6).
+//! Inputs -> outputs: each member's progress and a rule -> the last record that satisfies both
+//! counts.
+//! Invariants: the core counts majorities; this module counts explicit numbers only. In a joint
+//! configuration both halves must satisfy them. Witnesses hold no copy (SAFETY 6).
 //! Limits: [`MEMBERS_MAX`] members.
 //! Not here: what follows for reports (publish.rs).
 

@@ -1,4 +1,4 @@
-//! What nodes say to each other, as bytes.
+//! The wire encoding of consensus messages.
 //!
 //! ```text
 //! +---------+------+------+----+------------+------+-------------+------+-------------+---------+
@@ -10,11 +10,10 @@
 //!
 //! Inputs -> outputs: a [`Message`] <-> the head of a frame; the records of an append follow it as
 //! they lie in memory.
-//! Invariants: what is understood is written back as it came; whatever else comes is refused, and
-//! nothing in it is believed. Records that are handed out have the indexes and terms that the head
-//! says.
+//! Invariants: a decoded frame encodes to the same bytes; anything else is refused. Decoded records
+//! have the indexes and terms that the header gives.
 //! Limits: [`HEAD_BYTES_MAX`]; [`RECORDS_PER_APPEND`] records.
-//! Not here: who may speak (the port proves it), what a message means (gavel-raft).
+//! Not here: peer authentication (the port); the protocol (gavel-raft).
 
 use crate::RECORDS_PER_APPEND;
 use core::mem::offset_of;

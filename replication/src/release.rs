@@ -1,4 +1,4 @@
-//! How far reports may leave, by the operator's rule.
+//! Decides up to which record reports may be sent under the acknowledgement rule.
 //!
 //! ```text
 //! Local < Held < Quorum: what meets a stronger rule meets a weaker one
@@ -13,10 +13,10 @@
 //! Not here: the lease, without which nothing leaves.
 //! Source: SAFETY 6, 7.
 //!
-//! Why committed, and not only an entry of its own term under the rule itself: under `local` that
-//! would be one disk's. Such a leader may answer and go, and another be elected that has what this
-//! one's log lacked: then what clients were told is lost by the one comes back with the other, and
-//! neither history is a prefix of the log. It costs one round, in a hold-back that lasts longer.
+//! Why the leader's own entry must be committed even under `local`: otherwise it could answer
+//! clients from one disk and fail, and the next leader could bring back records that it lacked.
+//! Clients would then have seen two histories, neither a prefix of the log. The commit costs one
+//! round trip, within the longer hold-back.
 
 use alloc::vec::Vec;
 use gavel_contract::AckBounds;

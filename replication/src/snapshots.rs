@@ -1,4 +1,4 @@
-//! The links on which snapshots travel between the replicator and whoever reads and writes files.
+//! The links that carry snapshot parts between the replicator and the pipeline's supplier.
 //!
 //! ```text
 //! leader:   files -> Part -> REPLICATOR -frame-> peer

@@ -1,4 +1,4 @@
-//! The replicator's side of the sequencer: who leads, and what a leader stamped.
+//! The replicator's interface to the sequencer: leadership changes and newly stamped records.
 //!
 //! ```text
 //! core leads   -> Lead, opening      -> records of that term -> core, window
@@ -6,12 +6,13 @@
 //!              -> Cut, if any were late; only now: the next leader's records, or Lead
 //! ```
 //!
-//! A sequencer on another thread stamps on for a moment after its node was deposed. Nobody was sent
-//! or told of those records, and the core does not know them: they are cut off again.
+//! A sequencer on another thread keeps stamping briefly after its node is deposed. Those records
+//! were neither replicated nor acknowledged, and the core does not know them, so they are
+//! truncated.
 //!
-//! Invariants: core and sequencer know the same log whenever a record of another leader is taken;
-//! a leader takes no more while half of a window is not committed, so that all of that is in
-//! memory.
+//! Invariants: core and sequencer agree on the log whenever another leader's record is accepted. A
+//! leader stops accepting records while half a window is uncommitted, so all uncommitted records
+//! are in memory.
 //! Not here: records of other leaders (inbox.rs).
 //! Source: SAFETY 5.
 

@@ -1,5 +1,4 @@
-//! What a member must not forget, as bytes: its term, its vote, whom it knows; its cluster's
-//! members.
+//! The encoding of a member's durable state: term, vote, known incarnations and membership.
 //!
 //! Inputs -> outputs: a [`HardState`], a [`Config`] <-> bytes.
 //! Invariants: what is written and read back is the same, in every bit.

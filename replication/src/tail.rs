@@ -1,4 +1,4 @@
-//! What a deposed primary keeps of the tail that it has to cut off.
+//! Archives the tail that a deposed primary must truncate.
 //!
 //! ```text
 //! an append that would cut off what this node may have told clients of
@@ -8,12 +8,11 @@
 //! Inputs -> outputs: the part of the log that is at stake -> archives.
 //! Invariants: an archive is durable before what it holds is cut off; it is never
 //! replayed.
-//! Limits: what the window holds. What is older was committed, though this node may not have heard
-//! so: a leader takes no more once half a window is not, but for the first record of its term. Only
-//! as many terms in a row as half a window has records, none of which committed anything, could
-//! leave more: then the oldest are cut off without an archive. A
-//! process that ends between archive and cut archives the same records again: whoever keeps them
-//! knows them by index and term.
+//! Limits: the records in the window. Older ones are committed, because a leader stops at half a
+//! window of uncommitted records, apart from the first record of its term. Only half a window of
+//! consecutive terms without a commit could exceed that; the oldest records are then truncated
+//! without an archive. A crash between archiving and truncating archives the records again; index
+//! and term identify the duplicates.
 //! Not here: which records those are (`ExposedTerms`), files.
 
 use crate::window::Window;

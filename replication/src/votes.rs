@@ -1,9 +1,8 @@
-//! The hard state on its way to the disk.
+//! Writes the hard state to the vote file.
 //!
 //! Inputs -> outputs: versions of the hard state -> which of them is durable.
-//! Invariants: one write at a time; the next one has the newest version, which includes those
-//! before it. What was found at the start is written anew before anything is said: of a torn write
-//! one copy may be all there is.
+//! Invariants: one write at a time; the next one carries the newest version. The state found at
+//! start is rewritten before any message is sent, because a torn write may have left only one copy.
 //! Not here: what waits for it (outbox.rs).
 
 use crate::state::{

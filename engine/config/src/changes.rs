@@ -1,7 +1,7 @@
-//! What of a configuration a log cannot go on with, key by key.
+//! Names the configuration keys whose change makes an existing log unusable.
 //!
-//! Inputs -> outputs: what the log was written under, and what a start was given -> a sentence for
-//! each instrument and convention that is another.
+//! Inputs -> outputs: the log's configuration and the current one -> one sentence for each
+//! instrument or convention that differs.
 //! Not here: whether the log may be served (the pipeline decides by a digest); limits, which may
 //! grow, and which the log itself names.
 

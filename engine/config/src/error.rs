@@ -1,4 +1,4 @@
-//! What is wrong with a configuration, for a person.
+//! Configuration errors, with file, line and advice.
 
 use crate::text::dressed;
 use std::fmt;

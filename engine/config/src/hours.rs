@@ -1,4 +1,4 @@
-//! Trading hours as they are written, and what they mean.
+//! Parses and validates trading hours.
 //!
 //! Inputs -> outputs: the [[hours]] of a file and its symbols -> hours of each symbol.
 //! Invariants: a symbol has one set of hours at most.

@@ -2,8 +2,8 @@
 //!
 //! Inputs -> outputs: TOML text and facts about the host -> `Settings`, `Topology`; or an error
 //! that says what, where (file, line, key), why, and what to do.
-//! Invariants: `default.toml` shows every key at its default (a test holds it to that); no value
-//! reaches a room unchecked.
+//! Invariants: `default.toml` shows every key at its default (a test checks it); other crates get
+//! validated values only.
 //! Limits: each key's bounds stand beside its check.
 //! Not here: reading the host (gavel-io does), opening anything.
 #![forbid(unsafe_code)]

@@ -1,10 +1,9 @@
-//! Paths as people write them: with `~`, and with variables of the environment.
+//! Expands `~` and environment variables in paths.
 //!
-//! Inputs -> outputs: what is written, and the environment -> a path that means the same wherever
-//! the process was started with it; or why there is none.
-//! Invariants: nothing that a shell would replace is left for a name.
+//! Inputs -> outputs: a path as written and the environment -> the expanded path, or an error.
+//! Invariants: `~` and `$NAME` are expanded or refused, never kept as literal names.
 //! Limits: `~name`, command substitution and wildcards are refused or taken as names.
-//! Not here: looking whether a path is there.
+//! Not here: checking that a path exists.
 
 use std::path::PathBuf;
 

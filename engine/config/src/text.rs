@@ -1,9 +1,9 @@
-//! Files as editors and shells save them.
+//! Decodes text files in the encodings that editors and shells produce.
 //!
-//! Inputs -> outputs: a file's bytes -> its text; or what stands in the way, with its line.
+//! Inputs -> outputs: a file's bytes -> its text, or an error with a line number.
 //! Invariants: an encoding is taken from a byte-order mark, or from zero bytes that only UTF-16
 //! has; a code page is never guessed.
-//! Limits: [`FILE_BYTES_MAX`], which whoever reads the file keeps.
+//! Limits: [`FILE_BYTES_MAX`], enforced by the caller.
 //! Not here: reading files, what the text means.
 
 use crate::ConfigError;

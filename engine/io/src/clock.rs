@@ -1,11 +1,11 @@
-//! The clocks: UTC for stamps, and a monotone time that never runs slow for whoever holds a lease.
+//! The clocks: UTC for timestamps, and a monotonic time that never runs slow for a lease holder.
 //!
 //! Inputs -> outputs: the kernel's clocks in; [`Now`], and the latest that a moment can be, out.
 //! Invariants: monotone time never falls, on any thread; between two readings it advances at least
 //! as much as CLOCK_MONOTONIC_RAW, and [`SystemClock::latest`] at least as much as the greater of
 //! that and CLOCK_BOOTTIME, which goes on while the machine is suspended (SAFETY 10).
 //! Limits: CLOCK_BOOTTIME is looked at once a [`REBASE_NS`] by `now`, each time by `latest`.
-//! Not here: the lesser of the two clocks, for whoever waits for a lease to end (the consensus core
+//! Not here: the slower of the two clocks, used to wait for a lease to end (the consensus core
 //! takes it from [`lease_clocks`]).
 //! Source: clock_gettime(2); vDSO. All four clocks are read without entering the kernel.
 

@@ -1,6 +1,6 @@
 //! zstd behind the codec port.
 //!
-//! Inputs -> outputs: bytes -> fewer bytes, and back.
+//! Inputs -> outputs: bytes <-> compressed bytes.
 //! Invariants: no more is unpacked than was asked for, whatever the packed bytes say.
 //! Limits: what a caller packs at once, 2 GiB at most.
 //! Not here: what the bytes are; checksums.

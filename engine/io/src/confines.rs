@@ -1,7 +1,7 @@
-//! What confines this process: its control groups, its resource limits, the machine's memory.
+//! Reads the process's resource limits: cgroups, rlimits and the machine's memory.
 //!
 //! Inputs -> outputs: /proc and the files of control groups, both versions -> [`Confines`].
-//! Invariants: nothing is changed. What cannot be read confines nobody: it is left out.
+//! Invariants: nothing is changed. An unreadable limit is treated as absent.
 //! Limits: groups above a container's own are not seen from within, but for their memory (v1).
 //! Not here: what a node needs (gavel-node).
 //! Source: cgroups(7), the kernel's cgroup-v2.rst and cgroup-v1/memory.rst, proc(5), getrlimit(2).

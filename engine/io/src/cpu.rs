@@ -3,7 +3,7 @@
 //! Inputs -> outputs: CPU numbers in; the kernel's own answer, read back, out.
 //! Invariants: a pin that the kernel did not take is an error, never a silent "almost".
 //! Limits: [`CPUS_MAX`] CPUs, which is what `cpu_set_t` holds.
-//! Not here: who runs where (the topology decides), tuning of the host.
+//! Not here: thread placement (the topology), tuning of the host.
 //! Source: sched(7), sched_setaffinity(2); sysfs-devices-system-cpu.
 
 use std::io;

@@ -7,9 +7,9 @@
 //! ```
 //!
 //! Inputs -> outputs: the calls of the file port -> system calls.
-//! Invariants: files are their owner's alone, and no child's. What is appended goes to the disk
-//! piece by piece and leaves the page cache behind it: one great flush at the end would make the
-//! log's own writes wait, and nobody reads it soon.
+//! Invariants: files are owner-only and close on exec. Appended data is written back in pieces and
+//! dropped from the page cache: one large flush would delay the log's writes, and the data is
+//! rarely read soon.
 //! Limits: [`READERS_MAX`] files open for reading; one for writing for each that was begun and not
 //! yet synced; `bytes_per_s`, if the operator set it.
 //! Not here: the log's segments; who may use the directory (its lock is the log's).

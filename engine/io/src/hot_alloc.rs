@@ -6,7 +6,7 @@
 //! Invariants: unmarked threads are served by the system's allocator, or for large pieces by
 //! huge.rs, with one thread-local load on top; the guard itself allocates nothing.
 //! Limits: sees Rust's allocator only, not C's.
-//! Not here: who is hot (the tile runner knows).
+//! Not here: choosing the hot threads (the tile runner).
 
 use crate::huge;
 use std::alloc::{GlobalAlloc, Layout, System};

@@ -1,16 +1,15 @@
-//! Large pieces of memory on huge pages, where there are any, and each at an offset of its own.
+//! Puts large allocations on huge pages, each at a different offset.
 //!
 //! Inputs -> outputs: layouts of [`LARGE`] bytes and more in, zeroed memory out; back it goes by
 //! the same layout.
 //! Invariants: a piece lies in a mapping of its own, which begins at a multiple of [`PAGE`] and
 //! whose length follows from the layout: so it can be given back without a table.
-//! Limits: a piece costs up to two huge pages of addresses more than it has bytes; what is never
-//! touched is never there. Where the kernel has no huge pages, small ones serve.
-//! Not here: who asks (hot_alloc.rs).
+//! Limits: an allocation takes up to two extra huge pages of address space; untouched pages take no
+//! memory. Without huge pages, small ones are used.
+//! Not here: the global allocator (hot_alloc.rs).
 //!
-//! Why: a book of a million orders misses the translation of nearly every address that it touches
-//! on pages of 4 KiB. And why the offsets: arrays that all begin at the same place of a huge page
-//! want the same few sets of the caches.
+//! Why: on 4 KiB pages a book of a million orders misses the TLB on nearly every access. The
+//! offsets keep arrays from competing for the same cache sets.
 
 use std::alloc::Layout;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -1,8 +1,8 @@
-//! Memory that is there before it is needed: locked, in huge pages, touched.
+//! Avoids page faults: locks memory, asks for huge pages, and pre-faults.
 //!
-//! Inputs -> outputs: ranges of ours in; the system's consent, or what it refused, out.
+//! Inputs -> outputs: memory ranges -> success, or the system's error.
 //! Invariants: the content of memory is never changed.
-//! Limits: advice is advice; what matters is measured (page faults on the path).
+//! Limits: the kernel may ignore madvise, so page faults are counted as well.
 //! Not here: hugetlbfs, NUMA placement.
 //! Source: mlockall(2), madvise(2) MADV_HUGEPAGE and MADV_POPULATE_WRITE, getrusage(2).
 

@@ -1,9 +1,9 @@
-//! Memory that outlives its process for a moment, so that others see at once that it died.
+//! Makes a killed node's sockets close at once, by keeping its memory mapped in a second process.
 //!
-//! Linux frees the memory of a killed process before it closes its sockets. With a node's memory
-//! that takes some tens of milliseconds, in which its port still answers and no peer can know
-//! better. So a second process shares the memory: then the first one's end frees nothing and closes
-//! everything, and the second, which waits for just that, frees the memory after it.
+//! Linux frees a killed process's memory before it closes its sockets. For a node that takes tens
+//! of milliseconds, during which peers cannot detect the death. With a second process sharing the
+//! address space, the node's exit only closes its files; the second process then exits and frees
+//! the memory.
 //!
 //! ```text
 //! killed:  node    closes its files ──> peers are refused
@@ -14,7 +14,6 @@
 //! Invariants: it has no file of the node's, takes no signal but KILL, runs at the lowest priority,
 //! and writes to no memory but its own stack.
 //! Limits: [`STACK_BYTES`].
-//! Not here: who needs it.
 //! Source: clone(2), `CLONE_VM`; `close_range(2)`, Linux 5.9.
 
 use std::io;

@@ -1,7 +1,7 @@
-//! Signals that would end or halt a process where an error or nothing at all is the better answer.
+//! Ignores signals whose default action would end or stop the node needlessly.
 //!
 //! Inputs -> outputs: none -> the kernel's own dispositions, set for the whole process.
-//! Invariants: none of them was to tell a node anything.
+//! Invariants: none of these signals carries a request.
 //! Not here: signals that ask for something (gavel-node).
 //! Source: signal(7); setrlimit(2), RLIMIT_FSIZE; termios(3), TOSTOP.
 

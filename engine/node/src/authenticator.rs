@@ -1,7 +1,7 @@
-//! The thread that verifies who clients are: housekeeping, beside the hot tiles.
+//! The housekeeping thread that verifies client signatures.
 //!
 //! Inputs -> outputs: an authenticator -> answers, until the node stops.
-//! Limits: [`IDLE`] is the longest that a client waits for this thread to look.
+//! Limits: an idle thread polls every [`IDLE`].
 //! Not here: what is verified (gavel-pipeline), how (gavel-io).
 
 use gavel_contract::{Agent, Clock, SessionKey, Verifier};

@@ -1,8 +1,8 @@
-//! The ready file: there while this node serves, and at no other time.
+//! The ready file, which exists only while the node serves.
 //!
 //! Inputs -> outputs: a path, then an address -> a file of one line, for supervisors and scripts.
-//! Invariants: who reads it finds a whole address or no file; it is locked by the node that wrote
-//! it, so that a second start takes it away from nobody; what is no ready file is left as it is.
+//! Invariants: a reader sees a complete address or no file. The node locks the file, so a second
+//! start cannot remove it. Other files are never overwritten.
 //! Limits: a process that is killed leaves it; the next start removes it first of all.
 //! Not here: when a node serves.
 

@@ -1,11 +1,10 @@
-//! Notices that the clock was set back, which nothing else shows: stamps never fall, so the log's
-//! time goes on at half speed until the clock has caught up, and whatever waits for it is late.
+//! Detects that the wall clock was set back. Timestamps never fall, so log time runs at half speed
+//! until the clock has caught up, and timers fire late.
 //!
-//! Inputs -> outputs: the last record's time at the start, then looks at the clocks -> what
-//! changed.
+//! Inputs -> outputs: the last record's time at start, then clock samples -> warnings.
 //! Invariants: one message when it begins, one when it is over.
-//! Limits: less than [`LEAST_NS`] is what time daemons do, and is not worth a message. What the
-//! clock does between two looks is not seen.
+//! Limits: steps below [`LEAST_NS`] are normal for time daemons and are ignored. Changes between
+//! two samples are not seen.
 //! Source: SAFETY 21.
 
 use gavel_contract::Now;

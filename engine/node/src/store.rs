@@ -1,12 +1,13 @@
-//! The log's store as a hot thread may use it.
+//! Wraps the log store so that a hot thread never frees an error message.
 //!
-//! A full disk is answered again and again, each time with a text, and a hot thread must not free
-//! memory: the texts go to a thread that may, which also shows the newest to the operator.
+//! On a full disk every retry fails with an allocated message. The messages go to a housekeeping
+//! thread, which frees them and prints the newest.
 //!
 //! Inputs -> outputs: a store -> the same store, whose "full" answers have no text; the texts.
-//! Invariants: no text is freed here; an answer whose text has no place yet waits.
-//! Limits: [`TEXTS_MAX`] texts that nobody has taken.
-//! Not here: faults that end the process: their text may be made and freed where it likes.
+//! Invariants: no message is freed here; a completion waits until the ring has room for its
+//! message.
+//! Limits: [`TEXTS_MAX`] queued messages.
+//! Not here: fatal faults, which may allocate on any thread.
 
 use gavel_contract::{
     BufferId, LogDone, LogStore, LogWrite, SegmentNo, StoreFault, StoreFaultKind,

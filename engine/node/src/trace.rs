@@ -1,6 +1,6 @@
-//! Stage times for whoever measures: which agent did something, from when to when.
+//! Records the start and end of each agent's busy duty cycles.
 //!
-//! Off unless asked for (`--trace FILE`): a traced agent costs two looks at the clock a cycle.
+//! Off without `--trace FILE`: tracing costs two clock reads a cycle.
 
 use gavel_contract::{Agent, Clock, Now};
 use gavel_io::clock::SystemClock;

@@ -1,10 +1,10 @@
-//! The configuration that a log is written under, kept beside it: so that a start which must be
-//! refused can say what was changed, and an operator which cluster a node belongs to.
+//! Keeps a copy of the configuration beside the log, so that a refused start can name the changed
+//! keys and tools can find the cluster's name.
 //!
 //! Inputs -> outputs: the text of a configuration that serves -> a file in the data directory; that
 //! file and the plan of a start that was refused -> the keys that differ.
-//! Invariants: no start depends on it: the log says by a digest whether it may be served. Without
-//! the file the keys are not named, and no member leaves its cluster.
+//! Invariants: a start does not need the copy; the log's own digest decides. Without it, changed
+//! keys are not named and `gavel cluster alone` is refused.
 //! Not here: limits, which the log itself names.
 
 use gavel_config::{ClusterSettings, Settings, changes};

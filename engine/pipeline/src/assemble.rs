@@ -6,7 +6,7 @@
 //! Invariants: recovery is the only way to a state, so it is tested on every run; the first record
 //! of every start says that all sessions are disconnected (SAFETY 21).
 //! Limits: the Plan's.
-//! Not here: threads; a cluster's member (assemble/member.rs), which shares all that it can.
+//! Not here: threads; cluster members (assemble/member.rs).
 
 mod former;
 mod member;

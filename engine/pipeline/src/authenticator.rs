@@ -1,14 +1,14 @@
-//! The authenticator: who is at the other end of a connection.
+//! The authenticator: verifies clients' signatures.
 //!
 //! Inputs -> outputs: `gateway_to_authenticator` -> `authenticator_to_gateway`.
-//! Invariants: every question is answered, and one answer is yes: a key of the list signed this
-//! connection's challenge, for this session and this message, and may open this session.
+//! Invariants: every request is answered. It is accepted only if a configured key signed this
+//! connection's challenge, for this session and message, and may open this session.
 //! Limits: [`CLAIMS_PER_CYCLE`]; the rings.
 //! Not here: cryptography (the port has it); what a key may do in a session (the machine knows).
 //!
-//! A signature takes longer to verify than a hundred orders to match, so this runs on a
-//! housekeeping thread, never on a hot tile. It remembers nothing: a challenge is a function of the
-//! connection and of a secret that the port made at its start.
+//! Verifying a signature takes longer than matching a hundred orders, so this runs on a
+//! housekeeping thread. It is stateless: a challenge is derived from the connection and a
+//! per-process secret.
 
 use crate::connection::{FromAuthenticator, ToAuthenticator};
 use alloc::vec::Vec;

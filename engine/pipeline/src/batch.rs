@@ -1,4 +1,4 @@
-//! Records of a log, applied a few at a time.
+//! Applies log records in small batches.
 //!
 //! Inputs -> outputs: records one by one -> a machine that has applied them, and their reports.
 //! Invariants: they are applied in their order, whole, and all of them once [`Batch::finish`] is
@@ -6,8 +6,7 @@
 //! Limits: [`RECORDS`] are held back.
 //! Not here: where records come from (recovery).
 //!
-//! What a record needs is mostly not in the cache; shown to the machine together, several wait for
-//! memory at one time instead of one after the other.
+//! Most records miss the cache. Prefetching for a batch lets those misses overlap.
 
 use alloc::vec::Vec;
 use gavel_contract::{Machine, Outbox};

@@ -1,12 +1,11 @@
-//! Trading hours: the times at which the log says that a day ends, and that one begins.
+//! Trading hours: logs the end and the beginning of each trading day.
 //!
-//! Inputs -> outputs: log time -> SetPhase commands of the node itself (of no session): Closed for
-//! each symbol whose day has ended since the last look, Continuous for each whose day has begun and
-//! goes on.
-//! Invariants: what is due comes before any client's command with a later stamp; it is in the log,
-//! so that a replay needs no calendar; a day that ended while there was no node ends with the first
+//! Inputs -> outputs: log time -> SetPhase commands without a session: Closed for each symbol whose
+//! day has ended since the last check, Continuous for each whose day has begun.
+//! Invariants: a due phase change precedes any client command with a later timestamp. It is logged,
+//! so replay needs no calendar. A day that ended while the node was down is closed by the first
 //! records of the next start.
-//! Limits: a symbol has one set of hours; a look at the calendar costs a walk over two weeks.
+//! Limits: one set of hours per symbol; a check scans two weeks.
 //! Not here: what a day's end does (the machine's), the file in which hours are written.
 
 use crate::session::NEVER;

@@ -1,10 +1,10 @@
-//! What a log was written under, held against what a start was given.
+//! Compares the configuration that a log was written under with the current one.
 //!
-//! Inputs -> outputs: the Plan -> one number, a digest; an AdminStart, or the head of a snapshot ->
-//! whether this start may go on with it, or the keys that differ.
-//! Invariants: two plans under which one log could be answered differently have two digests; a
-//! plan that says nothing new has the digest that it always had. Limits may grow from one start to
-//! the next: each AdminStart says which hold from there on. Nothing else of the digest may change.
+//! Inputs -> outputs: the Plan -> a digest; an AdminStart or a snapshot header -> compatible, or
+//! the keys that differ.
+//! Invariants: plans that could replay one log differently have different digests. A plan that uses
+//! no newer option keeps its old digest. Limits may grow between starts, and each AdminStart
+//! records those in force; no other part of the digest may change.
 //! Limits: [`CANDIDATES_MAX`] attempts to find the limits of a log that says only their digest.
 //! Not here: what a start does about a difference (`restart`).
 

@@ -1,20 +1,19 @@
-//! A member's log, read from the disk behind the hot path: only what is decided.
+//! Reads the committed records of a member's log from disk, off the hot path.
 //!
 //! ```text
 //! blocks on the disk   1..80 | 81..100 | truncation: behind 85 | 86..99 | ...
 //! handed out           1..80 | 81..85                    | 86..99          once committed
 //! ```
 //!
-//! A member's log can be truncated, and what a truncation takes back lies before it on the disk:
-//! whoever reads 81 to 100 does not know yet that 86 comes again. So records are kept until they
-//! are decided.
+//! A truncation record lies after the records that it removes: a reader of 81 to 100 cannot know
+//! yet that 86 will be replaced. Records are therefore buffered until they are committed.
 //!
-//! Inputs -> outputs: the log's files, how far they are durable by blocks, how far the log is
-//! decided -> records, each once, and points between blocks from where reading can go on.
-//! Invariants: nothing is handed out that is not both durable and committed (SAFETY 2). What is
-//! said of a newer generation than was read counts for nothing: it may speak of records behind a
-//! truncation that is still to be read. What the blocks themselves say of `commit` always counts.
-//! Limits: what is kept is what lies above `commit` in the log, which the sequencer bounds.
+//! Inputs -> outputs: log files, the durable block mark, the commit mark -> each record once, and
+//! block boundaries from which reading can resume.
+//! Invariants: only durable and committed records are returned (SAFETY 2). A commit mark of a newer
+//! generation is ignored until that generation's truncation has been read. The `commit` in a block
+//! header always applies.
+//! Limits: the buffer holds the records above `commit`, which the sequencer bounds.
 //! Not here: the single node's log, which is never truncated (`Tail` alone will do).
 
 use alloc::collections::VecDeque;

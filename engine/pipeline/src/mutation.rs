@@ -1,4 +1,4 @@
-//! Bugs that are planted to see whether they are found: each is what a careless edit could leave.
+//! Planted bugs, which test that the simulator's checkers find plausible mistakes.
 //!
 //! Inputs -> outputs: none; agents that have such a bug offer `plant`.
 //! Not here: the bugs of other rooms; the checkers.

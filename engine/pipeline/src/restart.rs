@@ -1,4 +1,4 @@
-//! The way to a state: the newest snapshot that is good, and the log behind it.
+//! Recovery: loads the newest valid snapshot and replays the log after it.
 //!
 //! | snapshots                   | log                         | then                           |
 //! |-----------------------------|-----------------------------|--------------------------------|
@@ -9,10 +9,9 @@
 //! | one is of another build or of other instruments | -       | refused                        |
 //! | limits were raised since    | whole                       | replayed under those of before |
 //!
-//! Inputs -> outputs: files, a log, a way to make machines -> a machine that is where the log ends,
-//! and the reports that the log's tail made again.
-//! Invariants: a state that was not checked whole is thrown away, and so is the machine that it was
-//! put into. Nothing is changed on the disk.
+//! Inputs -> outputs: files, a log, a machine factory -> a machine at the end of the log, and the
+//! reports that replay regenerated.
+//! Invariants: a machine whose snapshot fails any check is discarded. Nothing on disk is changed.
 //! Limits: one machine at a time.
 //! Not here: the log's own decisions (the journal), what is stored of reports (the shadow).
 

@@ -1,10 +1,9 @@
-//! Reads the log on the disk for peers that are far behind, and sees to snapshots for those that
-//! are farther.
+//! Reads the log from disk for lagging peers, and serves snapshots to peers behind the log's start.
 //!
-//! Inputs -> outputs: which records the replicator wants -> those that are decided, in order; then,
-//! if they are fewer, one record of index 0, which no log has.
-//! Invariants: one request is answered after the other. What is not decided is not handed out: the
-//! replicator has that in memory.
+//! Inputs -> outputs: a range of records -> the committed ones, in order; a short answer ends with
+//! a sentinel record of index 0.
+//! Invariants: requests are answered in order. Uncommitted records are not returned; the replicator
+//! has them in memory.
 //! Limits: [`BLOCKS_PER_CYCLE`]; as many records wait as a block has.
 //! Not here: a hot tile (it blocks in its ports); what lies before the oldest snapshot that is
 //! kept, for that is gone from the disk.

@@ -1,7 +1,7 @@
 //! How fast a session may send.
 //!
-//! A token bucket, kept as the time at which it would be full again (the generic cell rate
-//! algorithm): one number a session, and no clock that runs while nobody sends.
+//! A token bucket, stored as the time at which it would be full again (the generic cell rate
+//! algorithm): one number per session, and no timer.
 //!
 //! Inputs -> outputs: a message of a session at a time -> whether it goes through.
 //! Invariants: in any stretch of time a session's messages that go through are at most the burst

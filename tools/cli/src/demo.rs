@@ -25,26 +25,26 @@ use std::time::{Duration, Instant};
 /// Longest latency told from a longer one: an hour, for which nothing here waits (ns).
 const LATENCY_MAX_NS: u64 = 3_600_000_000_000;
 
-/// What `gavel demo` is told.
+/// Arguments of `gavel demo`.
 #[derive(Clone, Debug, clap::Args)]
 #[command(args_conflicts_with_subcommands = true)]
 pub struct DemoArgs {
-    /// What to show; without it the death and return of a single node.
+    /// The demonstration to run; by default the crash and recovery of a single node.
     #[command(subcommand)]
     pub what: Option<DemoKind>,
     /// Messages to send.
     #[arg(long, default_value_t = 40_000, value_parser = clap::value_parser!(u64).range(100..))]
     pub orders: u64,
-    /// Messages due in a second.
+    /// Messages per second.
     #[arg(long, default_value_t = 5_000, value_parser = clap::value_parser!(u64).range(1..))]
     pub rate: u64,
     /// Sessions that trade with each other.
     #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u8).range(1..=64))]
     pub sessions: u8,
-    /// Decides the flow.
+    /// Seed of the generated order flow.
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
-    /// Where the node's log goes; must be new. Without it a directory is made and removed.
+    /// A new data directory for the node; by default a temporary one.
     #[arg(long, value_name = "DIR")]
     pub data: Option<PathBuf>,
     /// The node's configuration file.
@@ -55,10 +55,11 @@ pub struct DemoArgs {
     pub json: bool,
 }
 
-/// What else there is to show.
+/// The other demonstrations.
 #[derive(Clone, Debug, clap::Subcommand)]
 pub enum DemoKind {
-    /// Three nodes: the primary dies under load, another one goes on, the dead one comes back.
+    /// Three nodes: the primary is killed under load, a standby takes over, the old primary
+    /// rejoins.
     Cluster(cluster::ClusterDemoArgs),
 }
 
@@ -77,7 +78,7 @@ pub struct LatencyUs {
     pub max: f64,
 }
 
-/// What a demonstration came to.
+/// The result of a demonstration.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct DemoReport {
     /// Messages that were answered.
@@ -88,7 +89,7 @@ pub struct DemoReport {
     pub trades: u64,
     /// Reports received.
     pub reports: u64,
-    /// Messages due in a second.
+    /// Messages scheduled per second.
     pub rate: u64,
     /// Messages due before the kill, answered before it.
     pub before: LatencyUs,
@@ -181,14 +182,14 @@ fn print_story(report: &DemoReport) {
     println!("{verdict}");
 }
 
-/// Latencies, by what the death did to them.
+/// Latencies before, during and after the outage.
 struct Latencies {
     before: Histogram<u64>,
     after: Histogram<u64>,
     delayed: Histogram<u64>,
 }
 
-/// The death, once it has happened.
+/// The times of the kill and the recovery.
 #[derive(Clone, Copy)]
 struct Death {
     killed: Instant,

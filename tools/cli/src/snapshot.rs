@@ -26,10 +26,10 @@ use gavel_types::Index;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 
-/// What `gavel snapshot` is told.
+/// Arguments of `gavel snapshot`.
 #[derive(Clone, Debug, clap::Subcommand)]
 pub(crate) enum SnapshotVerb {
-    /// Say what each snapshot holds, and check its checksums.
+    /// Describe each snapshot and check its checksums.
     Inspect {
         /// A node's data directory, or one snapshot.
         path: PathBuf,
@@ -37,7 +37,7 @@ pub(crate) enum SnapshotVerb {
         #[arg(long)]
         json: bool,
     },
-    /// Make each snapshot's state, compare its digest, and look whether the log behind it is there.
+    /// Restore each snapshot, compare its digest, and check that the log after it is complete.
     Verify {
         /// A node's data directory, or one snapshot.
         path: PathBuf,
@@ -78,7 +78,7 @@ pub struct Inspected {
     pub file_bytes: u64,
     /// Bytes of the state.
     pub state_bytes: u64,
-    /// How often the file goes into the state, in hundredths.
+    /// Compression ratio, in hundredths.
     pub ratio_percent: u64,
     /// Digest of all live orders (16 hex digits).
     pub book_digest: String,
@@ -86,13 +86,13 @@ pub struct Inspected {
     pub node_digest: String,
     /// First segment of the log that a start from it needs.
     pub needs_segment: u64,
-    /// Where in it.
+    /// Offset in that segment.
     pub needs_offset_bytes: u64,
     /// Last file of stored reports that goes with it.
     pub reports_file: u64,
-    /// Its state was made, and has the digest; None if that was not tried.
+    /// Whether the restored state has the recorded digest; None if not checked.
     pub state_good: Option<bool>,
-    /// The log behind it is there and whole; None if that was not tried.
+    /// Whether the log after it is complete; None if not checked.
     pub log_good: Option<bool>,
     /// Last record of that log.
     pub log_last_index: Option<u64>,
@@ -100,12 +100,12 @@ pub struct Inspected {
     pub wrong: Vec<String>,
 }
 
-/// What there is.
+/// The result of inspecting or verifying snapshots.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Snapshots {
     /// Newest first.
     pub snapshots: Vec<Inspected>,
-    /// All that was looked at is as it should be.
+    /// Every check passed.
     pub good: bool,
 }
 

@@ -29,13 +29,13 @@ const BATCH_MAX: u64 = 64;
 /// How long the node may take until it gives up the log's head.
 const HEAD_WITHIN: Duration = Duration::from_secs(120);
 
-/// What `gavel storm` is told.
+/// Arguments of `gavel storm`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct StormArgs {
     /// Times that the node is killed.
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..))]
     pub kills: u64,
-    /// Decides flow and moments.
+    /// Seed of the order flow and of the kill times.
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
     /// Sessions that trade with each other.
@@ -44,7 +44,7 @@ pub struct StormArgs {
     /// Longest time between two kills (ms).
     #[arg(long, default_value_t = 400, value_parser = clap::value_parser!(u64).range(1..))]
     pub spell_ms: u64,
-    /// Where the node's log goes; must be new. Without it a directory is made and removed.
+    /// A new data directory for the node; by default a temporary one.
     #[arg(long, value_name = "DIR")]
     pub data: Option<PathBuf>,
     /// The node's configuration file. Without it: segments of 1 MiB, and many snapshots.
@@ -54,8 +54,8 @@ pub struct StormArgs {
     #[arg(long, default_value_t = 1_500, value_parser = clap::value_parser!(u64).range(1..))]
     #[arg(conflicts_with = "config")]
     pub snapshot_every: u64,
-    /// Kill only once the log's head was given up behind snapshots; fail (status 1) unless the log
-    /// went on in other segments, snapshots were written, and recoveries began with one.
+    /// Begin killing only after old segments were recycled. Exit with status 1 unless the run saw
+    /// segment rotation, snapshots, and a recovery from a snapshot.
     #[arg(long)]
     pub over_snapshots: bool,
     /// Print one line of JSON.
@@ -63,14 +63,14 @@ pub struct StormArgs {
     pub json: bool,
 }
 
-/// What a storm came to.
+/// The result of a storm.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct StormReport {
     /// Times that the node was killed.
     pub kills: u64,
     /// Of these, while it was recovering.
     pub kills_in_recovery: u64,
-    /// Times that the log went on in another segment.
+    /// Segment rotations.
     pub rotations: u64,
     /// Snapshots that were found.
     pub snapshots: u64,
@@ -176,7 +176,7 @@ fn print_table(report: &StormReport) {
     println!("verdict    {}", if report.agrees() { "everything stands" } else { "BROKEN" });
 }
 
-/// What lies in the node's directory.
+/// The segments and snapshots seen in the node's directory.
 #[derive(Debug, Default)]
 struct Traces {
     first_segment: u64,

@@ -1,6 +1,7 @@
 //! The failpoints, in a build that has them.
 //!
-//! Inputs -> outputs: a directory and a [`Failure`] from a test -> errors for whoever works there.
+//! Inputs -> outputs: a directory and a [`Failure`] from a test -> errors for file operations in
+//! it.
 //! Invariants: nothing fails in a directory that no test watches.
 //! Not here: which steps there are.
 

@@ -6,8 +6,8 @@
 //! ```
 //!
 //! Inputs -> outputs: `gavel_contract::LogReader` over a directory; the same bytes as without.
-//! Invariants: what is asked for in order is answered in order; a fault is told to whoever asks for
-//! the piece that it met, and to nobody else.
+//! Invariants: sequential reads are answered in order; a read error is returned only when the
+//! failed piece is requested.
 //! Limits: [`AHEAD`] pieces of [`PIECE_BYTES`] under way, [`HELD`] kept; one thread, which ends
 //! with the reader.
 //! Not here: logs that are being written (tailing.rs): a piece is read once.

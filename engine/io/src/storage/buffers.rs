@@ -1,10 +1,10 @@
 //! The store's write buffers: one mapping, cut into equal, page-aligned pieces.
 //!
 //! Inputs -> outputs: a count and a size in; addresses for the kernel, slices for the journal out.
-//! Invariants: a buffer in flight is lent to nobody; the mapping outlives every write from it, or
-//! is never returned (see [`Buffers::leak`]).
+//! Invariants: a buffer in flight is never borrowed; the mapping outlives every write from it, or
+//! is leaked (see [`Buffers::leak`]).
 //! Limits: fixed when made.
-//! Not here: who decides that a write is over.
+//! Not here: write completion (store.rs).
 
 use gavel_contract::BufferId;
 use std::io;

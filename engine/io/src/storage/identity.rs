@@ -1,11 +1,11 @@
-//! Who a directory belongs to: node id, format version, incarnation; in a small text file `meta`.
+//! A directory's identity in the text file `meta`: node id, format version, incarnation.
 //!
 //! Inputs -> outputs: a directory in; the identity out, and a new incarnation written back.
-//! Invariants: the file is replaced whole (written aside, synced, exchanged, directory synced), so
-//! a crash leaves the old one or the new one; an incarnation is durable before anybody hears of it.
-//! The two files change places at each start, so that no start but the first two needs room: a node
-//! whose disk is full can be started. Where even writing over a file needs room (btrfs; XFS after a
-//! copy), the start is counted in the name of an empty file, until there is room again.
+//! Invariants: the file is replaced atomically (write a spare, sync, exchange names, sync the
+//! directory), and an incarnation is durable before it is used. The two files swap at each start,
+//! so after the first two starts a node can start on a full disk. Where even overwriting needs
+//! space (btrfs; XFS after a copy), the incarnation is kept in the name of an empty file until
+//! space is free.
 //! Limits: one version of the format.
 //! Not here: the lock, which keeps two processes from taking one incarnation (directory.rs).
 

@@ -1,10 +1,10 @@
-//! What lies below a directory, as far as the system tells: whether what is synced stays, and who
-//! serves the files.
+//! Finds out whether the file system and the devices under a directory make synced data durable.
 //!
 //! Inputs -> outputs: a directory; the tables of mounts and disks -> [`Keeps`], and a remark.
-//! Invariants: nothing is written. What cannot be found out is not held against a disk.
+//! Invariants: nothing is written. A device is assumed durable unless the system shows otherwise.
 //! Limits: [`LAYERS_MAX`] layers (a directory on a loop device on a file on a disk has three).
-//! Not here: disks, hypervisors and servers that say "written" too early: nothing tells of them.
+//! Not here: disks, hypervisors and servers that acknowledge writes early, which cannot be
+//! detected.
 //! Source: tmpfs(5), mount(8), proc_pid_mountinfo(5), overlayfs "Volatile mount", the kernel's
 //! ABI/stable/sysfs-block `write_cache`, flock(2).
 

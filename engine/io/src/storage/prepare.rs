@@ -6,14 +6,13 @@
 //! with more than are kept         4     | 5 6 7 8     removed, oldest first, after the answer
 //! ```
 //!
-//! Inputs -> outputs: one segment's number, and below which none is needed, in; an open, written,
-//! durable file or a fault out.
-//! Invariants: a segment gets its final name only after every byte of it was written and synced,
-//! and is announced only after that name was synced; a failure leaves nothing behind; a segment
-//! that is there already is never written over, and one that is needed is never taken for another.
-//! A crash at any step leaves each segment under one name or the other, and below the bound nobody
-//! misses one. What is in a segment that was taken stays there until it is written over: recovery
-//! (gavel-journal) never takes it for new.
+//! Inputs -> outputs: a segment number and the floor -> an open, pre-written, durable file, or a
+//! fault.
+//! Invariants: a segment gets its final name only after it is fully written and synced, and is
+//! announced only after the name is synced. A failure leaves no file behind. An existing segment is
+//! never overwritten, and only segments below the floor are recycled, so a crash may leave one
+//! under either name. A recycled segment keeps its old blocks, which recovery (gavel-journal) never
+//! mistakes for new ones.
 //! Limits: one segment at a time; chunks of [`CHUNK_BYTES`], with pauses of [`PAUSE_MIN`] to
 //! [`PAUSE_MAX`] between them; [`REMOVALS_MAX`] removals at a time.
 //! Not here: when a segment is wanted, and which are needed (the journal is told).

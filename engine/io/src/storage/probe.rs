@@ -1,9 +1,8 @@
-//! Finds out what the host can, by trying it.
+//! Probes which durable-write modes work on this host.
 //!
 //! Inputs -> outputs: a directory and what is wanted of it -> an engine that works there, and notes
 //! for the operator on what does not.
-//! Invariants: nothing is tried that a full disk would refuse and that works without room: a node
-//! whose disk is full can be started.
+//! Invariants: a full disk does not make the probe refuse a start.
 //! Limits: one file of one page, removed again; [`PATIENCE`] for it to be written.
 //! Not here: the engines (uring.rs, writer.rs).
 

@@ -1,4 +1,4 @@
-//! Sees to it that what is written into a segment again finds room.
+//! Makes segments overwrite in place, so that log writes need no free space.
 //!
 //! ```text
 //! btrfs    writes elsewhere than before, unless the file was told not to while it was empty
@@ -6,10 +6,11 @@
 //! others   write in place
 //! ```
 //!
-//! Inputs -> outputs: segments, made and found -> the same, written in place from now on.
+//! Inputs -> outputs: new and existing segments -> the same, without shared or copy-on-write
+//! blocks.
 //! Invariants: a segment's content and name stay as they are, whatever happens meanwhile.
-//! Limits: what is copied after this looked needs room again. So does a segment on a file system
-//! that always writes elsewhere: then a write can be refused for want of room, and is made again.
+//! Limits: blocks shared by a later copy need space again, as does any write on a pure
+//! copy-on-write file system. Such a write can fail on a full disk and is retried.
 //! Not here: what is done about a write that finds no room (gavel-journal).
 //! Source: fallocate(2) FALLOC_FL_UNSHARE_RANGE, ioctl_iflags(2) FS_NOCOW_FL, btrfs(5).
 

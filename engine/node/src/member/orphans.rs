@@ -1,4 +1,4 @@
-//! Archives of a deposed primary's tail: records that it has to cut off, kept for people.
+//! Archives the records that a deposed primary truncates, for operators to inspect.
 //!
 //! ```text
 //! orphans/<first index>-<term>.gvo    "GAVELORP", version, count, records of 128 bytes, crc32c

@@ -1,13 +1,13 @@
-//! `assemble_former_member()`: a node that was a cluster's member and goes on alone.
+//! `assemble_former_member()`: starts a former cluster member as a single node.
 //!
-//! `assemble()` refuses a member's directory: the rest of the cluster may hold records that it
-//! lacks, and may serve at this moment. Whoever calls this has the operator's word, given by name,
-//! that every other member was stopped and that this one's log is the one to go on with (SAFETY
-//! 16). All of it counts from then on, what was never committed included.
+//! `assemble()` refuses a member's directory, because other members may hold more records or be
+//! serving. The caller must have the operator's confirmation that every other member is stopped and
+//! that this log is the one to keep (SAFETY 16). The whole log is then applied, including
+//! uncommitted records.
 //!
 //! Inputs -> outputs: as `assemble()`, and what the node's last vote says.
-//! Invariants: records that are made from here on have terms that no record of the cluster has.
-//! Not here: how the operator says so.
+//! Invariants: new records get terms that the cluster never used.
+//! Not here: the operator's confirmation (gavel-node).
 
 use super::{Assembled, Found, Ports, Rest, Restore, admin_start, go_on, midnight, put_together};
 use crate::egress::{Egress, EgressStart};

@@ -1,8 +1,8 @@
-//! Stored reports, by way of the shadow: what the windows no longer have.
+//! Fetches reports that have left the in-memory windows from the shadow's report store.
 //!
 //! Inputs -> outputs: connections that want stored reports -> pages to the shadow and back.
-//! Invariants: a page is in one place, and none is made or freed here. Connections that want one
-//! get it in turn; one whose client does not take what it has gives it back when others wait.
+//! Invariants: a page has one owner, and none is allocated or freed here. Connections get pages
+//! round-robin; a stalled connection returns its page when others are waiting.
 //! Limits: as many pages as the Plan says; one a connection at a time.
 //! Not here: disks, files, unpacking.
 

@@ -1,6 +1,6 @@
-//! What becomes of connections, as egress tells it, and their end.
+//! Handles connection events from egress, and closes connections.
 //!
-//! Not here: who is told of an end, and when (gateway.rs).
+//! Not here: announcing a disconnect (gateway.rs).
 
 use super::{Conn, Gateway};
 use crate::connection::FromEgress;

@@ -1,6 +1,6 @@
-//! The gateway beside the authenticator: challenges and claims, where keys are configured.
+//! The gateway's side of authentication: challenges and signed claims.
 //!
-//! Not here: who anybody is (authenticator.rs).
+//! Not here: verifying signatures (authenticator.rs).
 
 use super::{Conn, Gateway};
 use crate::connection::{FromAuthenticator, ToAuthenticator, ToEgress};

@@ -1,5 +1,5 @@
-//! The way of a cluster's member to its state: as a single node's, but no further than the log is
-//! decided. What lies behind that may still be cut off, so it is not applied, but kept.
+//! Recovery of a cluster member. It applies committed records only; later ones may still be
+//! truncated, so they are kept unapplied.
 //!
 //! | its vote             | the log                   | then                                    |
 //! |----------------------|---------------------------|-----------------------------------------|
@@ -8,8 +8,8 @@
 //! | none: never a member | empty, or a single node's | all of it counts: it was acknowledged   |
 //! | none: never a member | damaged                   | refused, as for a single node           |
 //!
-//! Inputs -> outputs: files, a log, what the vote says of it -> a machine, what it has not applied,
-//! where the journal goes on.
+//! Inputs -> outputs: files, a log, the vote's durable mark -> a machine, the unapplied records,
+//! the journal's write position.
 //! Not here: the vote itself; what others have of the log.
 
 use super::{Loaded, StartRefusal, admit, try_limits};

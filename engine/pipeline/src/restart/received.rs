@@ -1,4 +1,4 @@
-//! A log that ends behind a snapshot which came from another node: that becomes this node's newest.
+//! Installs a snapshot received from another node, if the log ends with a truncation to it.
 //!
 //! | the log from the newest snapshot on     | that snapshot | then                        |
 //! |-----------------------------------------|---------------|-----------------------------|
@@ -7,9 +7,10 @@
 //! | ends otherwise                          | anything      | left: the rest is fetched   |
 //!
 //! Inputs -> outputs: files, a log -> the files, with one snapshot in the place of the older ones.
-//! Invariants: nothing is changed unless the log says that the snapshot stands for what is before.
-//! Limits: the log behind the newest snapshot is read once more, and only if something came.
-//! Not here: what comes, and when a log is truncated (replication).
+//! Invariants: nothing is changed unless the log records that the snapshot replaces its prefix.
+//! Limits: the log after the newest snapshot is read once more, and only if a snapshot was
+//! received.
+//! Not here: the transfer, and the decision to truncate (replication).
 
 use super::{StartRefusal, Vouched};
 use crate::snapshot;

@@ -1,9 +1,8 @@
 //! `Sessioned<M>`: session state is machine state.
 //!
-//! Wraps a machine and decides, alone, which sessions exist, which connection carries each, whose
-//! key opened it and what that may do (ask, trade, steer), which client messages are duplicates,
-//! which numbers were skipped for ever, what number every report gets, when a session's orders are
-//! cancelled because it is away, and when it is forgotten. All of that is a function of the log.
+//! Wraps a machine and owns all session state: which sessions exist, their connections, keys and
+//! roles, duplicate and skipped sequence numbers, report numbers, cancel-on-disconnect and expiry.
+//! All of it is derived from the log.
 //!
 //! | a session | is so from | to |
 //! |---|---|---|
@@ -16,22 +15,19 @@
 //! **Cancel-on-disconnect** (B3's types): 0 never, 1 when the connection is lost, 2 when the client
 //! says Terminate, 3 either. It spares no order: Day and Gtc alike are cancelled.
 //!
-//! **Expiry.** A session that is away is forgotten once it has been away for the time that the last
-//! AdminStart names and has no live order; one that has is looked at again after the same time. A
-//! finished session goes after [`LINGER_NS`]: it cannot come back to trade, only to fetch the
-//! reports that it missed when its connection broke. Its slot is given to a later session, whose
-//! numbers begin at 1.
+//! **Expiry.** A disconnected session without live orders expires after the time given by the last
+//! AdminStart; one with live orders is checked again after the same time. A finished session
+//! expires after [`LINGER_NS`], during which it can only fetch missed reports. The slot is reused
+//! by a later session, whose numbers begin at 1.
 //!
-//! **Giving way.** When all places are taken, a session that nobody is connected to and that has no
-//! live order gives its own to a new one: a finished one first, then the one that has been away
-//! longest. One that was negotiated and waits for its Establish keeps its place for [`AWAITED_NS`].
-//! If there is none such, whoever may steer the venue still finds one of a few places that others
-//! are not given. A session that gave way is not known any more: Establish is answered
-//! Unnegotiated.
+//! **Eviction.** When all slots are taken, a new session evicts one that has no connection and no
+//! live order: a finished one first, then the one disconnected longest. A negotiated session that
+//! awaits its Establish is safe for [`AWAITED_NS`]. If none can be evicted, operators still get one
+//! of a few reserved slots. Establish for an evicted session is answered Unnegotiated.
 //!
-//! These times are the log's, and pass on Tick records only. A start of a leader begins them anew:
-//! who was away while there was no engine had nobody to return to (SAFETY 21). The machine's own
-//! time passes on every record, those included that it is not shown: `apply` tells it first.
+//! These timers run on log time and fire on Tick records only. A new leader restarts them, because
+//! clients could not reconnect during the outage (SAFETY 21). The inner machine's time advances on
+//! every record, including those that are not passed to it.
 //!
 //! Inputs -> outputs: `LogRecord`s -> numbered `Report`s.
 //! Invariants: a client number is applied at most once; report numbers of a session are 1, 2, 3 ...

@@ -1,8 +1,8 @@
-//! Who is given a place when all are taken.
+//! Evicts idle sessions when all slots are taken.
 //!
-//! Inputs -> outputs: a Negotiate -> whether there is room, once idle sessions have given way.
-//! Invariants: a session that somebody is connected to, or that has a live order, never gives way;
-//! none gives way in vain; the places kept for operators go to nobody else.
+//! Inputs -> outputs: a Negotiate -> whether a slot is free after eviction.
+//! Invariants: a session with a connection or a live order is never evicted; none is evicted unless
+//! that makes room; reserved slots go to operators only.
 //! Limits: a look at every session, and only when all places are taken.
 //! Not here: what expires by itself (timers.rs).
 

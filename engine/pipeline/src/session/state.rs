@@ -4,15 +4,13 @@
 //! | head | sessions, by slot | term runs | regime, who is away since when | ack | the machine's |
 //! ```
 //!
-//! All little endian. The state of a log that does not say what it is answered under has no regime
-//! and no times: it is version 1, as the first release wrote it, with the digest that it had. That
-//! of a log without a rule of acknowledgement has none, and is version 2.
+//! All little endian. Version 1, the first release's format and digest, has no regime and no times.
+//! Version 2 adds those. The acknowledgement rule is saved only if the log has set one.
 //!
 //! Inputs -> outputs: state -> bytes -> the same state.
-//! Invariants: whatever later answers depend on is here or follows from what is here (the index by
-//! name, the free slots, the row of deadlines); bytes that no run of records could have made are
-//! refused as far as that can be seen, and never panic; the node digest is over these bytes, so it
-//! covers all of them.
+//! Invariants: all state that affects later reports is saved or derived (the index by id, the free
+//! slots, the deadline queue). Inconsistent bytes are refused where detectable, and never panic.
+//! The node digest covers every saved byte.
 //! Limits: those of the Plan that the state is restored under.
 //! Not here: files, checksums.
 

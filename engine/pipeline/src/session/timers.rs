@@ -1,7 +1,7 @@
-//! What becomes due when time passes: sessions whose orders are to be cancelled, or that are to be
-//! forgotten. (What becomes due inside the machine any record ends: see `apply`.)
+//! Session timers: cancel-on-disconnect and expiry. The inner machine's timers fire on any record
+//! (see `apply`).
 //!
-//! Inputs -> outputs: Tick records -> Canceled reports, slots that are nobody's.
+//! Inputs -> outputs: Tick records -> Canceled reports, freed slots.
 //! Invariants: nothing is due before its time or without a Tick; a sweep that pauses is finished
 //! before another record enters.
 //! Limits: one deadline a session; a Tick is wanted at most once in [`TICK_NS`].

@@ -1,9 +1,9 @@
-//! Where egress asks for stored reports.
+//! Serves egress's requests for stored reports.
 //!
-//! Inputs -> outputs: pages to fill -> pages filled, or the word that there is nothing for them.
-//! Invariants: every page that came goes back, once. One waits only while the shadow has not come
-//! as far as the record by which all that is wanted had been released. Nobody is answered from what
-//! the shadow knows of an earlier session of that name.
+//! Inputs -> outputs: empty pages -> filled pages, or the answer that the reports are gone.
+//! Invariants: every page is returned exactly once. A request waits only until the shadow has
+//! applied the record that released the wanted reports. It is never answered from an earlier
+//! session with the same id.
 //! Limits: as many pages as there are.
 
 use super::store::{Found, ReportStore};

@@ -1,4 +1,4 @@
-//! A file on its way to a machine's state, believing nothing.
+//! Restores a machine from a snapshot file, validating every part.
 
 use super::format::{
     CHUNK_BYTES, CHUNK_TAG, END_TAG, FORMAT_VERSION, HEADER_BYTES, Header, HeaderBytes,

@@ -1,17 +1,17 @@
-//! A snapshot that another node took becomes one of this node's.
+//! Adopts a snapshot received from another node.
 //!
 //! ```text
 //! snap-<index>.gvs.part   as it came: its header says where *that* node's log goes on
 //!   -> checked -> this node's log is truncated behind it -> restart -> snap-<index>.gvs
 //! ```
 //!
-//! Inputs -> outputs: a file that came -> whether it is whole and of this configuration; a point of
-//! this node's log -> the same state under a header of this node's.
+//! Inputs -> outputs: a received file -> whether it is complete and matches this configuration; a
+//! position in this node's log -> the same state under a local header.
 //! Invariants: a file has its name only when all of it is durable; a crash at any moment leaves
 //! either the part, from which the same is done again, or the snapshot.
 //! Limits: [`CHUNK_BYTES`] in memory.
-//! Not here: stored reports. Those of the other node stay there: what a client asks for that this
-//! node did not make itself is answered by a reject that names the oldest number there is.
+//! Not here: stored reports, which are not transferred. A request for older reports is rejected
+//! with the oldest available number.
 
 use super::format::{CHUNK_BYTES, HEADER_BYTES, Header, HeaderBytes, MACHINE_VERSION_1};
 use super::read::{BadSnapshot, check_file, header_of};

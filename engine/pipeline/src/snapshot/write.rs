@@ -1,4 +1,4 @@
-//! A machine's state on its way into a file.
+//! Writes a machine's state to a snapshot file.
 
 use super::format::{
     CHUNK_BYTES, CHUNK_TAG, END_TAG, Header, HeaderBytes, MARK_BYTES, Mark, PACKED_BYTES_MAX,

@@ -1,9 +1,9 @@
-//! Snapshots on their way to other nodes, and from them.
+//! Reads and writes the files of snapshot transfers.
 //!
-//! Inputs -> outputs: parts that are asked for -> filled; parts that came -> a file beside the log,
-//! and, once that is whole, whether it is a snapshot that this node may have.
-//! Invariants: a snapshot is called whole only when it is durable, every checksum is good, and it
-//! is of this node's configuration. What came before a process ended is gone on with.
+//! Inputs -> outputs: requested parts -> their bytes; received parts -> a file beside the log and,
+//! once it is complete, whether it is valid for this node.
+//! Invariants: a snapshot is reported complete only when it is durable, its checksums are right and
+//! its configuration matches. A transfer resumes after a restart.
 //! Limits: one snapshot from elsewhere at a time; one part in memory.
 //! Not here: what is fetched from whom (replication); how the log is truncated (its journal).
 

@@ -22,11 +22,11 @@ use crate::outcome::Outcome;
 use anyhow::{Result, ensure};
 use std::path::PathBuf;
 
-/// What `gavel cases` is told.
+/// Arguments of `gavel cases`.
 #[derive(Clone, Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub struct CasesArgs {
-    /// Files of cases, or pipes, plain or packed with gzip or zstd; - for standard input.
+    /// Case files or pipes, plain or compressed with gzip or zstd; - for standard input.
     #[arg(value_name = "FILE", required_unless_present = "list", conflicts_with = "list")]
     pub files: Vec<PathBuf>,
     /// Print one line of JSON.
@@ -35,7 +35,7 @@ pub struct CasesArgs {
     /// Run every case under these conventions, and under no others ("own" for Gavel's).
     #[arg(long, value_name = "OPTION", value_delimiter = ',', conflicts_with = "list")]
     pub with: Vec<String>,
-    /// Print where venues differ, what Gavel does, and the option that selects the other.
+    /// List the conventions in which venues differ, with Gavel's default and the alternative.
     #[arg(long)]
     pub list: bool,
 }

@@ -14,13 +14,13 @@ use gavel_node::alone::{Question, decide, question};
 use std::io::Write;
 use std::path::PathBuf;
 
-/// What `gavel cluster alone` is told.
+/// Arguments of `gavel cluster alone`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct AloneArgs {
-    /// The data directory of the node that goes on; it must be stopped, as all others are.
+    /// Data directory of the surviving node. All nodes must be stopped.
     pub dir: PathBuf,
-    /// The cluster's name: it states that every other node was stopped for good. Without it you are
-    /// asked.
+    /// The cluster's name, as confirmation that every other node is permanently stopped. Prompted
+    /// for if left out.
     #[arg(long, value_name = "NAME")]
     pub name: Option<String>,
     /// Print one line of JSON.

@@ -19,10 +19,10 @@ use std::time::{Duration, Instant};
 /// Longest time that a change may take.
 const CHANGE_MAX: Duration = Duration::from_secs(10);
 
-/// What `gavel cluster rule` is told.
+/// Arguments of `gavel cluster rule`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct RuleArgs {
-    /// The data directory of the node that leads, or the directory of `gavel cluster up --dir`.
+    /// The leader's data directory, or the directory of `gavel cluster up --dir`.
     pub dir: PathBuf,
     /// quorum, held, local, or how many nodes must have an order: durable=2,held=3.
     pub rule: CopyRule,

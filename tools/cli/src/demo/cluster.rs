@@ -21,14 +21,14 @@ const CALM: Duration = Duration::from_secs(2);
 /// Sessions that trade with each other.
 const SESSIONS: usize = 4;
 
-/// What `gavel demo cluster` is told.
+/// Arguments of `gavel demo cluster`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct ClusterDemoArgs {
-    /// Orders due in a second.
+    /// Orders per second.
     #[arg(long, default_value_t = 2_000,
           value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     pub rate: u64,
-    /// When an order counts as acknowledged.
+    /// Acknowledgement rule.
     #[arg(long, default_value = "quorum", value_name = "RULE", value_parser = ["held", "quorum"])]
     pub ack: String,
 }

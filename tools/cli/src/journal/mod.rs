@@ -24,27 +24,27 @@ pub use digest::{LogDigest, digest};
 use std::path::PathBuf;
 pub(crate) use survey::segment_bytes;
 
-/// What `gavel journal` is told.
+/// Arguments of `gavel journal`.
 #[derive(Clone, Debug, clap::Subcommand)]
 pub(crate) enum JournalVerb {
     /// List the segments: what is in each, and whether it is needed.
     Ls(Which),
     /// Print records, one a line.
     Cat(CatArgs),
-    /// Say what a start would decide, and the state of every block. Exit status 1 if it is damaged.
+    /// Check every block, and print what recovery would do. Exit status 1 if the log is damaged.
     Verify(Which),
     /// Count records, blocks and bytes.
     Stats(Which),
-    /// Replay the log of a stopped node, and print the digests of where it ends.
+    /// Replay the log of a stopped node, and print the digests of the final state.
     Digest(DigestArgs),
 }
 
-/// Which log.
+/// The log to read.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Which {
     /// The node's data directory, or a copy.
     pub(crate) dir: PathBuf,
-    /// Bytes of a segment, if most of those that are there are not whole.
+    /// Segment size in bytes; needed only if most segment files have a wrong length.
     #[arg(long, value_name = "BYTES")]
     pub(crate) segment_bytes: Option<u64>,
     /// Print one line of JSON.
@@ -52,16 +52,16 @@ pub(crate) struct Which {
     pub(crate) json: bool,
 }
 
-/// What `gavel journal cat` is told.
+/// Arguments of `gavel journal cat`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct CatArgs {
     /// Which log; with --json there is one line for each record.
     #[command(flatten)]
     pub(crate) which: Which,
-    /// The first record.
+    /// Index of the first record to print.
     #[arg(long, value_name = "INDEX", default_value_t = 0)]
     pub(crate) from: u64,
-    /// The last record.
+    /// Index of the last record to print.
     #[arg(long, value_name = "INDEX", default_value_t = u64::MAX)]
     pub(crate) to: u64,
     /// Only records of this session, by its number in the log.
@@ -69,7 +69,7 @@ pub(crate) struct CatArgs {
     pub(crate) session: Option<u32>,
 }
 
-/// What `gavel journal digest` is told.
+/// Arguments of `gavel journal digest`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct DigestArgs {
     /// The node's data directory.

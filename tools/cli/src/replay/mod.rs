@@ -37,67 +37,67 @@ const PATIENCE: Duration = Duration::from_secs(120);
 /// Lines between two looks at the clock and the bar.
 const BAR_EVERY: u64 = 4_096;
 
-/// What `gavel replay` is told.
+/// Arguments of `gavel replay`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct ReplayArgs {
-    /// The commands: a file or a pipe, plain or packed with gzip or zstd; - for standard input.
+    /// The order script: a file or a pipe, plain or compressed with gzip or zstd; - for standard
+    /// input.
     pub script: PathBuf,
-    /// The exchange's own book after each event, likewise; for scripts with B lines.
+    /// The exchange's book after each event (file or pipe); needed for scripts with B lines.
     #[arg(long, value_name = "BOOK", requires = "levels")]
     pub book: Option<PathBuf>,
-    /// Levels a side of the book file that are compared (1 to 64).
+    /// Price levels per side to compare (1 to 64).
     #[arg(long, requires = "book",
           value_parser = clap::value_parser!(u8).range(1..=MD_DEPTH_MAX as i64))]
     pub levels: Option<u8>,
-    /// A node that runs already, with an empty book; without it a private one is started.
+    /// Address of a running node with an empty book; by default a private node is started.
     #[arg(long, value_name = "HOST:PORT")]
     pub connect: Option<String>,
-    /// The file of a key with the role trade, as gaveld --make-key wrote it, where that node has
-    /// sessions.keys.
+    /// Key file with the role trade (from gaveld --make-key); needed if the node has sessions.keys.
     #[arg(long, value_name = "FILE", requires = "connect")]
     pub key: Option<PathBuf>,
-    /// Most messages in flight.
+    /// Maximum number of messages in flight.
     #[arg(long, default_value_t = 256, value_parser = clap::value_parser!(u32).range(1..=1 << 20))]
     pub pipeline: u32,
     /// Nodes of the private cluster.
     #[arg(long, default_value_t = 1)]
     pub nodes: u8,
-    /// When an order counts as acknowledged: local, held or quorum. Without it local for one node,
-    /// quorum for a cluster.
+    /// Acknowledgement rule: local, held or quorum. By default local for one node, quorum for a
+    /// cluster.
     #[arg(long, value_name = "RULE", value_parser = ["local", "held", "quorum"])]
     pub ack: Option<String>,
-    /// Kill the private node (SIGKILL) and start it again once so much of the script was sent; may
-    /// be given more than once. Of a cluster the primary is killed, and stays dead.
+    /// Kill (SIGKILL) and restart the private node at this percentage of the script; may be
+    /// repeated. In a cluster the primary is killed and stays down.
     #[arg(long, value_name = "PERCENT", conflicts_with = "connect", value_delimiter = ',',
           value_parser = clap::value_parser!(u8).range(0..=100))]
     pub kill_at: Vec<u8>,
     /// Print one line of JSON.
     #[arg(long)]
     pub json: bool,
-    /// The instrument (SecurityID) that stands for the script's.
+    /// The instrument (SecurityID) to send the script's orders to.
     #[arg(long, default_value_t = 1)]
     pub symbol: u32,
-    /// Where the private node's log goes; must be new. Without it a directory is made and removed.
+    /// A new data directory for the private node; by default a temporary one.
     #[arg(long, value_name = "DIR", conflicts_with = "connect")]
     pub data: Option<PathBuf>,
-    /// The venue's configuration file, for the private node: its symbols, conventions and limits
-    /// count; who may connect, how fast and at what hours does not.
+    /// Configuration file for the private node. Symbols, conventions and limits apply; keys,
+    /// throttles and trading hours are ignored.
     #[arg(long, value_name = "FILE", conflicts_with = "connect")]
     pub config: Option<PathBuf>,
 }
 
-/// What a replay came to.
+/// The result of a replay.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct ReplayReport {
     /// N, X, M, R and C lines.
     pub orders: u64,
     /// X and M lines with exactly their fills.
     pub fills_ok: u64,
-    /// X and M lines without, and every unexpected fill.
+    /// X and M lines whose fills differ, and every unexpected fill.
     pub fills_bad: u64,
     /// B lines with exactly their book.
     pub book_ok: u64,
-    /// B lines without.
+    /// B lines whose book differs.
     pub book_bad: u64,
     /// R and C lines whose order the engine did not know.
     pub unknown_ids: u64,
@@ -111,7 +111,7 @@ pub struct ReplayReport {
     pub rejects: u64,
     /// Reports received.
     pub reports: u64,
-    /// Reports that the engine had no more.
+    /// Reports that the engine could no longer retransmit.
     pub reports_lost: u64,
     /// Most messages in flight.
     pub pipeline: u32,
@@ -176,7 +176,7 @@ pub fn replay(args: &ReplayArgs) -> Result<(ReplayReport, Tally)> {
     Ok(run.report())
 }
 
-/// What there is to judge: it is read whole before a node is started.
+/// The recorded day; it is validated before a node is started.
 struct Day {
     source: Source,
     contents: Contents,

@@ -13,18 +13,17 @@ use gavel_types::{
 };
 use std::path::PathBuf;
 
-/// What `gavel steer` is told.
+/// Arguments of `gavel steer`.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = AFTER_HELP)]
 pub struct SteerArgs {
-    /// The node.
+    /// The node's order address.
     #[arg(long, global = true, value_name = "HOST:PORT", default_value = "127.0.0.1:9010")]
     pub connect: String,
-    /// The file of a key with the role admin, as gaveld --make-key wrote it; needed where the node
-    /// has sessions.keys.
+    /// Key file with the role admin (from gaveld --make-key); needed if the node has sessions.keys.
     #[arg(long, global = true, value_name = "FILE")]
     pub key: Option<PathBuf>,
-    /// Name of the request, which the answer repeats and the log holds.
+    /// Request id; it is repeated in the answer and recorded in the log.
     #[arg(long, global = true, value_name = "NUMBER", default_value_t = 1,
           value_parser = clap::value_parser!(u64).range(1..u64::MAX))]
     pub request_id: u64,
@@ -35,7 +34,6 @@ pub struct SteerArgs {
     /// Print one line of JSON.
     #[arg(long, global = true)]
     pub json: bool,
-    /// What to ask for.
     #[command(subcommand)]
     pub request: Request,
 }
@@ -63,12 +61,12 @@ pub enum Request {
     Phase(PhaseArgs),
     /// Set a symbol's price bands.
     Bands(BandsArgs),
-    /// Set limits of risk for an account or a session.
+    /// Set risk limits for an account or a session.
     ///
-    /// Limits of an account hold for the orders that name it (tag 1), and for no others. An order
-    /// that names none has Account 0, which is no account: the limits of its session hold for it.
+    /// An account's limits apply only to orders that name it (tag 1). An order without an account
+    /// has Account 0, and only its session's limits apply.
     Risk(RiskArgs),
-    /// Throw a kill switch, or take it back.
+    /// Turn a kill switch on or off.
     Kill(KillArgs),
 }
 
@@ -96,7 +94,7 @@ pub struct DefineArgs {
     /// A quantity of 1 is 10^-SCALE units of the instrument.
     #[arg(long, value_name = "SCALE", default_value_t = 0)]
     qty_scale: u8,
-    /// What happens where an order would trade with one of its owner's, if it does not say.
+    /// Self-trade prevention for orders that do not specify any.
     #[arg(long, value_name = "NAME", default_value = "allow", value_parser = stp_parser())]
     stp: StpInstruction,
     /// How far from the other side's best price a market order trades; 0 for any distance.
@@ -112,7 +110,7 @@ pub struct PhaseArgs {
     symbol: SymbolId,
     /// The phase.
     phase: Phase,
-    /// Reference price; as it was if left out.
+    /// Reference price; unchanged if left out.
     #[arg(long, value_name = "PRICE", value_parser = price)]
     reference: Option<Price>,
 }
@@ -124,25 +122,25 @@ pub struct BandsArgs {
     /// The symbol's number.
     #[arg(long, value_name = "ID", value_parser = symbol)]
     symbol: SymbolId,
-    /// No limit price below.
+    /// Lowest limit price accepted.
     #[arg(long, value_name = "PRICE", value_parser = price)]
     low: Option<Price>,
-    /// No limit price above.
+    /// Highest limit price accepted.
     #[arg(long, value_name = "PRICE", value_parser = price)]
     high: Option<Price>,
-    /// No trade further from the last one.
+    /// Maximum distance of a trade from the last trade's price.
     #[arg(long, value_name = "PRICE", value_parser = price)]
     dynamic: Option<Price>,
-    /// What happens at either: it is refused, or trading halts as well.
+    /// Action when an order breaches a band.
     #[arg(long, default_value = "reject", requires = "band")]
     action: AtBand,
 }
 
-/// Whom limits are for: one of them.
+/// The party that the limits apply to; exactly one field is set.
 #[derive(Clone, Debug, Args)]
 #[group(required = true, multiple = false)]
 struct RiskWhose {
-    /// For an account: for those orders that name it.
+    /// For an account; applies to orders that name it.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(1..))]
     account: Option<u32>,
     /// For a session, by its number in the log.
@@ -161,37 +159,37 @@ pub struct RiskArgs {
     /// Largest price times quantity of one order.
     #[arg(long, value_name = "AMOUNT", default_value = "0", value_parser = price)]
     notional_max: Price,
-    /// Largest position in one symbol, if everything live traded (accounts only).
+    /// Largest position in one symbol, counting live orders as filled (accounts only).
     #[arg(long, value_name = "QTY", default_value_t = 0, value_parser = typed::<u64>)]
     #[arg(conflicts_with = "session")]
     position_max: u64,
-    /// Furthest price from the last trade.
+    /// Maximum distance of an order's price from the last trade.
     #[arg(long, value_name = "PRICE", default_value = "0", value_parser = price)]
     collar: Price,
-    /// Most live orders.
+    /// Maximum number of live orders.
     #[arg(long, value_name = "COUNT", default_value_t = 0, value_parser = typed::<u32>)]
     orders_max: u32,
-    /// Orders and replaces a second; wants --rate-burst.
+    /// Orders and replaces per second; requires --rate-burst.
     #[arg(long, value_name = "COUNT", default_value_t = 0, value_parser = typed::<u32>)]
     #[arg(requires = "rate_burst")]
     rate_per_s: u32,
-    /// Orders and replaces at once; wants --rate-per-s.
+    /// Orders and replaces in one burst; requires --rate-per-s.
     #[arg(long, value_name = "COUNT", default_value_t = 0, value_parser = typed::<u32>)]
     #[arg(requires = "rate_per_s")]
     rate_burst: u32,
-    /// The same order again within so many milliseconds is refused.
+    /// Reject an identical order within this many milliseconds.
     #[arg(long, value_name = "MS", default_value_t = 0, value_parser = typed::<u32>)]
     duplicate_ms: u32,
 }
 
-/// Whom a kill switch is for: one of them.
+/// The scope of a kill switch; exactly one field is set.
 #[derive(Clone, Debug, Args)]
 #[group(required = true, multiple = false)]
 struct KillWhose {
-    /// For everybody.
+    /// For the whole venue.
     #[arg(long)]
     venue: bool,
-    /// For an account: for those orders that name it.
+    /// For an account; applies to orders that name it.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(1..))]
     account: Option<u32>,
     /// For a session, by its number in the log.
@@ -207,7 +205,7 @@ struct KillWhose {
 pub struct KillArgs {
     #[command(flatten)]
     whose: KillWhose,
-    /// What it does.
+    /// The new state of the switch.
     action: Switch,
 }
 
@@ -222,18 +220,18 @@ enum Phase {
     Continuous,
     /// Orders are collected for the closing's uncross.
     ClosingAuction,
-    /// Orders may only end.
+    /// No trading; orders can be cancelled.
     Halt,
-    /// Orders may only end; day orders have ended.
+    /// No trading; orders can be cancelled, and Day orders have expired.
     Closed,
 }
 
 /// What happens at a band.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum AtBand {
-    /// What would leave it is refused, or cancelled if it is under way.
+    /// Reject the order, or cancel its remainder if it is already trading.
     Reject,
-    /// That, and the symbol's trading halts.
+    /// As reject, and halt the symbol.
     Halt,
 }
 
@@ -244,7 +242,7 @@ enum Switch {
     Suspend,
     /// New orders are refused.
     HaltTrading,
-    /// The switch is taken back.
+    /// Orders are accepted again.
     Reinstate,
 }
 

@@ -1,4 +1,4 @@
-//! Reports of every session on the disk, so that a client can be away for long.
+//! The report store: every session's reports on disk, for retransmission after a long absence.
 //!
 //! ```text
 //! reports -> gathered, a session at a time -> chunk -> Reports(n), Reports(n + 1), ...
@@ -9,9 +9,9 @@
 //!
 //! Inputs -> outputs: the shadow's reports, encoded as egress encodes them -> pages of whole
 //! frames.
-//! Invariants: what is here of a session is a row of numbers without a gap that ends with its
-//! newest report. With a snapshot, the store holds every report up to it (but for what the bound or
-//! a fault took, oldest first, and said so): also with an older one, after falling back.
+//! Invariants: a session's stored reports have consecutive numbers and end with its newest report.
+//! For every kept snapshot the store holds all reports up to it, except the oldest ones dropped by
+//! the size limit or a reported fault.
 //! Limits: `bytes_max` on the disk, where a chunk counts for [`CHUNK_WEIGHT_MIN`] at least, so that
 //! the index in memory is bounded too; `gather_bytes_max` in memory; [`PAGE_BYTES`] a chunk.
 //! Not here: which connection is served when (egress), when a snapshot is due.
