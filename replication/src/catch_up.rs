@@ -201,8 +201,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     fn hand_out(&mut self, to: NodeId, part: Box<Part>) {
-        // A configuration that may still be taken back is none to begin with. Whoever needs the
-        // snapshot may be whom that waits for: the one before is as new as the snapshot.
+        // An uncommitted configuration cannot go with a snapshot, and its commit may be waiting for
+        // this very peer. Use the previous one, which is at least as new as the snapshot.
         let newest = *self.raft.config_at();
         let config = match newest.index <= self.raft.commit() {
             true => newest,

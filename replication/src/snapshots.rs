@@ -44,7 +44,7 @@ impl Part {
     }
 }
 
-/// To whoever has the files.
+/// A request to the supplier.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SnapshotAsk {
     /// Fill this part from the snapshot that it names, for this node.
@@ -88,7 +88,7 @@ pub struct SnapshotLinks {
     pub news: Reader<SnapshotNews>,
 }
 
-/// The ends of whoever has the files.
+/// The supplier's ends of the snapshot links.
 #[derive(Debug)]
 pub struct SnapshotEnds {
     /// What is wanted.

@@ -90,8 +90,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         taken
     }
 
-    /// Back-pressure: the sequencer's ring fills, and it stops. Who leads no more takes all; who
-    /// begins to lead takes the first record of its term, without which nothing can be committed.
+    /// Back-pressure: when this is false the sequencer's ring fills and it stops. A deposed leader
+    /// drains the ring. A new leader always takes its term's first record, which every commit
+    /// depends on.
     #[inline]
     fn takes_more(&self) -> bool {
         let (last, known) = (self.window.last(), self.raft.log().last().index);

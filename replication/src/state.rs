@@ -16,7 +16,7 @@ pub const HARD_BYTES: usize = 8 + 1 + 4 + 4 + 4 * NODES_MAX + 1;
 /// Bytes of all that a member writes: a hard state, and the terms of [`ExposedTerms`].
 pub const MEMBER_BYTES: usize = HARD_BYTES + 16;
 
-/// Bytes of a configuration before its disks: five sets, and who has a disk.
+/// Bytes of a configuration before its disk ids: five node sets, and the set of nodes with a disk.
 const CONFIG_HEAD_BYTES: usize = 24;
 
 /// Bytes of a configuration with its place in the log: index, whether it ends itself, body.
@@ -160,8 +160,8 @@ pub fn config_at(bytes: &[u8]) -> Option<ConfigAt> {
     Some(ConfigAt { index: Index(long(bytes, 0)), config: config(body, bytes[8] == 1) })
 }
 
-/// A configuration as a record of the log: a Tick that says who the members are. A machine sees
-/// only that time has passed. Its number, which no client gave it, says whether it ends itself.
+/// Encodes a configuration as a Tick record, which the machine treats as time passing. The unused
+/// sequence number says whether a joint configuration is left automatically.
 #[must_use]
 pub fn config_command(config: &Config) -> Command {
     let mut command = Command::tick();

@@ -63,7 +63,7 @@ pub struct Settings {
     pub durable_mode: DurableMode,
     /// Most bytes a second written of snapshots and stored reports; 0 for no bound.
     pub files_bytes_per_s_max: u64,
-    /// Where the keys are that may open sessions; none: anybody may.
+    /// The file of keys that may open sessions; None turns authentication off.
     pub keys: Option<PathBuf>,
     /// The cluster that this node belongs to, if it does.
     pub cluster: Option<ClusterSettings>,

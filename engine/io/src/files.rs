@@ -72,7 +72,7 @@ impl DataFiles {
         self.reading.retain(|(reading, _)| *reading != name);
     }
 
-    /// Waits as the bound on speed demands. (A delay, not a wait for anybody.)
+    /// Sleeps as long as the write rate limit requires.
     fn pace(&mut self, bytes: usize) {
         if self.bytes_per_s == 0 {
             return;

@@ -80,8 +80,8 @@ fn caught(what: &'static str) {
     std::process::abort();
 }
 
-// SAFETY: a layout decides who serves it, for good: `huge` the large ones, `System` all others,
-// each keeping the contract; `look` neither allocates nor unwinds.
+// SAFETY: the layout alone selects the allocator (`huge` for large ones, else `System`), and each
+// keeps the contract; `look` neither allocates nor unwinds.
 unsafe impl GlobalAlloc for HotGuard {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         Self::look("allocate");
@@ -133,7 +133,7 @@ impl HotGuard {
         // SAFETY: the caller says that the new layout is not empty.
         let to = unsafe { self.alloc(new) };
         if !to.is_null() {
-            // SAFETY: both have so many bytes, and the new ones are nobody else's.
+            // SAFETY: both blocks have that many bytes, and the new one is not aliased.
             unsafe { std::ptr::copy_nonoverlapping(at, to, old.size().min(new.size())) };
             // SAFETY: `at` came with this layout, and is used no more.
             unsafe { self.dealloc(at, old) };

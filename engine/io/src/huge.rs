@@ -40,7 +40,7 @@ pub(crate) fn take(layout: Layout) -> *mut u8 {
     let Some(bytes) = mapped(layout) else { return std::ptr::null_mut() };
     let (protection, flags) =
         (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS);
-    // SAFETY: an anonymous mapping at an address that the kernel chooses touches nobody's memory.
+    // SAFETY: an anonymous mapping at an address that the kernel chooses overlaps no other memory.
     let at = unsafe { libc::mmap(std::ptr::null_mut(), bytes + PAGE, protection, flags, -1, 0) };
     if at == libc::MAP_FAILED {
         return std::ptr::null_mut();
@@ -58,7 +58,7 @@ pub(crate) fn take(layout: Layout) -> *mut u8 {
 /// Gives memory back.
 ///
 /// # Safety
-/// It came from [`take`] with this layout, and nobody uses it any more.
+/// `at` came from [`take`] with this layout and is no longer used.
 pub(crate) unsafe fn give(at: *mut u8, layout: Layout) {
     let begin = at.wrapping_sub(at.addr() % PAGE);
     // What was taken has a length.
@@ -70,10 +70,10 @@ fn mapped(layout: Layout) -> Option<usize> {
     (layout.size() + OFFSETS * OFFSET_STEP).checked_next_multiple_of(PAGE)
 }
 
-/// Unmaps whole pages of ours that nobody uses.
+/// Unmaps unused whole pages of one of this module's mappings.
 fn release(at: *mut u8, bytes: usize) {
     if bytes > 0 {
-        // SAFETY: callers name pages of a mapping made by `take`, which holds nothing of anybody.
+        // SAFETY: callers pass unused pages of a mapping made by `take`.
         unsafe { libc::munmap(at.cast(), bytes) };
     }
 }
@@ -92,7 +92,7 @@ mod tests {
         let pieces: Vec<_> = sizes.map(|bytes| (take(layout(bytes)), bytes)).into();
         for &(at, bytes) in &pieces {
             assert!(!at.is_null() && at.addr() % 64 == 0);
-            // SAFETY: the piece has so many bytes, and nobody else knows it.
+            // SAFETY: the allocation has that many bytes and is not aliased.
             let bytes = unsafe { std::slice::from_raw_parts_mut(at, bytes) };
             assert!(bytes.iter().all(|&byte| byte == 0));
             bytes.fill(0xA5);

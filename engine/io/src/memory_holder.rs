@@ -165,7 +165,7 @@ mod tests {
         assert_eq!(status(process, "Name"), None, "it has ended, and has been waited for");
     }
 
-    /// Runs in the child: a process with some memory, which says who holds it, and waits.
+    /// Runs in the child: allocates memory, prints the holder's process id, and waits.
     #[test]
     fn a_process_to_kill() {
         if std::env::var_os(IS_NODE).is_none() {
@@ -200,7 +200,7 @@ mod tests {
         assert!(kilobytes << 10 >= NODE_BYTES, "it shares {kilobytes} kB");
 
         node.kill().unwrap();
-        // The end of what it says: its files are closed, whoever still has its memory.
+        // End of file: its descriptors are closed although the holder may still have its memory.
         assert_eq!(said.read_to_end(&mut Vec::new()).unwrap(), 0);
         node.wait().unwrap();
         let since = Instant::now();

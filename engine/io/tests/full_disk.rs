@@ -120,7 +120,7 @@ fn a_write_that_finds_no_room_can_be_made_again_when_there_is() {
             let place = disk.join(format!("{mode:?}"));
             let mut store = open(&place, mode);
             assert_eq!(prepare(&mut store, 1), LogDone::Prepared(SegmentNo(1)));
-            // Somebody made the segment sparse, and filled the disk.
+            // The segment is made sparse, and the disk is filled.
             let path = place.join("wal-0000000000000001.seg");
             let file = std::fs::OpenOptions::new().write(true).open(&path).unwrap();
             let punch = libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_KEEP_SIZE;

@@ -113,7 +113,7 @@ fn tcp_allocates() -> u64 {
     allocated
 }
 
-/// One test, so that nobody else's thread is hot meanwhile.
+/// A single test, so that no other test's thread is hot at the same time.
 #[test]
 fn hot_ports_allocate_nothing() {
     use DurableMode::{Thread, UringDsync, UringFdatasync};

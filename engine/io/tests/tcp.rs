@@ -267,8 +267,8 @@ fn a_client_that_does_not_read_makes_the_connection_full_and_loses_nothing() {
     send_all(&mut server.egress, conn, b"x");
 }
 
-/// A client that floods and reads slowly: bytes that nobody read must not turn the close into a
-/// reset, with which what its window had no room for would be lost.
+/// A client floods and reads slowly. Its unread input must not turn the close into a reset, which
+/// would discard the output still queued for it.
 #[test]
 fn the_last_bytes_arrive_although_the_client_goes_on_sending() {
     let mut server = Server::new(1);
@@ -420,7 +420,7 @@ fn a_thousand_idle_clients_cost_nothing_and_are_heard_when_they_speak() {
         let want = if who == 0 { vec![0; 4 * speakers] } else { (who as u32).to_le_bytes().into() };
         assert_eq!(*bytes, want, "client {who}");
     }
-    // Those that were busy are read once more, long after their last bytes; then nobody is.
+    // Busy connections are read once more after going quiet; then none is read.
     std::thread::sleep(Duration::from_millis(2));
     let mut told = [0; 2];
     for poll in 0..200 {

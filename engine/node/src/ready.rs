@@ -66,7 +66,7 @@ fn look(path: &Path) -> Result<Found, ConfigError> {
         let what = "would take the place of a file that holds something else than an address";
         return Err(refuse(path, what, "That file is left as it is: name another"));
     }
-    // Where a file system has no locks, nobody holds one.
+    // On a file system without locks, the file counts as not held.
     let is_held = matches!(file.try_lock(), Err(TryLockError::WouldBlock));
     Ok(if is_held { Found::Held } else { Found::Left })
 }
@@ -108,7 +108,7 @@ impl ReadyFile {
             let fix = "Name a file in a folder that this user may write";
             refuse(path, &format!("cannot be written: {error}"), fix)
         })?;
-        // Where a file system has no locks, two nodes are told apart by nobody.
+        // Without file locks, a second node that uses this file is not detected.
         let _ = file.try_lock();
         let place = Place { path: path.into(), half, file };
         Ok(Arc::new(Self(Mutex::new(Some(place)))))

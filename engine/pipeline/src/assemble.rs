@@ -77,7 +77,7 @@ where
     pub egress: Egress<E>,
     /// Writes snapshots and stores reports. Not for a hot tile.
     pub shadow: Shadow<M, R, F, C, N>,
-    /// For whoever watches and steers the node.
+    /// Links for monitoring and controlling the node.
     pub handles: Handles,
 }
 
@@ -111,8 +111,7 @@ pub struct Handles {
     pub restart: Restart,
     /// What recovery found in the log.
     pub recovered: Recovered,
-    /// Live Day orders that were entered before today (UTC), by symbol: those of symbols without
-    /// trading hours, whose days end only when somebody says so.
+    /// Live Day orders entered before today (UTC), for each symbol without trading hours.
     pub day_orders: Vec<(SymbolId, u64)>,
     /// Where memory went.
     pub memory: Vec<MemoryLine>,

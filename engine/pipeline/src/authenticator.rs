@@ -30,7 +30,7 @@ pub struct AuthenticatorLinks {
     pub answers: Writer<FromAuthenticator>,
 }
 
-/// Answers who somebody is.
+/// Checks signed claims against the configured keys.
 #[derive(Debug)]
 pub struct Authenticator<V> {
     links: AuthenticatorLinks,
@@ -48,8 +48,8 @@ impl<V: Verifier> Authenticator<V> {
         authenticator
     }
 
-    /// Knows these keys from now on, and no others. Who is connected stays so: a key is asked for
-    /// when a session is negotiated or established.
+    /// Replaces the key list. Open connections stay: keys are checked only at Negotiate and
+    /// Establish.
     pub fn know(&mut self, mut keys: Vec<SessionKey>) {
         assert!(keys.iter().all(|key| key.identity.key_id != 0), "a key has a name");
         keys.sort_by_key(|key| key.public_key);

@@ -179,7 +179,7 @@ mod tests {
         assert_eq!(look(&mut calendar, at(0, 8)), (String::new(), at(0, 9)));
         assert_eq!(look(&mut calendar, at(0, 9)), ("O".into(), at(0, 17)));
         assert_eq!(look(&mut calendar, at(0, 17)), ("C".into(), at(1, 9)));
-        // Nobody looked until Friday evening: the weekend comes next.
+        // The next check is on Friday evening, before the weekend.
         assert_eq!(look(&mut calendar, at(4, 18)), ("C".into(), at(7, 9)));
     }
 

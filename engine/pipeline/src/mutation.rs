@@ -23,7 +23,7 @@ pub enum Mutation {
     ShadowAheadOfDurable,
     /// A snapshot names the record after the one that its state holds.
     SnapshotIndexOffByOne,
-    /// A snapshot holds the sessions as if nobody had sent anything.
+    /// A snapshot saves the sessions as if no message had been received.
     SessionsNotSaved,
     /// The directory is not synced after a snapshot got its name.
     DirectoryUnsynced,

@@ -39,9 +39,9 @@ impl Throttle {
         self.full_at.capacity() * size_of::<Nanos>()
     }
 
-    /// True if the message is one too many. Whoever wants out gets out: cancels, reduces and mass
-    /// actions pass, and cost nothing; so do kill switches and phases, which stop others, and what
-    /// is refused already.
+    /// True if the message exceeds the rate. Messages that reduce risk pass for free: cancels,
+    /// reduces, mass actions, kill switches and phase changes. So do messages that are already
+    /// refused.
     #[inline]
     pub(crate) fn refuses(&mut self, now: Nanos, command: &Command) -> bool {
         if self.full_at.is_empty() {

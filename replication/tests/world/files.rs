@@ -47,7 +47,7 @@ impl Files {
         log
     }
 
-    /// A cycle of whoever has them, beside a log that is decided.
+    /// One cycle of the simulated snapshot supplier, given the committed log.
     pub(super) fn cycle(
         &mut self,
         log: &[LogRecord],

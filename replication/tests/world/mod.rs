@@ -1,4 +1,4 @@
-//! Three members in one thread, under a seed: who runs when, what breaks, and what must hold.
+//! Three members in one thread. A seed chooses scheduling and faults, and invariants are checked.
 
 mod files;
 mod node;
@@ -62,7 +62,7 @@ pub(crate) struct World {
     told: Vec<Acknowledged>,
     /// What ends when.
     mends: Vec<(u64, Mend)>,
-    /// Who does not run until then.
+    /// For each node, the time until which it is paused.
     stands: [u64; 4],
     cuts: u64,
     wiped: usize,
@@ -178,7 +178,7 @@ impl World {
         (1..=3).find(speaks).ok_or_else(|| "whoever answered had no lease".to_owned())
     }
 
-    /// An operator asks whoever leads for another rule.
+    /// An operator asks the leader for another rule.
     fn change_rule(&mut self) {
         let of = |durable, held| CopyRule::of(durable, held).expect("counts that can be");
         let rules = [CopyRule::LOCAL, CopyRule::QUORUM, CopyRule::HELD, of(2, 3), of(3, 3)];

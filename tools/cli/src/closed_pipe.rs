@@ -1,5 +1,4 @@
-//! Who reads our standard output may stop before its end, as `head` does: then there is nobody to
-//! print for, and nothing went wrong.
+//! A reader such as `head` may close standard output early. That is not an error.
 //!
 //! Inputs -> outputs: a failed print -> the end of the process, quietly.
 //! Invariants: every other panic is told of as before.

@@ -10,8 +10,7 @@
 //! mended.
 //! Invariants: this machine's own network is left alone: the bridges are in a namespace as well,
 //! which the whole process moves to first ([`move_in`]). Everything vanishes with the processes.
-//! Limits: Linux, with `ip`, `bridge`, `unshare` and `nsenter`; who is not root needs user
-//! namespaces.
+//! Limits: Linux, with `ip`, `bridge`, `unshare` and `nsenter`; without root, user namespaces.
 //! Not here: the nodes (cluster/private.rs).
 
 use anyhow::{Context, Result, bail, ensure};
@@ -52,7 +51,7 @@ impl Net {
         }
     }
 
-    /// In the range for tests of networks (RFC 2544): nobody's addresses, should they ever leak.
+    /// An address in the benchmarking range (RFC 2544), which is not routed.
     fn address(self, host: u8) -> Ipv4Addr {
         Ipv4Addr::new(198, 18, self as u8, host)
     }
@@ -76,7 +75,7 @@ pub(crate) fn move_in() -> Result<()> {
              install {package}, or try --kill host"
         );
     }
-    // Whoever is not root is so in a user namespace.
+    // Without root, try a user namespace.
     let ways = [&["--net"][..], &["--user", "--map-root-user", "--net"]];
     let works = |way: &&&[&str]| {
         let mut command = Command::new("unshare");
@@ -172,15 +171,15 @@ impl Hosts {
 impl Drop for Hosts {
     fn drop(&mut self) {
         for keeper in &mut self.keepers {
-            // It may have ended by itself; there is nobody left to tell.
+            // It may have exited already.
             let _ = keeper.kill();
             let _ = keeper.wait();
         }
     }
 }
 
-/// Sets the state of a host's ports at the bridges. Through one that is disabled nothing passes,
-/// and nobody is told. (`ip` can set it too, and enables the port again in the same breath.)
+/// Sets the state of a host's bridge ports. A disabled port drops packets silently. This uses
+/// `bridge`, because `ip` would enable the port again at once.
 fn set(host: u8, nets: &[Net], state: &str) -> Result<()> {
     let line = |net: &Net| format!("link set dev {}-{host} state {state}\n", net.name());
     batch(&mut Command::new("bridge"), &nets.iter().map(line).collect::<String>())

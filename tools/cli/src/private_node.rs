@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 /// The hidden verb that makes `gavel` a node; what follows it is gaveld's command line.
 pub const VERB: &str = "node";
 
-/// Set for a private node: its standard input ends when whoever started it does, however that was.
+/// Set for a private node, whose standard input closes when its parent exits for any reason.
 const PARENT: &str = "GAVEL_PRIVATE";
 
 /// In a private node: ends this process with the one that started it.
@@ -65,7 +65,7 @@ pub struct PrivateNode {
     data: PathBuf,
     config: Option<PathBuf>,
     entrance: Vec<OsString>,
-    /// Holds the ready file, and the log if nobody asked for it elsewhere.
+    /// Holds the ready file, and the log unless the user named a directory.
     scratch: tempfile::TempDir,
     addr: Option<SocketAddr>,
     child: Option<Child>,
@@ -245,7 +245,7 @@ impl PrivateNode {
         Ok(())
     }
 
-    /// Asks it to stop, and waits until it has: its log is then sealed and nobody's.
+    /// Stops the node and waits for it. Its log is then sealed and unlocked.
     ///
     /// # Errors
     /// If it does not end, or not in good order.
@@ -292,7 +292,7 @@ impl PrivateNode {
 impl Drop for PrivateNode {
     fn drop(&mut self) {
         if let Some(mut child) = self.child.take() {
-            // It may have ended by itself; there is nobody left to tell.
+            // It may have exited already.
             let _ = child.kill();
             let _ = child.wait();
         }

@@ -42,7 +42,7 @@ struct Piece {
     bytes: Result<Vec<u8>, StoreFault>,
 }
 
-/// Reads the segments of a directory that nobody writes to.
+/// Reads the segments of a directory that is not being written.
 pub struct AheadReader {
     lister: TailingReader,
     /// Lengths of the segments, as last listed.
@@ -148,7 +148,7 @@ impl AheadReader {
                 break;
             }
         }
-        // Who jumps about is not read ahead for.
+        // Only sequential access is read ahead.
         let goes_on = self.last.is_some_and(|last| self.behind(last) == Some(name));
         self.last = Some(name);
         while goes_on
@@ -205,7 +205,7 @@ impl LogReader for AheadReader {
 impl Drop for AheadReader {
     fn drop(&mut self) {
         self.asks = None;
-        // It may wait to give an answer: nobody does for it any more.
+        // Drain the channel: the thread may be blocked sending an answer.
         while self.answers.recv().is_ok() {}
         if let Some(thread) = self.thread.take() {
             // A panic over there was printed there.

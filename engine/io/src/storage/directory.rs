@@ -266,7 +266,7 @@ fn sync_levels(directory: &Path) -> Result<(), StoreFault> {
             break;
         }
         match identity::sync_directory(level) {
-            // Who may search a directory but not read it cannot sync it; its owner answers for it.
+            // A directory without read permission cannot be synced; that is left to its owner.
             Err(e) if e.kind() == io::ErrorKind::PermissionDenied => {}
             other => other.map_err(|e| fault("syncing", level, &e))?,
         }

@@ -31,7 +31,7 @@ const COUNTED: &str = "meta.started-";
 /// What to do about one that is damaged.
 const ADVICE: &str = "; restore it from a backup, or move the directory away to start a new node";
 
-/// Who a directory belongs to.
+/// The node and the incarnation that a directory belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Identity {
     /// Drawn at random when the directory was made.

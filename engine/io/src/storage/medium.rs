@@ -31,7 +31,7 @@ pub enum Keeps {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Medium {
     pub keeps: Keeps,
-    /// What an operator should know of who serves it.
+    /// A warning for the operator, for example about a network file system.
     pub remark: Option<String>,
 }
 

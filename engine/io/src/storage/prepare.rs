@@ -81,7 +81,7 @@ pub(super) struct Site {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Wanted {
     pub(super) segment: SegmentNo,
-    /// Segments below are not needed, and nobody has them open for writing.
+    /// Segments below this one are neither needed nor open for writing.
     pub(super) free_below: SegmentNo,
 }
 

@@ -69,7 +69,7 @@ pub(super) fn open_for_writing(path: &Path, direct: bool) -> io::Result<File> {
     Err(io::Error::new(io::ErrorKind::ResourceBusy, "another process still writes to it"))
 }
 
-/// Takes the file's lock, shared or exclusive, if nobody else's forbids it.
+/// Takes the file's lock, shared or exclusive, unless a conflicting lock is held.
 pub(super) fn try_lock(file: &File, kind: libc::c_int) -> io::Result<bool> {
     // SAFETY: the descriptor is open for the call; no memory is named.
     if unsafe { libc::flock(file.as_raw_fd(), kind | libc::LOCK_NB) } == 0 {

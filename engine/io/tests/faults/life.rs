@@ -51,7 +51,7 @@ pub(crate) struct World {
     pub(crate) failed: Option<Failed>,
 }
 
-/// A record that says who appended it.
+/// A record marked with the incarnation that appended it.
 fn record(index: u64, life: u64) -> LogRecord {
     let stamp = Stamp { index: Index(index), term: Term(1), time: Nanos(index * 1_000) };
     let mut body = [0; 88];

@@ -117,7 +117,7 @@ fn a_node_that_is_asked_to_stop_tells_its_clients_and_goes_on_later() {
     let mut negotiated = Client::connect(node.address, 2);
     negotiated.negotiate();
     let mut silent = Client::connect(node.address, 3);
-    // It was accepted for sure: those who came after it were answered.
+    // It was accepted, because later connections were answered.
     let mut after = Client::connect(node.address, 4);
     after.negotiate();
     node.terminate();

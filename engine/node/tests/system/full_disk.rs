@@ -26,8 +26,8 @@ pub(crate) struct Disk {
 impl Disk {
     /// `mount` is a shell command that mounts the disk at `$1`; `$1.img` may hold an image.
     pub(crate) fn mount(mount: &str) -> Option<Self> {
-        // Those who come while nothing is read wait for longer than this, and it is not held
-        // against them.
+        // Clients that connect while intake is stopped wait longer than this, and must not time
+        // out.
         let establish_timeout_ms = 600;
         let config =
             Config { segment_mib: 1, pool_mib: 16, establish_timeout_ms, ..Config::default() };
@@ -183,7 +183,7 @@ fn quiet(stopped: &mut Stopped) {
 fn intake_stops_and_resumes(mount: &str) {
     let Some(disk) = Disk::mount(mount) else { return };
     let mut node = disk.start();
-    // Somebody who leaves while nothing is read, and somebody who comes.
+    // One client leaves and one connects while intake is stopped.
     let leaves = Client::begin(node.address, 2);
     let mut stopped = stopped(&disk, &node);
     let mut comes = Client::connect(node.address, 3);
@@ -199,7 +199,7 @@ fn intake_stops_and_resumes(mount: &str) {
         panic!("{frame:?}")
     };
     assert_eq!((state, reason), (IntakeState::Open, IntakeReason::None));
-    // Who comes does not wait until all that others had sent is done.
+    // The new client does not wait for the others' whole backlog.
     let frame = comes.hear();
     assert!(matches!(frame.message(), ServerMessage::NegotiationResponse { .. }), "{frame:?}");
     comes.establish(1);

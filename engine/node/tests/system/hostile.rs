@@ -25,7 +25,7 @@ fn beside_a_healthy_client(config: &Config, attack: impl FnOnce(&Node)) {
     node.stop();
 }
 
-/// The same on one thread and on two, for what depends on who hears first of what.
+/// Runs on one thread and on two, to cover both orders of events between gateway and egress.
 fn beside_a_healthy_client_on_one_thread_and_two(config: &Config, attack: impl Fn(&Node)) {
     for split in [false, true] {
         beside_a_healthy_client(&Config { split, ..config.clone() }, &attack);
@@ -286,8 +286,8 @@ fn requests_for_retransmission_without_end_harm_only_who_asks() {
         for _ in 0..10 {
             client.hear_again(1, 20_000);
         }
-        // All at once: most are refused, and whoever does not take the refusals is closed. Who does
-        // take them in time has Terminate answered.
+        // All at once: most are refused. A client that reads the refusals too slowly is closed;
+        // otherwise its Terminate is answered.
         let requests: Vec<u8> = (0..20_000).flat_map(|_| say::retransmit(S, 1, 20_000)).collect();
         client.try_send(&[requests, say::terminate(S)].concat());
         while client.try_hear().is_some() {}
@@ -425,7 +425,7 @@ fn a_closing_connection_says_nothing_that_its_successor_says() {
     });
 }
 
-/// However the connection ends while reports are sent again, nobody is left with half of it.
+/// However a connection ends during a retransmission, no partial state is left.
 #[test]
 fn a_retransmission_may_be_left_at_any_moment() {
     const ORDERS: u64 = 20_000;
@@ -540,7 +540,7 @@ fn connections_beyond_the_limit_are_told_so_and_those_within_live_on() {
             let mut beyond: Vec<Client> =
                 (0..50).map(|_| Client::connect(node.address, S)).collect();
             for (n, client) in beyond.iter_mut().enumerate() {
-                // Who says that he is no operator need not wait.
+                // A client that identifies as a non-operator is refused at once.
                 if n % 2 == 0 {
                     client.try_send(&say::negotiate(S));
                 }

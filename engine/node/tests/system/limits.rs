@@ -1,4 +1,4 @@
-//! A venue whose places are all taken: who is still heard, and how it is made larger.
+//! A venue at its limits: operators still get in, and limits can be raised.
 
 use crate::snapshot::wait_for_snapshots;
 use crate::support::{Client, Config, NO_HURRY_MS, OPERATORS, Place, say};

@@ -1,5 +1,4 @@
-//! Many orders that end at once: more than a machine cancels in one turn. The node, whoever follows
-//! its log, and the next start do the same.
+//! Mass cancels that take more than one machine step. The executor, the shadow and recovery agree.
 
 use crate::snapshot::wait_for_snapshots;
 use crate::support::{Client, Config, NO_HURRY_MS, Place, say};
@@ -78,7 +77,7 @@ fn many_orders_of_a_lost_session_are_cancelled_followed_and_replayed() {
     client.acked(NO_HURRY_MS);
     rest(&mut client);
     drop(client);
-    // Whoever asks is told when they are gone.
+    // A query is answered only after the orders are gone.
     let mut observer = Client::begin(node.address, 2);
     for query in 1.. {
         observer.send(&say::market_data(query, 1));

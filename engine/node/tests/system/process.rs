@@ -25,7 +25,7 @@ fn a_closed_terminal_ends_no_node() {
     node.wait().assert(0, &[]);
 }
 
-/// As a terminal that was stopped by Ctrl-S, or a pager that nobody scrolls.
+/// Like a terminal stopped by Ctrl-S, or a waiting pager.
 #[test]
 fn where_nobody_reads_what_it_says_a_node_serves_and_stops() {
     let place = Place::new(&Config::default());
@@ -182,7 +182,7 @@ fn what_make_key_prints_is_a_file_of_keys() {
         check.current_dir(place.path()).arg("--check");
         run(check).assert(0, &[]);
     }
-    // A key whose entry nobody has seen is no key.
+    // If the entry cannot be printed, no key file is left.
     let full = std::fs::File::options().write(true).open("/dev/full").unwrap();
     assert_eq!(make("lost.key", full.into()), Some(2));
     assert!(!place.path().join("lost.key").exists());

@@ -311,7 +311,7 @@ fn where_keys_are_asked_for_only_their_holders_get_in() {
     assert_eq!(negotiated(&mut other, replayed), credentials, "signed for another connection");
     assert_eq!(negotiated(&mut client, replayed), None);
 
-    // Negotiated by the reader: nobody else's, and for reading only.
+    // Negotiated with the read key: other keys are refused, and it cannot trade.
     let ask = |key, nonce: &[u8; 32]| {
         let credentials = sign(key, nonce, Signed::Establish);
         say::establish_as(&Establish { credentials, ..say::ask(S, 1) })
@@ -336,7 +336,7 @@ fn where_keys_are_asked_for_only_their_holders_get_in() {
     client.send(&ask(&reader, &nonce));
     assert_eq!(refusal(&client.hear()), EstablishmentRejectCode::Credentials);
     node.stop();
-    // Without the keys the session is nobody's.
+    // With keys turned off, the session cannot be established.
     place.configure(&Config::default().text());
     let node = place.start();
     let mut client = Client::connect(node.address, S);

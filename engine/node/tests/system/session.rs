@@ -106,7 +106,7 @@ fn what_is_refused_before_a_session_leaves_the_connection() {
     let mut third = Client::connect(node.address, 3);
     third.send(&say::negotiate(3));
     assert_eq!(refused(third.hear()), NegotiationRejectCode::NoRoom);
-    // Who is away and has no order makes room.
+    // A disconnected session without orders is evicted.
     second.end();
     third.negotiate();
     first.end();

@@ -26,7 +26,7 @@ pub struct FetchLinks {
     pub fetched: Reader<Fetched>,
 }
 
-/// The pages at hand, and who waits for one.
+/// The free pages, and the connections waiting for one.
 #[derive(Debug)]
 pub(super) struct Pages {
     links: Option<FetchLinks>,
@@ -61,7 +61,7 @@ impl Pages {
             + self.waiting.capacity() * size_of::<u32>()
     }
 
-    /// Somebody waits, and there is none.
+    /// True if a connection is waiting and no page is free.
     fn is_scarce(&self) -> bool {
         self.free.is_empty() && !self.waiting.is_empty()
     }
@@ -119,7 +119,7 @@ impl<P: Port> Egress<P> {
         taken
     }
 
-    /// Sends empty pages to the shadow, for those who wait longest.
+    /// Sends empty pages to the shadow, longest-waiting connection first.
     pub(super) fn send_pages(&mut self) -> usize {
         let mut sent = 0;
         while !self.pages.free.is_empty()

@@ -248,7 +248,7 @@ impl Bench {
         got
     }
 
-    /// Pages that are in nobody's hands, nor on their way.
+    /// True if the session's connection was cut off.
     fn is_cut_off(&mut self, session: u64) -> bool {
         let told: Vec<FromEgress> = core::iter::from_fn(|| self.events.pop()).collect();
         told.iter().any(

@@ -69,7 +69,7 @@ impl Bench {
     }
 }
 
-/// Whoever empties the rings is slower than one client alone.
+/// The rings are drained more slowly than a single client fills them.
 #[test]
 fn a_client_that_floods_the_node_leaves_room_for_others() {
     let mut bench = Bench::new();

@@ -152,7 +152,7 @@ impl<M: Machine> Loaded<M> {
             reading.take(&step);
         });
         let recovered = read.map_err(|refusal| self.restart.refusal_of(refusal))?;
-        // Nobody has a copy of what a single node wrote.
+        // A single node's records have no other copy.
         let is_alone = is_alone || vote.is_none();
         if let Some(damaged) = recovered.damaged.filter(|_| is_alone) {
             return Err(Refusal::Corrupt { place: damaged.place, how: damaged.how }.into());

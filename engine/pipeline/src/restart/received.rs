@@ -47,7 +47,7 @@ pub(crate) fn take_received(
         Step::Record(_) => behind = None,
         Step::Decided(_) => {}
     });
-    // What is wrong with the log is told by whoever reads it next.
+    // The recovery that follows reports a damaged log.
     let Ok(recovered) = read else { return Ok(()) };
     let point = recovered.point();
     let index = behind.unwrap_or(Index(0));

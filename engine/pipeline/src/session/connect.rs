@@ -140,7 +140,7 @@ impl<M: Machine> Sessioned<M> {
             self.find(&ask.uuid).map_err(|_| (EstablishmentRejectCode::Unnegotiated, None))?;
         let session = &self.sessions[slot.0 as usize];
         if session.key_id != ask.key_id {
-            // Somebody else's: not even its numbers are told.
+            // The session belongs to another key, so its sequence numbers are not disclosed.
             return Err((EstablishmentRejectCode::Credentials, None));
         }
         let refuse = |code| Err((code, Some(slot)));
@@ -205,7 +205,7 @@ impl<M: Machine> Sessioned<M> {
         }
     }
 
-    /// Unbinds, and answers in every case, so that whoever holds the connection can let go.
+    /// Unbinds the session. Always reports, so that egress can release the connection.
     pub(super) fn disconnect(
         &mut self,
         stamp: Stamp,

@@ -77,7 +77,7 @@ pub const NEVER: Nanos = Nanos(u64::MAX);
 /// What the machine knows of one session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Session {
-    /// The client's name for it; all zero in a slot that is nobody's.
+    /// The client's session id; all zero in a free slot.
     pub uuid: SessionUuid,
     /// Stands for the session in digests: a hash of `uuid`.
     pub key: u64,
@@ -101,8 +101,7 @@ pub struct Session {
     pub cod_at: Nanos,
     /// When it is to be forgotten (log time), or [`NEVER`].
     pub expire_at: Nanos,
-    /// Since when nobody has been connected to it (log time); 0 while somebody is, and under rules
-    /// by which sessions do not give way.
+    /// Log time of the last disconnect; 0 while connected, and under rules without eviction.
     pub away_since: Nanos,
     /// It was negotiated, and its client has not been there yet.
     pub is_awaited: bool,
@@ -133,8 +132,8 @@ impl Session {
         self.uuid != SessionUuid::default()
     }
 
-    /// True if the session may do what needs this right. Where no keys are configured (key 0)
-    /// there is nobody but traders, so they steer as well.
+    /// True if the session has this right. Without configured keys (key 0) every session may also
+    /// administer the venue.
     fn may(&self, right: Right) -> bool {
         match right {
             Right::Ask => true,
@@ -156,7 +155,7 @@ pub struct Sessioned<M> {
     sessions: Vec<Session>,
     /// (uuid, slot), ascending by uuid.
     by_uuid: Vec<(SessionUuid, SessionSlot)>,
-    /// Slots that are nobody's again, descending: the lowest is given first.
+    /// Free slots, descending, so that the lowest is used first.
     free: Vec<SessionSlot>,
     deadlines: Deadlines,
     /// Places that there is memory for.
@@ -177,7 +176,7 @@ pub struct Sessioned<M> {
 }
 
 impl<M: Machine> Sessioned<M> {
-    /// A machine that nobody has spoken to yet.
+    /// Wraps a machine, with no sessions.
     #[must_use]
     pub fn new(plan: &SessionPlan, machine: M) -> Self {
         let places = plan.places() as usize;
@@ -200,7 +199,7 @@ impl<M: Machine> Sessioned<M> {
         }
     }
 
-    /// Every slot that was ever a session's, by slot; some may be nobody's now.
+    /// Every slot ever used, by slot number; some may be free.
     #[must_use]
     pub fn sessions(&self) -> &[Session] {
         &self.sessions
@@ -224,8 +223,8 @@ impl<M: Machine> Sessioned<M> {
         &self.regime
     }
 
-    /// The cluster's rule of acknowledgement as the log says it, if it does. Nothing here follows
-    /// from it: it is kept for whoever releases reports, across snapshots too.
+    /// The acknowledgement rule set by the log, if any. It is only stored here, so that it survives
+    /// in snapshots for the replicator.
     #[must_use]
     pub fn ack(&self) -> Option<CopyRuleAt> {
         self.ack
@@ -283,7 +282,7 @@ impl<M: Machine> Sessioned<M> {
         self.by_uuid.binary_search_by_key(uuid, |(uuid, _)| *uuid).map(|i| self.by_uuid[i].1)
     }
 
-    /// Gives the session a slot: the lowest that is nobody's.
+    /// Puts the session in the lowest free slot.
     fn insert(&mut self, uuid: SessionUuid, at: usize) -> SessionSlot {
         let slot = self.free.pop().unwrap_or(SessionSlot(self.sessions.len() as u32));
         let key = xxh3_64(&uuid.0);
@@ -297,7 +296,7 @@ impl<M: Machine> Sessioned<M> {
         slot
     }
 
-    /// The session never was: its slot is nobody's.
+    /// Removes the session and frees its slot.
     fn forget(&mut self, slot: SessionSlot) {
         let session = core::mem::replace(&mut self.sessions[slot.0 as usize], Session::NOBODYS);
         assert!(session.conn.is_none(), "a session that is connected is not forgotten");

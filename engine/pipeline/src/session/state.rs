@@ -246,7 +246,7 @@ impl<M: Machine> Sessioned<M> {
         let regime = Regime::try_read_from_bytes(&bytes).map_err(|_| bad("no regime"))?;
         let is_known = (RulesVersion::FIRST..=RulesVersion::CURRENT).contains(&regime.rules);
         need(is_known, "rules that this build does not have")?;
-        // So that whoever reads the state can say what does not fit.
+        // Set first, so that the caller can name the limit that does not fit.
         self.regime = regime;
         self.take_regime(&regime)?;
         for session in &mut self.sessions {

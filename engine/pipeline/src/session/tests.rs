@@ -42,7 +42,7 @@ struct Bench {
     now: u64,
 }
 
-/// Who asks, where most tests ask as nobody in particular.
+/// A client's identity, for the tests that need one.
 #[derive(Clone, Copy, Debug)]
 struct Who {
     key_id: u64,

@@ -49,7 +49,7 @@ impl Desk {
         served
     }
 
-    /// As [`Desk::serve`], for whoever has lent the rim already.
+    /// As [`Desk::serve`], for a caller that has already borrowed the ports.
     pub(super) fn serve_from(
         &mut self,
         store: &mut ReportStore,

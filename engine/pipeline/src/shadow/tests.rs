@@ -37,8 +37,8 @@ fn snapshots(rig: &LogRig) -> Vec<u64> {
     found.iter().map(|index| index.0).collect()
 }
 
-/// Each snapshot kept is the state of the log at its index, and the log goes on where it says. (An
-/// older one is left lying if it could not be removed; nobody needs it.)
+/// Each kept snapshot equals the log's state at its index and points to the next block. An older,
+/// unneeded one may remain if its removal failed.
 fn assert_snapshots_true(rig: &LogRig) {
     for index in snapshot::list(&mut rig.disk.files()).unwrap().into_iter().take(2) {
         let mut machine = crate::session::Sessioned::new(&rig.plan.session, Tally::default());
@@ -175,7 +175,7 @@ fn an_operator_gets_a_snapshot_when_he_asks_and_hears_if_there_is_one() {
     ask(&mut rig);
     assert_eq!(rig.news()[1], ShadowNews::AlreadyThere { index: applied });
     assert_eq!(rig.shadow.counts().snapshots, 1);
-    // He asks while the shadow is many turns behind: what is durable by then is in it.
+    // A request while the shadow lags: the snapshot includes everything durable at that moment.
     for _ in 0..1_000 {
         let seq = rig.truth.sessions()[0].expected_seq.0;
         rig.log(order(0, seq, 1));
@@ -337,7 +337,7 @@ fn who_asks_for_what_the_shadow_has_not_come_to_is_answered_when_it_has() {
     assert!(rig.fetched.pop().is_none(), "the shadow has not come to where it began");
     rig.turn();
     assert_eq!(rig.fetched.pop().unwrap().answer, Answer::Filled);
-    // A number that nobody was ever told is not waited for.
+    // A request for a number that was never sent does not wait.
     let mut wrong = fetch(rig.truth.applied());
     let end = rig.truth.sessions()[0].next_number;
     (wrong.from, wrong.until) = (end, ReportNo(end.0 + 1));

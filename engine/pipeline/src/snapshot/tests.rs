@@ -133,7 +133,7 @@ fn a_chunk_can_be_neither_left_out_nor_swapped() {
 
 #[test]
 fn lengths_of_a_forger_are_not_believed() {
-    // Checksums are against accidents; whoever wrote these marks meant them.
+    // Invalid chunk headers with valid checksums.
     let disk = written(&machine(40));
     let bytes = disk.file_bytes(NAME).unwrap();
     for (raw, packed) in [(u64::MAX, 10), (0, 0), (CHUNK_BYTES as u64 + 1, 10), (10, u64::MAX)] {

@@ -18,7 +18,7 @@ use gavel_types::{Index, Stamp};
 /// Most parts in one duty cycle.
 const PARTS_PER_CYCLE: usize = 4;
 
-/// Whoever has the snapshots' files.
+/// Owns the files of snapshot transfers.
 pub(super) struct Snapshots<F, C> {
     files: F,
     codec: C,

@@ -127,7 +127,7 @@ pub(crate) struct LogRig {
     pub(crate) disk: MemoryDisk,
     journal: Journal<MemoryStore>,
     pub(crate) shadow: ShadowOf,
-    /// What the log says, by a machine that nobody restored.
+    /// The expected state: a machine that applied every record and was never restored.
     pub(crate) truth: Sessioned<Tally>,
     pub(crate) durable: Watermark,
     pub(crate) floor: Counter<SegmentNo>,

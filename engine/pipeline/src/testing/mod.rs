@@ -19,7 +19,7 @@ pub(crate) fn uuid(n: u64) -> SessionUuid {
     SessionUuid(bytes)
 }
 
-/// Sessions as a machine has them that nobody has spoken to yet.
+/// Sessions that have sent no message yet.
 pub(crate) fn sessions(count: u64) -> Vec<crate::session::Session> {
     use gavel_contract::{Machine, SessionPlan};
     let plan = SessionPlan { sessions_max: count as u32, ..plan().session };

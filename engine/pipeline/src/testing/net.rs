@@ -1,4 +1,4 @@
-//! Clients at the other end of a node's ports, who say frames and read what they are told.
+//! Test clients that send frames to a node's ports and read its answers.
 
 use gavel_contract::{Deadline, Egress, Ingress, IngressEvent, Now, Received, Sent};
 use gavel_types::{AckRule, ConnId, FlowType, Nanos, ReportNo, SeqNo, TerminationCode};

@@ -1,9 +1,9 @@
 //! Commands of a case as records of a log.
 //!
 //! Inputs -> outputs: commands, and the orders that live -> records, stamped.
-//! Invariants: an account of the case is a session and an account of the machine; an id is a
-//! ClOrdID. An id that is live is sent by its owner's session, whoever the case says sends it: ids
-//! of a case are the venue's, and the machine looks for names within a session only.
+//! Invariants: a case's account is both a session and an account of the machine; an id is a
+//! ClOrdID. A request for a live id is sent on its owner's session, because a case's ids are
+//! venue-wide and ClOrdIDs are per session.
 //! Limits: what a case can say and the machine cannot stands at the functions below.
 //! Not here: reports (events.rs).
 
@@ -25,7 +25,7 @@ pub(super) const PRICE_MIN: Price = Price(1);
 /// Highest price of it.
 pub(super) const PRICE_MAX: Price = Price(i64::MAX - 1);
 
-/// Whoever steers the venue.
+/// The session that sends administrative requests.
 const STEERING: SessionSlot = SessionSlot(0);
 
 /// One live order.
@@ -245,8 +245,8 @@ impl Adapter {
         Command::replace(named.session, SeqNo(0), &body)
     }
 
-    /// The order of this id, and who asks for something to be done to it. Of an order that is not
-    /// live, or not the asker's, whatever is said makes the machine look for it in vain.
+    /// The target order and the sending session of a request. If the order is not live or belongs
+    /// to another account, the result names an unknown order.
     fn named(&mut self, id: u64, account: Option<u32>) -> Named {
         let live = self.live.get(&id).copied();
         let session = match (account, live) {
@@ -265,7 +265,7 @@ impl Adapter {
         Named { session, order: live.unwrap_or(nothing) }
     }
 
-    /// Who sends a new order.
+    /// The session that sends a new order.
     fn sender(&mut self, id: u64, account: u32) -> SessionSlot {
         let owner = self.live.get(&id).map(|order| order.session);
         owner.unwrap_or_else(|| self.session(account))

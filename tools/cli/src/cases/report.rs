@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: verdicts -> counts, failures, a table.
 //! Invariants: every case is counted once.
-//! Not here: who decides (run.rs).
+//! Not here: running cases (run.rs).
 
 use super::conventions;
 use super::needs::SUPPORTED;

@@ -27,9 +27,9 @@ pub(super) enum Verdict {
     Skipped(String),
 }
 
-/// Runs a case under the conventions that were chosen; else under Gavel's, and then, if its
-/// expectation depends on one, under each other until it agrees. One that needs what nobody heard
-/// of may agree all the same; if it does not, or says what cannot be read, that is no failure.
+/// Runs a case under the chosen conventions. With none chosen it tries Gavel's defaults and then,
+/// if the case depends on a convention, each alternative. A case that needs an unknown feature may
+/// pass, but never counts as failed.
 pub(super) fn judge(case: &Case, chosen: Option<Conventions>) -> Verdict {
     let unknown = case.needs.iter().find(|need| !needs::is_known(need));
     let tried = chosen.map_or_else(|| to_try(case), |one| vec![one]);

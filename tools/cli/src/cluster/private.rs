@@ -52,7 +52,7 @@ pub struct PrivateCluster {
     hosts: Option<Hosts>,
     timing: ClusterTiming,
     dir: PathBuf,
-    /// Holds everything if nobody asked for it elsewhere.
+    /// The temporary directory, unless the user named one.
     _scratch: Option<tempfile::TempDir>,
 }
 
@@ -226,7 +226,7 @@ impl PrivateCluster {
         self.node(addr)?.signal(name)
     }
 
-    /// Cuts the node that serves clients at this address off from these networks, and tells nobody.
+    /// Silently disconnects the node with this order address from these networks.
     ///
     /// # Errors
     /// If it has no host of its own, or the system refuses.
@@ -250,7 +250,7 @@ impl PrivateCluster {
         Ok((self.hosts.as_ref().context("all nodes are on one host")?, id))
     }
 
-    /// A node that ended although nobody killed it, and how.
+    /// Describes a node that exited unexpectedly, if any did.
     ///
     /// # Errors
     /// If the system does not say.
@@ -263,7 +263,7 @@ impl PrivateCluster {
         Ok(None)
     }
 
-    /// Starts a node again that was killed by somebody else; says which.
+    /// Restarts a node that was killed from outside, and returns a message about it.
     ///
     /// # Errors
     /// If one ended by itself, or cannot be started.

@@ -90,7 +90,7 @@ impl<'a> Printer<'a> {
         self.printed += 1;
     }
 
-    /// Whoever reads may have seen enough.
+    /// Flushes the output; a closed pipe is not an error.
     fn close(mut self) -> Result<()> {
         match self.failed.take().map_or_else(|| self.out.flush(), Err) {
             Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),

@@ -78,7 +78,7 @@ pub(crate) fn settings(config: Option<&Path>) -> Result<Settings> {
     Settings::parse(&name, &text).map_err(|error| anyhow::anyhow!("{error}"))
 }
 
-/// Nobody listens.
+/// An outbox that discards reports.
 struct Silence;
 
 impl Outbox for Silence {

@@ -1,5 +1,5 @@
-//! The uninterrupted run: the same messages, in the order in which the engine answered them,
-//! applied by a machine in this process that nobody kills.
+//! The uninterrupted run: an in-process machine applies the same messages in the order in which the
+//! engine answered them.
 //!
 //! Inputs -> outputs: every session's answered messages -> each session's report digest, and the
 //! book digest.

@@ -31,7 +31,7 @@ pub struct Tally {
     pub orders: u64,
     /// X and M lines with exactly their fills.
     pub fills_ok: u64,
-    /// X and M lines without, N and R lines that traded, and fills of nobody.
+    /// X and M lines with wrong fills, N and R lines that traded, and unexpected fills.
     pub fills_bad: u64,
     /// B lines with exactly their book.
     pub book_ok: u64,

@@ -58,7 +58,7 @@ impl Nodes {
         }
     }
 
-    /// How one ended that nobody killed, if one did.
+    /// Describes a node that exited unexpectedly, if any did.
     ///
     /// # Errors
     /// If the system does not say.

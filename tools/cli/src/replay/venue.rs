@@ -1,9 +1,8 @@
 //! A venue, as far as a recorded day depends on it: its configuration, and its book.
 //!
 //! Inputs -> outputs: a configuration file -> one for a private node that replays a day.
-//! Invariants: how orders match, and how much there is room for, is the venue's. Who may connect,
-//! how often somebody may send, and when trading begins and ends is left out: a replay is one
-//! session without a key, as fast as it can be, at any hour.
+//! Invariants: the venue's matching rules and limits apply. Keys, throttles and trading hours are
+//! left out: a replay is one session without a key, at full speed, at any hour.
 //! Not here: what the venue refuses all the same (refusal.rs).
 
 use crate::outcome;
@@ -55,7 +54,7 @@ fn for_a_replay(text: &str) -> Result<String> {
     Ok(toml::to_string(&venue)?)
 }
 
-/// True if nobody has an order in the symbol's book that can be seen.
+/// True if the symbol's book shows no orders.
 ///
 /// # Errors
 /// If the node does not answer.

@@ -73,7 +73,7 @@ fn read(text: &str, marks: Marks, is_whole: bool) -> Result<Cow<'_, str>> {
         None => ("", text.strip_prefix('+').unwrap_or(text)),
     };
     let (exponent, (groups, decimals)) = match rest.split_once(['e', 'E']) {
-        // Nobody groups digits before an exponent.
+        // Scientific notation has no digit grouping.
         Some((mantissa, exponent)) => (
             exponent.parse::<i32>().with_context(none)?,
             mantissa.split_once(['.', ',']).unwrap_or((mantissa, "")),

@@ -52,7 +52,7 @@ impl Source {
         &self.name
     }
 
-    /// The text from its beginning. Whoever read it before reads no more.
+    /// Reads the text from its beginning. Earlier readers must not be used again.
     ///
     /// # Errors
     /// If it cannot be read, or is no text.
@@ -67,7 +67,7 @@ impl Source {
     }
 }
 
-/// What comes through a pipe, in a file that nobody else sees.
+/// Copies a pipe into an unnamed temporary file.
 fn keep(pipe: File, name: &str, bytes_max: u64) -> Result<File> {
     let mut kept = tempfile::tempfile().context("no temporary file can be made (TMPDIR)")?;
     let copied = std::io::copy(&mut pipe.take(bytes_max + 1), &mut kept);

@@ -5,7 +5,7 @@
 //! line `sep=` in which a spreadsheet names its separator. Empty fields at the end of a row do not
 //! count.
 //! Limits: [`FIELDS_MAX`].
-//! Not here: which rows are titles (who reads them knows).
+//! Not here: recognising title rows (the caller).
 
 use super::{LINE_BYTES_MAX, Lines, Marks, is_like_number, shown};
 use anyhow::{Result, bail};

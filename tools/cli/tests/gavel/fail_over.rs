@@ -27,7 +27,7 @@ fn submit(client: &mut Client, id: u64) {
     client.submit(&order.into()).unwrap();
 }
 
-/// SAFETY 8, 18: each order is accepted once, by whoever leads.
+/// SAFETY 8, 18: each order is accepted exactly once across leader changes.
 #[test]
 fn a_client_that_knows_one_node_finds_every_primary() {
     let dir = place();

@@ -59,7 +59,7 @@ fn newest(dir: &Path, data: &Path) -> Option<Value> {
     report["snapshots"].get(0).filter(|_| status == 0).cloned()
 }
 
-/// SAFETY 15: an emptied node is somebody else, and becomes a voter again when it has everything.
+/// SAFETY 15: a wiped node has a new identity, and votes again once it has caught up.
 #[test]
 fn a_node_whose_directory_is_gone_comes_back_with_the_same_book() {
     let dir = place();

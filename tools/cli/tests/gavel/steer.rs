@@ -1,4 +1,4 @@
-//! `gavel steer` against real nodes: what is done, what is refused, and nobody there.
+//! `gavel steer` against real nodes: accepted requests, refused requests, and no node.
 
 use crate::{gavel, gavel_json, place};
 use serde_json::Value;
@@ -107,7 +107,7 @@ fn only_a_key_with_the_role_admin_steers() {
 #[test]
 fn nobody_there_is_said_with_a_way_out() {
     let dir = place();
-    // A port that nobody has: it was free a moment ago, and its listener is gone.
+    // A closed port: its listener is dropped at once.
     let addr = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let args = ["steer", "--connect", &addr.to_string(), "--timeout-ms", "200"];
     let kill = ["kill", "--venue", "suspend"];

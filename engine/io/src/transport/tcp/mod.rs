@@ -22,7 +22,7 @@ use std::net::SocketAddr;
 /// A transport that could not be made.
 #[derive(Debug, thiserror::Error)]
 pub enum ListenFault {
-    /// Somebody else listens there.
+    /// Another process listens on the address.
     #[error(
         "{address} is taken by another process (see `ss -ltnp 'sport = :{}'`); stop it, or change \
          the listen address", .address.port()

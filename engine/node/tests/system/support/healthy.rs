@@ -75,7 +75,7 @@ fn trade(node: u32, address: SocketAddr, answered: &Sender<Duration>, stop: &Ato
             );
         }
         number += 2;
-        // Whoever counts may be gone.
+        // The receiver may be gone.
         let _ = answered.send(took);
     }
     client.end();

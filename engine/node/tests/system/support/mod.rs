@@ -22,8 +22,7 @@ use std::time::Duration;
 /// Longest wait for anything.
 pub(crate) const WITHIN: Duration = Duration::from_secs(20);
 
-/// Between two looks at what a test waits for: a node has a use for the CPU, its shadow most of
-/// all, which steps back for everybody.
+/// The pause between two polls. It leaves the CPU to the node, whose shadow has low priority.
 pub(crate) fn rest() {
     std::thread::park_timeout(Duration::from_millis(1));
 }

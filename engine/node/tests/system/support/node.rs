@@ -24,7 +24,7 @@ pub(crate) struct Config {
     pub(crate) snapshot_every: u64,
     /// Room for stored reports; 0 for none.
     pub(crate) store_mib: u32,
-    /// Who reads and who writes are on two threads, not on one.
+    /// Gateway and egress run on separate threads.
     pub(crate) split: bool,
 }
 

@@ -1,4 +1,4 @@
-//! Who hears what from a node that does not lead.
+//! How a node that does not lead answers clients.
 
 use super::HEARSAY_NS;
 use crate::testing::{Heard, MemberRig, orders};
@@ -114,7 +114,7 @@ fn who_comes_to_a_standby_is_sent_on_if_it_knows_the_word() {
     assert_eq!(rig.net.heard(conn), [TERMINATED]);
 }
 
-/// It says first who it is, and that takes a challenge.
+/// The client must sign a challenge before it can be redirected.
 #[test]
 fn a_client_with_a_key_is_sent_on_as_well() {
     let mut rig = MemberRig::guarded();

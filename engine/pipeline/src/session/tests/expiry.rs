@@ -1,5 +1,5 @@
-//! What becomes due inside the machine: it ends by a Tick that is asked for, and by every record,
-//! whoever handles it; whatever room there is.
+//! The inner machine's timers fire on a requested Tick and on every other record, with any outbox
+//! size.
 
 use super::*;
 use gavel_contract::Machine;

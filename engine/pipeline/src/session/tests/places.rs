@@ -1,4 +1,4 @@
-//! Who is given a place when all are taken, and who gives way.
+//! Eviction and reserved slots when all session slots are taken.
 
 use super::*;
 use gavel_types::{Regime, RulesVersion};

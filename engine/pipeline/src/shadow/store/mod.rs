@@ -181,7 +181,7 @@ impl ReportStore {
         self.files.iter().map(|file| file.bytes).sum()
     }
 
-    /// A session takes the slot: what an earlier one of that slot was told is nobody's now.
+    /// Gives the slot to a new session, and forgets the previous session's reports.
     pub(crate) fn begin(&mut self, slot: SessionSlot, uuid: SessionUuid) {
         self.go_on(slot.0 as usize, uuid, ReportNo(1));
     }

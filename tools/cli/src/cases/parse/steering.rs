@@ -178,7 +178,7 @@ fn action(words: &mut Words<'_>) -> Result<KillAction> {
     })
 }
 
-/// An account, its session, the symbol or, if nothing is said, everybody.
+/// The scope of a kill switch: an account, its session, the symbol or, by default, the venue.
 fn killing(words: &mut Words<'_>) -> Result<Killing> {
     Ok(match party(words)? {
         Some(party) => Killing::Party(party),

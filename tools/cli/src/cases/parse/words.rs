@@ -1,7 +1,7 @@
 //! The words of one line.
 //!
 //! Inputs -> outputs: a line -> its words, one by one, and those with a name by it.
-//! Invariants: a word that nobody asked for is refused, once more has been asked for.
+//! Invariants: a word that the parser did not consume is an error.
 
 use super::command::CaseSide;
 use anyhow::{Context, Result, anyhow, bail};
