@@ -91,6 +91,15 @@ pub fn make_key(path: &Path) -> io::Result<[u8; 32]> {
     Ok(public_key)
 }
 
+/// True if a secret's file of this mode is open to other users. systemd hands a credential over
+/// with an access list, whose mask shows as the group's read bit.
+#[must_use]
+pub fn is_exposed(file: &Path, mode: u32) -> bool {
+    let credentials = std::env::var_os("CREDENTIALS_DIRECTORY");
+    let is_credential = credentials.is_some_and(|folder| file.parent() == Some(Path::new(&folder)));
+    mode & if is_credential { 0o037 } else { 0o077 } != 0
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -12,10 +12,11 @@ use crate::prepare::{in_the_way, read_keys};
 use crate::ready::ReadyFile;
 use crate::signals::{Signal, Signals};
 use crate::store::{Silenced, silenced};
+use crate::supervisor::Supervisor;
 use crate::trace::Trace;
 use crate::watch::Watch;
 use crate::{
-    alone, authenticator, background, control, exit, fits, say, tile, tuned, voice, written_under,
+    alone, authenticator, background, control, events, exit, fits, say, tile, tuned, written_under,
 };
 use gavel_book::Book;
 use gavel_config::{DurableMode, Host, HotAlloc};
@@ -90,12 +91,13 @@ pub(crate) type Node = Assembly<
 pub fn serve(start: Start) -> Result<(), Failure> {
     // Signals are taken before anything else, so that none is lost while recovering.
     let signals = Signals::take().map_err(no_thread)?;
+    let supervisor = Supervisor::start().map_err(no_thread)?;
     let began = Instant::now();
     let settings = &start.settings;
     say::opening(&start);
     let verdict = fits::look(&start);
     for warning in &verdict.warnings {
-        say::complain!("gaveld: {warning}");
+        say::event!(HostLimit, "{warning}");
     }
     if let Some(refusal) = verdict.refusal.or_else(|| tuned::look(&start)) {
         return Err(Failure::new(exit::USAGE, refusal));
@@ -109,6 +111,7 @@ pub fn serve(start: Start) -> Result<(), Failure> {
         .map_err(|error| Failure::new(exit::USAGE, error))?;
     let incarnation =
         directory.next_incarnation().map_err(|fault| Failure::new(exit::DIRECTORY, fault))?;
+    events::record_in(&settings.data_dir);
     let store = directory
         .store(&store_options(&start))
         .map_err(|fault| Failure::new(exit::DIRECTORY, fault))?;
@@ -158,16 +161,17 @@ pub fn serve(start: Start) -> Result<(), Failure> {
     let locking = Instant::now();
     let locked = memory::lock_all();
     let locking = locking.elapsed();
-    say::recovered(&start, &node.handles);
-    say::memory(&start, &node.handles.memory, &locked);
+    say::recovered(&node.handles);
+    say::memory(&node.handles.memory, &locked);
     let times = say::Times { whole: began.elapsed(), opening: opened, locking };
     say::serving(&start, address, &mode, &node.handles.restart.times, &times);
     hot_alloc::set_mode(match settings.hot_alloc {
         HotAlloc::Count => hot_alloc::HotMode::Count,
         HotAlloc::Abort => hot_alloc::HotMode::Abort,
     });
-    let watch = Watch::new(&node.handles, full_disk, start.quiet);
-    let ended = run(&start, (node, member), &clock, &signals, watch, (&ready, address));
+    let watch = Watch::new(&node.handles, full_disk);
+    let ended =
+        run(&start, (node, member), &clock, (&signals, supervisor), watch, (&ready, address));
     ready.remove();
     ended
 }
@@ -243,12 +247,13 @@ impl<S: LogStore> Agent for FailStop<S> {
 fn fail_stop(fault: &StoreFault, ready: &ReadyFile) -> ! {
     hot_alloc::mark_cold();
     ready.remove();
-    say::complain!(
-        "gaveld: {fault}. A failed write of the log is never retried: what it covered may or may not \
+    say::event!(
+        WriteFailed,
+        "{fault}. A failed write of the log is never retried: what it covered may or may not \
          be on the disk. The node ends here; what was acknowledged is durable. Check the disk, then \
          start again: recovery decides what stands."
     );
-    voice::finish();
+    events::finish();
     std::process::exit(i32::from(exit::STORAGE));
 }
 
@@ -256,7 +261,7 @@ fn run(
     start: &Start,
     (node, member): (Node, Option<Member>),
     clock: &SystemClock,
-    signals: &Signals,
+    (signals, mut supervisor): (&Signals, Supervisor),
     mut watch: Watch,
     (ready, address): (&Arc<ReadyFile>, SocketAddr),
 ) -> Result<(), Failure> {
@@ -298,11 +303,13 @@ fn run(
     // Whoever reads that it is ready may ask it how it is.
     control.iter().for_each(|control| hear_operators(start, control));
     ready.publish(address).map_err(|error| Failure::new(exit::USAGE, error))?;
+    supervisor.ready(address);
     background::start(shadow, clock.clone(), Arc::clone(&stop)).map_err(no_thread)?;
     if let Some(supplier) = supplier {
         background::start(supplier, clock.clone(), Arc::clone(&stop)).map_err(no_thread)?;
     }
     let mut look = |handles: &mut Handles| {
+        supervisor.feed(&tiles);
         watch.look(handles, clock.now());
         must_restart.as_ref().is_some_and(|must| must.read().index.0 > 0)
     };
@@ -310,20 +317,18 @@ fn run(
     ready.remove();
     if ending == Ending::Anew {
         say::begins_anew(must_restart.as_ref());
-        voice::finish();
-        return Err(member::begin_anew(held));
+        events::finish();
+        return Err(member::begin_anew(held, &start.cpus));
     }
-    say::stopping(start);
+    supervisor.stopping();
+    say::stopping();
     if let Some(control) = control {
         control.step_down();
     }
     handles.stop.set(true);
-    let deadline = Instant::now() + STOP_GRACE;
-    while Instant::now() < deadline && signals.wait(Watch::EVERY) != Some(Signal::Stop) {}
+    wait_for_clients(signals);
     stop.store(true, Ordering::Release);
-    for tile in tiles {
-        tile.join();
-    }
+    tiles.into_iter().for_each(tile::Running::join);
     if let Some(thread) = authenticator {
         thread.join();
     }
@@ -332,16 +337,23 @@ fn run(
             Failure::new(exit::USAGE, format!("{}: the trace: {error}", path.display()))
         })?;
     }
-    say::stopped(start, &handles, hot_alloc::counted());
+    say::stopped(&handles, hot_alloc::counted());
     Ok(())
+}
+
+/// Gives clients time to receive their last reports; a second signal cuts it short.
+fn wait_for_clients(signals: &Signals) {
+    let deadline = Instant::now() + STOP_GRACE;
+    while Instant::now() < deadline && signals.wait(Watch::EVERY) != Some(Signal::Stop) {}
 }
 
 /// Opens the control socket of a cluster's member. The node serves without it, too.
 fn hear_operators(start: &Start, control: &Arc<control::Replicator>) {
     let data = &start.settings.data_dir;
     if let Err(error) = control::serve(data, Arc::clone(control)) {
-        say::complain!(
-            "gaveld: no control socket in {}: {error}. The node serves; `gavel cluster` cannot speak \
+        say::event!(
+            HostLimit,
+            "no control socket in {}: {error}. The node serves; `gavel cluster` cannot speak \
              to it",
             data.display()
         );
@@ -391,15 +403,16 @@ fn serve_on(
 /// Reads the file of keys again. With a file that is wrong the keys stay as they were.
 fn read_again(start: &Start, authenticator: Option<&authenticator::Running>) {
     let (Some(path), Some(authenticator)) = (&start.settings.keys, authenticator) else {
-        return say::nothing_read_again(start);
+        return say::nothing_read_again();
     };
     match read_keys(path) {
         Ok(keys) => {
-            say::keys_read_again(start, path, keys.len());
+            say::keys_read_again(path, keys.len());
             authenticator.know(keys);
         }
-        Err(error) => say::complain!(
-            "gaveld: {error} The keys that were read before stay in force: mend the file, and send \
+        Err(error) => say::event!(
+            ReloadFailed,
+            "{error} The keys that were read before stay in force: mend the file, and send \
              HUP again"
         ),
     }

@@ -1,9 +1,10 @@
 //! The command line of a node.
 
+use crate::events::LogFormat;
 use crate::prepare::{flag_path, prepare};
 use crate::ready::ReadyFile;
-use crate::{boot, exit, say, voice};
-use clap::Parser;
+use crate::{boot, events, exit, say, supervisor};
+use clap::{CommandFactory, Parser};
 use gavel_config::{ConfigError, DEFAULT_TOML, Settings, TOPOLOGIES, Topology, key_entry};
 use gavel_contract::SessionKey;
 use gavel_io::credentials;
@@ -42,6 +43,9 @@ pub(crate) struct Args {
     /// Refuse to start on a host that is not tuned (`gavel-tune check`).
     #[arg(long)]
     pub(crate) require_tuning: bool,
+    /// How events are printed.
+    #[arg(long, value_enum, value_name = "FORMAT", default_value_t)]
+    log_format: LogFormat,
     /// Check configuration and topology, say so, and end.
     #[arg(long)]
     check: bool,
@@ -77,6 +81,8 @@ pub struct Start {
     pub keys: Vec<SessionKey>,
     /// The checked topology.
     pub topology: Topology,
+    /// The CPUs that the process was started with.
+    pub cpus: Vec<usize>,
     /// Where to write the address when serving.
     pub ready_file: Option<PathBuf>,
     /// Where to write the times of duty cycles, if they are taken.
@@ -87,6 +93,12 @@ pub struct Start {
     pub require_tuning: bool,
     /// What an operator should know of the paths that he wrote.
     pub notes: Vec<String>,
+}
+
+/// The command line, for manual pages and completions.
+#[must_use]
+pub fn command() -> clap::Command {
+    Args::command()
 }
 
 /// Runs a node as the command line says; returns when it has stopped.
@@ -116,13 +128,16 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
             Err(error) => refuse(&error),
         }
     } else {
+        events::begin(args.log_format, args.quiet);
         serve(args)
     };
+    events::finish();
     ExitCode::from(code)
 }
 
 fn refuse(error: &ConfigError) -> u8 {
-    say::complain!("gaveld: {error}");
+    say::event!(Failed, "{error}");
+    supervisor::failed(&error.to_string());
     exit::USAGE
 }
 
@@ -143,16 +158,14 @@ fn serve(mut args: Args) -> u8 {
         Ok(start) => start,
         Err(error) => return refuse(&error),
     };
-    voice::begin();
-    let code = match boot::serve(start) {
+    match boot::serve(start) {
         Ok(()) => exit::OK,
         Err(failure) => {
-            say::complain!("gaveld: {}", failure.what);
+            say::event!(Failed, "{}", failure.what);
+            supervisor::failed(&failure.what);
             failure.code
         }
-    };
-    voice::finish();
-    code
+    }
 }
 
 fn address(text: &str) -> Result<SocketAddr, String> {
@@ -167,7 +180,7 @@ fn address(text: &str) -> Result<SocketAddr, String> {
 fn print(text: &str) -> u8 {
     match written(text) {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => {
-            say::complain!("gaveld: standard output cannot be written: {error}");
+            say::event!(Failed, "standard output cannot be written: {error}");
             exit::USAGE
         }
         _ => exit::OK,
@@ -194,7 +207,7 @@ fn make_key(written_path: &Path) -> u8 {
                 ErrorKind::NotFound => "Make its folder first",
                 _ => "Name a file that this user may write",
             };
-            say::complain!("gaveld: {}: no key is made: {error}. {fix}.", path.display());
+            say::event!(Failed, "{}: no key is made: {error}. {fix}.", path.display());
             return exit::USAGE;
         }
     };
@@ -207,7 +220,7 @@ fn make_key(written_path: &Path) -> u8 {
     if let Err(error) = written(&entry) {
         // Without its entry a secret is of no use, and the next try would find the file there.
         let _ = std::fs::remove_file(&path);
-        say::complain!("gaveld: the key's entry cannot be printed: {error}. No key is made.");
+        say::event!(Failed, "the key's entry cannot be printed: {error}. No key is made.");
         return exit::USAGE;
     }
     exit::OK

@@ -16,8 +16,8 @@ use gavel_io::confines::{Bound, Confines, MemoryBound};
 const OTHER_BYTES: u64 = 32 << 20;
 /// Addresses that are taken and never used: stacks, arenas, the ends of huge pages (bytes).
 const UNUSED_BYTES: u64 = 256 << 20;
-/// Threads beside the tiles: shadow, authenticator, the reader of a start, writers of the log.
-const OTHER_THREADS: u64 = 4;
+/// Threads beside the tiles: shadow, authenticator, read-ahead, log writer, flight recorder.
+const OTHER_THREADS: u64 = 5;
 /// A book is measured at this part of its size.
 const PART: u32 = 64;
 

@@ -171,6 +171,9 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
             keys
         }
     };
+    if let Some(cluster) = &mut settings.cluster {
+        cluster.key = whole(&key("cluster.key").path(&cluster.key, &mut notes)?);
+    }
     let asked = match &args.topology {
         Some(_) => Asked::flag("--topology"),
         None => key("node.topology"),
@@ -189,7 +192,19 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
         None => None,
     };
     let Args { ready_file, quiet, require_tuning, .. } = args;
-    Ok(Start { settings, text, keys, topology, ready_file, trace, quiet, require_tuning, notes })
+    let cpus = gavel_io::cpu::allowed_cpus();
+    Ok(Start {
+        settings,
+        text,
+        keys,
+        topology,
+        cpus,
+        ready_file,
+        trace,
+        quiet,
+        require_tuning,
+        notes,
+    })
 }
 
 fn topology(

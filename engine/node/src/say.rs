@@ -1,6 +1,7 @@
 //! What a node says on its terminal: what it is doing, and what to type next.
 
 use crate::cli::Start;
+use crate::events::{self, Kind};
 use crate::set_back::ClockWarning;
 use gavel_config::Idle;
 use gavel_contract::MemoryLine;
@@ -13,16 +14,19 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
-/// Says a line on standard output.
+/// Logs a step of a start or a stop: on standard output, as text.
 macro_rules! tell {
-    ($($words:tt)*) => { $crate::voice::say($crate::voice::To::Out, format!($($words)*)) };
+    ($kind:ident, $($words:tt)*) => { events::announce(Kind::$kind, &format!($($words)*)) };
+    ($($words:tt)*) => { tell!(Startup, $($words)*) };
 }
 
-/// Says a line on standard error.
-macro_rules! complain {
-    ($($words:tt)*) => { $crate::voice::say($crate::voice::To::Err, format!($($words)*)) };
+/// Logs an event of a [`Kind`].
+macro_rules! event {
+    ($kind:ident, $($words:tt)*) => {
+        $crate::events::emit($crate::events::Kind::$kind, &format!($($words)*))
+    };
 }
-pub(crate) use complain;
+pub(crate) use event;
 
 /// How the log is made durable, as the store chose it.
 pub(crate) struct Mode {
@@ -35,15 +39,12 @@ pub(crate) struct Mode {
 /// How paths were understood, where they can be read in two ways.
 pub(crate) fn notes(start: &Start) {
     for note in &start.notes {
-        complain!("gaveld: {note}");
+        event!(PathAmbiguous, "{note}");
     }
 }
 
 pub(crate) fn opening(start: &Start) {
     notes(start);
-    if start.quiet {
-        return;
-    }
     let settings = &start.settings;
     tell!("Gavel {}: one durable node", env!("CARGO_PKG_VERSION"));
     let directory = &settings.data_dir;
@@ -73,25 +74,24 @@ pub(crate) fn not_tuned(wrong: &[String]) {
     }
 }
 
-pub(crate) fn recovered(start: &Start, handles: &Handles) {
+pub(crate) fn recovered(handles: &Handles) {
     // That a snapshot is damaged is said even by a quiet node.
     for passed in &handles.restart.passed_over {
-        complain!(
-            "gaveld: {passed}. An older one is used, or the whole log: nothing is lost. Keep the \
+        event!(
+            SnapshotDamaged,
+            "{passed}. An older one is used, or the whole log: nothing is lost. Keep the \
              file if you want to know why; the next snapshot takes its place"
         );
     }
     if let Some(segment) = handles.recovered.unprepared {
-        complain!(
-            "gaveld: segment {} of the log had a wrong length. The log ends before it, and nothing \
+        event!(
+            SegmentRemoved,
+            "segment {} of the log had a wrong length. The log ends before it, and nothing \
              was in it: it was removed, and will be made again",
             segment.0
         );
     }
     day_orders(&handles.day_orders);
-    if start.quiet {
-        return;
-    }
     let (restart, recovered) = (&handles.restart, &handles.recovered);
     let last = recovered.last.index;
     let cut = recovered.cut.as_ref().map_or_else(String::new, |cut| format!("; {cut}"));
@@ -118,18 +118,16 @@ fn day_orders(left: &[(SymbolId, u64)]) {
         0 => String::new(),
         more => format!(" and {more} more"),
     };
-    complain!(
-        "gaveld: Day orders of earlier days that are live: {orders}, in symbols {named}{more}. \
+    event!(
+        DayOrdersLeft,
+        "Day orders of earlier days that are live: {orders}, in symbols {named}{more}. \
          Without trading hours no day ends by itself. End them with `gavel steer phase --symbol \
          {first} closed`, and open the symbol again with `gavel steer phase --symbol {first} \
          continuous`; or write [[hours]] into the configuration"
     );
 }
 
-pub(crate) fn memory(start: &Start, lines: &[MemoryLine], locked: &Result<(), MemoryFault>) {
-    if start.quiet {
-        return;
-    }
+pub(crate) fn memory(lines: &[MemoryLine], locked: &Result<(), MemoryFault>) {
     let mib = |bytes: usize| bytes as f64 / f64::from(1 << 20);
     let total: usize = lines.iter().map(|line| line.bytes).sum();
     tell!("  memory      {:.1} MiB, what is hot of it taken now", mib(total));
@@ -158,17 +156,16 @@ pub(crate) fn serving(
     // That orders can be lost is said even by a quiet node.
     match &mode.keeps {
         Keeps::All => {}
-        Keeps::UntilCrash(why) => complain!(
-            "gaveld: NOT DURABLE when this host loses power: {why}. Orders that were acknowledged \
+        Keeps::UntilCrash(why) => event!(
+            NotDurable,
+            "NOT DURABLE when this host loses power: {why}. Orders that were acknowledged \
              last may be lost then"
         ),
-        Keeps::UntilRestart(why) => complain!(
-            "gaveld: NOT DURABLE: {why}. Every order is lost at the next restart of this host; give \
+        Keeps::UntilRestart(why) => event!(
+            NotDurable,
+            "NOT DURABLE: {why}. Every order is lost at the next restart of this host; give \
              the node a directory on a disk (--data)"
         ),
-    }
-    if start.quiet {
-        return;
     }
     let ms = |nanos: Nanos| nanos.0 as f64 / 1e6;
     tell!(
@@ -196,7 +193,10 @@ pub(crate) fn serving(
             tell!("  acknowledges when written here (rule: local), which is not durable: see above")
         }
     }
-    tell!("Serving orders on {address}. Ctrl-C stops.");
+    if events::is_json() {
+        return tell!(Serving, "Serving orders on {address}.");
+    }
+    tell!(Serving, "Serving orders on {address}. Ctrl-C stops.");
     tell!("Next, from another terminal:");
     tell!(
         "  cargo xtask demo                                     a flow of orders, a crash, a report"
@@ -205,29 +205,32 @@ pub(crate) fn serving(
 }
 
 /// What the shadow has to say. What may ask for an operator's hand is said even by a quiet node.
-pub(crate) fn shadow(news: &ShadowNews, quiet: bool) {
+pub(crate) fn shadow(news: &ShadowNews) {
     let mib = |bytes: u64| bytes as f64 / f64::from(1 << 20);
     match news {
-        ShadowNews::Snapshot { .. } | ShadowNews::AlreadyThere { .. } if quiet => {}
-        ShadowNews::Snapshot { index, raw_bytes, file_bytes } => complain!(
-            "gaveld: snapshot of record {index}: {:.1} MiB, {:.1} MiB on the disk",
+        ShadowNews::Snapshot { index, raw_bytes, file_bytes } => event!(
+            Snapshot,
+            "snapshot of record {index}: {:.1} MiB, {:.1} MiB on the disk",
             mib(*raw_bytes),
             mib(*file_bytes)
         ),
         ShadowNews::AlreadyThere { index } => {
-            complain!("gaveld: the newest snapshot, of record {index}, is as new as can be");
+            event!(Snapshot, "the newest snapshot, of record {index}, is as new as can be");
         }
-        ShadowNews::GaveUp { index, why, retry_ms } => complain!(
-            "gaveld: no snapshot of record {index}: {why}. Orders go on; the log is kept. It is \
+        ShadowNews::GaveUp { index, why, retry_ms } => event!(
+            SnapshotFailed,
+            "no snapshot of record {index}: {why}. Orders go on; the log is kept. It is \
              tried again in {retry_ms} ms"
         ),
-        ShadowNews::ReportsLost { sessions, why } => complain!(
-            "gaveld: stored reports of {sessions} sessions are lost: {why}. Clients that ask for \
+        ShadowNews::ReportsLost { sessions, why } => event!(
+            ReportsLost,
+            "stored reports of {sessions} sessions are lost: {why}. Clients that ask for \
              them are told the oldest that there are; orders go on"
         ),
-        ShadowNews::Litter { what } => complain!("gaveld: beside the log: {what}"),
-        ShadowNews::Stopped { why } => complain!(
-            "gaveld: SNAPSHOTS STOPPED: {why}. Orders go on; the log grows, and no stored reports \
+        ShadowNews::Litter { what } => event!(CleanupFailed, "beside the log: {what}"),
+        ShadowNews::Stopped { why } => event!(
+            SnapshotsStopped,
+            "SNAPSHOTS STOPPED: {why}. Orders go on; the log grows, and no stored reports \
              are sent. Check the disk, then restart at a time of your choice"
         ),
     }
@@ -236,37 +239,37 @@ pub(crate) fn shadow(news: &ShadowNews, quiet: bool) {
 /// The clock was set back, or has caught up.
 pub(crate) fn clock(told: ClockWarning) {
     match told {
-        ClockWarning::Behind(by) => complain!(
-            "gaveld: THE CLOCK IS BEHIND the log by {by:.1?}: it was set back, or ran ahead before \
+        ClockWarning::Behind(by) => event!(
+            ClockBehind,
+            "THE CLOCK IS BEHIND the log by {by:.1?}: it was set back, or ran ahead before \
              this start. Orders go on; until it has caught up the log's time goes at half speed, and \
              cancel-on-disconnect comes late. Check what sets this clock"
         ),
-        ClockWarning::CaughtUp => complain!("gaveld: the clock has caught up with the log"),
+        ClockWarning::CaughtUp => event!(ClockCaughtUp, "the clock has caught up with the log"),
     }
 }
 
-pub(crate) fn keys_read_again(start: &Start, path: &Path, count: usize) {
-    if !start.quiet {
-        complain!(
-            "gaveld: {count} keys are read from {}. Sessions that are connected stay so; other \
-             changes of the configuration are read at the next start",
-            path.display()
-        );
-    }
+pub(crate) fn keys_read_again(path: &Path, count: usize) {
+    event!(
+        Reloaded,
+        "{count} keys are read from {}. Sessions that are connected stay so; other \
+         changes of the configuration are read at the next start",
+        path.display()
+    );
 }
 
-pub(crate) fn nothing_read_again(start: &Start) {
-    if !start.quiet {
-        complain!(
-            "gaveld: SIGHUP: the node goes on. Its configuration is read at the next start; SIGTERM \
-             stops it"
-        );
-    }
+pub(crate) fn nothing_read_again() {
+    event!(
+        Reloaded,
+        "SIGHUP: the node goes on. Its configuration is read at the next start; SIGTERM \
+         stops it"
+    );
 }
 
 pub(crate) fn no_pause() {
-    complain!(
-        "gaveld: Ctrl-Z does not halt a node that serves: orders go on. Ctrl-C stops it; to have the \
+    event!(
+        SignalIgnored,
+        "Ctrl-Z does not halt a node that serves: orders go on. Ctrl-C stops it; to have the \
          terminal for yourself, start it with & at the end"
     );
 }
@@ -275,27 +278,26 @@ pub(crate) fn no_pause() {
 pub(crate) fn begins_anew(cause: Option<&Watermark>) {
     if cause.is_some_and(|cause| cause.read().index.0 == RestartCause::Snapshot as u64) {
         tell!(
+            SnapshotReceived,
             "The other nodes have given up records that this one lacks: it goes on from a snapshot."
         );
         return;
     }
-    complain!(
-        "gaveld: another node leads, and its log lacks records that this one had executed: they are \
+    event!(
+        RolledBack,
+        "another node leads, and its log lacks records that this one had executed: they are \
          kept in `orphans`, and this node starts anew to follow"
     );
 }
 
-pub(crate) fn stopping(start: &Start) {
-    if !start.quiet {
-        tell!("Stopping: telling clients.");
-    }
+pub(crate) fn stopping() {
+    tell!(Stopping, "Stopping: telling clients.");
 }
 
-pub(crate) fn stopped(start: &Start, handles: &Handles, hot_allocations: u64) {
-    if !start.quiet {
-        tell!(
-            "Stopped. Durable up to record {}; {hot_allocations} allocations on hot threads.",
-            handles.durable.read().index
-        );
-    }
+pub(crate) fn stopped(handles: &Handles, hot_allocations: u64) {
+    tell!(
+        Stopped,
+        "Stopped. Durable up to record {}; {hot_allocations} allocations on hot threads.",
+        handles.durable.read().index
+    );
 }

@@ -8,7 +8,7 @@
 //! Not here: what is done about them (boot.rs).
 //! Source: signal(7); tty_ioctl(4), TOSTOP.
 
-use crate::{exit, voice};
+use crate::{events, exit, say};
 use gavel_io::signals;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGTSTP, SIGUSR1, SIGUSR2};
 use std::sync::Arc;
@@ -63,7 +63,8 @@ impl Signals {
                     _ => Signal::Stop,
                 };
                 if what == Signal::Stop && go_on(&seen, BROKEN_OFF) {
-                    voice::finish();
+                    say::event!(Stopped, "stopped before it served");
+                    events::finish();
                     std::process::exit(i32::from(exit::OK));
                 }
                 if tell.send(what).is_err() {

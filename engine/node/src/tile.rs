@@ -10,7 +10,7 @@ use gavel_config::{Idle, Tile, TileCpu};
 use gavel_contract::{Agent, Clock};
 use gavel_io::{cpu, hot_alloc};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
@@ -50,9 +50,16 @@ impl Idler {
 pub struct Running {
     pub name: String,
     handle: JoinHandle<()>,
+    progress: Arc<AtomicU32>,
 }
 
 impl Running {
+    /// Its rounds so far, as of its last look at the stop flag; the count wraps.
+    #[must_use]
+    pub fn rounds(&self) -> u32 {
+        self.progress.load(Ordering::Relaxed)
+    }
+
     /// Waits for its end.
     pub fn join(self) {
         if self.handle.join().is_err() {
@@ -88,6 +95,8 @@ pub fn start(
 ) -> std::io::Result<Running> {
     let (cpu, kind) = (tile.cpu, tile.idle);
     let builder = thread::Builder::new().name(format!("gavel-{}", tile.name));
+    let progress = Arc::new(AtomicU32::new(0));
+    let published = Arc::clone(&progress);
     let handle = builder.spawn(move || {
         let pinned = match cpu {
             TileCpu::Any => Ok(()),
@@ -100,13 +109,19 @@ pub fn start(
         }
         let _end = AbortOnPanic;
         hot_alloc::mark_hot();
-        run(&mut agents, &clock, kind, &stop);
+        run(&mut agents, &clock, kind, &stop, &published);
         hot_alloc::mark_cold();
     })?;
-    Ok(Running { name: tile.name.clone(), handle })
+    Ok(Running { name: tile.name.clone(), handle, progress })
 }
 
-fn run(agents: &mut [Box<dyn Agent + Send>], clock: &impl Clock, kind: Idle, stop: &AtomicBool) {
+fn run(
+    agents: &mut [Box<dyn Agent + Send>],
+    clock: &impl Clock,
+    kind: Idle,
+    stop: &AtomicBool,
+    progress: &AtomicU32,
+) {
     let mut idler = Idler { kind, rounds: 0 };
     let mut rounds = 0_u32;
     loop {
@@ -123,6 +138,9 @@ fn run(agents: &mut [Box<dyn Agent + Send>], clock: &impl Clock, kind: Idle, sto
         rounds = rounds.wrapping_add(1);
         let looks =
             rounds.is_multiple_of(ROUNDS_PER_STOP_CHECK) || idler.rounds > ROUNDS_BEFORE_PARK;
+        if looks {
+            progress.store(rounds, Ordering::Relaxed);
+        }
         if looks && stop.load(Ordering::Acquire) {
             return;
         }

@@ -16,17 +16,16 @@ pub(crate) struct Watch {
     why: String,
     stopped: Option<Instant>,
     clock: SetBack,
-    quiet: bool,
 }
 
 impl Watch {
     /// How often it looks.
     pub(crate) const EVERY: Duration = Duration::from_millis(100);
 
-    pub(crate) fn new(handles: &Handles, full_disk: Reader<NoRoom>, quiet: bool) -> Self {
+    pub(crate) fn new(handles: &Handles, full_disk: Reader<NoRoom>) -> Self {
         let intake = handles.intake.clone();
         let clock = SetBack::new(handles.recovered.last.time);
-        Self { intake, full_disk, why: String::new(), stopped: None, clock, quiet }
+        Self { intake, full_disk, why: String::new(), stopped: None, clock }
     }
 
     /// Says what changed since the last look. A full disk and a clock that was set back are said
@@ -36,7 +35,7 @@ impl Watch {
             say::clock(told);
         }
         while let Some(news) = handles.news.pop() {
-            say::shadow(&news, self.quiet);
+            say::shadow(&news);
         }
         while let Some(what) = self.full_disk.pop() {
             self.why = match what {
@@ -53,8 +52,9 @@ impl Watch {
         match (self.stopped, stopped) {
             (None, true) => {
                 self.stopped = Some(Instant::now());
-                say::complain!(
-                    "gaveld: INTAKE STOPPED: no room on the disk for more of the log. Nothing acknowledged is at risk; clients wait. Make room: intake resumes by \
+                say::event!(
+                    IntakeStopped,
+                    "INTAKE STOPPED: no room on the disk for more of the log. Nothing acknowledged is at risk; clients wait. Make room: intake resumes by \
                      itself. Durable up to record {}. The system says: {}",
                     handles.durable.read().index,
                     self.why
@@ -62,9 +62,7 @@ impl Watch {
             }
             (Some(since), false) => {
                 self.stopped = None;
-                if !self.quiet {
-                    say::complain!("gaveld: intake resumed after {:.1?}", since.elapsed());
-                }
+                say::event!(IntakeResumed, "intake resumed after {:.1?}", since.elapsed());
             }
             _ => {}
         }

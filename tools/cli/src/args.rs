@@ -5,6 +5,8 @@ use crate::cluster::ClusterVerb;
 use crate::demo::DemoArgs;
 use crate::drill::DrillVerb;
 use crate::journal::JournalVerb;
+use crate::manual::{CompletionsArgs, ManArgs};
+use crate::postmortem::PostmortemArgs;
 use crate::replay::ReplayArgs;
 use crate::snapshot::SnapshotVerb;
 use crate::steer::SteerArgs;
@@ -37,6 +39,12 @@ pub(crate) enum Verb {
     /// Inspect the snapshots of a node, running or not.
     #[command(subcommand)]
     Snapshot(SnapshotVerb),
+    /// Print a node's last events from its flight recorder, also after a crash.
+    Postmortem(PostmortemArgs),
+    /// Print a shell's completion script.
+    Completions(CompletionsArgs),
+    /// Write the manual pages of gavel, gaveld and gavel-tune.
+    Man(ManArgs),
     /// Steer the venue of a running node: symbols, phases, bands, limits of risk, kill switches.
     Steer(SteerArgs),
     /// Run a cluster on this machine, or make the key that a cluster's nodes share.
@@ -57,6 +65,8 @@ impl Verb {
             Self::Storm(args) => args.json,
             Self::Journal(verb) => verb.is_json(),
             Self::Snapshot(verb) => verb.is_json(),
+            Self::Postmortem(args) => args.json,
+            Self::Completions(_) | Self::Man(_) => false,
             Self::Steer(args) => args.json,
             Self::Cluster(verb) => verb.is_json(),
             Self::Drill(DrillVerb::Failover(args)) => args.json,

@@ -20,8 +20,10 @@ pub mod drill;
 mod hosts;
 pub mod journal;
 mod load;
+mod manual;
 mod outcome;
 mod pause;
+mod postmortem;
 pub mod private_node;
 mod progress;
 pub mod replay;
@@ -66,6 +68,9 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
         Verb::Storm(args) => storm::run(args),
         Verb::Journal(verb) => journal::run(verb),
         Verb::Snapshot(verb) => snapshot::run(verb),
+        Verb::Postmortem(args) => postmortem::run(args),
+        Verb::Completions(args) => manual::completions(args),
+        Verb::Man(args) => manual::pages(args),
         Verb::Steer(args) => steer::run(args),
         Verb::Cluster(verb) => cluster::run(verb),
         Verb::Drill(verb) => drill::run(verb),

@@ -1,7 +1,7 @@
 //! The command line.
 
 use crate::workspace::Workspace;
-use crate::{check, ci, doctor, fuzz, hosts, spec, test, tidy};
+use crate::{check, ci, doctor, fuzz, hosts, package, spec, test, tidy};
 use clap::builder::RangedU64ValueParser;
 use clap::{Args, CommandFactory, Parser, Subcommand};
 use std::process::ExitCode;
@@ -48,6 +48,8 @@ enum Command {
     /// Every test whose name begins with fuzz_ is one target; plain `cargo xtask test` runs each of
     /// them briefly.
     Fuzz(FuzzArgs),
+    /// Make a Debian package, a tar archive and their checksums.
+    Package(package::PackageArgs),
     /// Run whole nodes in virtual time under faults: hands over to `gavel-sim`.
     ///
     /// `cargo xtask sim --list` names the kinds of world and the bugs that can be planted.
@@ -132,6 +134,7 @@ fn run(command: Command) -> anyhow::Result<bool> {
         Command::Test(args) => test::run(&workspace, &args),
         Command::Fuzz(args) => fuzz::run(&workspace, &args),
         Command::Hosts(args) => hosts::run(&args),
+        Command::Package(args) => package::run(&workspace, &args),
         Command::Sim(args) => hand_over(&workspace, "gavel-sim", "gavel-sim", &[], &args.rest),
         Command::Demo(args) => hand_over(&workspace, "gavel-cli", "gavel", &["demo"], &args.rest),
         Command::Ci => ci::run(&workspace),

@@ -15,6 +15,7 @@ mod cli;
 mod doctor;
 mod fuzz;
 mod hosts;
+mod package;
 mod slowest;
 mod source;
 mod spec;

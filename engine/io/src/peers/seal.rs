@@ -77,7 +77,7 @@ impl ClusterKey {
         let path = file.display().to_string();
         let unreadable = |error| KeyFault::Unreadable { path: path.clone(), error };
         let mode = std::fs::metadata(file).map_err(unreadable)?.permissions().mode() & 0o777;
-        if mode & 0o077 != 0 {
+        if crate::credentials::is_exposed(file, mode) {
             return Err(KeyFault::Exposed { path, mode });
         }
         let text = std::fs::read_to_string(file).map_err(unreadable)?;

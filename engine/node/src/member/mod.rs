@@ -9,17 +9,17 @@ mod orphans;
 mod votes;
 
 use crate::boot::{Failure, MakeBook, Node, NodePorts};
-use crate::{control, exit, say, voice, written_under};
+use crate::{control, events, exit, say, written_under};
 use gavel_config::ClusterSettings;
 use gavel_contract::{Agent, LogReader, Now, Plan};
 use gavel_io::clock::{SystemClock, lease_clocks};
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
-use gavel_io::hot_alloc;
 use gavel_io::memory_holder::MemoryHolder;
 use gavel_io::peers::{ClusterKey, Configurations, PeerNet, PeerOptions};
 use gavel_io::signals;
 use gavel_io::storage::TailingReader;
+use gavel_io::{cpu, hot_alloc};
 use gavel_link::Watermark;
 use gavel_pipeline::{Given, Life, MemberRim, Supplier, Vouched, assemble_member};
 use gavel_raft::Incarnation;
@@ -107,8 +107,9 @@ pub(crate) fn assemble(
 fn hold_memory() -> Option<MemoryHolder> {
     let held = MemoryHolder::start();
     if let Err(error) = &held {
-        say::complain!(
-            "gaveld: no process beside this one ({error}): if the node is killed, its cluster notices \
+        say::event!(
+            HostLimit,
+            "no process beside this one ({error}): if the node is killed, its cluster notices \
              some tens of milliseconds later. Allow it more processes (ulimit -u, pids.max)"
         );
     }
@@ -132,8 +133,9 @@ fn peer_options(cluster: &ClusterSettings, key: ClusterKey, configuration: u64) 
 /// A member has other instruments or conventions: said at both.
 fn differs(node: NodeId, both: Configurations) {
     let Configurations { ours, theirs } = both;
-    say::complain!(
-        "gaveld: node {node} would match orders otherwise: the digest of its instruments and \
+    say::event!(
+        PeerRefused,
+        "node {node} would match orders otherwise: the digest of its instruments and \
          conventions is {theirs:016x}, and {ours:016x} here. The two do not speak to each other. \
          Give all nodes of the cluster the same [[symbol]] and [conventions] sections, and start again"
     );
@@ -187,8 +189,8 @@ impl Agent for FailStop {
         let work = self.0.duty_cycle(now);
         if let Some(fault) = self.0.fault() {
             hot_alloc::mark_cold();
-            say::complain!("gaveld: {}", words(fault));
-            voice::finish();
+            say::event!(ReplicationFailed, "{}", words(fault));
+            events::finish();
             std::process::exit(i32::from(exit::STORAGE));
         }
         work
@@ -210,13 +212,21 @@ fn words(fault: &ReplicatorFault) -> String {
 
 /// Starts this process anew, under its number: recovery is the only way to another state. Returns
 /// only if the system refuses.
-pub(crate) fn begin_anew(memory: Option<MemoryHolder>) -> Failure {
+pub(crate) fn begin_anew(memory: Option<MemoryHolder>, cpus: &[usize]) -> Failure {
     // What begins now needs it.
     drop(memory);
     signals::ignore_requests();
     let mut args = std::env::args_os();
     let name = args.next().unwrap_or_default();
-    let binary = std::env::current_exe().unwrap_or_else(|_| name.clone().into());
+    // exec keeps this thread's affinity, and the next start needs the tiles' CPUs too. If that is
+    // refused, it names the CPUs that it lacks.
+    let _ = cpu::confine_current(cpus);
+    let binary = match std::env::current_exe() {
+        Ok(path) if path.exists() => path,
+        // An upgrade has replaced the file. The version changes when the operator restarts the node.
+        Ok(_) => "/proc/self/exe".into(),
+        Err(_) => name.clone().into(),
+    };
     let error = Command::new(binary).arg0(name).args(args).exec();
     Failure::new(exit::RECOVERY, format!("the node cannot start itself anew: {error}"))
 }

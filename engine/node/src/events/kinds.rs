@@ -1,0 +1,97 @@
+//! The kinds of events. An id never changes: operators filter and alert on it.
+
+use serde::{Deserialize, Serialize};
+
+/// How urgent an event is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Level {
+    /// Normal operation; `--quiet` does not print it.
+    Info,
+    /// The node serves, and needs attention.
+    Warning,
+    /// The node, or a part of it, has stopped working.
+    Error,
+}
+
+impl Level {
+    /// Its name in JSON.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Info => "info",
+            Self::Warning => "warning",
+            Self::Error => "error",
+        }
+    }
+}
+
+macro_rules! kinds {
+    ($($kind:ident $id:literal $level:ident,)*) => {
+        /// What happened. docs/events.md explains each kind.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Kind {
+            $(#[doc = $id] $kind,)*
+        }
+
+        const KINDS: &[(&str, Level)] = &[$(($id, Level::$level),)*];
+    };
+}
+
+kinds! {
+    Starting "starting" Info,
+    Startup "startup" Info,
+    Serving "serving" Info,
+    Stopping "stopping" Info,
+    Stopped "stopped" Info,
+    Failed "failed" Error,
+    Panic "panic" Error,
+    Stalled "stalled" Error,
+    HostLimit "host_limit" Warning,
+    PathAmbiguous "path_ambiguous" Warning,
+    NotDurable "not_durable" Warning,
+    WriteFailed "write_failed" Error,
+    IntakeStopped "intake_stopped" Error,
+    IntakeResumed "intake_resumed" Info,
+    SegmentRemoved "segment_removed" Warning,
+    Snapshot "snapshot" Info,
+    SnapshotDamaged "snapshot_damaged" Warning,
+    SnapshotFailed "snapshot_failed" Warning,
+    SnapshotsStopped "snapshots_stopped" Error,
+    ReportsLost "reports_lost" Warning,
+    CleanupFailed "cleanup_failed" Warning,
+    DayOrdersLeft "day_orders_left" Warning,
+    ClockBehind "clock_behind" Warning,
+    ClockCaughtUp "clock_caught_up" Warning,
+    Reloaded "reloaded" Info,
+    ReloadFailed "reload_failed" Warning,
+    SignalIgnored "signal_ignored" Warning,
+    PeerRefused "peer_refused" Warning,
+    SnapshotReceived "snapshot_received" Info,
+    RolledBack "rolled_back" Warning,
+    ReplicationFailed "replication_failed" Error,
+}
+
+impl Kind {
+    /// Its stable id.
+    #[must_use]
+    pub const fn id(self) -> &'static str {
+        KINDS[self as usize].0
+    }
+
+    pub(super) const fn level(self) -> Level {
+        KINDS[self as usize].1
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn every_id_is_in_the_manual_with_its_level() {
+        let page = include_str!("../../../../docs/events.md");
+        for (id, level) in super::KINDS {
+            let row = format!("| `{id}` | {} |", level.name());
+            assert!(page.contains(&row), "docs/events.md lacks the row {row}");
+        }
+    }
+}

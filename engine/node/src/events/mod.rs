@@ -1,0 +1,139 @@
+//! The node's event log: text or JSON lines on the console, and the flight recorder.
+//!
+//! Inputs -> outputs: a [`Kind`] and a message -> one line, and one slot of the recorder.
+//! Invariants: the caller never waits for a terminal, a pipe or a disk; console and recorder each
+//! have a thread. An event is one line, whatever its message holds.
+//! Limits: those of a `Sink`; what finds no room is counted by [`dropped`].
+//! Not here: the messages (say.rs).
+
+mod console;
+mod kinds;
+pub mod recorder;
+mod sink;
+
+pub(crate) use console::LogFormat;
+pub use console::printable;
+use console::{Console, Line};
+pub use kinds::{Kind, Level};
+use recorder::Recorder;
+use serde::{Deserialize, Serialize};
+use sink::Sink;
+use std::path::Path;
+use std::sync::OnceLock;
+use std::time::SystemTime;
+
+/// One event, as it is written in JSON.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Event {
+    /// RFC 3339, UTC, in microseconds.
+    pub time: String,
+    /// How urgent it is.
+    pub level: Level,
+    /// See [`Kind::id`].
+    pub id: String,
+    /// The node's process.
+    pub pid: u32,
+    /// For people; the wording may change.
+    pub message: String,
+}
+
+impl Event {
+    fn now(kind: Kind, message: &str) -> Self {
+        let time = SystemTime::now().max(SystemTime::UNIX_EPOCH);
+        Self {
+            time: humantime::format_rfc3339_micros(time).to_string(),
+            level: kind.level(),
+            id: kind.id().into(),
+            pid: std::process::id(),
+            message: message.into(),
+        }
+    }
+}
+
+static CONSOLE: OnceLock<Console> = OnceLock::new();
+static LINES: OnceLock<Sink<Line>> = OnceLock::new();
+static RECORDER: OnceLock<Sink<Event>> = OnceLock::new();
+
+/// Starts the console's thread. Before that, or if the system refuses it, callers write themselves.
+pub(crate) fn begin(format: LogFormat, quiet: bool) {
+    CONSOLE.get_or_init(|| Console::new(format, quiet));
+    if let Ok(sink) = Sink::start("gavel-events", Line::write) {
+        LINES.get_or_init(|| sink);
+    }
+    let backtrace = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |panic| {
+        gavel_io::hot_alloc::mark_cold();
+        let thread = std::thread::current();
+        emit(Kind::Panic, &format!("thread {} {panic}", thread.name().unwrap_or("(unnamed)")));
+        finish();
+        backtrace(panic);
+    }));
+}
+
+/// Starts the flight recorder in a data directory that this process has locked.
+pub(crate) fn record_in(directory: &Path) {
+    let mut recorder = Recorder::new(directory);
+    match Sink::start("gavel-recorder", move |event| recorder.append(event)) {
+        Ok(sink) => drop(RECORDER.set(sink)),
+        Err(error) => emit(Kind::HostLimit, &format!("no thread for the flight recorder: {error}")),
+    }
+    let message = format!("Gavel {} on {}", env!("CARGO_PKG_VERSION"), directory.display());
+    let event = Event::now(Kind::Starting, &message);
+    if is_json() {
+        print(console().line(&event));
+    }
+    record(event);
+}
+
+/// Logs an event; as text it goes to standard error.
+pub(crate) fn emit(kind: Kind, message: &str) {
+    let event = Event::now(kind, message);
+    print(console().line(&event));
+    record(event);
+}
+
+/// Logs a step of a start or a stop; as text it goes to standard output.
+pub(crate) fn announce(kind: Kind, message: &str) {
+    let event = Event::now(kind, message.trim_start());
+    print(console().announcement(&event, message));
+    // The details of a few starts would push everything else out.
+    if kind != Kind::Startup {
+        record(event);
+    }
+}
+
+/// True if the console is read by a program.
+pub(crate) fn is_json() -> bool {
+    console().format == LogFormat::Json
+}
+
+/// Events that the console or the recorder could not take.
+#[must_use]
+pub fn dropped() -> u64 {
+    LINES.get().map_or(0, Sink::dropped) + RECORDER.get().map_or(0, Sink::dropped)
+}
+
+/// Before the process ends: waits a bounded time until all events are written.
+pub(crate) fn finish() {
+    RECORDER.get().into_iter().for_each(Sink::flush);
+    LINES.get().into_iter().for_each(Sink::flush);
+}
+
+fn console() -> Console {
+    CONSOLE.get().copied().unwrap_or_default()
+}
+
+fn print(line: Option<Line>) {
+    match (line, LINES.get()) {
+        (Some(line), Some(sink)) => sink.push(line),
+        // A closed terminal is no reason to stop.
+        (Some(line), None) => drop(line.write()),
+        (None, _) => {}
+    }
+}
+
+fn record(event: Event) {
+    if let Some(sink) = RECORDER.get() {
+        sink.push(event);
+    }
+}

@@ -1,0 +1,244 @@
+//! `cargo xtask package`: a Debian package, a tar archive and their checksums.
+//!
+//! Inputs -> outputs: the three programs, tools/package, tools/monitoring, docs -> three files.
+//! Invariants: package and archive hold the same files; the same inputs give the same bytes.
+//! Limits: this machine's architecture; needs dpkg-dev and binutils.
+//! Not here: signing; the text of manual pages and completions, which `gavel` generates.
+
+use crate::workspace::{Workspace, on_path, shown};
+use anyhow::{Context, Result, ensure};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+const PROGRAMS: [&str; 3] = ["gaveld", "gavel", "gavel-tune"];
+
+/// Files and folders of the checkout, and where they are installed.
+const FILES: &[(&str, &str)] = &[
+    ("tools/package/gavel.service", "lib/systemd/system/gavel.service"),
+    ("tools/package/gavel.toml", "etc/gavel/gavel.toml"),
+    ("tools/package/sysusers.conf", "usr/lib/sysusers.d/gavel.conf"),
+    ("tools/package/tmpfiles.conf", "usr/lib/tmpfiles.d/gavel.conf"),
+    ("engine/wire/schema/gavel.xml", "usr/share/gavel/gavel.xml"),
+    ("LICENSE", "usr/share/doc/gavel/copyright"),
+    ("README.md", "usr/share/doc/gavel/README.md"),
+    ("CHANGELOG.md", "usr/share/doc/gavel/CHANGELOG.md"),
+    ("docs", "usr/share/doc/gavel/docs"),
+];
+
+/// Shells, and where each looks for the completions of a program.
+const COMPLETIONS: [(&str, &str); 3] = [
+    ("bash", "usr/share/bash-completion/completions/PROGRAM"),
+    ("zsh", "usr/share/zsh/vendor-completions/_PROGRAM"),
+    ("fish", "usr/share/fish/vendor_completions.d/PROGRAM.fish"),
+];
+
+/// Options of `package`.
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct PackageArgs {
+    /// Take gaveld, gavel and gavel-tune from this folder, and build nothing.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) binaries: Option<PathBuf>,
+    /// Where the files go [default: target/package].
+    #[arg(long, value_name = "DIR")]
+    pub(crate) out: Option<PathBuf>,
+    /// The version in the package's name and metadata [default: Cargo's, + the commit's time and id].
+    #[arg(long, value_parser = version)]
+    pub(crate) version: Option<String>,
+    /// Print one line of JSON.
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+fn version(text: &str) -> Result<String, &'static str> {
+    let is_valid = text.starts_with(|c: char| c.is_ascii_digit())
+        && text.chars().all(|c| c.is_ascii_alphanumeric() || ".+~-".contains(c));
+    is_valid.then(|| text.into()).ok_or("begin with a digit; use letters, digits and . + ~ -")
+}
+
+/// Makes the files and prints their paths.
+pub(crate) fn run(workspace: &Workspace, args: &PackageArgs) -> Result<bool> {
+    for tool in ["dpkg-deb", "dpkg-shlibdeps", "strip"] {
+        ensure!(on_path(tool), "{tool} is missing: install dpkg-dev and binutils");
+    }
+    let target = workspace.target()?;
+    if args.binaries.is_none() {
+        let mut build = workspace.cargo(["build", "--release", "--locked"]);
+        build.args(["-p", "gavel-node", "-p", "gavel-cli", "-p", "gavel-tuning"]);
+        if !workspace.succeeds(&mut build)? {
+            return Ok(false);
+        }
+    }
+    let binaries = args.binaries.clone().unwrap_or_else(|| target.join("release"));
+    let out = std::path::absolute(args.out.clone().unwrap_or_else(|| target.join("package")))?;
+    // Outside a git checkout the files are dated 1970.
+    let committed = output(workspace.tool("git").args(["log", "-1", "--format=%ct"]));
+    let version = args.version.clone().unwrap_or_else(|| version_of_checkout(workspace));
+    let stage = Stage {
+        root: out.join(format!("stage-{}", std::process::id())),
+        version: &version,
+        epoch_s: committed.unwrap_or_else(|_| "0".into()),
+    };
+    stage.fill(workspace, &binaries)?;
+    let archive = stage.archive(&out)?;
+    let deb = stage.deb(workspace, &out)?;
+    let sums = output(Command::new("sha256sum").current_dir(&out).args([&deb, &archive]))?;
+    let [deb, archive, checksums] = [&deb, &archive, "SHA256SUMS"].map(|name| out.join(name));
+    fs::write(&checksums, sums + "\n")?;
+    if args.json {
+        let made = serde_json::json!({
+            "deb": deb, "archive": archive, "checksums": checksums, "version": version,
+        });
+        println!("{made}");
+    } else {
+        println!("{}\n{}\n{}", deb.display(), archive.display(), checksums.display());
+    }
+    Ok(true)
+}
+
+/// Rises from commit to commit, so that apt takes a newer build for an upgrade.
+fn version_of_checkout(workspace: &Workspace) -> String {
+    let mut git = workspace.tool("git");
+    git.env("TZ", "UTC").args([
+        "log",
+        "-1",
+        "--date=format-local:%Y%m%d%H%M%S",
+        "--format=+%cd.%h",
+    ]);
+    format!("{}{}", env!("CARGO_PKG_VERSION"), output(&mut git).unwrap_or_default())
+}
+
+/// The files as they are installed, under a temporary root.
+struct Stage<'a> {
+    root: PathBuf,
+    version: &'a str,
+    /// The modification time of every file.
+    epoch_s: String,
+}
+
+impl Stage<'_> {
+    fn fill(&self, workspace: &Workspace, binaries: &Path) -> Result<()> {
+        for program in PROGRAMS {
+            let built = binaries.join(program);
+            ensure!(
+                built.is_file(),
+                "{} is missing: cargo build -p gavel-node -p gavel-cli -p gavel-tuning",
+                built.display()
+            );
+            // Symbols stay, for backtraces and profiles.
+            let to = self.place(&format!("usr/bin/{program}"))?;
+            output(Command::new("strip").args(["--strip-debug", "-o"]).arg(to).arg(built))?;
+        }
+        for (from, to) in FILES {
+            output(workspace.tool("cp").args(["-R", from]).arg(self.place(to)?))?;
+        }
+        let gavel = || self.tool(self.root.join("usr/bin/gavel"));
+        for (shell, path) in COMPLETIONS {
+            for program in PROGRAMS {
+                let script = output(gavel().args(["completions", shell, "--program", program]))?;
+                fs::write(self.place(&path.replace("PROGRAM", program))?, script + "\n")?;
+            }
+        }
+        output(gavel().args(["man", "usr/share/man/man1"]))?;
+        output(self.tool("gzip").args(["-9nr", "usr/share/man"]))?;
+        Ok(())
+    }
+
+    /// Writes the archive, laid out like a prefix; returns its name.
+    fn archive(&self, out: &Path) -> Result<String> {
+        let name = format!("gavel-{}-{}-linux.tar.gz", self.version, std::env::consts::ARCH);
+        let mut tar = self.tool("tar");
+        tar.args(["--sort=name", "--owner=0", "--group=0", "--mode=u=rwX,go=rX"]);
+        tar.arg(format!("--mtime=@{}", self.epoch_s));
+        tar.arg(format!("--transform=s,^usr/,,;s,^,gavel-{}/,", self.version));
+        tar.arg("-czf").arg(out.join(&name));
+        output(tar.args(["usr/bin", "etc", "usr/lib", "lib/systemd", "usr/share"]))?;
+        Ok(name)
+    }
+
+    /// Writes the Debian package; returns its name.
+    fn deb(&self, workspace: &Workspace, out: &Path) -> Result<String> {
+        let source = workspace.root.join("tools/package");
+        let architecture = output(self.tool("dpkg").arg("--print-architecture"))?;
+        let size = output(self.tool("du").args(["-sk", "--apparent-size"]))?;
+        let control = fs::read_to_string(source.join("control"))?
+            .replace("{version}", self.version)
+            .replace("{architecture}", &architecture)
+            .replace("{size_kib}", size.split_whitespace().next().unwrap_or_default())
+            .replace("{libraries}", &self.libraries()?);
+        fs::write(self.place("DEBIAN/control")?, control)?;
+        fs::write(self.place("DEBIAN/conffiles")?, "/etc/gavel/gavel.toml\n")?;
+        for script in ["postinst", "prerm", "postrm"] {
+            fs::copy(source.join(script), self.root.join("DEBIAN").join(script))?;
+        }
+        output(self.tool("chmod").args(["-R", "u=rwX,go=rX,g-s", "."]))?;
+        let name = format!("gavel_{}_{architecture}.deb", self.version);
+        let mut build = self.tool("dpkg-deb");
+        build.env("SOURCE_DATE_EPOCH", &self.epoch_s);
+        build.args(["--root-owner-group", "-Zgzip", "-z6", "--build", "."]);
+        output(build.arg(out.join(&name)))?;
+        Ok(name)
+    }
+
+    /// The packages of the shared libraries that the programs need, with their least versions.
+    fn libraries(&self) -> Result<String> {
+        // dpkg-shlibdeps runs only where this file exists.
+        fs::write(self.place("debian/control")?, "")?;
+        let programs = PROGRAMS.map(|program| format!("usr/bin/{program}"));
+        let found = output(self.tool("dpkg-shlibdeps").arg("-O").args(programs))?;
+        fs::remove_dir_all(self.root.join("debian"))?;
+        Ok(found.trim_start_matches("shlibs:Depends=").into())
+    }
+
+    /// The path of a staged file, with its folder made.
+    fn place(&self, path: &str) -> Result<PathBuf> {
+        let path = self.root.join(path);
+        let folder = path.parent().expect("it lies under the root");
+        fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
+        Ok(path)
+    }
+
+    fn tool(&self, program: impl AsRef<std::ffi::OsStr>) -> Command {
+        let mut command = Command::new(program);
+        command.current_dir(&self.root);
+        command
+    }
+}
+
+impl Drop for Stage<'_> {
+    fn drop(&mut self) {
+        // It does not exist if the first step failed.
+        let _ = fs::remove_dir_all(&self.root);
+    }
+}
+
+/// Standard output of a command that must succeed.
+fn output(command: &mut Command) -> Result<String> {
+    let ended = command.output().with_context(|| format!("cannot start `{}`", shown(command)))?;
+    let stderr = String::from_utf8_lossy(&ended.stderr);
+    ensure!(ended.status.success(), "`{}` failed: {}", shown(command), stderr.trim());
+    Ok(String::from_utf8(ended.stdout)?.trim_end().into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_unit_has_an_exposure_of_at_most_2_0() {
+        if !on_path("systemd-analyze") {
+            return eprintln!("SKIPPED: systemd-analyze is not installed");
+        }
+        let mut analyze = Workspace::find().unwrap().tool("systemd-analyze");
+        analyze.args(["security", "--offline=true", "--threshold=20", FILES[0].0]);
+        assert!(output(&mut analyze).unwrap().contains("Overall exposure level"));
+    }
+
+    #[test]
+    fn a_version_cannot_change_a_path_or_the_control_file() {
+        assert!(version("0.2.0~rc1-1").is_ok());
+        for wrong in ["", "v1", "1/../2", "1\nDepends: x", "1,2"] {
+            assert!(version(wrong).is_err(), "{wrong:?}");
+        }
+    }
+}
