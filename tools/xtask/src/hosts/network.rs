@@ -26,6 +26,7 @@ pub(super) fn create(group: &str, count: u8) -> Result<()> {
         ip(&format!("-n {group} link add host{host} type veth peer name eth0 netns {inside}"))?;
         ip(&format!("-n {group} link set host{host} master br0 up"))?;
         ip(&format!("-n {inside} address add {}/24 dev eth0", address(host)))?;
+        ip(&format!("-n {inside} link set lo up"))?;
         ip(&format!("-n {inside} link set eth0 up"))?;
     }
     Ok(())
