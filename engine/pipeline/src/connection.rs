@@ -2,8 +2,8 @@
 //! they share goes through the log.
 
 use gavel_types::{
-    Command, CommandKind, ConnId, EstablishmentRejectCode, Identity, Nanos, NegotiationRejectCode,
-    NodeId, SeqNo, SessionSlot, SessionUuid, Term, TerminationCode,
+    AckRule, Command, CommandKind, ConnId, EstablishmentRejectCode, Identity, Nanos,
+    NegotiationRejectCode, NodeId, SeqNo, SessionSlot, SessionUuid, Term, TerminationCode,
 };
 use gavel_wire::acceptor::Claim;
 use gavel_wire::client::RetransmitRequest;
@@ -30,6 +30,13 @@ pub enum ToEgress {
         conn: ConnId,
         /// Those of the version that its Negotiate or Establish named.
         numbers: Numbers,
+    },
+    /// The client asked for an acknowledgement rule. Comes before its Establish is logged.
+    Requires {
+        /// The client's connection.
+        conn: ConnId,
+        /// The weakest rule under which it is sent reports.
+        rule: AckRule,
     },
     /// Answer NegotiationReject.
     RefuseNegotiate {

@@ -130,6 +130,7 @@ pub struct Gateway<P> {
     scratch: Vec<u8>,
     throttle: Throttle,
     timer_cursor: usize,
+    timers_checked_at: Nanos,
     intake_stopped: bool,
     is_stopping: bool,
     #[cfg(feature = "mutate")]
@@ -168,6 +169,7 @@ impl<P: Ingress> Gateway<P> {
             scratch: vec![0xA5; READ_BYTES_MAX + HELD_BYTES],
             throttle: Throttle::new(plan),
             timer_cursor: 0,
+            timers_checked_at: Nanos(0),
             intake_stopped: false,
             is_stopping: false,
             #[cfg(feature = "mutate")]
@@ -389,7 +391,10 @@ impl<P: Ingress> Gateway<P> {
                 Ok(None) => break,
                 Ok(Some(frame)) => {
                     used += frame.whole_bytes;
-                    self.hear(conn, &frame)
+                    match self.hear(conn, &frame) {
+                        None if self.hear_ack_rule(conn, &frame) => continue,
+                        message => message,
+                    }
                 }
                 Err(_) => None,
             };

@@ -572,6 +572,11 @@
                    description="index of its first record in this node's log"/>
         </group>
     </sbe:message>
+    <sbe:message name="AckRuleRequest" id="25" blockLength="1" sinceVersion="2"
+            description="from the client, before Establish; holds for this connection">
+        <field name="AckRule" id="20005" type="AckRule" offset="0"
+               description="reports wait for this rule where the cluster's own is weaker"/>
+    </sbe:message>
 
     <!-- Application, from clients: each takes the next number of the client's flow. -->
     <sbe:message name="NewOrderSingle" id="100" blockLength="93" semanticType="D">

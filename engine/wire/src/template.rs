@@ -261,6 +261,9 @@ templates! {
         session_id: [u8; 16],
         primary: WirePrimary,
     } ["TermRuns": TermRunEntry];
+    25 AckRuleRequest(1) {
+        ack_rule: u8,
+    };
     100 NewOrderSingle(93, 85 before version 1) {
         cl_ord_id: U64,
         security_id: U32,

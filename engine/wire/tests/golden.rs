@@ -8,6 +8,7 @@
 mod samples;
 
 use gavel_types::{AckRule, Index, Term};
+use gavel_wire::client::encode_ack_rule_request;
 use gavel_wire::numbers::Numbers;
 use gavel_wire::server::{RETOLD_GROWTH_MAX, ServerMessage, Stamps, restamp, retell};
 use std::collections::BTreeSet;
@@ -25,8 +26,10 @@ fn hex(bytes: &[u8]) -> String {
 
 #[test]
 fn frames_are_the_golden_bytes() {
-    let frames: Vec<_> =
+    let mut frames: Vec<_> =
         samples::client_frames().into_iter().chain(samples::server_frames()).collect();
+    let request = |out: &mut [u8]| encode_ack_rule_request(AckRule::Quorum, out);
+    frames.push(("025_AckRuleRequest", samples::framed(64, request)));
     let write = std::env::var("GAVEL_GOLDEN").is_ok_and(|value| value == "write");
     for (name, bytes) in &frames {
         let path = folder().join(format!("{name}.hex"));

@@ -16,7 +16,7 @@ use crate::initiator::{Cluster, Initiator, Now};
 use crate::route::{Ended, Follow, Route};
 use elsewhere::Elsewhere;
 pub use elsewhere::Probes;
-use gavel_types::{Nanos, SeqNo};
+use gavel_types::{AckRule, Nanos, SeqNo};
 use gavel_wire::client::Application;
 use gavel_wire::frame::MAX_CLIENT_FRAME_BYTES;
 use mio::net::TcpStream;
@@ -111,6 +111,14 @@ impl Client {
             more: false,
             config,
         })
+    }
+
+    /// Asks that this session's reports wait for `rule` where the cluster's own rule is weaker.
+    ///
+    /// # Panics
+    /// If there is a connection already: call it before the first [`Client::poll`].
+    pub fn require_ack(&mut self, rule: AckRule) {
+        self.session.require_ack(rule);
     }
 
     /// True while the session is established on a connection.

@@ -112,6 +112,7 @@ pub struct Initiator {
     standing: Standing,
     finish: Finish,
     nonce: [u8; 32],
+    ack_rule: Option<gavel_types::AckRule>,
     history: History,
     /// Where a rollback that is not confirmed yet goes back to.
     surviving: LastReport,
@@ -149,6 +150,7 @@ impl Initiator {
             state: State::Offline,
             finish: Finish::No,
             nonce: [0; 32],
+            ack_rule: None,
             history: History::new(config.acknowledged_max),
             surviving: LastReport::default(),
             standing: Standing::Unknown { next, negotiate: config.resume.is_none() },

@@ -6,6 +6,7 @@
 //! The bytes of both flows come out of the session's window, or, where that does not reach, out of
 //! pages of stored reports.
 
+use super::gate::Gate;
 use super::window::{Cursor, Windows, frame_length};
 use crate::stored_pages::{Flow, Page};
 use alloc::boxed::Box;
@@ -84,6 +85,8 @@ pub(super) struct Link {
     pub(super) live: Option<(SessionSlot, Cursor)>,
     /// Where the live flow of a closing connection ends.
     pub(super) live_end: Option<ReportNo>,
+    /// Set if the client asked for a stronger acknowledgement rule.
+    pub(super) gate: Option<Gate>,
     pub(super) resend: Option<Resend>,
     /// The live flow comes out of pages, with this on them, until it has caught up with the window.
     pub(super) behind: Option<Stamps>,
@@ -136,6 +139,7 @@ impl Link {
         numbers: Numbers::Early,
         live: None,
         live_end: None,
+        gate: None,
         resend: None,
         behind: None,
         page: None,
@@ -206,7 +210,8 @@ impl Link {
         scratch: &mut [u8],
         port: &mut impl Port,
     ) -> Pumped {
-        if now < self.retry_at {
+        let is_barred = self.live.is_some() && self.gate.is_some_and(|gate| gate.cleared.is_none());
+        if now < self.retry_at || is_barred {
             return Pumped::Full;
         }
         for _ in 0..SENDS_PER_TURN {
@@ -279,14 +284,17 @@ impl Link {
             return Step::Stop(Pumped::Waiting);
         } else {
             let end = self.live_end;
-            let is_as_kept = self.numbers == Numbers::Standard;
+            let cleared = self.gate.and_then(|gate| gate.cleared);
+            let is_as_kept = self.numbers == Numbers::Standard && cleared.is_none();
             let bytes = match (is_as_kept, end) {
                 (true, None) => windows.pending(slot, &mut cursor),
                 (true, Some(end)) => windows.pending_until(slot, &mut cursor, end),
                 (false, _) => {
                     let until = end.unwrap_or_else(|| windows.next(slot));
+                    let until = cleared.map_or(until, |(cleared, _)| cleared.min(until));
+                    let stamps = cleared.map(|(_, stamps)| (stamps, Flow::Live));
                     let scratch = &mut scratch[..LIVE_COPY_BYTES];
-                    self.copy(windows, (slot, &mut cursor, until), None, scratch)
+                    self.copy(windows, (slot, &mut cursor, until), stamps, scratch)
                 }
             };
             // The rest of a frame that fell out of the window would have other stamps.
@@ -363,7 +371,7 @@ impl Link {
         &self,
         windows: &Windows,
         (slot, cursor, until): (SessionSlot, &mut Cursor, ReportNo),
-        stamps: Option<&Stamps>,
+        stamps: Option<(Stamps, Flow)>,
         scratch: &'a mut [u8],
     ) -> Option<&'a [u8]> {
         let frames = windows.frames(slot, cursor, until, scratch.len())?;
@@ -373,8 +381,8 @@ impl Link {
             // No frame of today's version grows in older numbers.
             let frame = &mut scratch[used..used + length];
             frame.copy_from_slice(&frames[from..from + length]);
-            if let Some(stamps) = stamps {
-                server::restamp(frame, stamps, true);
+            if let Some((stamps, flow)) = &stamps {
+                server::restamp(frame, stamps, *flow == Flow::Resend);
             }
             used += server::retell(frame, self.numbers);
             from += length;
@@ -406,8 +414,8 @@ impl Link {
         scratch: &mut [u8],
         send: &mut impl FnMut(ConnId, &[u8]) -> Step,
     ) -> Step {
-        let (until, stamps) = (resend.until, resend.stamps);
-        let copied = self.copy(windows, (slot, &mut resend.cursor, until), Some(&stamps), scratch);
+        let (until, stamps) = (resend.until, Some((resend.stamps, Flow::Resend)));
+        let copied = self.copy(windows, (slot, &mut resend.cursor, until), stamps, scratch);
         match copied {
             Some(copy) => self.send_copy(windows, (slot, &mut resend.cursor), copy, send),
             None => Step::Stop(Pumped::Waiting),

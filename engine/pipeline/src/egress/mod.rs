@@ -10,6 +10,7 @@
 //! Not here: reading, session rules, the decision what a report says.
 //! Source: FIXP 1.1, recoverable server flow.
 
+mod gate;
 mod link;
 mod pages;
 mod reports;
@@ -319,7 +320,10 @@ impl<P: Port> Egress<P> {
         let (mut i, mut moved) = (0, 0);
         while i < self.dirty.len() {
             let at = self.dirty[i];
-            let left = self.pump(at, now);
+            let left = match self.conns[at as usize].gate {
+                None => self.pump(at, now),
+                Some(_) => self.pump_gated(at, now),
+            };
             moved += usize::from(left != Left::Blocked);
             if left == Left::Nothing {
                 self.conns[at as usize].is_dirty = false;

@@ -1,5 +1,6 @@
 //! What egress does with each request of the gateway.
 
+use super::gate::Gate;
 use super::link::{Announce, LinkState, Resend};
 use super::window::Cursor;
 use super::{Egress, REQUESTS_PER_CYCLE};
@@ -39,6 +40,12 @@ impl<P: Port> Egress<P> {
                 let link = &mut self.conns[at as usize];
                 assert!(link.live.is_none(), "a flow is read in one way");
                 link.numbers = numbers;
+            }
+            ToEgress::Requires { conn, rule } => {
+                let Some(at) = self.open(conn) else { return };
+                // A single node is its own majority.
+                let is_member = self.links.speaker.is_some();
+                self.conns[at as usize].gate = Gate::new(rule).filter(|_| is_member);
             }
             ToEgress::RefuseNegotiate { conn, uuid, timestamp, code } => {
                 let body = NegotiationRefused { uuid, conn, timestamp, code, reserved: [0; 7] };

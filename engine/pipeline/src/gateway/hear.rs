@@ -26,4 +26,13 @@ impl<P: Ingress> Gateway<P> {
             Numbers::Early => message,
         })
     }
+
+    /// Takes an AckRuleRequest. False for any other frame, and once the session is established.
+    #[cold]
+    pub(super) fn hear_ack_rule(&mut self, conn: &Conn, frame: &Frame<'_>) -> bool {
+        let rule = client::decode_ack_rule_request(frame);
+        let Some(rule) = rule.filter(|_| conn.acceptor.slot().is_none()) else { return false };
+        self.links.requests.push(ToEgress::Requires { conn: conn.acceptor.conn(), rule });
+        true
+    }
 }

@@ -12,10 +12,17 @@ use gavel_wire::acceptor::Close;
 /// Connections whose time is checked in one duty cycle.
 const TIMERS_PER_CYCLE: usize = 8;
 
+/// After a pause between two cycles, one connection is checked for each such interval (ns), up to
+/// [`TIMERS_PER_CYCLE_MAX`]: a tile that sleeps still visits 2,048 connections in 20 ms.
+const TIMER_EVERY_NS: u64 = 8_192;
+const TIMERS_PER_CYCLE_MAX: usize = 128;
+
 impl<P: Ingress> Gateway<P> {
     pub(super) fn check_timers(&mut self, now: Nanos) {
         let count = self.conns.len();
-        for _ in 0..TIMERS_PER_CYCLE.min(count) {
+        let due = (now.since(self.timers_checked_at) / TIMER_EVERY_NS) as usize;
+        self.timers_checked_at = now;
+        for _ in 0..due.clamp(TIMERS_PER_CYCLE, TIMERS_PER_CYCLE_MAX).min(count) {
             let at = self.timer_cursor;
             self.timer_cursor = if at + 1 == count { 0 } else { at + 1 };
             let Some(conn) = &mut self.conns[at] else { continue };

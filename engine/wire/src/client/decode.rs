@@ -64,7 +64,7 @@ pub fn decode(frame: &Frame<'_>) -> Result<ClientMessage, DecodeFault> {
     }
 }
 
-fn session_block<'a, T: Template>(frame: &Frame<'a>) -> Result<&'a T, DecodeFault> {
+pub(super) fn session_block<'a, T: Template>(frame: &Frame<'a>) -> Result<&'a T, DecodeFault> {
     frame.view().map_err(|_| DecodeFault::Size { template: frame.template })
 }
 

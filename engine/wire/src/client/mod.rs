@@ -10,11 +10,13 @@
 //! symbol or on the book, which the machine decides.
 //! Source: FIXP 1.1; FIX 5.0 SP2 for the fields of orders.
 
+mod ack_rule;
 mod decode;
 mod encode;
 mod form;
 mod steering;
 
+pub use ack_rule::{decode_ack_rule_request, encode_ack_rule_request};
 pub use decode::decode;
 pub use encode::{
     encode_application, encode_cancel, encode_establish, encode_finished_sending,

@@ -9,9 +9,10 @@
 //! Not here: the second connection, and when it is made (client/elsewhere.rs).
 
 use super::finish::Finish;
+use super::handshake::encode_opening;
 use super::{Initiator, Now, Standing, State};
 use gavel_types::{Nanos, SeqNo, SessionUuid, Term};
-use gavel_wire::client::{LastReport, encode_establish};
+use gavel_wire::client::LastReport;
 use gavel_wire::server::{Primary, ServerMessage, TermRuns};
 
 /// An Establish that was said on a second connection.
@@ -49,7 +50,7 @@ impl Initiator {
     /// for. Returns its length too.
     pub(crate) fn inquire(&self, now: Now, nonce: &[u8; 32], out: &mut [u8]) -> (Inquiry, usize) {
         let asked = self.pending.first();
-        let bytes = encode_establish(&self.establishment(now, asked, nonce), out);
+        let bytes = encode_opening(self.ack_rule, &self.establishment(now, asked, nonce), out);
         (Inquiry { asked, last: self.inflow.last(), said_at: now.utc }, bytes)
     }
 
@@ -60,14 +61,14 @@ impl Initiator {
         };
         let leads = |runs: TermRuns<'_>| {
             let newest = runs.iter().last();
-            match newest.is_some_and(|newest| newest.term > self.served_term()) {
+            match newest.is_some_and(|newest| self.outranks_connection(newest.term)) {
                 true => Finding::Leads,
                 false => Finding::Nothing,
             }
         };
         match answer {
             ServerMessage::Redirect { primary, .. } | ServerMessage::NewLeader { primary, .. }
-                if primary.term > self.served_term()
+                if self.outranks_connection(primary.term)
                     && primary.generation >= self.cluster().generation =>
             {
                 Finding::Named(*primary)
@@ -113,9 +114,11 @@ impl Initiator {
         }
     }
 
-    /// The term in which the node at the other end leads.
-    fn served_term(&self) -> Term {
-        self.inflow.term().max(self.hearsay.serves)
+    /// True if the leader of this term is worth leaving the present connection for. A node that has
+    /// not answered Establish has shown no term: any leader that is not outdated is worth it.
+    fn outranks_connection(&self, term: Term) -> bool {
+        let served = self.inflow.term().max(self.hearsay.serves);
+        term > served || term == served && !self.is_established()
     }
 }
 

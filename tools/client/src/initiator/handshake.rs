@@ -5,14 +5,32 @@
 use super::{Close, Initiator, Now, Standing, State, ns};
 use crate::acknowledged::Rollback;
 use crate::event::{Established, Event};
-use gavel_types::{EstablishmentRejectCode, FlowType, Nanos, ReportNo, SeqNo, SessionUuid};
+use gavel_types::{
+    AckRule, EstablishmentRejectCode, FlowType, Nanos, ReportNo, SeqNo, SessionUuid,
+};
 use gavel_wire::client::{
-    Credentials, Establish, Negotiate, encode_establish, encode_negotiate, encode_sequence,
+    Credentials, Establish, Negotiate, encode_ack_rule_request, encode_establish, encode_negotiate,
+    encode_sequence,
 };
 use gavel_wire::credentials::Signed;
 use gavel_wire::server::{EstablishmentAck, EstablishmentReject};
 
+/// Establish, behind an AckRuleRequest if a rule is required.
+pub(super) fn encode_opening(rule: Option<AckRule>, message: &Establish, out: &mut [u8]) -> usize {
+    let before = rule.map_or(0, |rule| encode_ack_rule_request(rule, out));
+    before + encode_establish(message, &mut out[before..])
+}
+
 impl Initiator {
+    /// Asks every node to send this session's reports only once they have met `rule`.
+    ///
+    /// # Panics
+    /// If there is a connection: its Establish may have left without the request.
+    pub fn require_ack(&mut self, rule: AckRule) {
+        assert!(self.state == State::Offline, "a rule is required before the first poll");
+        self.ack_rule = Some(rule);
+    }
+
     pub(super) fn negotiate(&mut self, now: Now) {
         let message = Negotiate {
             uuid: self.config.session,
@@ -34,7 +52,8 @@ impl Initiator {
         let message = self.establishment(now, asked, &self.nonce);
         self.opened_at = now.utc;
         self.state = State::Establishing { since: now.mono, asked };
-        self.say(now, |out| encode_establish(&message, out));
+        let rule = self.ack_rule;
+        self.say(now, |out| encode_opening(rule, &message, out));
     }
 
     /// Establish as the session stands, where `nonce` is what a key signs.

@@ -7,7 +7,7 @@ use gavel_journal::recovery::Refusal;
 use gavel_raft::{LogId, TermRun};
 use gavel_replication::{FromReplicator, Supply};
 use gavel_types::{AckRule, Command, Index, LogRecord, Nanos, Stamp, Term, TerminationCode};
-use gavel_wire::client::{LastReport, encode_new_order};
+use gavel_wire::client::{LastReport, encode_ack_rule_request, encode_new_order};
 
 const SECOND: u64 = 1_000_000_000;
 
@@ -388,4 +388,55 @@ fn a_start_finds_the_rule_that_is_committed_in_the_log_or_in_a_snapshot() {
     assert!(rig.node.handles.restart.snapshot > Some(Index(6)), "the log begins behind it");
     let held = Some(CopyRuleAt { index: Index(6), rule: CopyRule::HELD });
     assert_eq!(rig.member.found.rule, held);
+}
+
+#[test]
+fn a_session_that_asks_for_a_stronger_rule_waits_for_it_and_delays_no_other() {
+    for rule in [AckRule::Held, AckRule::Quorum] {
+        let (mut rig, plain) = trading();
+        let strict = rig.net.connect(1);
+        rig.net.negotiate(strict, 1);
+        rig.settle();
+        rig.commit(4);
+        rig.settle();
+        rig.net.heard(strict);
+        rig.net.say(strict, |out| encode_ack_rule_request(rule, out));
+        rig.net.establish(strict, 1, 1, LastReport::default());
+        rig.settle();
+        rig.release(5, 4);
+        rig.settle();
+        assert_eq!(rig.net.heard(strict), [], "the session's past has not met the rule");
+        rig.commit(5);
+        rig.settle();
+        assert_eq!(rig.net.heard(strict).len(), 1);
+        for (conn, seq, index) in [(strict, 1, 6), (plain, 1, 7), (strict, 2, 8)] {
+            new_order(&rig, conn, seq);
+            rig.settle();
+            rig.release(index, 5);
+            rig.settle();
+        }
+        assert_eq!(rig.net.met(plain), [(7, 5, AckRule::Local)]);
+        assert_eq!(rig.net.met(strict), []);
+        rig.release(8, 7);
+        rig.settle();
+        let when_held = rig.net.met(strict);
+        rig.commit(8);
+        rig.settle();
+        let committed = |index| (index, 8, AckRule::Quorum);
+        let expected = match rule {
+            AckRule::Held => (vec![(6, 5, AckRule::Held)], vec![committed(8)]),
+            _ => (vec![], vec![committed(6), committed(8)]),
+        };
+        assert_eq!((when_held, rig.net.met(strict)), expected);
+    }
+}
+
+#[test]
+fn a_rule_that_is_asked_for_after_establish_ends_the_connection() {
+    let (mut rig, conn) = trading();
+    rig.net.say(conn, |out| encode_ack_rule_request(AckRule::Quorum, out));
+    rig.settle();
+    rig.commit(4);
+    rig.settle();
+    assert!(rig.net.is_finished(conn));
 }

@@ -121,3 +121,15 @@ fn an_answer_counts_for_nothing_once_the_silent_node_has_spoken() {
     let (inquiry, _) = session.inquire(NOW, &[0; 32], &mut [0; MAX_CLIENT_FRAME_BYTES]);
     assert_eq!(find(&session, &inquiry, &ack(3, NOW.utc)), Finding::Leads);
 }
+
+/// The kernel accepts connections for a stopped process.
+#[test]
+fn a_client_that_reconnects_to_a_stopped_standby_goes_back_to_its_leader() {
+    let mut session = served();
+    session.on_disconnected(crate::DisconnectReason::PeerClosed);
+    session.on_connected(NOW);
+    assert!(session.awaits_answer());
+    let (inquiry, _) = session.inquire(NOW, &[0; 32], &mut [0; MAX_CLIENT_FRAME_BYTES]);
+    assert_eq!(find(&session, &inquiry, &ack(2, NOW.utc)), Finding::Leads);
+    assert_eq!(find(&session, &inquiry, &ack(1, NOW.utc)), Finding::Nothing, "a deposed leader");
+}

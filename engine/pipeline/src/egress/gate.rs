@@ -1,0 +1,75 @@
+//! Holds one connection's reports back for a stronger acknowledgement rule than the cluster's.
+//!
+//! Reports enter the session's window at `release`, as all do, so other sessions never wait for
+//! this one. The gate lets them out in batches: a batch is what the window had when the previous
+//! batch was cleared, and it is cleared when the log up to its `release` has met the rule.
+//!
+//! Invariants: EstablishmentAck is in the first batch, so every report that the client may ask for
+//! again has met the rule too. Stamps change only between two frames.
+//! Not here: the cluster's own rule (`release`).
+
+use super::link::LinkState;
+use super::{Egress, Left};
+use gavel_contract::Egress as Port;
+use gavel_types::{AckRule, Index, Nanos, ReportNo};
+use gavel_wire::server::Stamps;
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Gate {
+    rule: AckRule,
+    /// Reports below this number may leave, with these stamps.
+    pub(super) cleared: Option<(ReportNo, Stamps)>,
+    /// Reports below this number wait for this record.
+    batch: Option<(ReportNo, Index)>,
+}
+
+impl Gate {
+    /// None for the weakest rule, which `release` always meets.
+    pub(super) fn new(rule: AckRule) -> Option<Self> {
+        (rule > AckRule::Local).then_some(Self { rule, cleared: None, batch: None })
+    }
+
+    /// Clears what has met the rule. The window ends before `next`, and at `release` in the log.
+    fn advance(&mut self, next: ReportNo, release: Index, stamps: Stamps) {
+        let has_met = |index| stamps.envelope(index).rule >= self.rule;
+        if let Some((until, _)) = self.batch.take_if(|(_, index)| has_met(*index)) {
+            self.cleared = Some((until, stamps));
+        }
+        if has_met(release) {
+            (self.cleared, self.batch) = (Some((next, stamps)), None);
+        } else if self.batch.is_none() && self.holds_back(next) {
+            self.batch = Some((next, release));
+        }
+    }
+
+    fn holds_back(&self, next: ReportNo) -> bool {
+        self.cleared.is_none_or(|(until, _)| until < next)
+    }
+}
+
+impl<P: Port> Egress<P> {
+    /// The turn of a connection that has a gate. It stays due while reports are held back.
+    pub(super) fn pump_gated(&mut self, at: u32, now: Nanos) -> Left {
+        let release = self.links.release.read().index;
+        let stamps = self.stamps(release);
+        let link = &mut self.conns[at as usize];
+        let (Some(gate), Some((slot, cursor))) = (&mut link.gate, link.live) else {
+            return self.pump(at, now);
+        };
+        if link.state == LinkState::Stuck {
+            return Left::Nothing;
+        }
+        let next = self.windows.next(slot);
+        if cursor.into_bytes == 0 {
+            gate.advance(next, release, stamps);
+        }
+        if gate.cleared.is_none() {
+            return Left::Blocked;
+        }
+        let holds_back = gate.holds_back(next);
+        match self.pump(at, now) {
+            Left::Nothing if holds_back => Left::Blocked,
+            left => left,
+        }
+    }
+}
