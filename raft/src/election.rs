@@ -17,15 +17,35 @@ use gavel_types::{LogId, NodeId, Term};
 /// and so on up to a timeout: others may not have missed the leader when they were asked first.
 const ASK_AGAIN_STEPS: u64 = 8;
 
+/// With [`crate::Options::ticks_often`], followers miss their leader within this part of a timeout
+/// of each other. The pre-vote breaks ties between them, so the draw need not.
+const SPREAD_PART: u64 = 16;
+
 impl Raft {
+    pub(crate) fn on_tick(&mut self, out: &mut Output) {
+        if self.options.ticks_often {
+            self.election_timeout.tick(self.now, &self.options.timing);
+        }
+        match self.role {
+            Role::Leader => self.tick_leader(out),
+            _ => self.tick_election(out),
+        }
+    }
+
+    /// True if a silence of this length does not count yet: the host itself has just stood still.
+    pub(crate) fn excuses(&self, silent_ns: u64) -> bool {
+        self.election_timeout.excuses(silent_ns, self.now, &self.options.timing)
+    }
+
     /// A new timeout runs from now on. Raft 5.2: drawn anew each time, from one to two timeouts.
     pub(crate) fn draw_timeout(&mut self) {
         let timing = self.options.timing;
         let below_highest = u64::from(PRIORITY_MAX - self.options.priority);
         self.waits_since = self.now;
         self.drawn_for_ns = self.election_timeout_ns();
+        let part = if self.options.ticks_often && self.leader.is_some() { SPREAD_PART } else { 1 };
         self.waits_ns = self.drawn_for_ns
-            + self.random.below(self.drawn_for_ns)
+            + self.random.below(self.drawn_for_ns / part)
             + below_highest * timing.priority_step_ns;
     }
 
@@ -78,8 +98,16 @@ impl Raft {
 
     pub(crate) fn tick_election(&mut self, out: &mut Output) {
         self.expire_reads(out);
-        if self.now.least_since(self.waits_since) < self.waits_ns {
+        let waited_ns = self.now.least_since(self.waits_since);
+        if waited_ns < self.waits_ns {
             return;
+        }
+        if self.options.ticks_often && self.heard.is_some() {
+            if self.excuses(waited_ns) {
+                return;
+            }
+            // Another voter may have heard the leader a little later, and still keep to it.
+            self.asks_again_ns = ASK_AGAIN_STEPS * self.options.timing.suspect_step_ns;
         }
         self.draw_timeout();
         if self.cannot_campaign().is_none() {

@@ -18,11 +18,17 @@ const GAPS: u64 = 4;
 /// A gap is forgotten within so many times its length.
 const FADES: u64 = 32;
 
+/// A gap between two ticks of so many heartbeat intervals is a pause of this host.
+const PAUSE_HEARTBEATS: u64 = 3;
+
 /// What was heard so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct ElectionTimeout {
     heard: Option<Now>,
     gap_ns: u64,
+    ticked: Option<Now>,
+    /// When this host last went on after a pause.
+    resumed: Option<Now>,
 }
 
 impl ElectionTimeout {
@@ -43,6 +49,21 @@ impl ElectionTimeout {
     /// Somebody else is listened to from now on: the silence between them is no gap.
     pub(crate) fn turn(&mut self, now: Option<Now>) {
         self.heard = now;
+    }
+
+    /// Notes a tick of a host that ticks often.
+    pub(crate) fn tick(&mut self, now: Now, timing: &Timing) {
+        let gap_ns = self.ticked.replace(now).map_or(0, |ticked| now.most_since(ticked));
+        if gap_ns >= PAUSE_HEARTBEATS * timing.heartbeat_ns {
+            self.resumed = Some(now);
+        }
+    }
+
+    /// A host that stood still sent and read nothing, so the other side gets half a timeout to be
+    /// heard. Never beyond the longest timeout: a host that is starved for good still acts.
+    pub(crate) fn excuses(&self, silent_ns: u64, now: Now, timing: &Timing) -> bool {
+        let is_recent = |resumed| now.least_since(resumed) < timing.election_ns / 2;
+        self.resumed.is_some_and(is_recent) && silent_ns < timing.election_max_ns
     }
 
     /// How long the next silence may last.

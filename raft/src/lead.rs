@@ -464,9 +464,10 @@ impl Raft {
         let silent_ns = self.now.most_since(self.answered_at()).min(unchanged_ns);
         let stalled_ns = self.now.least_since(self.lead.commit_moved);
         let is_stalled = self.commit < self.log.last().index
-            && stalled_ns >= STALL_TIMEOUTS * timing.election_ns;
+            && stalled_ns >= (STALL_TIMEOUTS * timing.election_ns).max(timing.election_max_ns);
+        let is_unheard = silent_ns >= self.election_timeout_ns() && !self.excuses(silent_ns);
         // SAFETY 14: nor one that can commit nothing, though it is heard.
-        if self.options.check_quorum && (silent_ns >= self.election_timeout_ns() || is_stalled) {
+        if self.options.check_quorum && (is_unheard || is_stalled) {
             self.follow(self.hard.term, None, out);
             return;
         }

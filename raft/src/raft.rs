@@ -58,6 +58,9 @@ pub struct Options {
     /// A leader that no majority answers steps down, and a voter that hears a leader keeps to it
     /// (Thesis 6.2, 4.2.3).
     pub check_quorum: bool,
+    /// The host ticks many times between two heartbeats. A silent leader is then missed soon after
+    /// one timeout, not after up to two, and a gap between ticks is known to be the host's own.
+    pub ticks_often: bool,
     /// Draws the timeouts.
     pub seed: u64,
 }
@@ -74,6 +77,7 @@ impl Options {
             priority: PRIORITY_MAX,
             pre_vote: true,
             check_quorum: true,
+            ticks_often: false,
             seed,
         }
     }
@@ -311,13 +315,6 @@ impl Raft {
         self.hard_durable = self.hard_durable.max(point);
         if self.role == Role::Candidate {
             self.count_own_vote(out);
-        }
-    }
-
-    fn on_tick(&mut self, out: &mut Output) {
-        match self.role {
-            Role::Leader => self.tick_leader(out),
-            _ => self.tick_election(out),
         }
     }
 

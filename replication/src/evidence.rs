@@ -25,7 +25,24 @@
 use crate::replicator::Replicator;
 use gavel_contract::{Peers, TailArchive, VoteStore};
 use gavel_raft::{Incarnation, Input, Message, NodeSet};
-use gavel_types::NodeId;
+use gavel_types::{AckRule, Nanos, NodeId};
+
+/// SAFETY 7: the time for which a standby does not campaign after its leader's stream broke.
+#[derive(Debug)]
+pub(crate) struct RestartWait {
+    lasts_ns: u64,
+    until: Nanos,
+}
+
+impl RestartWait {
+    pub(crate) fn new(lasts_ns: u64) -> Self {
+        Self { lasts_ns, until: Nanos(0) }
+    }
+
+    pub(crate) fn is_running(&self, now: Nanos) -> bool {
+        now < self.until
+    }
+}
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// The newest life of a node that was heard of.
@@ -45,6 +62,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.members.forget(node);
         self.builds.is_down(node);
         self.down.insert(node);
+        if self.raft.leader() == Some(node) && self.promise() == AckRule::Local {
+            self.restart_wait.until = Nanos(self.mono.0 + self.restart_wait.lasts_ns);
+            self.look_at_fitness();
+        }
         self.step(Input::Suspect(node));
         self.probe(node);
     }
@@ -79,6 +100,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// A node spoke, of which another life was known before. A leader is not suspected for it.
     pub(crate) fn is_alive(&mut self, msg: &Message, before: Incarnation) {
+        if msg.body.is_of_leader() && !self.down.has(msg.from) {
+            self.restart_wait.until = Nanos(0);
+        }
         let is_new = before > Incarnation(0) && self.life_of(msg.from) > before;
         if is_new && self.trusts_refusal && !msg.body.is_of_leader() {
             self.step(Input::Death(msg.from, before));

@@ -17,7 +17,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use gavel_raft::limits::{NODES_MAX, SENDS_MAX, WINDOW_MAX};
 use gavel_raft::{Append, Body, DurablePoint, Message, NodeSet, Send};
-use gavel_types::{Index, LogRecord, NodeId};
+use gavel_types::{Index, LogRecord, NodeId, Term};
 
 /// Messages that may wait for the hard state.
 pub(crate) const WAITING_MAX: usize = SENDS_MAX;
@@ -37,6 +37,8 @@ pub(crate) struct Outbox {
     reads_for: Option<NodeId>,
     /// Records that lie in two places of the window, in one.
     pub(crate) joined: Vec<LogRecord>,
+    /// The term and the durable index of the last acknowledgement that was sent.
+    pub(crate) acknowledged: (Term, Index),
     pub(crate) dropped: u64,
 }
 
@@ -57,6 +59,7 @@ impl Outbox {
             parked_for: NodeSet::EMPTY,
             reads_for: None,
             joined: Vec::with_capacity(RECORDS_PER_APPEND),
+            acknowledged: (Term(0), Index(0)),
             dropped: 0,
         }
     }

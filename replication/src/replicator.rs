@@ -13,6 +13,7 @@
 
 use crate::builds::Builds;
 use crate::catch_up::CatchUp;
+use crate::evidence::RestartWait;
 use crate::inbox::Inbox;
 use crate::members::Members;
 #[cfg(feature = "mutate")]
@@ -132,6 +133,7 @@ pub struct Replicator<P, V, A> {
     pub(crate) down: NodeSet,
     pub(crate) probed: [Incarnation; NODES_MAX],
     pub(crate) probed_at: Nanos,
+    pub(crate) restart_wait: RestartWait,
 
     pub(crate) fault: Option<ReplicatorFault>,
     pub(crate) counts: ReplicatorCounts,
@@ -189,7 +191,7 @@ fn options(plan: &ClusterPlan, seed: u64) -> Options {
     };
     let options = Options::new(plan.node, seed);
     let window = gavel_raft::Window { append_entries: RECORDS_PER_APPEND as u64, ..options.window };
-    Options { timing, window, ..options }
+    Options { timing, window, ticks_often: true, ..options }
 }
 
 fn both(clocks: LeaseClocks) -> gavel_raft::Now {
@@ -294,6 +296,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             down: NodeSet::EMPTY,
             probed: [Incarnation(0); NODES_MAX],
             probed_at: Nanos(0),
+            restart_wait: RestartWait::new(plan.timing.restart_wait_ns),
             fault: None,
             counts: ReplicatorCounts::default(),
             #[cfg(feature = "mutate")]
@@ -422,8 +425,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     /// SAFETY 14: who cannot write does not lead.
-    fn look_at_fitness(&mut self) {
-        let is_fit = !self.links.intake.is_set();
+    pub(crate) fn look_at_fitness(&mut self) {
+        let is_fit = !self.links.intake.is_set() && !self.restart_wait.is_running(self.mono);
         if is_fit != self.is_fit {
             self.is_fit = is_fit;
             self.step(Input::Fit(is_fit));

@@ -13,7 +13,7 @@
 
 use crate::frame::Head;
 use crate::replicator::{Replicator, planted};
-use gavel_contract::{Lane, Peers, TailArchive, VoteStore};
+use gavel_contract::{CopyRule, Lane, Peers, TailArchive, VoteStore};
 use gavel_raft::{Append, Body, Message, Role};
 use gavel_types::{LogRecord, NodeId};
 
@@ -36,6 +36,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         for place in 0..self.out.send.len() {
             let send = self.out.send[place];
+            if self.is_superseded(place) {
+                continue;
+            }
             if Some(send.after) <= durable || planted!(self, SaysBeforeVote) {
                 self.post(&send.msg);
             } else {
@@ -45,6 +48,25 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         for node in self.outbox.parked_for().iter() {
             self.ship_parked(node);
         }
+        self.peers.flush();
+    }
+
+    /// True of an acknowledgement that a later one makes redundant: the next message of this cycle,
+    /// or under `quorum` the one that follows the journal's write.
+    fn is_superseded(&mut self, place: usize) -> bool {
+        let msg = &self.out.send[place].msg;
+        let Body::AppendAck(progress) = msg.body else { return false };
+        let is_followed = self.out.send.get(place + 1).is_some_and(|next| {
+            matches!(next.msg.body, Body::AppendAck(_)) && next.msg.term == msg.term
+        });
+        if is_followed {
+            return true;
+        }
+        let durable = (msg.term, progress.durable);
+        let is_known = core::mem::replace(&mut self.outbox.acknowledged, durable) == durable;
+        is_known
+            && progress.durable < progress.received
+            && self.rules.now().rule == CopyRule::QUORUM
     }
 
     fn post(&mut self, msg: &Message) {

@@ -203,8 +203,21 @@ impl Check<'_> {
             election_max_ns: most * 1_000_000,
             heartbeat_ns: heartbeat * 1_000_000,
             lease_ns: lease * 1_000_000,
+            restart_wait_ns: self.restart_wait_ms(&cluster.local_failover)? * 1_000_000,
             ..ClusterTiming::default()
         })
+    }
+
+    fn restart_wait_ms(&self, text: &str) -> Result<u64, ConfigError> {
+        if text == "fast" {
+            return Ok(0);
+        }
+        let digits = text.strip_prefix("wait_for_restart(").and_then(|rest| rest.strip_suffix(')'));
+        let ms = digits.and_then(|digits| digits.trim().parse().ok()).ok_or_else(|| {
+            let fix = "Write \"fast\", or \"wait_for_restart(2000)\" with a number of milliseconds";
+            self.refuse("cluster", 0, "local_failover", format!("is {text:?}"), fix)
+        })?;
+        self.range(("cluster", "local_failover"), ms, (1, 600_000))
     }
 }
 
@@ -268,7 +281,8 @@ mod tests {
             (format!("{head}ack = 'all'\n{PEERS}"), "Choose quorum, held or local"),
             (format!("{head}ack = 'durable=2,held=4'\n{PEERS}"), "Write 3 at most"),
             (format!("{head}ack = 'durable=0,held=1'\n{PEERS}"), "durable=1 at least"),
-            (format!("{head}lease_ms = 151\n{PEERS}"), "between 30 and 150"),
+            (format!("{head}lease_ms = 101\n{PEERS}"), "between 20 and 100"),
+            (format!("{head}local_failover = 'wait'\n{PEERS}"), "wait_for_restart(2000)"),
             (format!("{head}local_records_max = 0\n{PEERS}"), "between 1 and"),
         ];
         for (text, part) in cases {

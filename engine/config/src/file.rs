@@ -88,10 +88,11 @@ section!(Cluster {
     ack: String = "quorum".into(),
     local_records_max: u64 = 4_096,
     local_ms_max: u64 = 5,
-    heartbeat_ms: u64 = 15,
-    election_ms: u64 = 150,
+    local_failover: String = "fast".into(),
+    heartbeat_ms: u64 = 10,
+    election_ms: u64 = 100,
     election_ms_max: u64 = 600,
-    lease_ms: u64 = 120,
+    lease_ms: u64 = 35,
     trust_refused_port: bool = true,
 });
 section!(

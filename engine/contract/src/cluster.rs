@@ -40,7 +40,7 @@ pub struct MemberAddress {
 /// What lasts how long in a cluster (ns). The same at all members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClusterTiming {
-    /// Shortest silence of a leader before an election; the longest is twice that.
+    /// Shortest silence of a leader before an election.
     pub election_ns: u64,
     /// How far that may grow while heartbeats come irregularly.
     pub election_max_ns: u64,
@@ -52,6 +52,9 @@ pub struct ClusterTiming {
     pub guard_ns: u64,
     /// Most that a clock may go wrong, parts per million.
     pub drift_ppm: u64,
+    /// Under `local`: how long standbys leave a crashed primary to restart and be elected again,
+    /// which loses nothing (SAFETY 7). 0: they take over at once.
+    pub restart_wait_ns: u64,
 }
 
 impl Default for ClusterTiming {
@@ -64,6 +67,7 @@ impl Default for ClusterTiming {
             lease_ns: 120_000_000,
             guard_ns: 1_000_000,
             drift_ppm: 1_000,
+            restart_wait_ns: 0,
         }
     }
 }

@@ -55,6 +55,9 @@ pub trait Peers {
     /// or no room now: the protocol sends again.
     fn send(&mut self, to: NodeId, lane: Lane, head: &[u8], body: &[u8]) -> bool;
 
+    /// Hands to the network what [`Peers::send`] has gathered.
+    fn flush(&mut self) {}
+
     /// Bytes that the stream to a node takes now; 0 without one.
     fn room_bytes(&self, to: NodeId) -> usize;
 

@@ -31,6 +31,7 @@ pub(super) const TIMING: ClusterTiming = ClusterTiming {
     lease_ns: 16 * MS,
     guard_ns: MS / 10,
     drift_ppm: 1_000,
+    restart_wait_ns: 0,
 };
 
 pub(super) const BOUNDS: AckBounds = AckBounds { records: 200, age_ns: 5 * MS };

@@ -275,3 +275,52 @@ fn the_log_of_a_member_that_cut_off_its_end_has_the_digest_of_the_others() {
     let terms: Vec<_> = shown.iter().map(|record| record["term"].as_u64()).collect();
     assert!(terms.is_sorted() && shown.len() as u64 == last.unwrap(), "of one history: {terms:?}");
 }
+
+#[test]
+fn a_session_keeps_its_stronger_rule_through_a_failover() {
+    let dir = place();
+    let mut nodes = cluster(dir.path(), "local");
+    let addrs = nodes.addrs();
+    let config = ClientConfig::new(addrs[0], SessionUuid([1; 16]));
+    let mut client = Client::connect(ClientConfig { addrs, ..config }).unwrap();
+    client.require_ack(AckRule::Quorum);
+    assert!(client.poll_until(WITHIN, &mut |_| {}, Client::is_established).unwrap());
+    let mut met = Vec::new();
+    let mut hear = |event: Event<'_>| match event {
+        Event::Report(report) => met.push(report.envelope.rule),
+        Event::RolledBack { .. } => panic!("a committed order is never rolled back"),
+        _ => {}
+    };
+    for id in 1..=200 {
+        submit(&mut client, id);
+        if id == 100 {
+            nodes.strike(client.address().unwrap()).unwrap();
+        }
+        assert!(client.poll_until(WITHIN, &mut hear, |client| client.in_flight() == 0).unwrap());
+    }
+    assert_eq!(met, [AckRule::Quorum; 200]);
+}
+
+/// SAFETY 7: waiting for a crashed primary loses nothing.
+#[test]
+fn standbys_that_wait_for_a_restart_elect_the_old_primary_again() {
+    let dir = place();
+    let mut nodes = cluster(dir.path(), "local");
+    trade(nodes.addrs(), 1, 1);
+    nodes.stop().unwrap();
+    for addr in nodes.addrs() {
+        let config = nodes.data(addr).unwrap().with_extension("toml");
+        let waits = "[cluster]\nlocal_failover = 'wait_for_restart(50000)'\nelection_ms = 600\n";
+        let text = std::fs::read_to_string(&config).unwrap().replace("[cluster]\n", waits);
+        std::fs::write(&config, text).unwrap();
+        nodes.revive(addr).unwrap();
+    }
+    trade(nodes.addrs(), 2, 20);
+    let follows = |addr: &SocketAddr| status(nodes.data(*addr)?)?.leader;
+    wait("all follow", &mut || nodes.addrs().iter().map(follows).collect::<Option<Vec<_>>>());
+    let first = leader(&nodes);
+    nodes.strike(first).unwrap();
+    nodes.revive(first).unwrap();
+    assert_eq!(leader(&nodes), first);
+    assert_eq!(trade(nodes.addrs(), 3, 20).len(), 20);
+}

@@ -60,6 +60,7 @@ const TIMING: ClusterTiming = ClusterTiming {
     lease_ns: 16 * MS,
     guard_ns: MS / 10,
     drift_ppm: 1_000,
+    restart_wait_ns: 0,
 };
 
 /// What a world met with.
