@@ -12,6 +12,7 @@ pub mod codec;
 pub mod confines;
 pub mod cpu;
 pub mod credentials;
+pub mod doorbell;
 #[cfg(feature = "faults")]
 pub mod faults;
 #[cfg(not(feature = "faults"))]

@@ -13,8 +13,11 @@ use std::thread;
 use std::time::Duration;
 
 /// How long it rests after a round without work: what a client waits at most until its wish for old
-/// reports is seen, and often enough to follow a log block by block.
+/// reports is seen.
 pub(crate) const REST: Duration = Duration::from_millis(1);
+
+/// How long the shadow leaves the disk alone once it has caught up with the log (ns).
+pub(crate) const SHADOW_READ_PAUSE_NS: u64 = 10_000_000;
 
 /// Starts the thread. It inherits where the calling thread may run. Nobody needs to wait for its
 /// end: whatever it leaves half-done, the next start clears away.

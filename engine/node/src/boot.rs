@@ -19,11 +19,12 @@ use crate::{
     alone, authenticator, background, control, events, exit, fits, say, tile, tuned, written_under,
 };
 use gavel_book::Book;
-use gavel_config::{DurableMode, Host, HotAlloc};
+use gavel_config::{DurableMode, Host, HotAlloc, Idle};
 use gavel_contract::{Agent, Clock, LogReader, LogStore, Now, StoreFault};
 use gavel_io::clock::SystemClock;
 use gavel_io::codec::Zstd;
 use gavel_io::credentials::Ed25519;
+use gavel_io::doorbell::Sleeper;
 use gavel_io::files::DataFiles;
 use gavel_io::storage::{self, FileLogStore, LogDirectory, StoreOptions, TailingReader};
 use gavel_io::tcp::{self, TcpEgress, TcpIngress};
@@ -124,6 +125,8 @@ pub fn serve(start: Start) -> Result<(), Failure> {
         tcp::listen(settings.listen, settings.plan.session.connections(), &clock)
             .map_err(|fault| Failure::new(exit::ADDRESS, fault))?;
     let address = ingress.local_address();
+    let mut readiness = vec![ingress.readiness()];
+    readiness.extend(store.readiness());
     let (store, full_disk) = silenced(store);
     let ports = Ports {
         store,
@@ -170,8 +173,12 @@ pub fn serve(start: Start) -> Result<(), Failure> {
         HotAlloc::Abort => hot_alloc::HotMode::Abort,
     });
     let watch = Watch::new(&node.handles, full_disk);
-    let ended =
-        run(&start, (node, member), &clock, (&signals, supervisor), watch, (&ready, address));
+    readiness.extend(member.as_ref().map(|member| member.readiness));
+    // Without it a parked tile looks for work at short intervals.
+    let sleeper =
+        (start.topology.tiles.len() == 1).then(|| Sleeper::new(&readiness).ok()).flatten();
+    let parts = (node, member, sleeper);
+    let ended = run(&start, parts, &clock, (&signals, supervisor), watch, (&ready, address));
     ready.remove();
     ended
 }
@@ -217,6 +224,11 @@ fn store_options(start: &Start) -> StoreOptions {
     );
     options.housekeeping_cpus.clone_from(&start.topology.housekeeping);
     match settings.durable_mode {
+        // One wake-up less than with fdatasync. But a kernel worker on the tile's CPU completes
+        // such a write, and would wait behind a tile that spins.
+        DurableMode::Auto if start.topology.tiles.iter().all(|tile| tile.idle == Idle::Park) => {
+            options.mode = storage::DurableMode::UringDsync;
+        }
         DurableMode::Auto => {}
         DurableMode::UringDsync => options.mode = storage::DurableMode::UringDsync,
         DurableMode::UringFdatasync => options.mode = storage::DurableMode::UringFdatasync,
@@ -259,7 +271,7 @@ fn fail_stop(fault: &StoreFault, ready: &ReadyFile) -> ! {
 
 fn run(
     start: &Start,
-    (node, member): (Node, Option<Member>),
+    (node, member, sleeper): (Node, Option<Member>, Option<Sleeper>),
     clock: &SystemClock,
     (signals, mut supervisor): (&Signals, Supervisor),
     mut watch: Watch,
@@ -288,7 +300,7 @@ fn run(
         Some(links) => Some(authenticate(start, links, clock, &stop)?),
         None => None,
     };
-    let tiles = seat(start, agents, clock, &stop)?;
+    let tiles = seat(start, agents, sleeper, clock, &stop)?;
     if !start.topology.housekeeping.is_empty() {
         // This thread is housekeeping from here on.
         cpu::confine_current(&start.topology.housekeeping)
@@ -304,6 +316,7 @@ fn run(
     control.iter().for_each(|control| hear_operators(start, control));
     ready.publish(address).map_err(|error| Failure::new(exit::USAGE, error))?;
     supervisor.ready(address);
+    let shadow = shadow.with_read_pause(background::SHADOW_READ_PAUSE_NS);
     background::start(shadow, clock.clone(), Arc::clone(&stop)).map_err(no_thread)?;
     if let Some(supplier) = supplier {
         background::start(supplier, clock.clone(), Arc::clone(&stop)).map_err(no_thread)?;
@@ -446,6 +459,7 @@ fn no_thread(error: std::io::Error) -> Failure {
 fn seat(
     start: &Start,
     mut agents: Vec<Box<dyn Agent + Send>>,
+    mut sleeper: Option<Sleeper>,
     clock: &SystemClock,
     stop: &Arc<AtomicBool>,
 ) -> Result<Vec<tile::Running>, Failure> {
@@ -462,10 +476,11 @@ fn seat(
             }
         }
         let (placed_in, placed) = mpsc::sync_channel(1);
-        let running = tile::start(tile, mine, clock.clone(), Arc::clone(stop), move |how| {
-            // The receiver waits below; if it is gone the node is ending anyway.
-            let _ = placed_in.send(how);
-        });
+        let running =
+            tile::start(tile, mine, clock.clone(), Arc::clone(stop), sleeper.take(), move |how| {
+                // The receiver waits below; if it is gone the node is ending anyway.
+                let _ = placed_in.send(how);
+            });
         tiles.push(running.map_err(no_thread)?);
         let seated = placed.recv().unwrap_or_else(|_| Err("the tile ended".into()));
         seated

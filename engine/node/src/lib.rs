@@ -15,6 +15,7 @@ pub mod control;
 pub mod events;
 pub mod exit;
 mod fits;
+mod idle;
 mod member;
 mod prepare;
 mod ready;

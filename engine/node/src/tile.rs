@@ -3,47 +3,16 @@
 //! Inputs -> outputs: agents and a clock -> their duty cycles, one after the other.
 //! Invariants: the clock is sampled once a round; after start no allocation (the thread is marked
 //! hot).
-//! Limits: [`PARK_NS`] is the longest that an idle tile sleeps.
-//! Not here: what agents do.
+//! Not here: what agents do; how a tile waits for work (idle.rs).
 
-use gavel_config::{Idle, Tile, TileCpu};
+use crate::idle::Idler;
+use gavel_config::{Tile, TileCpu};
 use gavel_contract::{Agent, Clock};
+use gavel_io::doorbell::Sleeper;
 use gavel_io::{cpu, hot_alloc};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
-
-/// Longest sleep of a parked tile (ns): what an order may wait for an idle node, at most.
-pub const PARK_NS: u64 = 50_000;
-/// Rounds without work after which a tile that may park does so. It yields until then.
-const ROUNDS_BEFORE_PARK: u32 = 20_000;
-/// Rounds between two looks at the stop flag.
-const ROUNDS_PER_STOP_CHECK: u32 = 256;
-
-/// What a tile does between rounds without work.
-struct Idler {
-    kind: Idle,
-    rounds: u32,
-}
-
-impl Idler {
-    #[inline]
-    fn rest(&mut self) {
-        match self.kind {
-            Idle::Spin => std::hint::spin_loop(),
-            Idle::Yield => thread::yield_now(),
-            Idle::Park => {
-                self.rounds = self.rounds.saturating_add(1);
-                if self.rounds < ROUNDS_BEFORE_PARK {
-                    thread::yield_now();
-                } else {
-                    thread::park_timeout(Duration::from_nanos(PARK_NS));
-                }
-            }
-        }
-    }
-}
 
 /// A running tile.
 #[derive(Debug)]
@@ -91,9 +60,10 @@ pub fn start(
     mut agents: Vec<Box<dyn Agent + Send>>,
     clock: impl Clock + Send + 'static,
     stop: Arc<AtomicBool>,
+    sleeper: Option<Sleeper>,
     placed: impl FnOnce(Result<(), String>) + Send + 'static,
 ) -> std::io::Result<Running> {
-    let (cpu, kind) = (tile.cpu, tile.idle);
+    let (cpu, mut idler) = (tile.cpu, Idler::new(tile.idle, sleeper));
     let builder = thread::Builder::new().name(format!("gavel-{}", tile.name));
     let progress = Arc::new(AtomicU32::new(0));
     let published = Arc::clone(&progress);
@@ -109,7 +79,7 @@ pub fn start(
         }
         let _end = AbortOnPanic;
         hot_alloc::mark_hot();
-        run(&mut agents, &clock, kind, &stop, &published);
+        run(&mut agents, &clock, &mut idler, &stop, &published);
         hot_alloc::mark_cold();
     })?;
     Ok(Running { name: tile.name.clone(), handle, progress })
@@ -118,31 +88,16 @@ pub fn start(
 fn run(
     agents: &mut [Box<dyn Agent + Send>],
     clock: &impl Clock,
-    kind: Idle,
+    idler: &mut Idler,
     stop: &AtomicBool,
     progress: &AtomicU32,
 ) {
-    let mut idler = Idler { kind, rounds: 0 };
     let mut rounds = 0_u32;
-    loop {
+    while !stop.load(Ordering::Acquire) {
         let now = clock.now();
-        let mut work = 0;
-        for agent in agents.iter_mut() {
-            work += agent.duty_cycle(now);
-        }
-        if work == 0 {
-            idler.rest();
-        } else {
-            idler.rounds = 0;
-        }
+        let work = agents.iter_mut().map(|agent| agent.duty_cycle(now)).sum();
+        idler.after_round(work, now.mono);
         rounds = rounds.wrapping_add(1);
-        let looks =
-            rounds.is_multiple_of(ROUNDS_PER_STOP_CHECK) || idler.rounds > ROUNDS_BEFORE_PARK;
-        if looks {
-            progress.store(rounds, Ordering::Relaxed);
-        }
-        if looks && stop.load(Ordering::Acquire) {
-            return;
-        }
+        progress.store(rounds, Ordering::Relaxed);
     }
 }

@@ -5,6 +5,7 @@
 //! Limits: [`OUT_BYTES`] that wait; one longest frame that is being read, and what came behind it.
 //! Not here: who is at the other end (seal.rs).
 
+use super::compression::{Compressor, decompress};
 use super::seal::{DATAGRAM_HEAD_BYTES, DatagramHead, FRAME_HEAD_BYTES, FrameHead, Session};
 use super::{OUT_BYTES, io_bytes};
 use gavel_contract::{DATAGRAM_BYTES_MAX, PEER_FRAME_BYTES_MAX};
@@ -26,6 +27,7 @@ pub(super) struct Outgoing {
     /// What waits lies between these.
     sent: usize,
     end: usize,
+    compressor: Compressor,
     pub(super) is_writable: bool,
     /// The connection broke.
     pub(super) is_over: bool,
@@ -35,7 +37,8 @@ impl Outgoing {
     pub(super) fn new() -> Self {
         // Written once, so that no page is touched first on the hot path.
         let buffer = vec![0xA5; OUT_BYTES].into();
-        Self { link: None, buffer, sent: 0, end: 0, is_writable: false, is_over: false }
+        let compressor = Compressor::new();
+        Self { link: None, buffer, sent: 0, end: 0, compressor, is_writable: false, is_over: false }
     }
 
     pub(super) fn connect(&mut self, stream: TcpStream, session: Session) {
@@ -47,6 +50,10 @@ impl Outgoing {
     pub(super) fn disconnect(&mut self) {
         self.link = None;
         self.is_over = false;
+    }
+
+    pub(super) fn is_connected(&self) -> bool {
+        self.link.is_some() && !self.is_over
     }
 
     pub(super) fn room_bytes(&self) -> usize {
@@ -68,12 +75,13 @@ impl Outgoing {
             (self.sent, self.end) = (0, self.end - self.sent);
         }
         let Some((_, session)) = &mut self.link else { return false };
-        let tag = session.next_tag(head, body);
-        let frame_head = FrameHead { bytes: (bytes as u32).into(), tag };
-        for part in [frame_head.as_bytes(), head, body] {
-            self.buffer[self.end..self.end + part.len()].copy_from_slice(part);
-            self.end += part.len();
-        }
+        let (before, frame) = self.buffer[self.end..].split_at_mut(FRAME_HEAD_BYTES);
+        frame[..head.len()].copy_from_slice(head);
+        frame[head.len()..bytes].copy_from_slice(body);
+        let compressed = self.compressor.compress(&mut frame[..bytes]);
+        let frame = &frame[..compressed.unwrap_or(bytes)];
+        before.copy_from_slice(session.seal_frame(frame, compressed.is_some()).as_bytes());
+        self.end += FRAME_HEAD_BYTES + frame.len();
         true
     }
 
@@ -83,7 +91,10 @@ impl Outgoing {
         while self.is_writable && self.sent < self.end && !self.is_over {
             match io_bytes(stream.write(&self.buffer[self.sent..self.end])) {
                 Ok(Some(bytes)) => self.sent += bytes,
-                Ok(None) => self.is_writable = false,
+                Ok(None) => {
+                    self.is_writable = false;
+                    self.compressor.on_congestion();
+                }
                 Err(_) => self.is_over = true,
             }
         }
@@ -184,11 +195,14 @@ impl Incoming {
             return Err(true);
         }
         let Some(frame) = rest.get(..bytes) else { return Ok(None) };
-        if session.next_tag(frame, &[]) != head.tag {
+        if !session.opens_frame(head, frame) {
             return Err(true);
         }
-        into[..bytes].copy_from_slice(frame);
         self.taken += FRAME_HEAD_BYTES + bytes;
+        if head.is_compressed != 0 {
+            return decompress(frame, into).map(Some).ok_or(true);
+        }
+        into[..bytes].copy_from_slice(frame);
         Ok(Some(bytes))
     }
 }

@@ -13,15 +13,17 @@
 //! Limits: [`GREETINGS_MAX`] greetings at one time, each within [`GREETING`]; one more is closed.
 //! Not here: frames.
 
-use super::seal::{Answer, ClusterKey, Hello, Session, Stranger, Welcome, is_same};
+use super::refusal::{PeerCounts, Refusals, Stranger};
+use super::seal::{Answer, ClusterKey, Hello, Session, VERSIONS, Welcome, is_same};
 use super::{NODES_MAX, PeerOptions};
+use crate::doorbell;
 use gavel_types::NodeId;
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::os::fd::AsRawFd;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::{self, JoinHandle, Thread};
 use std::time::Duration;
@@ -33,12 +35,18 @@ const GREETINGS_MAX: u32 = 32;
 const GREETING: Duration = Duration::from_secs(1);
 /// How long a connection may take to come about.
 const DIAL: Duration = Duration::from_millis(250);
-/// Between the first attempts to reach a node again, and how many those are: a process that dies
-/// closes its port within milliseconds, and that is what failover waits for.
-const QUICK_PAUSE: Duration = Duration::from_micros(250);
-const QUICK_ATTEMPTS: u32 = 400;
-/// Between later ones.
+/// The pause between attempts to reach a node doubles from the first to the second: a process that
+/// dies closes its port within milliseconds, and that is what failover waits for.
+const PAUSE_MIN: Duration = Duration::from_micros(250);
 const PAUSE: Duration = Duration::from_millis(20);
+/// TCP options of a stream. After a cut in the network, the kernel's doubling retransmission
+/// timeout would keep a stream silent for as long again: the first retries come evenly, and after a
+/// second the stream is dialled anew. Unsent bytes wait in our buffer, where congestion shows.
+const STREAM_OPTIONS: [(libc::c_int, libc::c_int); 3] = [
+    (libc::TCP_THIN_LINEAR_TIMEOUTS, 1),
+    (libc::TCP_USER_TIMEOUT, 1_000),
+    (libc::TCP_NOTSENT_LOWAT, 128 << 10),
+];
 /// News that the hot half has not taken yet.
 const NEWS_MAX: usize = 4 * NODES_MAX;
 
@@ -75,30 +83,6 @@ pub enum PeerFault {
     },
 }
 
-/// Digests of what orders are matched under, at two nodes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Configurations {
-    /// At this node.
-    pub ours: u64,
-    /// At the other.
-    pub theirs: u64,
-}
-
-/// What was turned away since the start.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct PeerCounts {
-    /// Greetings of another protocol or version, or of none.
-    pub protocol: u64,
-    /// Greetings from another cluster, or meant for another node.
-    pub elsewhere: u64,
-    /// Greetings without the cluster's key.
-    pub key: u64,
-    /// Greetings of members that match orders otherwise.
-    pub configuration: u64,
-    /// Frames without a good tag.
-    pub frames: u64,
-}
-
 /// What the threads tell the hot half.
 pub(super) enum News {
     /// This node can send to that one.
@@ -118,14 +102,10 @@ struct Shared {
     members: [bool; NODES_MAX],
     is_over: AtomicBool,
     greetings: AtomicU32,
-    /// By [`Stranger`]; frames are the last.
-    counts: [AtomicU64; 5],
+    refusals: Refusals,
     news: SyncSender<News>,
     /// Of what orders are matched under.
     configuration: u64,
-    /// By id: the other configuration that was told last.
-    told: [AtomicU64; NODES_MAX],
-    differs: fn(NodeId, Configurations),
 }
 
 /// Wishes of the hot half for one node.
@@ -178,11 +158,9 @@ impl Keeper {
             members,
             is_over: AtomicBool::new(false),
             greetings: AtomicU32::new(0),
-            counts: Default::default(),
+            refusals: Refusals::new(options.refused),
             news: tell,
             configuration: options.configuration,
-            told: Default::default(),
-            differs: options.differs,
         });
         let (mut diallers, mut threads) = (Vec::new(), Vec::new());
         let door = listener.try_clone().map_err(system("sharing the listener"))?;
@@ -215,13 +193,11 @@ impl Keeper {
     }
 
     pub(super) fn counts(&self) -> PeerCounts {
-        let [protocol, elsewhere, key, configuration, frames] =
-            [0, 1, 2, 3, 4].map(|at: usize| self.shared.counts[at].load(Ordering::Relaxed));
-        PeerCounts { protocol, elsewhere, key, configuration, frames }
+        self.shared.refusals.counts()
     }
 
     pub(super) fn count_forged(&self) {
-        self.shared.counts[4].fetch_add(1, Ordering::Relaxed);
+        self.shared.refusals.add_frame();
     }
 
     /// The connection to a node broke: another is wanted.
@@ -266,24 +242,24 @@ impl Shared {
         self.is_over.load(Ordering::Acquire)
     }
 
-    fn count(&self, stranger: Stranger) {
-        self.counts[stranger as usize].fetch_add(1, Ordering::Relaxed);
-    }
-
     fn answer(&self) -> io::Result<Answer> {
-        Ok(Answer { configuration: self.configuration.into(), nonce: nonce()? })
+        Ok(Answer {
+            configuration: self.configuration.into(),
+            nonce: nonce()?,
+            version: *VERSIONS.end(),
+        })
     }
 
-    /// Holds a member's configuration against this node's; a difference is told once.
+    /// Holds a member's configuration against this node's.
     fn compare(&self, node: NodeId, theirs: u64) -> Result<(), Stranger> {
-        if theirs == self.configuration {
-            return Ok(());
-        }
-        let told = self.told[usize::from(node.0)].swap(theirs, Ordering::Relaxed);
-        if told != theirs {
-            (self.differs)(node, Configurations { ours: self.configuration, theirs });
-        }
-        Err(Stranger::Configuration)
+        let ours = self.configuration;
+        if theirs == ours { Ok(()) } else { Err(Stranger::Configuration { node, ours, theirs }) }
+    }
+
+    fn tell(&self, news: News) -> io::Result<()> {
+        self.news.try_send(news).map_err(|_| io::ErrorKind::WouldBlock)?;
+        doorbell::ring();
+        Ok(())
     }
 
     /// Makes a socket ready for the hot half and hands it over. If that has not taken its news for
@@ -291,7 +267,12 @@ impl Shared {
     fn hand_over(&self, stream: TcpStream, news: impl FnOnce(TcpStream) -> News) -> io::Result<()> {
         stream.set_nodelay(true)?;
         stream.set_nonblocking(true)?;
-        self.news.try_send(news(stream)).map_err(|_| io::ErrorKind::WouldBlock.into())
+        for (name, value) in STREAM_OPTIONS {
+            let (at, bytes) = ((&raw const value).cast(), size_of_val(&value) as libc::socklen_t);
+            // SAFETY: the kernel reads one int, which is ours. The stream works without the option.
+            unsafe { libc::setsockopt(stream.as_raw_fd(), libc::IPPROTO_TCP, name, at, bytes) };
+        }
+        self.tell(news(stream))
     }
 }
 
@@ -304,7 +285,7 @@ fn nonce() -> io::Result<[u8; 32]> {
 /// The thread that accepts.
 fn accept(shared: &Arc<Shared>, listener: &TcpListener) {
     while !shared.is_over() {
-        let Ok((stream, _)) = listener.accept() else {
+        let Ok((stream, address)) = listener.accept() else {
             // Too many open files, or the end.
             thread::park_timeout(PAUSE);
             continue;
@@ -316,7 +297,7 @@ fn accept(shared: &Arc<Shared>, listener: &TcpListener) {
         let greeting = Arc::clone(shared);
         let run = move || {
             if let Err(Some(stranger)) = greet(&greeting, stream) {
-                greeting.count(stranger);
+                greeting.refusals.add(address, stranger);
             }
             greeting.greetings.fetch_sub(1, Ordering::AcqRel);
         };
@@ -340,7 +321,7 @@ fn greet(shared: &Shared, mut stream: TcpStream) -> Result<(), Option<Stranger>>
     let answer = hello.answer(&shared.key, &shared.cluster, shared.id, answer);
     let (welcome, expected, session) = answer.map_err(Some)?;
     if !shared.members.get(usize::from(hello.from)).copied().unwrap_or(false) {
-        return Err(Some(Stranger::Elsewhere));
+        return Err(Some(Stranger::Id(NodeId(hello.from))));
     }
     stream.write_all(welcome.as_bytes()).map_err(gone)?;
     let mut proof = [0; 32];
@@ -355,13 +336,13 @@ fn greet(shared: &Shared, mut stream: TcpStream) -> Result<(), Option<Stranger>>
 
 /// The thread that dials one node.
 fn dial(shared: &Shared, wishes: &Wishes, node: NodeId, address: SocketAddr) {
-    let (mut dialled, mut answered, mut attempts) = (0, 0, 0_u32);
+    let (mut dialled, mut answered, mut refused, mut pause) = (0, 0, 0, PAUSE_MIN);
     while !shared.is_over() {
         // Read before the attempt: a refusal answers only what was asked before it began.
         let (dials, probes) =
             (wishes.dials.load(Ordering::Acquire), wishes.probes.load(Ordering::Acquire));
         if dials == dialled && probes == answered {
-            attempts = 0;
+            pause = PAUSE_MIN;
             thread::park();
             continue;
         }
@@ -375,16 +356,15 @@ fn dial(shared: &Shared, wishes: &Wishes, node: NodeId, address: SocketAddr) {
                 }
             }
             Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
-                let is_told = probes != answered
-                    && shared.news.try_send(News::Refused { node, probe: probes }).is_ok();
-                if is_told {
-                    answered = probes;
+                // Also after a connection: a dying process may close its port last.
+                if probes != refused && shared.tell(News::Refused { node, probe: probes }).is_ok() {
+                    (answered, refused) = (probes, probes);
                 }
             }
             Err(_) => {}
         }
-        attempts = attempts.saturating_add(1);
-        thread::park_timeout(if attempts < QUICK_ATTEMPTS { QUICK_PAUSE } else { PAUSE });
+        thread::park_timeout(pause);
+        pause = PAUSE.min(2 * pause);
     }
 }
 
@@ -392,15 +372,20 @@ fn dial(shared: &Shared, wishes: &Wishes, node: NodeId, address: SocketAddr) {
 fn introduce(shared: &Shared, node: NodeId, mut stream: TcpStream) -> io::Result<()> {
     stream.set_read_timeout(Some(GREETING))?;
     stream.set_write_timeout(Some(GREETING))?;
+    let address = stream.peer_addr()?;
     let hello = Hello::new(&shared.cluster, shared.id, node, shared.answer()?);
     stream.write_all(hello.as_bytes())?;
     let mut welcome = Welcome::new_zeroed();
     stream.read_exact(welcome.as_mut_bytes())?;
     let accepted = hello.accept(&shared.key, &welcome);
     let refused = |stranger| {
-        shared.count(stranger);
+        shared.refusals.add(address, stranger);
         io::Error::from(io::ErrorKind::PermissionDenied)
     };
+    if accepted.is_err() {
+        // A proof that cannot be right, so that the other side names this node too.
+        let _ = stream.write_all(&[0; 32]);
+    }
     let (proof, session) = accepted.map_err(refused)?;
     stream.write_all(&proof)?;
     shared.compare(node, welcome.answer.configuration.get()).map_err(refused)?;

@@ -16,12 +16,15 @@
 //! Not here: what a frame says (replication).
 
 mod buffer;
+mod compression;
 mod keeper;
+mod refusal;
 mod seal;
 #[cfg(test)]
 mod tests;
 
-pub use keeper::{Configurations, PeerCounts, PeerFault};
+pub use keeper::PeerFault;
+pub use refusal::{PeerCounts, Refusal, Stranger};
 pub use seal::{ClusterKey, KeyFault};
 
 use crate::clock::lease_clocks;
@@ -65,8 +68,8 @@ pub struct PeerOptions {
     pub key: ClusterKey,
     /// Digest of what orders are matched under: a member with another one is refused.
     pub configuration: u64,
-    /// Told of such a member, on a thread that may wait; once for each difference.
-    pub differs: fn(NodeId, Configurations),
+    /// Told of refused connections, on a thread that may wait; of each cause once a minute.
+    pub refused: fn(Refusal),
 }
 
 /// One other node.
@@ -85,6 +88,8 @@ pub struct PeerNet {
     /// By id: the place in `peers`.
     places: [Option<u8>; NODES_MAX],
     udp: UdpSocket,
+    /// Until a read finds none: no further edge tells of those that a round left.
+    has_datagrams: bool,
     datagrams_left: usize,
     datagram: [u8; DATAGRAM_HEAD_BYTES + DATAGRAM_BYTES_MAX],
     keeper: Keeper,
@@ -134,6 +139,7 @@ impl PeerNet {
             peers: options.others.iter().map(peer).collect(),
             places,
             udp,
+            has_datagrams: false,
             datagrams_left: 0,
             datagram: [0; DATAGRAM_HEAD_BYTES + DATAGRAM_BYTES_MAX],
             keeper,
@@ -154,6 +160,12 @@ impl PeerNet {
     #[must_use]
     pub fn counts(&self) -> PeerCounts {
         self.keeper.counts()
+    }
+
+    /// Readable when a peer has sent something, for as long as this value lives.
+    #[must_use]
+    pub fn readiness(&self) -> RawFd {
+        self.poll.as_raw_fd()
     }
 
     fn place(&self, id: NodeId) -> Option<usize> {
@@ -180,7 +192,12 @@ impl PeerNet {
                 News::Accepted { node, stream, session } => {
                     let place = self.place(node).expect("the keeper accepts members");
                     self.watch(stream.as_raw_fd(), Token(place * 2 + 1));
-                    self.peers[place].into.connect(stream, session);
+                    let peer = &mut self.peers[place];
+                    peer.into.connect(stream, session);
+                    // Only this direction had broken.
+                    if peer.out.is_connected() && !std::mem::replace(&mut peer.is_up, true) {
+                        return Some(PeerEvent::Up(node));
+                    }
                 }
                 // SAFETY 12: of an older question the answer may be about an older life.
                 News::Refused { node, probe } if self.keeper.is_newest_probe(node, probe) => {
@@ -195,11 +212,12 @@ impl PeerNet {
     fn begin_round(&mut self) {
         self.is_in_round = true;
         self.cursor = 0;
+        self.datagrams_left = DATAGRAMS_PER_ROUND;
         // A failure is EINTR; the next look sees what this one missed.
         let _ = self.poll.poll(&mut self.events, Some(Duration::ZERO));
         for event in &self.events {
             match event.token() {
-                UDP => self.datagrams_left = DATAGRAMS_PER_ROUND,
+                UDP => self.has_datagrams = true,
                 Token(name) if name % 2 == 1 => {
                     let into = &mut self.peers[name / 2].into;
                     into.is_readable = true;
@@ -213,9 +231,7 @@ impl PeerNet {
                 }
             }
         }
-        for peer in &mut self.peers {
-            peer.out.flush();
-        }
+        self.flush();
     }
 
     /// A direction broke: the node is said to be down once, and dialled again.
@@ -229,10 +245,10 @@ impl PeerNet {
     }
 
     fn next_datagram(&mut self, into: &mut [u8]) -> Option<PeerEvent> {
-        while self.datagrams_left > 0 {
+        while self.has_datagrams && self.datagrams_left > 0 {
             self.datagrams_left -= 1;
             let Ok((bytes, _)) = self.udp.recv_from(&mut self.datagram) else {
-                self.datagrams_left = 0;
+                self.has_datagrams = false;
                 return None;
             };
             let whole = &self.datagram[..bytes];
@@ -297,6 +313,10 @@ impl Peers for PeerNet {
         }
     }
 
+    fn flush(&mut self) {
+        self.peers.iter_mut().for_each(|peer| peer.out.flush());
+    }
+
     fn room_bytes(&self, to: NodeId) -> usize {
         self.place(to).map_or(0, |place| self.peers[place].out.room_bytes())
     }
@@ -312,9 +332,6 @@ impl Peers for PeerNet {
         }
         let event = self.next_datagram(into).or_else(|| self.next_frame(into));
         if event.is_none() {
-            for peer in &mut self.peers {
-                peer.out.flush();
-            }
             self.is_in_round = false;
         }
         event

@@ -1,10 +1,10 @@
 //! Who knows the cluster's key, and which frames are theirs.
 //!
 //! ```text
-//! dialler  -> Hello: version, cluster, from, to, configuration, nonce
-//! acceptor -> Welcome: configuration, nonce, proof  proof = keyed digest of both greetings
+//! dialler  -> Hello: versions, cluster, from, to, configuration, nonce
+//! acceptor -> Welcome: configuration, nonce, version, proof (keyed digest of both greetings)
 //! dialler  -> Proof
-//! then:       length, tag, bytes                    tag = keyed digest of lane, count, bytes
+//! then:       length, tag, bytes                    tag = keyed digest of bytes, lane, count
 //! ```
 //!
 //! Inputs -> outputs: a file -> a key; two greetings -> a session key; bytes -> a tag.
@@ -14,16 +14,18 @@
 //! Not here: secrecy: frames are not encrypted. A cluster's network is its own.
 //! Source: the BLAKE3 paper, keyed hashing and key derivation.
 
+use super::refusal::Stranger;
 use gavel_types::NodeId;
+use std::ops::RangeInclusive;
 use std::path::Path;
-use zerocopy::little_endian::{U16, U32, U64};
+use zerocopy::little_endian::{U32, U64};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 
 /// Bytes of a frame's tag.
 pub(super) const TAG_BYTES: usize = 16;
 
-/// Version of the handshake and of frames; both sides must speak the same.
-const VERSION: u16 = 2;
+/// Versions of the frames that this build speaks. A connection uses the newest that both sides do.
+pub(super) const VERSIONS: RangeInclusive<u8> = 3..=3;
 
 const MAGIC: [u8; 4] = *b"GVLP";
 
@@ -111,7 +113,8 @@ impl ClusterKey {
 #[repr(C)]
 pub(super) struct Hello {
     magic: [u8; 4],
-    version: U16,
+    version_min: u8,
+    version_max: u8,
     pub(super) from: u8,
     pub(super) to: u8,
     /// Of the cluster's name.
@@ -128,6 +131,8 @@ pub(super) struct Answer {
     /// As the dialler's.
     pub(super) configuration: U64,
     pub(super) nonce: [u8; 32],
+    /// The newest version that this side speaks; in a Welcome, that both do.
+    pub(super) version: u8,
 }
 
 /// What an acceptor answers.
@@ -141,25 +146,13 @@ pub(super) struct Welcome {
 /// What a dialler proves in turn.
 pub(super) type Proof = [u8; 32];
 
-/// Why a connection is not one of the cluster's.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Stranger {
-    /// It speaks something else, or another version.
-    Protocol,
-    /// It belongs to another cluster, or means another node.
-    Elsewhere,
-    /// It does not know the key.
-    Key,
-    /// It would match orders otherwise than this node.
-    Configuration,
-}
-
 impl Hello {
     pub(super) fn new(cluster: &str, from: NodeId, to: NodeId, answer: Answer) -> Self {
-        let Answer { configuration, nonce } = answer;
+        let Answer { configuration, nonce, version } = answer;
         Self {
             magic: MAGIC,
-            version: VERSION.into(),
+            version_min: *VERSIONS.start(),
+            version_max: version,
             from: from.0,
             to: to.0,
             cluster: name_digest(cluster),
@@ -176,11 +169,18 @@ impl Hello {
         own: NodeId,
         answer: Answer,
     ) -> Result<(Welcome, Proof, Session), Stranger> {
-        if self.magic != MAGIC || self.version.get() != VERSION {
+        if self.magic != MAGIC {
             return Err(Stranger::Protocol);
         }
-        if self.cluster != name_digest(cluster) || self.to != own.0 {
-            return Err(Stranger::Elsewhere);
+        let answer = Answer { version: answer.version.min(self.version_max), ..answer };
+        if answer.version < self.version_min.max(*VERSIONS.start()) {
+            return Err(Stranger::Version);
+        }
+        if self.cluster != name_digest(cluster) {
+            return Err(Stranger::Cluster);
+        }
+        if self.to != own.0 {
+            return Err(Stranger::Address(NodeId(self.to)));
         }
         let proof = key.derive(b"acceptor", self, &answer);
         let expected = key.derive(b"dialler", self, &answer);
@@ -196,6 +196,9 @@ impl Hello {
         let expected = key.derive(b"acceptor", self, &welcome.answer);
         if !is_same(&expected, &welcome.proof) {
             return Err(Stranger::Key);
+        }
+        if !VERSIONS.contains(&welcome.answer.version) {
+            return Err(Stranger::Version);
         }
         let proof = key.derive(b"dialler", self, &welcome.answer);
         Ok((proof, Session::new(key, self, &welcome.answer)))
@@ -226,6 +229,8 @@ pub(super) struct Session {
 #[repr(C)]
 pub(super) struct FrameHead {
     pub(super) bytes: U32,
+    /// Not 0: the bytes are an LZ4 block.
+    pub(super) is_compressed: u8,
     pub(super) tag: [u8; TAG_BYTES],
 }
 
@@ -255,16 +260,24 @@ impl Session {
 
     fn tag(&self, lane: u8, count: u64, head: &[u8], body: &[u8]) -> [u8; TAG_BYTES] {
         let mut hasher = blake3::Hasher::new_keyed(&self.key);
-        hasher.update(&[lane]).update(&count.to_le_bytes()).update(head).update(body);
+        // The frame comes first: BLAKE3 hashes many chunks at once only from an aligned start.
+        hasher.update(head).update(body).update(&[lane]).update(&count.to_le_bytes());
         let mut tag = [0; TAG_BYTES];
         tag.copy_from_slice(&hasher.finalize().as_bytes()[..TAG_BYTES]);
         tag
     }
 
-    /// The tag of the stream's next frame, on either side.
-    pub(super) fn next_tag(&mut self, head: &[u8], body: &[u8]) -> [u8; TAG_BYTES] {
+    /// The head of the stream's next frame.
+    pub(super) fn seal_frame(&mut self, frame: &[u8], is_compressed: bool) -> FrameHead {
         self.stream_frames += 1;
-        self.tag(0, self.stream_frames, head, body)
+        let is_compressed = u8::from(is_compressed);
+        let tag = self.tag(0, self.stream_frames, frame, &[is_compressed]);
+        FrameHead { bytes: (frame.len() as u32).into(), is_compressed, tag }
+    }
+
+    /// True of the stream's next frame, as its sender sealed it.
+    pub(super) fn opens_frame(&mut self, head: &FrameHead, frame: &[u8]) -> bool {
+        self.seal_frame(frame, head.is_compressed != 0).tag == head.tag
     }
 
     pub(super) fn seal_datagram(&mut self, from: NodeId, head: &[u8], body: &[u8]) -> DatagramHead {
@@ -291,7 +304,7 @@ mod tests {
     const KEY: ClusterKey = ClusterKey([7; 32]);
 
     fn answer(nonce: u8) -> Answer {
-        Answer { configuration: 9.into(), nonce: [nonce; 32] }
+        Answer { configuration: 9.into(), nonce: [nonce; 32], version: *VERSIONS.end() }
     }
 
     fn hello() -> Hello {
@@ -305,15 +318,31 @@ mod tests {
             hello.answer(&KEY, "venue", NodeId(2), answer(4)).unwrap();
         let (proof, mut ours) = hello.accept(&KEY, &welcome).unwrap();
         assert!(is_same(&proof, &expected));
-        assert_eq!(ours.next_tag(b"a", b"b"), theirs.next_tag(b"ab", b""), "one frame, one tag");
-        assert_ne!(ours.next_tag(b"ab", b""), theirs.tag(0, 1, b"ab", b""), "a tag counts once");
+        let [first, _, third] = [(); 3].map(|()| ours.seal_frame(b"ab", false));
+        assert!(theirs.opens_frame(&first, b"ab"));
+        assert!(!theirs.opens_frame(&first, b"ab"), "a tag counts once");
+        assert!(!theirs.opens_frame(&FrameHead { is_compressed: 1, ..third }, b"ab"));
         assert_eq!(hello.accept(&ClusterKey([8; 32]), &welcome).err(), Some(Stranger::Key));
         let mut changed = welcome;
         changed.answer.configuration = 8.into();
         assert_eq!(hello.accept(&KEY, &changed).err(), Some(Stranger::Key), "it is proved, too");
         let refused = |cluster, own| hello.answer(&KEY, cluster, own, answer(4)).err();
-        assert_eq!(refused("another", NodeId(2)), Some(Stranger::Elsewhere));
-        assert_eq!(refused("venue", NodeId(3)), Some(Stranger::Elsewhere));
+        assert_eq!(refused("another", NodeId(2)), Some(Stranger::Cluster));
+        assert_eq!(refused("venue", NodeId(3)), Some(Stranger::Address(NodeId(2))));
+    }
+
+    #[test]
+    fn the_newest_version_that_both_sides_speak_is_chosen() {
+        let chosen = |version_min, version_max| {
+            let hello = Hello { version_min, version_max, ..hello() };
+            let answered = hello.answer(&KEY, "venue", NodeId(2), answer(4));
+            answered.map(|(welcome, ..)| welcome.answer.version)
+        };
+        let (oldest, newest) = VERSIONS.into_inner();
+        assert_eq!(chosen(oldest, newest + 2), Ok(newest));
+        assert_eq!(chosen(1, oldest), Ok(oldest));
+        assert_eq!(chosen(newest + 1, newest + 2), Err(Stranger::Version));
+        assert_eq!(chosen(1, oldest - 1), Err(Stranger::Version));
     }
 
     #[test]

@@ -16,7 +16,7 @@ fn options(id: u8, at: [SocketAddr; 2], key: u8) -> PeerOptions {
         cluster: "venue".into(),
         key: ClusterKey::new([key; 32]),
         configuration: 5,
-        differs: |node, _| panic!("node {node} matches as this one does"),
+        refused: |_| {},
     }
 }
 
@@ -114,28 +114,82 @@ fn whoever_does_not_know_the_key_is_turned_away_and_counted() {
 }
 
 #[test]
-fn a_member_that_matches_otherwise_is_refused_and_named_on_both_sides() {
-    static TOLD: std::sync::Mutex<Vec<(NodeId, Configurations)>> =
-        std::sync::Mutex::new(Vec::new());
-    let at = [free_address(), free_address()];
-    let mut into = vec![0; PEER_FRAME_BYTES_MAX];
-    let differs = |node, both| TOLD.lock().unwrap().push((node, both));
-    let net = |id, configuration| {
-        PeerNet::new(&PeerOptions { configuration, differs, ..options(id, at, 7) }).unwrap()
+fn a_node_that_is_refused_is_named_once_with_the_cause() {
+    static NAMED: std::sync::Mutex<Vec<Stranger>> = std::sync::Mutex::new(Vec::new());
+    let named = |spoil: fn(&mut PeerOptions)| {
+        let at = [free_address(), free_address()];
+        let refused = |refusal: Refusal| NAMED.lock().unwrap().push(refusal.why);
+        let mut other = options(2, at, 7);
+        spoil(&mut other);
+        let mut one = PeerNet::new(&PeerOptions { refused, ..options(1, at, 7) }).unwrap();
+        let _two = PeerNet::new(&other).unwrap();
+        let (began, mut into) = (Instant::now(), vec![0; PEER_FRAME_BYTES_MAX]);
+        let count = |counts: PeerCounts| counts.elsewhere + counts.key + counts.configuration;
+        while count(one.counts()) < 4 {
+            assert_eq!(one.poll(&mut into), None, "no node is up");
+            assert!(began.elapsed() < Duration::from_secs(20), "{:?}", one.counts());
+            std::thread::yield_now();
+        }
+        std::mem::take(&mut *NAMED.lock().unwrap())
     };
-    let (mut one, mut two) = (net(1, 5), net(2, 6));
-    let began = Instant::now();
-    // Each dials the other again and again.
-    while one.counts().configuration < 4 || two.counts().configuration < 4 {
-        assert_eq!((one.poll(&mut into), two.poll(&mut into)), (None, None), "nobody is up");
-        assert!(began.elapsed() < Duration::from_secs(20), "{:?}", one.counts());
-        std::thread::yield_now();
+    assert_eq!(named(|other| other.cluster = "another".into()), [Stranger::Cluster]);
+    assert_eq!(named(|other| other.key = ClusterKey::new([8; 32])), [Stranger::Key]);
+    assert_eq!(named(|other| other.id = NodeId(9)), [Stranger::Id(NodeId(9))]);
+    assert_eq!(named(|other| other.others[0].0 = NodeId(3)), [Stranger::Address(NodeId(3))]);
+    let differs = Stranger::Configuration { node: NodeId(2), ours: 5, theirs: 6 };
+    assert_eq!(named(|other| other.configuration = 6), [differs]);
+}
+
+/// Two nodes, of which the second has heard the first.
+fn connected(into: &mut [u8]) -> (PeerNet, PeerNet) {
+    let at = [free_address(), free_address()];
+    let [mut one, mut two] = [1, 2].map(|id| PeerNet::new(&options(id, at, 7)).unwrap());
+    until(&mut [&mut one, &mut two], into, |event| *event == PeerEvent::Up(NodeId(2)));
+    assert!(one.send(NodeId(2), Lane::Stream, b"x", b""));
+    until(&mut [&mut two, &mut one], into, is_frame);
+    (one, two)
+}
+
+#[test]
+fn more_datagrams_than_a_round_takes_are_all_read() {
+    let mut into = vec![0; PEER_FRAME_BYTES_MAX];
+    let (mut one, mut two) = connected(&mut into);
+    let numbers = 0..DATAGRAMS_PER_ROUND as u8 + 10;
+    assert!(numbers.clone().all(|number| one.send(NodeId(2), Lane::Datagram, &[number], b"")));
+    for number in numbers {
+        until(&mut [&mut two], &mut into, is_frame);
+        assert_eq!(into[0], number);
     }
-    drop((one, two));
-    let mut told = TOLD.lock().unwrap().clone();
-    told.sort_by_key(|(node, _)| node.0);
-    let both = |ours, theirs| Configurations { ours, theirs };
-    assert_eq!(told, [(NodeId(1), both(6, 5)), (NodeId(2), both(5, 6))], "each is told once");
+}
+
+#[test]
+fn a_congested_stream_carries_more_than_its_buffers_hold_of_plain_frames() {
+    let mut into = vec![0; PEER_FRAME_BYTES_MAX];
+    let (mut one, mut two) = connected(&mut into);
+    let body = vec![0xC3; 64 << 10];
+    let frames = (2 * OUT_BYTES / body.len()) as u32;
+    for number in 0..frames {
+        assert!(one.send(NodeId(2), Lane::Stream, &number.to_le_bytes(), &body), "{number}");
+        one.flush();
+    }
+    for number in 0..frames {
+        let event = until(&mut [&mut two, &mut one], &mut into, is_frame);
+        assert_eq!(event, PeerEvent::Frame { from: NodeId(1), bytes: 4 + body.len() });
+        assert!(into[..4] == number.to_le_bytes() && into[4..4 + body.len()] == body);
+    }
+}
+
+#[test]
+fn a_port_that_closes_just_after_it_took_a_probe_is_reported_as_refused() {
+    let dying = std::net::TcpListener::bind(LOCAL).unwrap();
+    let at = [free_address(), dying.local_addr().unwrap()];
+    let mut one = PeerNet::new(&options(1, at, 7)).unwrap();
+    one.probe(NodeId(2));
+    // The second attempt began after the probe was asked for.
+    dying.incoming().take(2).for_each(drop);
+    drop(dying);
+    let mut into = vec![0; PEER_FRAME_BYTES_MAX];
+    until(&mut [&mut one], &mut into, |event| *event == PeerEvent::Refused(NodeId(2)));
 }
 
 // SAFETY 12: an answer to an older question may be about an older life.

@@ -198,6 +198,16 @@ impl FileLogStore {
         self.mode
     }
 
+    /// Readable when a write has completed, for as long as the store lives. None where a thread
+    /// writes: that rings the doorbell.
+    #[must_use]
+    pub fn readiness(&self) -> Option<RawFd> {
+        match &*self.engine {
+            Engine::Uring(uring) => Some(uring.readiness()),
+            Engine::Writer(_) => None,
+        }
+    }
+
     /// True if writes go past the page cache.
     #[must_use]
     pub fn direct(&self) -> bool {

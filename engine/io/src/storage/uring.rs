@@ -16,7 +16,7 @@ use crate::cpu;
 use gavel_contract::BufferId;
 use io_uring::{IoUring, Probe, opcode, squeue, types};
 use std::io;
-use std::os::fd::RawFd;
+use std::os::fd::{AsRawFd, RawFd};
 
 /// user_data of a chain's second half; the rest is the buffer's number.
 const SYNC_HALF: u64 = 1 << 32;
@@ -104,6 +104,11 @@ impl Uring {
             jobs: vec![None; buffers.len()].into(),
             broken: None,
         })
+    }
+
+    /// Readable while a completion waits.
+    pub(super) fn readiness(&self) -> RawFd {
+        self.ring.as_raw_fd()
     }
 
     /// Makes an open file known under a slot.

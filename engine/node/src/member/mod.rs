@@ -16,7 +16,7 @@ use gavel_io::clock::{SystemClock, lease_clocks};
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_io::memory_holder::MemoryHolder;
-use gavel_io::peers::{ClusterKey, Configurations, PeerNet, PeerOptions};
+use gavel_io::peers::{ClusterKey, PeerNet, PeerOptions};
 use gavel_io::signals;
 use gavel_io::storage::TailingReader;
 use gavel_io::{cpu, hot_alloc};
@@ -25,8 +25,8 @@ use gavel_pipeline::{Given, Life, MemberRim, Supplier, Vouched, assemble_member}
 use gavel_raft::Incarnation;
 use gavel_replication::state::member_state;
 use gavel_replication::{Replicator, ReplicatorFault};
-use gavel_types::NodeId;
 use orphans::OrphanFiles;
+use std::os::fd::RawFd;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
@@ -41,6 +41,8 @@ type NodeReplicator = Replicator<PeerNet, VoteFile, OrphanFiles>;
 pub(crate) struct Member {
     /// For a hot tile.
     pub(crate) replicator: FailStop,
+    /// Readable when a peer has sent something.
+    pub(crate) readiness: RawFd,
     /// For a thread that may block.
     pub(crate) supplier: Supplier<TailingReader, DataFiles, Zstd>,
     /// Its index is above 0 when this process must end and start anew.
@@ -92,9 +94,11 @@ pub(crate) fn assemble(
     };
     let votes = votes.with_marks(node.handles.durable.clone(), member.marks.clone());
     let start = member.found.start(&life);
+    let readiness = peers.readiness();
     let replicator = Replicator::new(&cluster.plan, &start, member.links, peers, votes, archive);
     let member = Member {
         replicator: FailStop(replicator),
+        readiness,
         supplier: member.supplier,
         must_restart: member.must_restart,
         control: control::Replicator::new(member.control),
@@ -126,19 +130,8 @@ fn peer_options(cluster: &ClusterSettings, key: ClusterKey, configuration: u64) 
         cluster: cluster.name.clone(),
         key,
         configuration,
-        differs,
+        refused: |refusal| say::event!(PeerRefused, "{refusal}"),
     }
-}
-
-/// A member has other instruments or conventions: said at both.
-fn differs(node: NodeId, both: Configurations) {
-    let Configurations { ours, theirs } = both;
-    say::event!(
-        PeerRefused,
-        "node {node} would match orders otherwise: the digest of its instruments and \
-         conventions is {theirs:016x}, and {ours:016x} here. The two do not speak to each other. \
-         Give all nodes of the cluster the same [[symbol]] and [conventions] sections, and start again"
-    );
 }
 
 /// What the newest vote in a file of this name says of the log; nothing if there is no such file.

@@ -172,6 +172,7 @@ fn write_all(
         if tell.send(written.map(|()| ask.seq)).is_err() {
             return;
         }
+        gavel_io::doorbell::ring();
     }
 }
 

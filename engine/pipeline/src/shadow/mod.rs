@@ -195,6 +195,8 @@ pub struct Shadow<M, R, F, C, N> {
     commit: Watermark,
     asked: Counter,
     sizes: Sizes,
+    read_pause_ns: u64,
+    reads_at: gavel_types::Nanos,
 }
 
 /// The ports of a shadow.
@@ -253,7 +255,16 @@ where
             commit,
             asked,
             sizes,
+            read_pause_ns: 0,
+            reads_at: gavel_types::Nanos(0),
         }
+    }
+
+    /// Once it has caught up with the log it pauses this long before it reads on. Without a pause,
+    /// every write of the log is followed by a read that competes with the next write.
+    #[must_use]
+    pub fn with_read_pause(self, read_pause_ns: u64) -> Self {
+        Self { read_pause_ns, ..self }
     }
 
     /// What has happened so far.
@@ -309,8 +320,14 @@ where
         };
         let applied = following.applied();
         let served = self.desk.serve(&mut following.store, &mut self.rim, applied);
+        if now.mono < self.reads_at {
+            return served;
+        }
         match following.follow(limit, &mut self.rim) {
             Ok(blocks) => {
+                if (1..BLOCKS_PER_CYCLE).contains(&blocks) && self.read_pause_ns > 0 {
+                    self.reads_at = gavel_types::Nanos(now.mono.0 + self.read_pause_ns);
+                }
                 let asked = (asked, limit);
                 following.keep(now, asked, &self.sizes.snapshot, &mut self.rim, &mut self.desk);
                 served + blocks

@@ -122,6 +122,12 @@ impl TcpIngress {
         self.counters
     }
 
+    /// Readable when a client has connected or sent something, for as long as this value lives.
+    #[must_use]
+    pub fn readiness(&self) -> RawFd {
+        self.poll.as_raw_fd()
+    }
+
     fn client(&mut self, conn: ConnId) -> Option<&mut Client> {
         self.clients.get_mut(slot_of(conn))?.as_mut().filter(|client| client.conn == conn)
     }

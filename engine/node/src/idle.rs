@@ -1,0 +1,111 @@
+//! What a tile does between rounds without work.
+//!
+//! A tile that may park polls on for a while, because a wake-up costs tens of microseconds, and
+//! then sleeps. Where its CPU is contended it sleeps at once: a thread that yields waits for the
+//! others' whole time slices, and one that is woken does not.
+//!
+//! Limits: [`SLEEP`], [`NAP`].
+//! Not here: what wakes a tile (gavel-io, doorbell.rs).
+
+use gavel_config::Idle;
+use gavel_io::doorbell::Sleeper;
+use gavel_types::Nanos;
+use std::thread;
+use std::time::Duration;
+
+/// Longest sleep of a tile that its ports wake: the resolution of its agents' timers.
+const SLEEP: Duration = Duration::from_micros(500);
+/// Sleep of a tile among several. Rings wake no thread, so an order may wait this long.
+const NAP: Duration = Duration::from_micros(50);
+/// How long a tile polls after its last work.
+const POLL_NS: u64 = 5_000_000;
+/// A yield that lasts this long gave a time slice to a thread that does not yield.
+const CONTENDED_NS: u64 = 1_500_000;
+/// How long a tile does not poll after that.
+const CONTENTION_LASTS_NS: u64 = 50_000_000;
+/// Rounds without work before a sleep: an agent may leave something for one that ran before it.
+const ROUNDS_BEFORE_SLEEP: u32 = 2;
+
+pub(crate) struct Idler {
+    kind: Idle,
+    sleeper: Option<Sleeper>,
+    rounds: u32,
+    worked_at: Nanos,
+    yielded_at: Option<Nanos>,
+    contended_until: Nanos,
+}
+
+impl Idler {
+    /// `sleeper` is for a tile that runs every hot agent.
+    pub(crate) fn new(kind: Idle, sleeper: Option<Sleeper>) -> Self {
+        let (worked_at, contended_until) = (Nanos(0), Nanos(0));
+        Self { kind, sleeper, rounds: 0, worked_at, yielded_at: None, contended_until }
+    }
+
+    /// Follows every round, which began at `now`.
+    #[inline]
+    pub(crate) fn after_round(&mut self, work: usize, now: Nanos) {
+        match self.kind {
+            Idle::Park => self.park(work, now),
+            _ if work > 0 => {}
+            Idle::Spin => std::hint::spin_loop(),
+            Idle::Yield => thread::yield_now(),
+        }
+    }
+
+    fn park(&mut self, work: usize, now: Nanos) {
+        match (self.next_step(work, now), &mut self.sleeper) {
+            (Step::Round, _) => {}
+            (Step::Yield, _) => thread::yield_now(),
+            (Step::Sleep, Some(sleeper)) => _ = sleeper.sleep(SLEEP),
+            (Step::Sleep, None) => thread::park_timeout(NAP),
+        }
+    }
+
+    fn next_step(&mut self, work: usize, now: Nanos) -> Step {
+        if self.yielded_at.take().is_some_and(|at| now.since(at) > CONTENDED_NS) {
+            self.contended_until = Nanos(now.0 + CONTENTION_LASTS_NS);
+        }
+        if work > 0 {
+            (self.rounds, self.worked_at) = (0, now);
+            return Step::Round;
+        }
+        if now.since(self.worked_at) < POLL_NS && now >= self.contended_until {
+            self.yielded_at = Some(now);
+            return Step::Yield;
+        }
+        self.rounds = (self.rounds + 1) % ROUNDS_BEFORE_SLEEP;
+        if self.rounds == 0 { Step::Sleep } else { Step::Round }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Step {
+    Round,
+    Yield,
+    Sleep,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Step::{Round, Sleep, Yield};
+    use super::*;
+
+    /// The steps after rounds of (work, millisecond).
+    fn steps<const N: usize>(rounds: [(usize, u64); N]) -> [Step; N] {
+        let mut idler = Idler::new(Idle::Park, None);
+        rounds.map(|(work, ms)| idler.next_step(work, Nanos(ms * 1_000_000)))
+    }
+
+    #[test]
+    fn a_tile_polls_after_work_and_then_sleeps() {
+        let rounds = [(1, 10), (0, 13), (0, 14), (0, 15), (0, 15), (1, 16), (0, 16)];
+        assert_eq!(steps(rounds), [Round, Yield, Yield, Round, Sleep, Round, Yield]);
+    }
+
+    #[test]
+    fn a_tile_that_lost_a_time_slice_sleeps_at_once_for_a_while() {
+        let rounds = [(1, 10), (0, 10), (1, 14), (0, 14), (0, 14), (1, 70), (0, 70)];
+        assert_eq!(steps(rounds), [Round, Yield, Round, Round, Sleep, Round, Yield]);
+    }
+}
