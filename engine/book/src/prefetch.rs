@@ -20,6 +20,9 @@ use gavel_types::{Body, LogRecord, NewOrder, OrderId};
 /// Most records that are looked at.
 const AHEAD: usize = 32;
 
+/// Below this capacity in orders, the table of ClOrdIDs stays in the cache.
+const CAPACITY_CACHED: u32 = 1 << 17;
+
 /// From when on it pays to look ahead: below, what records need is near anyway.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PrefetchThresholds {
@@ -67,7 +70,10 @@ impl Entering {
 impl Book {
     pub(crate) fn prefetch_records(&self, records: &[LogRecord]) {
         let live = self.orders.live();
-        if live < self.prefetch_from.orders_min || records.len() < self.prefetch_from.records_min {
+        // A new ClOrdID lands anywhere in a table that is sized for the capacity.
+        let is_cached =
+            live < self.prefetch_from.orders_min && self.orders.capacity() < CAPACITY_CACHED;
+        if is_cached || records.len() < self.prefetch_from.records_min {
             return;
         }
         let records = &records[..records.len().min(AHEAD)];
