@@ -14,6 +14,20 @@ use gavel_cli::cluster::{ClusterSetup, PrivateCluster};
 use serde_json::json;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::time::Duration;
+
+/// How long the CPUs are watched for idleness before a turn, and how often at most.
+const REST_LOOK: Duration = Duration::from_millis(60);
+const REST_LOOKS_MAX: usize = 50;
+
+/// The topology of `--split`.
+const SPLIT: &str = r#"
+name = "split"
+tile = [
+    { name = "hot", agents = ["executor"], cpu = "any", idle = "park" },
+    { name = "io", agents = ["gateway", "sequencer", "journal", "egress"], cpu = "any", idle = "park" },
+]
+"#;
 
 /// Measures replicated orders beside their floor.
 #[derive(Debug, Parser)]
@@ -34,6 +48,9 @@ struct Args {
     /// Most of them in flight.
     #[arg(long, default_value_t = 4_096)]
     window: usize,
+    /// Match on a thread of its own, as under the topology "pinned", and count that thread only.
+    #[arg(long)]
+    split: bool,
     /// One line of JSON on standard output.
     #[arg(long)]
     json: bool,
@@ -86,9 +103,12 @@ impl Venue {
         Self::new(what, flow, process.context("one of the nodes leads")?)
     }
 
-    fn turn(&mut self, args: &Args) -> Result<()> {
+    fn latency_turn(&mut self, args: &Args) -> Result<()> {
         let Self { flow, one_at_a_time, .. } = self;
-        flow.one_at_a_time(args.samples, |ns| one_at_a_time.record(ns))?;
+        flow.one_at_a_time(args.samples, |ns| one_at_a_time.record(ns))
+    }
+
+    fn throughput_turn(&mut self, args: &Args) -> Result<()> {
         // Even, so that every run begins with an order and ends with its cancel.
         let count = args.pipelined.next_multiple_of(2);
         let before = hot_ns(self.process)?;
@@ -113,26 +133,64 @@ fn hot_ns(process: u32) -> Result<u64> {
     Ok(sum)
 }
 
-fn start(place: &Path, ack: &str) -> Result<PrivateCluster> {
+/// Waits until snapshots, segments and other background work of the last turn are done: the
+/// machine's CPUs are mostly idle then.
+fn wait_for_rest() -> Result<()> {
+    let ticks = || -> Result<(u64, u64)> {
+        let text = std::fs::read_to_string("/proc/stat")?;
+        let all = text.split_whitespace().skip(1).take(8).filter_map(|word| word.parse().ok());
+        let all: Vec<u64> = all.collect();
+        Ok((*all.get(3).context("the kernel counts idle time")?, all.iter().sum()))
+    };
+    for _ in 0..REST_LOOKS_MAX {
+        let before = ticks()?;
+        std::thread::park_timeout(REST_LOOK);
+        let after = ticks()?;
+        if 4 * (after.0 - before.0) >= 3 * (after.1 - before.1) {
+            break;
+        }
+    }
+    Ok(())
+}
+
+fn start(place: &Path, ack: &str, config: &Path) -> Result<PrivateCluster> {
     let dir = Some(place.join(ack));
-    PrivateCluster::start(&ClusterSetup { nodes: 3, ack: ack.to_owned(), dir, config: None })
+    PrivateCluster::start(&ClusterSetup {
+        nodes: 3,
+        ack: ack.to_owned(),
+        dir,
+        config: Some(config.into()),
+    })
 }
 
 fn measure(args: &Args) -> Result<()> {
     let folder = node::folder(args.data.as_deref(), "replicated-")?;
     let place = folder.path().canonicalize()?;
     let mut bare = Bare::new(&place.join("bare"))?;
-    let node = Node::start(&place, &[])?;
+    let config = place.join("nodes.toml");
+    let topology = place.join("split.toml");
+    std::fs::write(&topology, SPLIT)?;
+    let text =
+        if args.split { format!("[node]\ntopology = {topology:?}\n") } else { String::new() };
+    std::fs::write(&config, &text)?;
+    let node = Node::start_with(&place, &text)?;
     let mut single = Venue::single(&node, args)?;
     let mut least = Times::new();
     let mut clusters = Vec::new();
     for (ack, what) in [("quorum", "three, quorum"), ("local", "three, local")] {
-        let mut cluster = start(&place, ack)?;
+        let mut cluster = start(&place, ack, &config)?;
         let mut venue = Venue::cluster(what, &cluster, args)?;
-        for round in 0..args.rounds {
+        wait_for_rest()?;
+        for _ in 0..args.rounds {
             bare.round_trips(args.samples, |ns| least.record(ns))?;
-            single.turn(args)?;
-            venue.turn(args)?;
+            single.latency_turn(args)?;
+            venue.latency_turn(args)?;
+        }
+        for round in 0..args.rounds {
+            for one in [&mut single, &mut venue] {
+                wait_for_rest()?;
+                one.throughput_turn(args)?;
+            }
             eprint!("\r{what}: round {}/{}  ", round + 1, args.rounds);
         }
         cluster.stop()?;

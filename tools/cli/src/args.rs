@@ -70,6 +70,7 @@ impl Verb {
             Self::Steer(args) => args.json,
             Self::Cluster(verb) => verb.is_json(),
             Self::Drill(DrillVerb::Failover(args)) => args.json,
+            Self::Drill(DrillVerb::Steady(args)) => args.json,
         }
     }
 }

@@ -15,11 +15,13 @@
 mod fault;
 mod flow;
 mod report;
+mod steady;
 
 pub use fault::Kill;
 pub(crate) use fault::trial;
 pub(crate) use flow::{Flow, Times};
 pub use report::{DrillReport, Spread};
+pub use steady::SteadyArgs;
 
 use crate::cluster::{ClusterSetup, NODES, PrivateCluster};
 use crate::hosts::{self, Hosts};
@@ -38,52 +40,71 @@ const SESSIONS: usize = 2;
 pub enum DrillVerb {
     /// Take the primary away from a cluster under load, again and again.
     Failover(DrillArgs),
+    /// Overcommit the CPUs of a cluster under load, and count false failovers.
+    Steady(SteadyArgs),
 }
 
 /// What `gavel drill failover` is told.
 #[derive(Clone, Debug, clap::Args)]
 pub struct DrillArgs {
-    /// How many nodes.
-    #[arg(long, default_value_t = 3,
-          value_parser = clap::value_parser!(u8).range(3..=*NODES.end() as i64))]
-    pub nodes: u8,
-    /// When an order counts as acknowledged.
-    #[arg(long, default_value = "quorum", value_name = "RULE",
-          value_parser = ["local", "held", "quorum"])]
-    pub ack: String,
+    #[command(flatten)]
+    cluster: ClusterArgs,
     /// How the primary fails.
     #[arg(long, value_enum, default_value = "crash")]
     pub kill: Kill,
     /// How often.
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub trials: u32,
-    /// Orders due in a second.
-    #[arg(long, default_value_t = 1_000,
-          value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
-    pub rate: u64,
-    /// The nodes' configuration file, without a [cluster] section.
-    #[arg(long, value_name = "FILE")]
-    pub config: Option<PathBuf>,
-    /// The nodes' `cluster.heartbeat_ms`.
-    #[arg(long, value_name = "MS")]
-    pub heartbeat_ms: Option<u64>,
-    /// The nodes' `cluster.election_ms`.
-    #[arg(long, value_name = "MS")]
-    pub election_ms: Option<u64>,
-    /// The nodes' `cluster.lease_ms`.
-    #[arg(long, value_name = "MS")]
-    pub lease_ms: Option<u64>,
     /// Print one line of JSON.
     #[arg(long)]
     pub json: bool,
 }
 
-impl DrillArgs {
+/// The private cluster of a drill, and its load.
+#[derive(Clone, Debug, clap::Args)]
+struct ClusterArgs {
+    /// How many nodes.
+    #[arg(long, default_value_t = 3,
+          value_parser = clap::value_parser!(u8).range(3..=*NODES.end() as i64))]
+    nodes: u8,
+    /// When an order counts as acknowledged.
+    #[arg(long, default_value = "quorum", value_name = "RULE",
+          value_parser = ["local", "held", "quorum"])]
+    ack: String,
+    /// Orders due in a second.
+    #[arg(long, default_value_t = 1_000,
+          value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
+    rate: u64,
+    /// The nodes' configuration file, without a [cluster] section.
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+    /// The nodes' `cluster.heartbeat_ms`.
+    #[arg(long, value_name = "MS")]
+    heartbeat_ms: Option<u64>,
+    /// The nodes' `cluster.election_ms`.
+    #[arg(long, value_name = "MS")]
+    election_ms: Option<u64>,
+    /// The nodes' `cluster.lease_ms`.
+    #[arg(long, value_name = "MS")]
+    lease_ms: Option<u64>,
+}
+
+impl ClusterArgs {
+    /// Starts the nodes, with further lines of `[cluster]`, and establishes the sessions.
+    fn start(&self, hosts: Option<Hosts>, keys: &str) -> Result<(PrivateCluster, Flow)> {
+        let settings = journal::settings(self.config.as_deref())?;
+        let Self { nodes, ack, config, .. } = self.clone();
+        let setup = ClusterSetup { nodes, ack, dir: None, config };
+        let cluster = PrivateCluster::start_on(&setup, hosts, &(self.keys() + keys))?;
+        let mut fleet = Fleet::new(&settings.plan, cluster.addrs(), SESSIONS, 1)?;
+        fleet.may_roll_back = self.ack == "local";
+        fleet.establish()?;
+        Ok((cluster, Flow::new(fleet, self.rate)))
+    }
+
     /// What of `[cluster]` is chosen here.
     fn keys(&self) -> String {
-        let alone_ms = fault::ALONE_MAX.as_millis() as u64;
         let keys = [
-            ("local_ms_max", (self.kill == Kill::Partition).then_some(alone_ms)),
             ("heartbeat_ms", self.heartbeat_ms),
             ("election_ms", self.election_ms),
             ("lease_ms", self.lease_ms),
@@ -98,7 +119,10 @@ impl DrillArgs {
 /// # Errors
 /// If the cluster or the sessions failed, so that there is nothing to judge.
 pub(crate) fn run(verb: &DrillVerb) -> Result<Outcome> {
-    let DrillVerb::Failover(args) = verb;
+    let args = match verb {
+        DrillVerb::Failover(args) => args,
+        DrillVerb::Steady(args) => return steady::run(args),
+    };
     if args.kill == Kill::Partition {
         hosts::move_in()?;
     }
@@ -112,16 +136,12 @@ pub(crate) fn run(verb: &DrillVerb) -> Result<Outcome> {
 }
 
 fn failover(args: &DrillArgs) -> Result<DrillReport> {
-    let settings = journal::settings(args.config.as_deref())?;
-    let DrillArgs { nodes, ack, config, .. } = args.clone();
-    let may_roll_back = ack == "local";
-    let hosts = (args.kill == Kill::Partition).then(|| Hosts::new(nodes)).transpose()?;
-    let setup = ClusterSetup { nodes, ack, dir: None, config };
-    let mut cluster = PrivateCluster::start_on(&setup, hosts, &args.keys())?;
-    let mut fleet = Fleet::new(&settings.plan, cluster.addrs(), SESSIONS, 1)?;
-    fleet.may_roll_back = may_roll_back;
-    fleet.establish()?;
-    let mut flow = Flow::new(fleet, args.rate);
+    let (mut cluster, mut flow) = if args.kill == Kill::Partition {
+        let keys = format!("local_ms_max = {}\n", fault::ALONE_MAX.as_millis());
+        args.cluster.start(Some(Hosts::new(args.cluster.nodes)?), &keys)?
+    } else {
+        args.cluster.start(None, "")?
+    };
     let mut times = Times::default();
     let bar = progress::bar(u64::from(args.trials), "drill");
     for _ in 0..args.trials {
@@ -130,9 +150,7 @@ fn failover(args: &DrillArgs) -> Result<DrillReport> {
         bar.inc(1);
     }
     bar.finish_and_clear();
-    flow.fleet.settle(&mut |_, _| {})?;
-    let (_, different) = flow.fleet.compare_books()?;
-    different.iter().for_each(|what| eprintln!("gavel: {what}"));
+    let lost = flow.lost()?;
     let counts = flow.fleet.counts();
     let elected: Vec<Duration> = times
         .outages
@@ -145,7 +163,7 @@ fn failover(args: &DrillArgs) -> Result<DrillReport> {
         outage_ms: Spread::of(&times.outages),
         detect_ms: Spread::of(&times.noticed),
         elect_ms: Spread::of(&elected),
-        lost: counts.missing + counts.gaps + counts.faults + different.len() as u64,
+        lost,
         duplicated: counts.duplicates,
         rolled_back: counts.rolled_back,
         unnamed_rollbacks: counts.unnamed_rollbacks,

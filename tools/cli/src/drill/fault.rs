@@ -24,7 +24,7 @@ use std::time::{Duration, Instant};
 /// Longest outage that is waited for.
 const OUTAGE_MAX: Duration = Duration::from_secs(30);
 /// How long orders flow without a failure before the next one, at least and at most.
-const CALM: Duration = Duration::from_millis(1_000);
+const CALM: Duration = Duration::from_millis(250);
 const CALM_MAX: Duration = Duration::from_secs(60);
 /// Between two looks at whether all nodes follow.
 const LOOK: Duration = Duration::from_millis(20);

@@ -44,6 +44,15 @@ impl Flow {
         self.gap = Duration::ZERO;
     }
 
+    /// Waits for all answers, and counts what is missing from the sessions' reports and the books.
+    pub(super) fn lost(&mut self) -> Result<u64> {
+        self.fleet.settle(&mut |_, _| {})?;
+        let (_, different) = self.fleet.compare_books()?;
+        different.iter().for_each(|what| eprintln!("gavel: {what}"));
+        let counts = self.fleet.counts();
+        Ok(counts.missing + counts.gaps + counts.faults + different.len() as u64)
+    }
+
     /// Lets orders flow for a while.
     pub(crate) fn go_on_for(&mut self, time: Duration) -> Result<()> {
         let since = Instant::now();

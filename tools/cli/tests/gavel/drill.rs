@@ -32,6 +32,8 @@ fn clients_of_a_host_that_falls_silent_find_the_next_primary() {
 fn what_a_primary_acknowledged_alone_is_rolled_back_by_name() {
     let dir = place();
     let args = ["--kill", "partition", "--ack", "local", "--trials", "2"];
+    // A lease that outlasts a write on a busy disk.
+    let args = [&args[..], &["--election-ms", "150", "--lease-ms", "120"]].concat();
     let (status, report) = drill(dir.path(), &args);
     if status == 2 && report["error"].as_str().unwrap().contains("may not make") {
         println!("SKIPPED: {}", report["error"]);
@@ -66,4 +68,13 @@ fn what_keeps_nodes_from_being_cut_off_is_said() {
     }
     let said = refusal();
     assert!(said.contains("run it as root, or try --kill host"), "{said}");
+}
+
+#[test]
+fn a_cluster_keeps_its_primary_beside_busy_threads() {
+    let dir = place();
+    let args = "drill steady --config small.toml --seconds 2 --election-ms 600 --lease-ms 200";
+    let (status, report) = gavel_json(dir.path(), &args.split(' ').collect::<Vec<_>>());
+    assert_eq!((status, &report["false_failovers"]), (0, &0.into()), "{report}");
+    assert!(report["answered"].as_u64().unwrap() > 500, "{report}");
 }

@@ -1,0 +1,117 @@
+//! `gavel drill steady`: does a cluster keep its primary while its CPUs are overcommitted?
+//!
+//! Inputs -> outputs: a duration and a number of busy threads -> the elections that were held.
+//! Invariants: no node is harmed, so every change of term is a false failover.
+//! Limits: memory for the messages of the run.
+//! Not here: real failures (fault.rs).
+
+use super::{ClusterArgs, Flow, fault};
+use crate::cluster::PrivateCluster;
+use crate::cluster::control::status_of;
+use crate::outcome::Outcome;
+use crate::progress;
+use anyhow::{Context, Result};
+use serde::Serialize;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+use std::time::Duration;
+
+/// What `gavel drill steady` is told.
+#[derive(Clone, Debug, clap::Args)]
+pub struct SteadyArgs {
+    #[command(flatten)]
+    cluster: ClusterArgs,
+    /// How long orders flow.
+    #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    seconds: u64,
+    /// Threads that spin at ordinary priority. Default: two for each CPU.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(0..=4_096))]
+    busy: Option<u64>,
+    /// Print one line of JSON.
+    #[arg(long)]
+    pub json: bool,
+}
+
+#[derive(Debug, Serialize)]
+struct SteadyReport {
+    seconds: u64,
+    busy_threads: u64,
+    false_failovers: u64,
+    answered: u64,
+    longest_silence_ms: f64,
+    lost: u64,
+    duplicated: u64,
+    timeout_ms: u64,
+    lease_ms: u64,
+}
+
+pub(super) fn run(args: &SteadyArgs) -> Result<Outcome> {
+    let cpus = thread::available_parallelism().map_or(1, usize::from) as u64;
+    let busy_threads = args.busy.unwrap_or(2 * cpus);
+    let (cluster, mut flow) = args.cluster.start(None, "")?;
+    fault::calm(&cluster, &mut flow)?;
+    let first = term(&cluster)?;
+    flow.listen();
+    let is_over = AtomicBool::new(false);
+    thread::scope(|scope| {
+        let spin = || while !std::hint::black_box(&is_over).load(Ordering::Relaxed) {};
+        let start = |_| thread::Builder::new().spawn_scoped(scope, spin).map(drop);
+        let started = (0..busy_threads).try_for_each(start).context("starting a busy thread");
+        let traded = started.and_then(|()| trade(&cluster, &mut flow, args.seconds));
+        is_over.store(true, Ordering::Relaxed);
+        traded
+    })?;
+    let lost = flow.lost()?;
+    let counts = flow.fleet.counts();
+    let report = SteadyReport {
+        seconds: args.seconds,
+        busy_threads,
+        false_failovers: term(&cluster)? - first,
+        answered: counts.answered,
+        longest_silence_ms: flow.gap.as_secs_f64() * 1e3,
+        lost,
+        duplicated: counts.duplicates,
+        timeout_ms: cluster.timing().election_ns / 1_000_000,
+        lease_ms: cluster.timing().lease_ns / 1_000_000,
+    };
+    if args.json {
+        println!("{}", serde_json::to_string(&report)?);
+    } else {
+        report.print();
+    }
+    Ok(Outcome::agrees_if(report.false_failovers + lost + report.duplicated == 0))
+}
+
+fn trade(cluster: &PrivateCluster, flow: &mut Flow, seconds: u64) -> Result<()> {
+    let bar = progress::bar(seconds, "drill");
+    let mut known = term(cluster)?;
+    for second in 1..=seconds {
+        flow.go_on_for(Duration::from_secs(1))?;
+        let now = term(cluster).unwrap_or(known);
+        if now > known {
+            bar.suspend(|| eprintln!("gavel: an election in second {second}: term {now}"));
+            known = now;
+        }
+        bar.inc(1);
+    }
+    bar.finish_and_clear();
+    Ok(())
+}
+
+/// The newest term that a node knows.
+fn term(cluster: &PrivateCluster) -> Result<u64> {
+    let statuses = cluster.addrs().into_iter().filter_map(|addr| status_of(cluster.data(addr)?));
+    statuses.map(|status| status.term).max().context("no node answers")
+}
+
+impl SteadyReport {
+    fn print(&self) {
+        let Self { seconds, busy_threads, false_failovers, answered, .. } = self;
+        println!(
+            "{seconds} s beside {busy_threads} busy threads: {false_failovers} false failovers"
+        );
+        println!("answered {answered}, longest silence {:.1} ms", self.longest_silence_ms);
+        println!("lost {}, duplicated {}", self.lost, self.duplicated);
+        println!("timeout {} ms, lease {} ms", self.timeout_ms, self.lease_ms);
+    }
+}
