@@ -296,10 +296,9 @@ fn run(
         held = member.memory;
         member.supplier
     });
-    let authenticator = match handles.authenticator.take() {
-        Some(links) => Some(authenticate(start, links, clock, &stop)?),
-        None => None,
-    };
+    let authenticator =
+        handles.authenticator.take().map(|links| authenticate(start, links, clock, &stop));
+    let authenticator = authenticator.transpose()?;
     let tiles = seat(start, agents, sleeper, clock, &stop)?;
     if !start.topology.housekeeping.is_empty() {
         // This thread is housekeeping from here on.
