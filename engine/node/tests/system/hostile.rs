@@ -242,7 +242,12 @@ fn a_reset_in_the_middle_of_a_frame_frees_the_session() {
             let (mut client, acked) = established_at_last(node, 1 + round * ORDERS);
             // The one that was cut in two is not applied: NotApplied takes its number.
             assert_eq!(acked.expected_seq, if round == 0 { 1 } else { round * ORDERS });
-            let orders: Vec<u8> = (0..ORDERS).flat_map(say::hopeless).collect();
+            // A reset discards what the node has not read: all but the last two are answered first.
+            client.send(&(0..ORDERS - 2).flat_map(say::hopeless).collect::<Vec<u8>>());
+            for report in 0..ORDERS - 2 + round.min(1) {
+                client.hear_report(acked.next_number + report);
+            }
+            let orders: Vec<u8> = (ORDERS - 2..ORDERS).flat_map(say::hopeless).collect();
             client.send(&orders[..orders.len() - 30]);
             reset(client);
         }

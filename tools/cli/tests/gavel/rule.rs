@@ -254,7 +254,7 @@ fn the_log_of_a_member_that_cut_off_its_end_has_the_digest_of_the_others() {
     let from = LogPoint::ORIGIN;
     let read = scan(&mut SegmentReader::new(&data), SEGMENT_BYTES, &from, &mut |_| ());
     let said = read.expect_err("it is no single node's log").to_string();
-    assert!(said.contains("turns the log"), "it did not cut off anything: {said}");
+    assert!(said.contains("truncates the log"), "it did not cut off anything: {said}");
     let books: Vec<_> = nodes
         .addrs()
         .into_iter()
