@@ -18,7 +18,11 @@ use crate::{exit, member, written_under};
 use gavel_contract::{LogReader, Now, Plan};
 use gavel_io::clock::SystemClock;
 use gavel_io::storage::LogDirectory;
-use gavel_pipeline::{Vouched, assemble, assemble_former_member};
+use gavel_journal::vote::{self, VOTE_FILE_BYTES, VOTE_SLOT_BYTES, VoteRecord};
+use gavel_pipeline::{GENERATION_TERMS, Vouched, assemble, assemble_former_member};
+use gavel_raft::HardState;
+use gavel_replication::state::member_bytes;
+use gavel_types::Term;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::Path;
@@ -26,7 +30,7 @@ use std::path::Path;
 /// What was decided, in words.
 const DECISION: &str = "alone";
 /// The last vote of the member that this node was.
-const VOTE: &str = "vote.alone";
+pub(crate) const VOTE: &str = "vote.alone";
 
 /// What is asked of the operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -133,6 +137,18 @@ pub(crate) fn start(
         let changed = written_under::changed(data, &plan.book);
         Failure::new(exit::RECOVERY, format!("the log in {}: {refusal}{changed}", data.display()))
     })
+}
+
+/// The file [`VOTE`] of a restored directory. It names the last term of the backup's generation, so
+/// the next term, alone or in a new cluster, is above all that clients have seen in that one.
+pub(crate) fn vote_of_restored(term: Term) -> Vec<u8> {
+    let term = Term(term.0 | (GENERATION_TERMS - 1));
+    let body = member_bytes(&HardState { term, ..HardState::default() }, Default::default());
+    let record = VoteRecord { seq: 1, mark: Default::default(), body: &body };
+    let mut file = vec![0; VOTE_FILE_BYTES];
+    let slot = vote::slot_offset_bytes(record.seq) as usize;
+    vote::encode(&record, &mut file[slot..][..VOTE_SLOT_BYTES]);
+    file
 }
 
 #[cfg(test)]

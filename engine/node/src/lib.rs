@@ -9,6 +9,7 @@
 pub mod alone;
 mod authenticator;
 mod background;
+pub mod backup;
 pub mod boot;
 pub mod cli;
 pub mod control;
@@ -23,6 +24,7 @@ mod say;
 mod set_back;
 mod signals;
 mod store;
+pub mod stored;
 mod supervisor;
 pub mod tile;
 mod trace;

@@ -104,6 +104,18 @@ pub(crate) fn whole(path: &Path) -> PathBuf {
 
 /// Why there can be no directory at a path, if something else is in the way of it.
 pub(crate) fn in_the_way(path: &Path) -> Option<String> {
+    if crate::backup::is_unfinished(path) {
+        let name = path.display();
+        return Some(format!(
+            "the restore into {name} has not finished. Wait for it, or empty the directory and restore again"
+        ));
+    }
+    if crate::backup::is_backup(path) {
+        return Some(format!(
+            "{} is a backup. Make a data directory of it with `gavel restore`",
+            path.display()
+        ));
+    }
     for place in path.ancestors() {
         let Ok(itself) = std::fs::symlink_metadata(place) else { continue };
         let name = place.display();
@@ -130,6 +142,11 @@ pub(crate) fn flag_path(
     notes: &mut Vec<String>,
 ) -> Result<PathBuf, ConfigError> {
     Asked::flag(name).path(written, notes)
+}
+
+/// The text of the file that a flag names.
+pub(crate) fn flag_text(name: &str, path: &Path) -> Result<String, ConfigError> {
+    Asked::flag(name).text(path)
 }
 
 /// Reads a file of keys.

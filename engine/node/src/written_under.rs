@@ -11,7 +11,7 @@ use gavel_config::{ClusterSettings, Settings, changes};
 use gavel_contract::BookPlan;
 use std::path::Path;
 
-const NAME: &str = "configuration.toml";
+pub(crate) const NAME: &str = "configuration.toml";
 
 /// Keeps the text, if it is another than was kept.
 pub(crate) fn keep(directory: &Path, text: &str) {

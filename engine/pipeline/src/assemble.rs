@@ -24,7 +24,7 @@ use crate::snapshot::CHUNK_BYTES;
 use crate::wires::{Outside, Wires};
 use alloc::vec;
 use alloc::vec::Vec;
-pub use former::assemble_former_member;
+pub use former::{GENERATION_TERMS, assemble_former_member};
 use gavel_contract::{
     Clock, Codec, Egress as EgressPort, FileStore, Ingress, LogReader, LogStore, Machine,
     MemoryLine, Outbox, Plan, SegmentNo,

@@ -35,8 +35,8 @@ mod throttle;
 mod wires;
 
 pub use assemble::{
-    Assembled, Assembly, Handles, Life, Member, MemberAssembled, MemberFound, MemberRim, Ports,
-    SINGLE_NODE_TERM, assemble, assemble_former_member, assemble_member,
+    Assembled, Assembly, GENERATION_TERMS, Handles, Life, Member, MemberAssembled, MemberFound,
+    MemberRim, Ports, SINGLE_NODE_TERM, assemble, assemble_former_member, assemble_member,
 };
 pub use authenticator::{Authenticator, AuthenticatorLinks, CLAIMS_PER_CYCLE};
 pub use configuration::{Difference, Given, configuration};
@@ -57,6 +57,7 @@ pub use sequencer::{
     COMMANDS_PER_CYCLE, MemberLinks, MemberTail, NextRecord, RestartCause, Sequencer,
     SequencerLinks, TailLimits,
 };
+pub use shadow::store::scan::scan_reports;
 pub use shadow::{
     BLOCKS_PER_CYCLE, FETCHES_PER_CYCLE, NEWS_MAX, Shadow, ShadowCounts, ShadowLinks, ShadowNews,
     ShadowPorts, TruncationLinks,

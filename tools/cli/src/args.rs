@@ -1,16 +1,20 @@
 //! The command line of `gavel`.
 
+use crate::backup::{BackupArgs, RestoreArgs};
 use crate::cases::CasesArgs;
 use crate::cluster::ClusterVerb;
 use crate::demo::DemoArgs;
 use crate::drill::DrillVerb;
 use crate::journal::JournalVerb;
+use crate::journal::replay_log::ReplayLogArgs;
+use crate::journal::trace::TraceArgs;
 use crate::manual::{CompletionsArgs, ManArgs};
 use crate::postmortem::PostmortemArgs;
 use crate::replay::ReplayArgs;
 use crate::snapshot::SnapshotVerb;
 use crate::steer::SteerArgs;
 use crate::storm::StormArgs;
+use crate::trade::TradeArgs;
 use clap::{Parser, Subcommand};
 
 /// Drives, breaks and inspects Gavel nodes.
@@ -39,6 +43,16 @@ pub(crate) enum Verb {
     /// Inspect the snapshots of a node, running or not.
     #[command(subcommand)]
     Snapshot(SnapshotVerb),
+    /// Show the life of an order, from a data directory. Exit status 1 if it is not found.
+    Trace(TraceArgs),
+    /// Show the state and a book as they were after a record of the log.
+    ReplayLog(ReplayLogArgs),
+    /// Back up a node, running or not, and verify the backup.
+    Backup(BackupArgs),
+    /// Make a data directory from a backup, and verify it by its digest.
+    Restore(RestoreArgs),
+    /// Trade by hand: see the book, enter, replace and cancel orders, see the fills.
+    Trade(TradeArgs),
     /// Print a node's last events from its flight recorder, also after a crash.
     Postmortem(PostmortemArgs),
     /// Print a shell's completion script.
@@ -66,7 +80,11 @@ impl Verb {
             Self::Journal(verb) => verb.is_json(),
             Self::Snapshot(verb) => verb.is_json(),
             Self::Postmortem(args) => args.json,
-            Self::Completions(_) | Self::Man(_) => false,
+            Self::Trace(args) => args.source.json,
+            Self::ReplayLog(args) => args.source.json,
+            Self::Backup(args) => args.json,
+            Self::Restore(args) => args.json,
+            Self::Trade(_) | Self::Completions(_) | Self::Man(_) => false,
             Self::Steer(args) => args.json,
             Self::Cluster(verb) => verb.is_json(),
             Self::Drill(DrillVerb::Failover(args)) => args.json,

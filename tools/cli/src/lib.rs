@@ -12,13 +12,16 @@
 #![forbid(unsafe_code)]
 
 mod args;
+mod backup;
 pub mod cases;
 mod closed_pipe;
 pub mod cluster;
 pub mod demo;
 pub mod drill;
+mod execution;
 mod hosts;
 pub mod journal;
+mod ladder;
 mod load;
 mod manual;
 mod outcome;
@@ -32,6 +35,7 @@ pub mod snapshot;
 pub mod steer;
 pub mod storm;
 mod text;
+mod trade;
 
 use args::{Args, Verb};
 use clap::Parser;
@@ -68,6 +72,11 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
         Verb::Storm(args) => storm::run(args),
         Verb::Journal(verb) => journal::run(verb),
         Verb::Snapshot(verb) => snapshot::run(verb),
+        Verb::Trace(args) => journal::trace::run(args),
+        Verb::ReplayLog(args) => journal::replay_log::run(args),
+        Verb::Backup(args) => backup::backup(args),
+        Verb::Restore(args) => backup::restore(args),
+        Verb::Trade(args) => trade::run(args),
         Verb::Postmortem(args) => postmortem::run(args),
         Verb::Completions(args) => manual::completions(args),
         Verb::Man(args) => manual::pages(args),

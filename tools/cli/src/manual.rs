@@ -1,4 +1,4 @@
-//! `gavel completions` and `gavel man`: shell completions and manual pages, from the programs' help.
+//! `gavel completions` and `gavel man`: shell completions and manual pages, from the help.
 //!
 //! Inputs -> outputs: the command lines of gavel, gaveld and gavel-tune -> a script, or roff files.
 //! Invariants: a script holds fixed words only; completing never asks a node for names.
@@ -50,7 +50,9 @@ pub(crate) fn completions(args: &CompletionsArgs) -> Result<Outcome> {
     let mut command = args.program.command();
     let (name, mut script) = (command.get_name().to_owned(), Vec::new());
     clap_complete::generate(args.shell, &mut command, name, &mut script);
-    print!("{}", String::from_utf8(script)?);
+    // The generated bash splits file names at spaces and inserts them unquoted. Without a reply
+    // bash completes them itself, and quotes them.
+    print!("{}", String::from_utf8(script)?.replace(r#"$(compgen -f "${cur}")"#, ""));
     Ok(Outcome::Agrees)
 }
 

@@ -68,7 +68,8 @@ impl Outcome {
     /// What an error comes to.
     #[must_use]
     pub(crate) fn of(error: &anyhow::Error) -> Self {
-        if error.is::<Broken>() { Self::Disagrees } else { Self::CouldNotRun }
+        let disagrees = error.is::<Broken>() || error.is::<gavel_node::backup::Damaged>();
+        if disagrees { Self::Disagrees } else { Self::CouldNotRun }
     }
 
     /// [`Outcome::Agrees`] if so.

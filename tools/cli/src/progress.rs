@@ -25,3 +25,12 @@ pub(crate) fn bar(total: u64, what: &'static str) -> ProgressBar {
     bar.set_prefix(what);
     bar
 }
+
+/// Shows a spinner while `work` runs.
+pub(crate) fn during<T>(what: &'static str, work: impl FnOnce() -> T) -> T {
+    let spinner = ProgressBar::new_spinner().with_message(what);
+    spinner.enable_steady_tick(std::time::Duration::from_millis(100));
+    let done = work();
+    spinner.finish_and_clear();
+    done
+}

@@ -7,7 +7,7 @@
 //! Limits: memory of one machine, as configured.
 //! Not here: repair.
 
-use crate::journal::{segment_bytes, settings, show};
+use crate::journal::show;
 use crate::outcome::Outcome;
 use crate::progress;
 use anyhow::{Context, Result, ensure};
@@ -17,8 +17,7 @@ use gavel_contract::{Codec, FileStore};
 use gavel_io::clock::SystemClock;
 use gavel_io::codec::Zstd;
 use gavel_io::files::{self, DataFiles};
-use gavel_io::storage::SegmentReader;
-use gavel_journal::recovery;
+use gavel_node::stored::{self, StoredLog};
 use gavel_pipeline::Given;
 use gavel_pipeline::session::Sessioned;
 use gavel_pipeline::snapshot::{self, BadSnapshot, Contents, Header};
@@ -41,7 +40,7 @@ pub(crate) enum SnapshotVerb {
     Verify {
         /// A node's data directory, or one snapshot.
         path: PathBuf,
-        /// The node's configuration file, if it has one: sizes and symbols must be the same.
+        /// The node's configuration, if the data directory keeps none.
         #[arg(long, value_name = "FILE")]
         config: Option<PathBuf>,
         /// Print one line of JSON.
@@ -117,7 +116,8 @@ pub(crate) fn run(verb: &SnapshotVerb) -> Result<Outcome> {
     let found = match verb {
         SnapshotVerb::Inspect { path, .. } => look(path, None)?,
         SnapshotVerb::Verify { path, config, .. } => {
-            look(path, Some(&settings(config.as_deref())?))?
+            let directory = path.parent().filter(|_| path.is_file()).unwrap_or(path);
+            look(path, Some(&stored::configuration(directory, config.as_deref())?.1))?
         }
     };
     if verb.is_json() {
@@ -228,10 +228,7 @@ fn verify(
             return;
         }
     };
-    let mut log = SegmentReader::new(directory);
-    let found = segment_bytes(&mut log).ok().flatten();
-    let segment_bytes = found.unwrap_or(plan.journal.segment_bytes);
-    let scanned = recovery::scan(&mut log, segment_bytes, &point, &mut |_| {});
+    let scanned = StoredLog::open(directory).and_then(|log| log.read(&point, &mut |_| {}));
     one.log_good = Some(scanned.is_ok());
     match scanned {
         Ok(recovered) => one.log_last_index = Some(recovered.last.index.0),

@@ -28,7 +28,7 @@ pub use ahead::AheadReader;
 pub use directory::LogDirectory;
 pub use identity::Identity;
 pub use medium::{Keeps, Medium};
-pub use segment::SegmentReader;
+pub use segment::{SegmentReader, file_name as segment_file_name};
 pub use store::FileLogStore;
 pub use tailing::TailingReader;
 

@@ -21,7 +21,8 @@ const SUFFIX: &str = ".seg";
 const DIGITS: usize = 16;
 
 /// Name of a segment's file.
-pub(super) fn file_name(segment: SegmentNo) -> String {
+#[must_use]
+pub fn file_name(segment: SegmentNo) -> String {
     format!("{PREFIX}{:016x}{SUFFIX}", segment.0)
 }
 

@@ -82,6 +82,11 @@ pub(crate) fn assemble(
     let configuration = Given::of(plan).instruments();
     let peers = PeerNet::new(&peer_options(cluster, key, configuration))
         .map_err(|fault| Failure::new(exit::ADDRESS, fault))?;
+    // A restored directory founds its cluster above the terms of the one that it comes from.
+    let former = read_vouched(data, crate::alone::VOTE);
+    if let Some(former) = former.map_err(|what| Failure::new(exit::DIRECTORY, what))? {
+        member.found.term = member.found.term.max(former.term);
+    }
     let named = member.found.belong(&vote.body);
     let body = member.found.vote(&vote.body);
     let life = Life {
@@ -216,7 +221,7 @@ pub(crate) fn begin_anew(memory: Option<MemoryHolder>, cpus: &[usize]) -> Failur
     let _ = cpu::confine_current(cpus);
     let binary = match std::env::current_exe() {
         Ok(path) if path.exists() => path,
-        // An upgrade has replaced the file. The version changes when the operator restarts the node.
+        // An upgrade has replaced the file. Only a restart may change the version.
         Ok(_) => "/proc/self/exe".into(),
         Err(_) => name.clone().into(),
     };

@@ -22,7 +22,7 @@ use gavel_types::Term;
 use gavel_wire::server::TermRun;
 
 /// Terms of one generation of a cluster (SAFETY 16).
-const GENERATION_TERMS: u64 = 1 << 32;
+pub const GENERATION_TERMS: u64 = 1 << 32;
 
 /// Recovers all of a member's log, and makes the agents of a single node. Each later start of that
 /// node is one of a former member as well: its log has terms, and perhaps truncations, of a

@@ -6,7 +6,7 @@
 //! Limits: memory of one machine, as configured.
 //! Not here: repair.
 
-use super::{DigestArgs, member, segment_bytes};
+use super::{DigestArgs, segment_bytes};
 use crate::outcome::Outcome;
 use crate::progress;
 use anyhow::{Context, Result, bail, ensure};
@@ -18,7 +18,7 @@ use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_io::storage::LogDirectory;
 use gavel_journal::recovery::{self, Breach, LogPoint, Refusal};
-use gavel_node::alone;
+use gavel_node::{alone, stored};
 use gavel_pipeline::session::Sessioned;
 use gavel_pipeline::{Given, snapshot};
 use gavel_types::{Body, LogRecord, Report};
@@ -52,7 +52,7 @@ pub struct LogDigest {
 /// # Errors
 /// If the log cannot be read, or must not be served.
 pub(super) fn run(args: &DigestArgs) -> Result<Outcome> {
-    let digest = digest(&args.dir, &settings(args.config.as_deref())?)?;
+    let digest = digest(&args.dir, &stored::configuration(&args.dir, args.config.as_deref())?.1)?;
     if args.json {
         println!("{}", serde_json::to_string(&digest)?);
         return Ok(Outcome::Agrees);
@@ -137,7 +137,9 @@ pub fn digest(dir: &Path, settings: &Settings) -> Result<LogDigest> {
     };
     let read = match alone::vouched(dir).map_err(|why| anyhow::anyhow!(why))? {
         None => recovery::scan(&mut reader, segment_bytes, &point, &mut apply).map(|end| (end, 0)),
-        Some(vote) => member::read(&mut reader, segment_bytes, &point, &vote.mark, &mut apply),
+        Some(vote) => {
+            stored::read_records(&mut reader, segment_bytes, &point, Some(&vote.mark), &mut apply)
+        }
     };
     bar.finish_and_clear();
     if let Some((stamp, difference)) = differs {

@@ -8,21 +8,27 @@
 //! Not here: repair; what is in a snapshot.
 
 mod cat;
+mod diff;
 mod digest;
 mod ls;
 mod member;
+pub(crate) mod replay_log;
 mod stats;
 mod survey;
+pub(crate) mod trace;
 mod verify;
 mod words;
 
 use crate::outcome::Outcome;
-use anyhow::Result;
+use anyhow::{Context, Result};
 pub(crate) use digest::settings;
 pub(crate) use digest::show;
 pub use digest::{LogDigest, digest};
-use std::path::PathBuf;
-pub(crate) use survey::segment_bytes;
+use gavel_config::Settings;
+use gavel_node::stored::{self, StoredLog};
+use std::path::{Path, PathBuf};
+use survey::segment_bytes;
+pub(crate) use words::time;
 
 /// Arguments of `gavel journal`.
 #[derive(Clone, Debug, clap::Subcommand)]
@@ -37,6 +43,8 @@ pub(crate) enum JournalVerb {
     Stats(Which),
     /// Replay the log of a stopped node, and print the digests of the final state.
     Digest(DigestArgs),
+    /// Find the first record in which two logs differ. Exit status 1 if there is one.
+    Diff(diff::DiffArgs),
 }
 
 /// The log to read.
@@ -74,12 +82,38 @@ pub(crate) struct CatArgs {
 pub(crate) struct DigestArgs {
     /// The node's data directory.
     pub(crate) dir: PathBuf,
-    /// The node's configuration file, if it has one: sizes and symbols must be the same.
+    /// The node's configuration, if the data directory keeps none.
     #[arg(long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
     /// Print one line of JSON.
     #[arg(long)]
     pub(crate) json: bool,
+}
+
+/// The directory that `gavel trace` or `gavel replay-log` reads.
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct Source {
+    /// The data directory of a node, running or not [default: ./gavel-data, else /var/lib/gavel].
+    dir: Option<PathBuf>,
+    /// The node's configuration, if the data directory keeps none.
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+    /// Print one line of JSON.
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+impl Source {
+    fn dir(&self) -> Result<&Path> {
+        let usual = ["gavel-data", "/var/lib/gavel"].map(Path::new);
+        let dir = self.dir.as_deref().or_else(|| usual.into_iter().find(|dir| dir.is_dir()));
+        dir.context("name a data directory: there is neither ./gavel-data nor /var/lib/gavel")
+    }
+
+    fn open(&self) -> Result<(StoredLog, Settings)> {
+        let dir = self.dir()?;
+        Ok((StoredLog::open(dir)?, stored::configuration(dir, self.config.as_deref())?.1))
+    }
 }
 
 impl JournalVerb {
@@ -88,6 +122,7 @@ impl JournalVerb {
         match self {
             Self::Ls(which) | Self::Verify(which) | Self::Stats(which) => which.json,
             Self::Cat(args) => args.which.json,
+            Self::Diff(args) => args.json,
             Self::Digest(args) => args.json,
         }
     }
@@ -103,6 +138,7 @@ pub(crate) fn run(verb: &JournalVerb) -> Result<Outcome> {
         JournalVerb::Cat(args) => cat::run(args),
         JournalVerb::Verify(which) => verify::run(which),
         JournalVerb::Stats(which) => stats::run(which),
+        JournalVerb::Diff(args) => diff::run(args),
         JournalVerb::Digest(args) => digest::run(args),
     }
 }

@@ -7,7 +7,7 @@
 //! Not here: what is in the blocks.
 
 use super::Which;
-use super::member::{self, Truncations};
+use super::member::Truncations;
 use crate::progress;
 use anyhow::{Result, anyhow, ensure};
 use gavel_contract::{LogReader, SegmentInfo, SegmentNo};
@@ -18,6 +18,7 @@ use gavel_journal::format::DurableMark;
 use gavel_journal::inspect::{self, BlockSeen, RecordsSeen};
 use gavel_journal::recovery::{self, LogPoint, Recovered, Refusal};
 use gavel_node::alone;
+use gavel_node::stored::{read_records, usual_bytes};
 use gavel_pipeline::snapshot;
 use gavel_types::Index;
 use std::path::PathBuf;
@@ -126,9 +127,8 @@ impl Survey {
             let (mut reader, bytes) = (self.reader(), self.segment_bytes);
             let end = match &self.vote {
                 None => recovery::scan(&mut reader, bytes, &from, &mut |_| ()),
-                Some(mark) => {
-                    member::read(&mut reader, bytes, &from, mark, &mut |_| ()).map(|(end, _)| end)
-                }
+                Some(mark) => read_records(&mut reader, bytes, &from, Some(mark), &mut |_| ())
+                    .map(|(end, _)| end),
             };
             Way { snapshot, from, end }
         });
@@ -177,14 +177,6 @@ impl Survey {
 /// If it cannot be listed.
 pub(crate) fn segment_bytes(log: &mut impl LogReader) -> Result<Option<u64>> {
     Ok(usual_bytes(&log.segments()?))
-}
-
-/// The length that most segments have; of two that are as frequent, the greater. None if there is
-/// no segment.
-fn usual_bytes(segments: &[SegmentInfo]) -> Option<u64> {
-    let count = |bytes: u64| segments.iter().filter(|info| info.bytes == bytes).count();
-    let lengths = segments.iter().map(|info| info.bytes);
-    lengths.max_by_key(|bytes| (count(*bytes), *bytes))
 }
 
 /// The last place of the log that a way found: behind it is nothing of the log.

@@ -54,7 +54,7 @@ pub(super) fn line(record: &LogRecord) -> String {
     line
 }
 
-fn plain(value: &Value) -> String {
+pub(super) fn plain(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
         Value::Null => "-".into(),
@@ -239,17 +239,15 @@ fn given(value: Price) -> Value {
 }
 
 /// A price in units of the quote currency; null if there is none.
-fn price(price: Price) -> Value {
+pub(super) fn price(price: Price) -> Value {
     if price == Price::NULL {
         return Value::Null;
     }
-    let (sign, units) = (if price.0 < 0 { "-" } else { "" }, price.0.unsigned_abs());
-    let text = format!("{sign}{}.{:09}", units / 1_000_000_000, units % 1_000_000_000);
-    json!(text.trim_end_matches('0').trim_end_matches('.'))
+    json!(crate::ladder::decimal(price))
 }
 
 /// A time of the log, UTC.
-pub(super) fn time(at: Nanos) -> String {
+pub(crate) fn time(at: Nanos) -> String {
     let (seconds, nanos) = (at.0 / 1_000_000_000, at.0 % 1_000_000_000);
     let (days, second) = (seconds / 86_400, seconds % 86_400);
     let (year, month, day) = date(days);

@@ -1,17 +1,22 @@
 //! `gavel` as outsiders call it: real processes, real TCP, a real disk.
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
+mod backup;
 mod cases;
 mod cluster;
 mod drill;
 mod fail_over;
+mod history;
 mod join;
 mod journal;
 mod replay;
 mod rule;
 mod saved;
+mod service;
 mod snapshot;
 mod steer;
+mod trade;
+mod venue;
 mod verbs;
 mod versions;
 

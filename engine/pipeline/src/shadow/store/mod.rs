@@ -18,6 +18,7 @@
 
 mod chunk;
 mod open;
+pub(crate) mod scan;
 mod serve;
 #[cfg(test)]
 mod tests;

@@ -1,0 +1,142 @@
+//! Files on their way into a backup and out of it.
+
+use super::{Damaged, FileEntry};
+use anyhow::{Context, Result, bail, ensure};
+use std::fs::{self, DirBuilder, File};
+use std::io::{self, Read, Write};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, lchown};
+use std::path::{Path, PathBuf};
+
+/// Bytes read at a time.
+const CHUNK_BYTES: usize = 1 << 20;
+/// The fastest ordinary level: a backup races the recycling of segments.
+const ZSTD_LEVEL: i32 = 1;
+/// The root of a fresh volume has it, and counts as empty.
+const LOST_AND_FOUND: &str = "lost+found";
+
+/// A directory that was new or empty. Unless it is kept, it is left as it was found.
+pub(super) struct Target {
+    pub(super) path: PathBuf,
+    is_new: bool,
+    written: Vec<PathBuf>,
+}
+
+impl Target {
+    pub(super) fn new(path: &Path) -> Result<Self> {
+        let (is_new, name) = (!path.exists(), path.display());
+        let made = DirBuilder::new().recursive(true).mode(0o700).create(path);
+        let entries = made.and_then(|()| fs::read_dir(path));
+        let entries = entries.with_context(|| format!("cannot use the directory {name}"))?;
+        if let Some(entry) = entries.flatten().find(|entry| entry.file_name() != LOST_AND_FOUND) {
+            bail!(
+                "{name} is not empty (it holds {:?}), and nothing is overwritten: name a new \
+                 directory, or move its contents away",
+                entry.file_name()
+            );
+        }
+        Ok(Self { path: path.into(), is_new, written: Vec::new() })
+    }
+
+    /// Makes a file, lets `fill` write it, and syncs it.
+    fn create<T>(&mut self, name: &str, fill: impl FnOnce(&File) -> Result<T>) -> Result<T> {
+        let path = self.path.join(name);
+        let write = || -> Result<T> {
+            let file = File::options().write(true).create_new(true).mode(0o600).open(&path)?;
+            self.written.push(path.clone());
+            give_to_owner(&self.path, &path)?;
+            let filled = fill(&file)?;
+            file.sync_all()?;
+            Ok(filled)
+        };
+        write().map_err(|error| match error.is::<io::Error>() {
+            true => error.context(format!("cannot write {}", path.display())),
+            false => error,
+        })
+    }
+
+    pub(super) fn write(&mut self, name: &str, bytes: &[u8]) -> Result<()> {
+        self.create(name, |mut file| Ok(file.write_all(bytes)?))
+    }
+
+    /// Compresses what `read` gives, until it gives nothing.
+    pub(super) fn pack(
+        &mut self,
+        name: &str,
+        read: impl FnMut(&mut [u8]) -> Result<usize>,
+    ) -> Result<FileEntry> {
+        self.create(&format!("{name}.zst"), |file| {
+            let mut encoder = zstd::Encoder::new(file, ZSTD_LEVEL)?;
+            let entry = copy(name, read, &mut encoder)?;
+            encoder.finish()?;
+            Ok(entry)
+        })
+    }
+
+    /// Decompresses a file of a backup, and checks it against its entry.
+    pub(super) fn unpack(&mut self, backup: &Path, entry: &FileEntry) -> Result<()> {
+        let path = backup.join(format!("{}.zst", entry.name));
+        let damaged = |why: &dyn std::fmt::Display| Damaged(format!("{}: {why}", path.display()));
+        let decoder =
+            File::open(&path).and_then(zstd::Decoder::new).map_err(|why| damaged(&why))?;
+        let mut decoder = decoder.take(entry.bytes.saturating_add(1));
+        let read = |into: &mut [u8]| Ok(decoder.read(into).map_err(|why| damaged(&why))?);
+        let found = self.create(&entry.name, |mut file| copy(&entry.name, read, &mut file))?;
+        ensure!(found == *entry, damaged(&"its checksum is not the manifest's"));
+        Ok(())
+    }
+
+    /// Size of the files written so far.
+    pub(super) fn bytes(&self) -> io::Result<u64> {
+        self.written.iter().map(|path| Ok(path.metadata()?.len())).sum()
+    }
+
+    /// Makes the names of the files and of the directory durable.
+    pub(super) fn sync(&self) -> io::Result<()> {
+        if self.is_new {
+            File::open(self.path.join(".."))?.sync_all()?;
+        }
+        File::open(&self.path)?.sync_all()
+    }
+
+    pub(super) fn keep(mut self) -> io::Result<()> {
+        self.sync()?;
+        (self.is_new, self.written) = (false, Vec::new());
+        Ok(())
+    }
+}
+
+impl Drop for Target {
+    fn drop(&mut self) {
+        // The error that led here is the one to report.
+        self.written.iter().rev().for_each(|path| drop(fs::remove_file(path)));
+        if self.is_new {
+            let _ = fs::remove_dir(&self.path);
+        }
+    }
+}
+
+/// A file that root makes in the node's directory must belong to the node's user.
+pub(super) fn give_to_owner(directory: &Path, file: &Path) -> io::Result<()> {
+    let owner = directory.metadata()?;
+    if file.symlink_metadata()?.uid() != 0 || owner.uid() == 0 {
+        return Ok(());
+    }
+    lchown(file, Some(owner.uid()), Some(owner.gid()))
+}
+
+fn copy(
+    name: &str,
+    mut read: impl FnMut(&mut [u8]) -> Result<usize>,
+    to: &mut dyn Write,
+) -> Result<FileEntry> {
+    let (mut chunk, mut hasher) = (vec![0; CHUNK_BYTES], blake3::Hasher::new());
+    while let bytes @ 1.. = read(&mut chunk)? {
+        hasher.update(&chunk[..bytes]);
+        to.write_all(&chunk[..bytes])?;
+    }
+    Ok(FileEntry {
+        name: name.into(),
+        bytes: hasher.count(),
+        blake3: hasher.finalize().to_string(),
+    })
+}

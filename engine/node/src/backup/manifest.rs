@@ -1,0 +1,77 @@
+//! What a backup says of itself. The manifest is written last: without it a backup is incomplete.
+
+use super::Damaged;
+use crate::written_under;
+use anyhow::{Context, Result, ensure};
+use serde::{Deserialize, Serialize};
+use std::path::Path;
+
+pub(super) const NAME: &str = "manifest.json";
+/// Version of the backup's layout.
+pub(super) const FORMAT: u32 = 1;
+
+/// The contents of a backup.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Manifest {
+    /// Version of the layout.
+    pub format: u32,
+    /// The version of Gavel that made it.
+    pub version: String,
+    /// It holds every record that was durable on its node at this time (RFC 3339).
+    pub created: String,
+    /// The cluster of that node.
+    pub cluster: Option<String>,
+    /// The last record.
+    pub index: u64,
+    /// The newest term that the node knew.
+    pub term: u64,
+    /// Digest of all state at `index`: `node_digest` of `gavel journal digest`.
+    pub digest: String,
+    /// Digest of the live orders.
+    pub book_digest: String,
+    /// Size of all files, compressed.
+    pub bytes: u64,
+    /// Each is stored as `NAME.zst`.
+    pub files: Vec<FileEntry>,
+}
+
+/// One file of a data directory.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FileEntry {
+    /// Its name there.
+    pub name: String,
+    /// Its length, uncompressed.
+    pub bytes: u64,
+    /// BLAKE3 of its contents, uncompressed.
+    pub blake3: String,
+}
+
+impl Manifest {
+    pub(super) fn read(backup: &Path) -> Result<Self> {
+        let path = backup.join(NAME);
+        let text = std::fs::read(&path).with_context(|| {
+            format!("{} is no complete backup: cannot read {NAME}", backup.display())
+        })?;
+        let damaged = |why: &dyn std::fmt::Display| Damaged(format!("{}: {why}", path.display()));
+        let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text);
+        let json: serde_json::Value = serde_json::from_slice(text).map_err(|why| damaged(&why))?;
+        ensure!(
+            json["format"] == FORMAT,
+            "{} has format {}, and this build reads format {FORMAT}: use the build that made it",
+            path.display(),
+            json["format"]
+        );
+        let manifest: Self = serde_json::from_value(json).map_err(|why| damaged(&why))?;
+        for FileEntry { name, .. } in &manifest.files {
+            ensure!(is_data_file(name), damaged(&format!("{name:?} is no file of a backup")));
+        }
+        Ok(manifest)
+    }
+}
+
+/// Also keeps a restore inside its directory.
+fn is_data_file(name: &str) -> bool {
+    let starts = ["meta", "wal-", "snap-", "rep-", written_under::NAME];
+    starts.iter().any(|start| name.starts_with(start))
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '.')
+}

@@ -1,0 +1,197 @@
+//! Backups: the newest snapshot, the log behind it and the stored reports, compressed.
+//!
+//! Inputs -> outputs: a data directory, in use or not -> a backup directory -> a data directory.
+//! Invariants: the node is never paused. A backup gets its manifest only after it was unpacked and
+//! replayed; a restore succeeds only if its replay gives the manifest's digest. Nothing is
+//! overwritten, and a failure removes what it wrote.
+//! Limits: [`ATTEMPTS_MAX`]; the memory of one machine, and room for one unpacked copy.
+//! Not here: keys and certificates; a member's vote, which must never be restored (SAFETY 15).
+
+mod files;
+mod manifest;
+mod restore;
+
+use crate::stored::{self, StoredLog};
+use crate::written_under;
+use anyhow::{Context, Result, anyhow, ensure};
+use files::Target;
+use gavel_contract::{FileName, LogReader, SegmentNo};
+use gavel_io::files::{DataFiles, parse};
+use gavel_io::storage::{TailingReader, segment_file_name};
+use gavel_journal::LogPoint;
+use gavel_pipeline::snapshot;
+use gavel_types::Index;
+pub use manifest::{FileEntry, Manifest};
+pub(crate) use restore::is_unfinished;
+pub use restore::{check, restore};
+use std::fs::{self, File};
+use std::io::{self, Read, Write};
+use std::path::Path;
+use std::time::SystemTime;
+
+/// How often a backup begins again because the node took a snapshot and gave up files meanwhile.
+pub const ATTEMPTS_MAX: u32 = 5;
+/// In the data directory: when the last backup was made.
+const LAST_BACKUP: &str = "last-backup";
+
+/// A backup does not hold what its manifest says.
+#[derive(Debug)]
+pub struct Damaged(String);
+
+impl std::fmt::Display for Damaged {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "the backup is damaged: {}", self.0)
+    }
+}
+
+impl std::error::Error for Damaged {}
+
+/// Backs a data directory up into a new or empty directory.
+///
+/// # Errors
+/// If the log is damaged, or the backup cannot be written. Print the error with `{:#}`.
+pub fn create(data: &Path, to: &Path) -> Result<Manifest> {
+    create_under(data, None, to)
+}
+
+/// As [`create`], with a configuration file in place of the one kept in the data directory.
+///
+/// # Errors
+/// As [`create`].
+pub fn create_under(data: &Path, config: Option<&Path>, to: &Path) -> Result<Manifest> {
+    let snapshots = || snapshot::list(&mut DataFiles::new(data, 0)).ok();
+    let mut attempts = 0;
+    loop {
+        let before = snapshots();
+        attempts += 1;
+        match attempt(data, config, to) {
+            Ok(manifest) => {
+                // The directory may be read-only or full; the backup is good all the same.
+                let _ = note_time(data, &manifest);
+                return Ok(manifest);
+            }
+            Err(error) if error.is::<io::Error>() || snapshots() == before => return Err(error),
+            Err(error) => ensure!(
+                attempts < ATTEMPTS_MAX,
+                "the node gave up its log faster than it was copied, {attempts} times: raise \
+                 snapshots.keep or snapshots.every_records. The last attempt: {error:#}"
+            ),
+        }
+    }
+}
+
+/// When the last backup of this data directory was made.
+#[must_use]
+pub fn last_made(data: &Path) -> Option<SystemTime> {
+    humantime::parse_rfc3339(fs::read_to_string(data.join(LAST_BACKUP)).ok()?.trim()).ok()
+}
+
+/// True of a backup, on which a node would begin an empty log.
+pub(crate) fn is_backup(path: &Path) -> bool {
+    path.join(manifest::NAME).exists() && path.join("meta.zst").exists()
+}
+
+fn note_time(data: &Path, manifest: &Manifest) -> io::Result<()> {
+    let half = data.join(LAST_BACKUP).with_extension("tmp");
+    // It exists only after a crash.
+    let _ = fs::remove_file(&half);
+    writeln!(File::create_new(&half)?, "{}", manifest.created)?;
+    files::give_to_owner(data, &half)?;
+    fs::rename(half, data.join(LAST_BACKUP))
+}
+
+fn attempt(data: &Path, config: Option<&Path>, to: &Path) -> Result<Manifest> {
+    let created = humantime::format_rfc3339_millis(SystemTime::now()).to_string();
+    let log = StoredLog::open(data)?;
+    let (text, settings) = stored::configuration(data, config)?;
+    let mut target = Target::new(to)?;
+    let start = log.starts()?.next().unwrap_or(LogPoint::ORIGIN);
+    // An open file outlives its removal; a segment does not outlive its recycling.
+    let (snapshot, reports_file) = open_snapshot(data, start.last.index)?.unzip();
+    let end = log.read(&start, &mut |_| ())?.point();
+    ensure!(end.last.index > Index(0), "the log in {} has no records yet", data.display());
+    ensure!(!end.is_unsure(), "this member is repairing its log: back up another one");
+    let mut files = pack_segments(data, log.segment_bytes, [&start, &end], &mut target)?;
+    let others = other_files(data, reports_file.unwrap_or(0))?;
+    for (name, file) in snapshot.into_iter().map(|(name, file)| (name, Ok(file))).chain(others) {
+        let unreadable = |why| anyhow!("cannot read {}: {why}", data.join(&name).display());
+        let mut file = match file {
+            // The node has just evicted its oldest reports.
+            Err(why) if why.kind() == io::ErrorKind::NotFound => continue,
+            file => file.map_err(unreadable)?,
+        };
+        files.push(target.pack(&name, |into| file.read(into).map_err(unreadable))?);
+    }
+    let mut text = text.as_bytes();
+    files.push(target.pack(written_under::NAME, |into| Ok(text.read(into)?))?);
+    let mut manifest = Manifest {
+        format: manifest::FORMAT,
+        version: env!("CARGO_PKG_VERSION").into(),
+        created,
+        cluster: settings.cluster.map(|cluster| cluster.name),
+        index: end.last.index.0,
+        term: log.vote.map_or(0, |vote| vote.term.0).max(end.last.term.0),
+        bytes: target.bytes()?,
+        files,
+        ..Manifest::default()
+    };
+    let proved = restore::unpack(to, &manifest, &mut Target::new(&to.join("check.tmp"))?);
+    [manifest.digest, manifest.book_digest] = proved.context("the copy cannot be replayed")?;
+    target.sync()?;
+    target.write(manifest::NAME, (serde_json::to_string_pretty(&manifest)? + "\n").as_bytes())?;
+    target.keep()?;
+    Ok(manifest)
+}
+
+/// The name and file of a snapshot, and the last file of reports that belongs to it.
+fn open_snapshot(data: &Path, index: Index) -> Result<Option<((String, File), u64)>> {
+    if index == Index(0) {
+        return Ok(None);
+    }
+    let name = gavel_io::files::text(FileName::Snapshot(index));
+    let header = snapshot::header(&mut DataFiles::new(data, 0), index);
+    let header = header.map_err(|why| anyhow!("{name}: {why}"))?;
+    let file = File::open(data.join(&name)).map_err(|why| anyhow!("{name}: {why}"))?;
+    Ok(Some(((name, file), header.reports_file)))
+}
+
+/// The identity and the stored reports up to a number, opened one at a time. Later reports are made
+/// again from the log.
+fn other_files(
+    data: &Path,
+    reports_file: u64,
+) -> Result<impl Iterator<Item = (String, io::Result<File>)>> {
+    let is_needed = |name: &String| match parse(name) {
+        Some(FileName::Reports(number)) => number <= reports_file,
+        _ => name == "meta" || name.starts_with("meta.started-"),
+    };
+    let entries = fs::read_dir(data)?.collect::<io::Result<Vec<_>>>()?;
+    let names = entries.iter().filter_map(|entry| entry.file_name().into_string().ok());
+    let mut names: Vec<String> = names.filter(is_needed).collect();
+    names.sort();
+    Ok(names.into_iter().map(|name| (name.clone(), File::open(data.join(name)))))
+}
+
+/// Packs the segments between two points, with zeros in place of what lies behind the second.
+fn pack_segments(
+    data: &Path,
+    segment_bytes: u64,
+    [start, end]: [&LogPoint; 2],
+    target: &mut Target,
+) -> Result<Vec<FileEntry>> {
+    let (mut reader, end) = (TailingReader::new(data)?, end.end);
+    let segments = (start.end.segment.0..=end.segment.0).map(SegmentNo);
+    let packed = segments.map(|segment| {
+        let used_bytes = if segment == end.segment { end.offset_bytes } else { segment_bytes };
+        let mut at = 0;
+        target.pack(&segment_file_name(segment), |into| {
+            let bytes = into.len().min((segment_bytes - at) as usize);
+            let used = bytes.min(used_bytes.saturating_sub(at) as usize);
+            let read = reader.read(segment, at, &mut into[..used])?;
+            into[read..bytes].fill(0);
+            at += bytes as u64;
+            Ok(bytes)
+        })
+    });
+    packed.collect()
+}

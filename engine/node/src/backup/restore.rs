@@ -1,0 +1,80 @@
+//! From a backup to a data directory that starts alone, or founds a new cluster.
+//!
+//! A restored log lacks what was acknowledged after the backup, and will reuse those indexes. It
+//! therefore continues in a new generation of terms (SAFETY 16): a returning client is told of the
+//! rollback, and does not take the node for a deposed leader.
+
+use super::files::Target;
+use super::{Damaged, Manifest};
+use crate::alone;
+use crate::stored::{self, Replayed, StoredLog};
+use anyhow::{Result, ensure};
+use gavel_journal::LogPoint;
+use gavel_types::Term;
+use std::path::Path;
+
+/// Exists while a restore is under way, so that no node starts on half of one.
+const UNFINISHED: &str = "restore-unfinished";
+
+/// Restores a backup into a new or empty data directory.
+///
+/// # Errors
+/// [`Damaged`] if the backup fails a check; others if the directory cannot be written.
+pub fn restore(backup: &Path, data: &Path) -> Result<Manifest> {
+    let (manifest, target) = prove(backup, data)?;
+    target.sync()?;
+    std::fs::remove_file(data.join(UNFINISHED))?;
+    target.keep()?;
+    Ok(manifest)
+}
+
+/// Restores a backup into `scratch`, and removes it again.
+///
+/// # Errors
+/// As [`restore`].
+pub fn check(backup: &Path, scratch: &Path) -> Result<Manifest> {
+    prove(backup, scratch).map(|(manifest, _)| manifest)
+}
+
+/// True if a restore into this directory is running, or was interrupted.
+pub(crate) fn is_unfinished(data: &Path) -> bool {
+    data.join(UNFINISHED).exists()
+}
+
+fn prove(backup: &Path, data: &Path) -> Result<(Manifest, Target)> {
+    let manifest = Manifest::read(backup)?;
+    let mut target = Target::new(data)?;
+    target.write(UNFINISHED, b"")?;
+    target.sync()?;
+    let [digest, book_digest] = unpack(backup, &manifest, &mut target)?;
+    ensure!(
+        digest == manifest.digest && book_digest == manifest.book_digest,
+        Damaged(format!(
+            "its replay gives the digests {digest} and {book_digest}, its manifest {:?} and {:?}",
+            manifest.digest, manifest.book_digest
+        ))
+    );
+    Ok((manifest, target))
+}
+
+/// Unpacks and replays a backup; returns the digests of all state and of the books.
+pub(super) fn unpack(
+    backup: &Path,
+    manifest: &Manifest,
+    target: &mut Target,
+) -> Result<[String; 2]> {
+    for entry in &manifest.files {
+        target.unpack(backup, entry)?;
+    }
+    ensure!(target.path.join("meta").exists(), Damaged("it has no file `meta`".into()));
+    target.write(alone::VOTE, &alone::vote_of_restored(Term(manifest.term)))?;
+    let log = StoredLog::open(&target.path)?;
+    let (_, settings) = stored::configuration(&target.path, None)?;
+    let start = log.starts()?.next().unwrap_or(LogPoint::ORIGIN);
+    let Replayed { machine, last } = log.replay(&settings, (&start, None), &mut |_, _| ())?;
+    ensure!(
+        last.index.0 == manifest.index,
+        Damaged(format!("its log ends at record {}, not at {}", last.index, manifest.index))
+    );
+    Ok([machine.node_digest(), machine.book_digest()].map(|digest| format!("{digest:016x}")))
+}

@@ -1,0 +1,181 @@
+//! A data directory as tools read it, while its node runs or not.
+//!
+//! Inputs -> outputs: a directory -> its configuration, its records, its state at any record.
+//! Invariants: nothing is locked or changed; recovery's own scan judges the log.
+//! Limits: a replay takes the memory of one machine. A running node may recycle segments under a
+//! slow reader, which then fails and can try again.
+//! Not here: damaged logs block by block (`gavel journal verify`).
+
+mod records;
+
+use crate::prepare::flag_text;
+use crate::{alone, written_under};
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use gavel_book::Book;
+use gavel_config::Settings;
+use gavel_contract::{LogReader, Machine, Outbox, SegmentInfo};
+use gavel_io::clock::SystemClock;
+use gavel_io::codec::Zstd;
+use gavel_io::files::DataFiles;
+use gavel_io::storage::TailingReader;
+use gavel_journal::{LogPoint, Recovered};
+use gavel_pipeline::session::Sessioned;
+use gavel_pipeline::{Given, Vouched, snapshot};
+use gavel_types::{Index, LogRecord, Report, Stamp};
+pub use records::read_records;
+use std::path::{Path, PathBuf};
+
+/// What to do if a log does not fit the configuration that a tool has.
+const OTHER_CONFIGURATION: &str = "(--config names its file)";
+
+/// The text and the settings that a directory was written under: those of `--config` if given,
+/// else those kept in it, else the defaults, since the first release kept none.
+///
+/// # Errors
+/// If the file cannot be read or is no configuration.
+pub fn configuration(directory: &Path, given: Option<&Path>) -> Result<(String, Settings)> {
+    let kept = directory.join(written_under::NAME);
+    let text = match given {
+        Some(path) => flag_text("--config", path)?,
+        None if kept.exists() => flag_text("the data directory", &kept)?,
+        None => String::new(),
+    };
+    let settings = Settings::parse(&given.unwrap_or(&kept).display().to_string(), &text)?;
+    Ok((text, settings))
+}
+
+/// The length that most segments have; of two that are as frequent, the greater.
+#[must_use]
+pub fn usual_bytes(segments: &[SegmentInfo]) -> Option<u64> {
+    let count = |bytes: u64| segments.iter().filter(|info| info.bytes == bytes).count();
+    let lengths = segments.iter().map(|info| info.bytes);
+    lengths.max_by_key(|bytes| (count(*bytes), *bytes))
+}
+
+/// The log and the snapshots of one directory.
+#[derive(Debug)]
+pub struct StoredLog {
+    directory: PathBuf,
+    pub(crate) segment_bytes: u64,
+    pub(crate) vote: Option<Vouched>,
+}
+
+/// The state after a record.
+pub struct Replayed {
+    /// Sessions and books.
+    pub machine: Sessioned<Book>,
+    /// That record.
+    pub last: Stamp,
+}
+
+impl StoredLog {
+    /// Looks at a directory.
+    ///
+    /// # Errors
+    /// If it cannot be read, or holds no log.
+    pub fn open(directory: &Path) -> Result<Self> {
+        let name = directory.display();
+        let segment_bytes = usual_bytes(&TailingReader::new(directory)?.segments()?)
+            .with_context(|| format!("{name} holds no log: name a node's data directory"))?;
+        ensure!(
+            segment_bytes > 0 && segment_bytes.is_multiple_of(4_096),
+            "the segments in {name} are cut short: see `gavel journal verify`"
+        );
+        let vote = alone::vouched(directory).map_err(|why| anyhow!(why))?;
+        Ok(Self { directory: directory.into(), segment_bytes, vote })
+    }
+
+    /// Where a replay may begin, newest first: behind each intact snapshot, then at the origin,
+    /// which may be gone.
+    ///
+    /// # Errors
+    /// If the directory cannot be listed.
+    pub fn starts(&self) -> Result<impl DoubleEndedIterator<Item = LogPoint> + use<>> {
+        let (mut files, mut codec) = (DataFiles::new(&self.directory, 0), Zstd::new()?);
+        let intact = snapshot::list(&mut files)?
+            .into_iter()
+            .filter_map(move |index| snapshot::check(&mut files, &mut codec, index).ok());
+        Ok(intact.map(|contents| contents.header.point).chain([LogPoint::ORIGIN]))
+    }
+
+    /// The oldest start from which the log reads to its end.
+    ///
+    /// # Errors
+    /// If there is none: what is wrong behind the newest.
+    pub fn oldest_start(&self) -> Result<LogPoint> {
+        let mut refused = None;
+        for start in self.starts()?.rev() {
+            match self.read(&start, &mut |_| ()) {
+                Ok(_) => return Ok(start),
+                Err(error) => refused = Some(error),
+            }
+        }
+        Err(refused.expect("the origin is always tried"))
+    }
+
+    /// Hands out the records behind a start, and returns where the log ends.
+    ///
+    /// # Errors
+    /// If recovery would refuse the log.
+    pub fn read(&self, from: &LogPoint, visit: &mut dyn FnMut(&LogRecord)) -> Result<Recovered> {
+        let mut reader = TailingReader::new(&self.directory)?;
+        let mark = self.vote.as_ref().map(|vote| &vote.mark);
+        let read = read_records(&mut reader, self.segment_bytes, from, mark, visit);
+        read.map(|(end, _)| end).map_err(|why| anyhow!("{}: {why}", self.directory.display()))
+    }
+
+    /// Executes the log from a start up to record `until`, or to its end; `visit` sees each report
+    /// with the record that caused it.
+    ///
+    /// # Errors
+    /// If the log is damaged before `until`, or was written under another configuration.
+    pub fn replay(
+        &self,
+        settings: &Settings,
+        (from, until): (&LogPoint, Option<Index>),
+        visit: &mut dyn FnMut(&LogRecord, &Report),
+    ) -> Result<Replayed> {
+        let (plan, name) = (&settings.plan, self.directory.display());
+        let (given, mut last) = (Given::of(plan), from.last);
+        let mut machine = Sessioned::new(&plan.session, Book::new(&plan.book));
+        if last.index > Index(0) {
+            let (mut files, mut codec) = (DataFiles::new(&self.directory, 0), Zstd::new()?);
+            let (index, clock) = (last.index, SystemClock::new());
+            let read =
+                snapshot::restore(&mut files, &mut codec, index, &given, &mut machine, &clock);
+            if let Err(why) = read {
+                let hint = if why.is_damage() { "" } else { OTHER_CONFIGURATION };
+                bail!("{name}: the snapshot of record {index}: {why} {hint}");
+            }
+        }
+        let mut differs = None;
+        let read = self.read(from, &mut |record| {
+            if differs.is_some() || until == Some(last.index) {
+                return;
+            }
+            (last, differs) = (record.stamp, given.admit(record, &mut machine).err());
+            if differs.is_none() {
+                machine.apply_whole(record, &mut Visitor(record, visit));
+            }
+        });
+        if let Some(difference) = differs {
+            bail!("{name}: record {} of the log {difference} {OTHER_CONFIGURATION}", last.index);
+        }
+        if until != Some(last.index) {
+            read?;
+        }
+        Ok(Replayed { machine, last })
+    }
+}
+
+struct Visitor<'a>(&'a LogRecord, &'a mut dyn FnMut(&LogRecord, &Report));
+
+impl Outbox for Visitor<'_> {
+    fn free(&self) -> usize {
+        usize::MAX
+    }
+
+    fn push(&mut self, report: Report) {
+        (self.1)(self.0, &report);
+    }
+}

@@ -1,0 +1,39 @@
+//! A file of stored reports from front to back, for tools.
+
+use super::chunk::{CHUNK_HEAD_BYTES, ChunkBytes};
+use alloc::vec::Vec;
+use gavel_contract::{Codec, FileName, FileStore};
+use gavel_types::SessionSlot;
+use gavel_wire::frame::split_server;
+use gavel_wire::server::{self, Sequenced, ServerMessage};
+
+/// Hands out the reports of file `number`, each session's in order. None if the file cannot be read
+/// to its end.
+pub fn scan_reports(
+    files: &mut impl FileStore,
+    codec: &mut impl Codec,
+    number: u64,
+    visit: &mut impl FnMut(SessionSlot, &Sequenced<'_>),
+) -> Option<()> {
+    let name = FileName::Reports(number);
+    let (mut head, mut packed, mut raw, mut at) =
+        ([0; CHUNK_HEAD_BYTES], Vec::new(), Vec::new(), 0);
+    while let bytes @ 1.. = files.read(name, at, &mut head).ok()? {
+        let chunk = ChunkBytes::read(&head[..bytes])?;
+        packed.resize(chunk.packed_bytes as usize, 0);
+        at += CHUNK_HEAD_BYTES as u64;
+        at += files.read(name, at, &mut packed).ok()? as u64;
+        if crc32c::crc32c(&packed) != chunk.body_crc {
+            return None;
+        }
+        codec.unpack(&packed, chunk.raw_bytes as usize, &mut raw).ok()?;
+        let mut rest = raw.as_slice();
+        while let Some(frame) = split_server(rest).ok()? {
+            if let ServerMessage::Sequenced(report) = server::decode(&frame).ok()? {
+                visit(chunk.slot, &report);
+            }
+            rest = &rest[frame.whole_bytes..];
+        }
+    }
+    Some(())
+}

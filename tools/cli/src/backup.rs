@@ -1,0 +1,86 @@
+//! `gavel backup` and `gavel restore`.
+//!
+//! Inputs -> outputs: two directories -> a backup or a data directory, and what it holds.
+//! Not here: the copying and its checks (gavel-node).
+
+use crate::outcome::Outcome;
+use crate::progress;
+use anyhow::{Context, Result};
+use gavel_node::backup::{self, Manifest};
+use gavel_node::events::printable;
+use std::path::PathBuf;
+use std::time::Instant;
+
+/// Options of `gavel backup`.
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct BackupArgs {
+    /// The node's data directory.
+    data_dir: PathBuf,
+    /// Where the backup goes: a new or empty directory.
+    backup_dir: PathBuf,
+    /// The node's configuration, if the data directory keeps none.
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+    /// Print one line of JSON.
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+/// Options of `gavel restore`.
+#[derive(Clone, Debug, clap::Args)]
+#[command(
+    after_help = "For a whole cluster: stop every node, empty every data directory, restore \
+    on ONE node, start all. Exit status 1 if the backup is damaged."
+)]
+pub(crate) struct RestoreArgs {
+    /// The backup.
+    backup_dir: PathBuf,
+    /// The data directory to fill: new or empty. Run as root, the files get its owner.
+    #[arg(required_unless_present = "check")]
+    data_dir: Option<PathBuf>,
+    /// Only prove that the backup restores, in a directory under TMPDIR.
+    #[arg(long, conflicts_with = "data_dir")]
+    check: bool,
+    /// Print one line of JSON.
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+/// Runs `gavel backup`.
+pub(crate) fn backup(args: &BackupArgs) -> Result<Outcome> {
+    report(&format!("backed up to {}", args.backup_dir.display()), args.json, || {
+        backup::create_under(&args.data_dir, args.config.as_deref(), &args.backup_dir)
+    })
+}
+
+/// Runs `gavel restore`.
+pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
+    let Some(data) = &args.data_dir else {
+        let scratch = tempfile::tempdir().context("no temporary directory: set TMPDIR")?;
+        return report("checked", args.json, || backup::check(&args.backup_dir, scratch.path()));
+    };
+    let done = format!("restored to {}", data.display());
+    let outcome = report(&done, args.json, || backup::restore(&args.backup_dir, data))?;
+    if !args.json {
+        println!("Start the node. In a cluster, start all others with empty data directories.");
+    }
+    Ok(outcome)
+}
+
+fn report(done: &str, json: bool, work: impl FnOnce() -> Result<Manifest>) -> Result<Outcome> {
+    let began = Instant::now();
+    let manifest = progress::during("copying and replaying", work)?;
+    let elapsed_s = began.elapsed().as_secs_f64();
+    if json {
+        let mut fields = serde_json::to_value(&manifest)?;
+        fields["elapsed_s"] = elapsed_s.into();
+        println!("{fields}");
+    } else {
+        let Manifest { index, created, digest, files, bytes, .. } = manifest;
+        println!("{} in {elapsed_s:.1} s", printable(done));
+        println!("  state   record {index}, as of {}", printable(&created));
+        println!("  digest  {digest}, verified by replay");
+        println!("  size    {} in {} files", indicatif::HumanBytes(bytes), files.len());
+    }
+    Ok(Outcome::Agrees)
+}

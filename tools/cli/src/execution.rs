@@ -1,0 +1,94 @@
+//! What a report says happened to an order, for people: shared by `gavel trace` and `gavel trade`.
+
+use crate::ladder::decimal;
+use gavel_client::SequencedBody;
+use gavel_types::{
+    CancelReason, ClOrdId, ExecTrade, OrderId, OrderRejectReason, OrderState, Price, Report,
+    ReportBody, Side,
+};
+
+/// One step in the life of an order.
+#[derive(Clone, Debug)]
+pub(crate) struct Execution {
+    /// FIX's ExecType, or `cancel_rejected`, `replace_rejected`.
+    pub(crate) kind: &'static str,
+    pub(crate) order_id: OrderId,
+    pub(crate) cl_ord_id: ClOrdId,
+    /// The order afterwards; a rejected cancel or replace does not carry it.
+    pub(crate) order: Option<OrderState>,
+    pub(crate) trade: Option<ExecTrade>,
+    pub(crate) reason: Option<String>,
+}
+
+impl Execution {
+    /// Of a report as clients receive it; None if it is about no single order.
+    pub(crate) fn of(body: &SequencedBody<'_>) -> Option<Self> {
+        let step = |kind, order: OrderState| {
+            let OrderState { order_id, cl_ord_id, .. } = order;
+            Self { kind, order_id, cl_ord_id, order: Some(order), trade: None, reason: None }
+        };
+        Some(match body {
+            SequencedBody::New(body) => step("new", body.order),
+            SequencedBody::Replaced(body) => step("replaced", body.order),
+            SequencedBody::Triggered(body) => step("triggered", body.order),
+            SequencedBody::Restated(body) => step("restated", body.order),
+            SequencedBody::Trade(body) => Self { trade: Some(*body), ..step("trade", body.order) },
+            SequencedBody::Canceled(body) => Self {
+                reason: CancelReason::from_code(body.order.detail).map(|why| format!("{why:?}")),
+                ..step("canceled", body.order)
+            },
+            SequencedBody::Rejected(body) => Self {
+                reason: OrderRejectReason::from_code(body.order.detail)
+                    .map(|why| format!("{why:?}")),
+                ..step("rejected", body.order)
+            },
+            SequencedBody::CancelReject(body) => Self {
+                kind: if body.response_to == b'1' { "cancel_rejected" } else { "replace_rejected" },
+                order_id: body.order_id,
+                cl_ord_id: body.orig_cl_ord_id,
+                order: None,
+                trade: None,
+                reason: Some(format!("{:?}", body.reason)),
+            },
+            _ => return None,
+        })
+    }
+
+    /// Of a report as the machine makes it.
+    pub(crate) fn of_report(report: &Report) -> Option<Self> {
+        Self::of(&match report.parse().ok()? {
+            ReportBody::New(body) => SequencedBody::New(*body),
+            ReportBody::Replaced(body) => SequencedBody::Replaced(*body),
+            ReportBody::Triggered(body) => SequencedBody::Triggered(*body),
+            ReportBody::Restated(body) => SequencedBody::Restated(*body),
+            ReportBody::Trade(body) => SequencedBody::Trade(*body),
+            ReportBody::Canceled(body) => SequencedBody::Canceled(*body),
+            ReportBody::Rejected(body) => SequencedBody::Rejected(*body),
+            ReportBody::CancelReject(body) => SequencedBody::CancelReject(*body),
+            _ => return None,
+        })
+    }
+}
+
+impl std::fmt::Display for Execution {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{:<9}", self.kind)?;
+        if let Some(ExecTrade { order, last_qty, last_px, .. }) = &self.trade {
+            let did = if order.side == Side::Buy { "bought" } else { "sold" };
+            write!(f, " {did} {last_qty} @ {}, {} left", decimal(*last_px), order.leaves_qty)?;
+        } else if let Some(order) = &self.order {
+            write!(f, " {}", terms(order))?;
+        }
+        self.reason.iter().try_for_each(|reason| write!(f, ": {reason}"))
+    }
+}
+
+/// An order as a trader says it: `buy 10 @ 99.5, 4 filled`.
+pub(crate) fn terms(order: &OrderState) -> String {
+    let price = if order.price == Price::NULL { "market".into() } else { decimal(order.price) };
+    let side = if order.side == Side::Buy { "buy" } else { "sell" };
+    match order.cum_qty.0 {
+        0 => format!("{side} {} @ {price}", order.qty),
+        filled => format!("{side} {} @ {price}, {filled} filled", order.qty),
+    }
+}

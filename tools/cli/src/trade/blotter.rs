@@ -1,0 +1,227 @@
+//! What the session knows of its orders, its fills and the book.
+//!
+//! Inputs -> outputs: commands -> messages; the client's events -> state, and lines to show.
+//! Invariants: orders and positions follow from reports alone, so a resumed session has them too.
+//! An order keeps its number, which is its first ClOrdID, through every replace.
+
+use super::command::{Command, Terms};
+use crate::execution::{Execution, terms};
+use anyhow::{Context, Result, ensure};
+use gavel_client::{Application, Event, MassCancel, Order, Sequenced, SequencedBody};
+use gavel_types::{
+    Account, CancelOrder, ClOrdId, MassActionResponse, MdLevel, Nanos, OrderId, OrderState, Price,
+    Qty, ReplaceOrder, Side, SymbolId, TimeInForce,
+};
+use std::collections::BTreeMap;
+
+/// ClOrdIDs of cancels and replaces lie above this, so that orders count 1, 2, 3.
+const REQUESTS_FROM: u64 = 1_000_000_000;
+/// MDReqID of every request for a book: it tells their rejects from those of orders.
+pub(super) const BOOK_REQUEST: u64 = u64::MAX - 1;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Tone {
+    Plain,
+    Fill,
+    Refusal,
+}
+
+/// A line for the trader.
+pub(super) struct Notice {
+    /// Of its report.
+    pub(super) time: Option<Nanos>,
+    pub(super) tone: Tone,
+    pub(super) text: String,
+}
+
+pub(super) struct Blotter {
+    pub(super) symbol: SymbolId,
+    account: Account,
+    /// Bids and asks, or why there are none.
+    pub(super) book: Result<[Vec<MdLevel>; 2], String>,
+    /// Live orders, by number.
+    pub(super) orders: BTreeMap<u64, OrderState>,
+    numbers: BTreeMap<OrderId, u64>,
+    /// By ClOrdID, of what this process sent: reports do not carry it.
+    times_in_force: BTreeMap<ClOrdId, TimeInForce>,
+    /// Bought less sold.
+    pub(super) positions: BTreeMap<SymbolId, i128>,
+    last_order: u64,
+    last_request: u64,
+    pub(super) notices: Vec<Notice>,
+    pub(super) is_rolled_back: bool,
+    pub(super) is_history_lost: bool,
+}
+
+impl Blotter {
+    pub(super) fn new(symbol: SymbolId, account: Account) -> Self {
+        Self {
+            symbol,
+            account,
+            book: Err("waiting for the book".into()),
+            orders: BTreeMap::new(),
+            numbers: BTreeMap::new(),
+            times_in_force: BTreeMap::new(),
+            positions: BTreeMap::new(),
+            last_order: 0,
+            last_request: REQUESTS_FROM,
+            notices: Vec::new(),
+            is_rolled_back: false,
+            is_history_lost: false,
+        }
+    }
+
+    pub(super) fn note(&mut self, tone: Tone, text: impl Into<String>) {
+        self.notices.push(Notice { time: None, tone, text: text.into() });
+    }
+
+    /// A line for each live order.
+    pub(super) fn order_lines(&self) -> impl DoubleEndedIterator<Item = String> {
+        let line = |(number, order): (_, &OrderState)| {
+            format!("#{number} {} (symbol {})", terms(order), order.symbol)
+        };
+        self.orders.iter().map(line)
+    }
+
+    /// The message for a command, if it needs one.
+    pub(super) fn message(&mut self, command: Command) -> Result<Option<Application>> {
+        self.last_request += 1;
+        let cl_ord_id = ClOrdId(self.last_request);
+        Ok(Some(match command {
+            Command::New(side, terms) => self.new_order(side, terms).into(),
+            Command::Replace(number, terms) => self.replace(number, terms, cl_ord_id)?,
+            Command::Cancel(number) => {
+                let OrderState { order_id, cl_ord_id: orig_cl_ord_id, symbol, side, .. } =
+                    self.live(number)?;
+                let reserved = [0; 3];
+                Application::Cancel(CancelOrder {
+                    cl_ord_id,
+                    orig_cl_ord_id,
+                    order_id,
+                    symbol,
+                    side,
+                    reserved,
+                })
+            }
+            Command::CancelAll => MassCancel::all(cl_ord_id).into(),
+            Command::Symbol(symbol) => {
+                (self.symbol, self.book) = (symbol, Err("waiting for the book".into()));
+                return Ok(None);
+            }
+            Command::Book | Command::Orders | Command::Help | Command::Quit => return Ok(None),
+        }))
+    }
+
+    fn live(&self, number: u64) -> Result<OrderState> {
+        self.orders.get(&number).copied().with_context(|| format!("#{number} is no live order"))
+    }
+
+    fn new_order(&mut self, side: Side, terms: Terms) -> Order {
+        self.last_order += 1;
+        let id = ClOrdId(self.last_order);
+        let order = match terms.price {
+            Some(price) => Order::limit(id, self.symbol, side, terms.qty, price),
+            None => Order::market(id, self.symbol, side, terms.qty),
+        };
+        let time_in_force = terms.time_in_force.unwrap_or(TimeInForce::Day);
+        self.times_in_force.insert(id, time_in_force);
+        let order = order.time_in_force(time_in_force).account(self.account);
+        if terms.is_post_only { order.post_only() } else { order }
+    }
+
+    fn replace(&mut self, number: u64, terms: Terms, cl_ord_id: ClOrdId) -> Result<Application> {
+        let order = self.live(number)?;
+        ensure!(!terms.is_post_only, "a replace cannot make an order post-only");
+        let known = self.times_in_force.get(&order.cl_ord_id).copied();
+        let time_in_force = terms.time_in_force.or(known).with_context(|| {
+            format!("#{number} is from an earlier run: add its time in force, day or gtc")
+        })?;
+        self.times_in_force.insert(cl_ord_id, time_in_force);
+        Ok(Application::Replace(ReplaceOrder {
+            cl_ord_id,
+            orig_cl_ord_id: order.cl_ord_id,
+            order_id: order.order_id,
+            price: terms.price.context("a replace needs a limit price")?,
+            qty: terms.qty,
+            symbol: order.symbol,
+            side: order.side,
+            time_in_force,
+            exec_inst: 0,
+            reserved: 0,
+            stop_px: Price(0),
+        }))
+    }
+
+    pub(super) fn on_event(&mut self, event: &Event<'_>) {
+        match event {
+            Event::Report(report) => self.on_report(report),
+            Event::RolledBack { .. } => self.is_rolled_back = true,
+            Event::HistoryLost { .. } => self.is_history_lost = true,
+            Event::IntakeStopped(why) => {
+                self.note(Tone::Plain, format!("the node takes no orders for now: {why:?}"));
+            }
+            Event::IntakeResumed => self.note(Tone::Plain, "the node takes orders again"),
+            _ => {}
+        }
+    }
+
+    fn on_report(&mut self, report: &Sequenced<'_>) {
+        let (tone, text) = match &report.body {
+            SequencedBody::MarketData(book) if book.symbol == self.symbol => {
+                self.book = Ok([book.bids, book.asks].map(|side| side.iter().collect()));
+                return;
+            }
+            SequencedBody::BusinessReject(reject) if reject.ref_id == BOOK_REQUEST => {
+                self.book = Err(format!("no book: {:?}", reject.reason));
+                return;
+            }
+            SequencedBody::BusinessReject(reject) => {
+                (Tone::Refusal, format!("refused: {:?}", reject.reason))
+            }
+            SequencedBody::MassAction(done) if done.response == MassActionResponse::Rejected => {
+                (Tone::Refusal, format!("cancel all refused: {:?}", done.reject_reason))
+            }
+            SequencedBody::MassAction(done) => {
+                (Tone::Plain, format!("orders canceled: {}", done.total_affected))
+            }
+            body => match Execution::of(body) {
+                Some(execution) => self.on_execution(&execution),
+                None => return,
+            },
+        };
+        self.notices.push(Notice { time: Some(report.stamp.time), tone, text });
+    }
+
+    fn on_execution(&mut self, execution: &Execution) -> (Tone, String) {
+        let Execution { order_id, cl_ord_id, kind, .. } = *execution;
+        let number = self.numbers.get(&order_id).copied().unwrap_or(cl_ord_id.0);
+        match cl_ord_id.0 {
+            id @ ..REQUESTS_FROM => self.last_order = self.last_order.max(id),
+            id => self.last_request = self.last_request.max(id),
+        }
+        match execution.order.filter(|_| kind != "rejected") {
+            Some(order) if order.leaves_qty > Qty(0) => {
+                self.numbers.insert(order_id, number);
+                self.orders.insert(number, order);
+            }
+            Some(_) => {
+                self.numbers.remove(&order_id);
+                self.orders.remove(&number);
+                self.times_in_force.remove(&cl_ord_id);
+            }
+            None => {}
+        }
+        if let Some(trade) = &execution.trade {
+            let sign = if trade.order.side == Side::Buy { 1 } else { -1 };
+            *self.positions.entry(trade.order.symbol).or_default() +=
+                sign * i128::from(trade.last_qty.0);
+        }
+        let text = format!("#{number} {execution}");
+        match kind {
+            "new" => (Tone::Plain, format!("{text} (OrderID {order_id})")),
+            "trade" => (Tone::Fill, text),
+            _ if kind.ends_with("rejected") => (Tone::Refusal, text),
+            _ => (Tone::Plain, text),
+        }
+    }
+}

@@ -1,0 +1,230 @@
+//! `gavel trade`: trade by hand, on a screen or from a script.
+//!
+//! Inputs -> outputs: typed commands -> orders in one session; its reports, and the book.
+//! Invariants: an order typed while the session is down is refused, not queued.
+//! Limits: [`ANSWER_WITHIN`]. The book is polled, and each request is a record of the log.
+//! Not here: stops, icebergs and other order types of the client library.
+
+mod blotter;
+mod command;
+mod screen;
+
+use crate::outcome::{self, Broken, Outcome};
+use crate::{ladder, session};
+use anyhow::{Context, Result, ensure};
+use blotter::{BOOK_REQUEST, Blotter, Tone};
+use command::{Command, HELP, LINE_BYTES_MAX};
+use gavel_client::{Application, Client, ClientConfig, Event, Follow};
+use gavel_types::limits::MD_DEPTH_MAX;
+use gavel_types::{Account, MarketDataQuery, MdReqId, SessionUuid, SymbolId};
+use std::io::{self, BufRead, BufReader, IsTerminal, Read};
+use std::path::PathBuf;
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
+use std::time::Duration;
+
+/// Longest wait for a session.
+const CONNECT_WITHIN: Duration = Duration::from_secs(10);
+/// Longest wait of a script for an answer.
+const ANSWER_WITHIN: Duration = Duration::from_secs(60);
+/// Longest wait for the last answers, at the end.
+const LEAVE_WITHIN: Duration = Duration::from_secs(2);
+/// How often the session is polled while no input comes.
+const POLL_EVERY: Duration = Duration::from_millis(20);
+
+/// Options of `gavel trade`.
+#[derive(Clone, Debug, clap::Args)]
+#[command(after_help = format!("{HELP}\n\nWithout a terminal it reads these commands from standard \
+    input. Exit status: 1 if the node rejected one, 2 at the first line that is wrong."))]
+pub(crate) struct TradeArgs {
+    /// The node, or a cluster's nodes with commas between them.
+    #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:9010")]
+    connect: String,
+    /// The symbol to begin with.
+    #[arg(long, value_name = "ID", default_value = "1", value_parser = command::symbol)]
+    symbol: SymbolId,
+    /// The client's key, as gaveld --make-key wrote it; needed where the node has sessions.keys.
+    #[arg(long, value_name = "FILE")]
+    key: Option<PathBuf>,
+    /// The account of the orders (tag 1).
+    #[arg(long, value_name = "NUMBER", default_value_t = 0)]
+    account: u32,
+    /// Resume this session with its live orders, or begin it.
+    #[arg(long, value_name = "UUID", value_parser = uuid)]
+    session: Option<SessionUuid>,
+    /// Have the node cancel the session's orders when the connection ends.
+    #[arg(long)]
+    cancel_on_disconnect: bool,
+    /// Price levels of each side.
+    #[arg(long, value_name = "N", default_value_t = 10,
+          value_parser = clap::value_parser!(u8).range(1..=MD_DEPTH_MAX as i64))]
+    levels: u8,
+    /// How often the screen asks for the book; each request is a record of the node's log.
+    #[arg(long, value_name = "MS", default_value_t = 500,
+          value_parser = clap::value_parser!(u64).range(50..))]
+    refresh_ms: u64,
+}
+
+fn uuid(text: &str) -> Result<SessionUuid, &'static str> {
+    let digits = text.replace('-', "");
+    let number = u128::from_str_radix(&digits, 16).ok().filter(|_| digits.len() == 32);
+    number.map(|number| SessionUuid(number.to_be_bytes())).ok_or("a UUID has 32 hex digits")
+}
+
+/// A session and what it knows.
+struct Desk<'a> {
+    args: &'a TradeArgs,
+    uuid: SessionUuid,
+    client: Client,
+    blotter: Blotter,
+}
+
+/// Runs the verb.
+pub(crate) fn run(args: &TradeArgs) -> Result<Outcome> {
+    let mut desk = Desk::connect(args)?;
+    let ended = match io::stdin().is_terminal() && io::stdout().is_terminal() {
+        true => screen::run(&mut desk).map(|()| Outcome::Agrees),
+        false => run_script(&mut desk),
+    };
+    desk.leave();
+    ended
+}
+
+impl<'a> Desk<'a> {
+    fn connect(args: &'a TradeArgs) -> Result<Self> {
+        let addrs = session::resolve(&args.connect)?;
+        let uuid = args.session.unwrap_or_else(session::new_uuid);
+        let config = ClientConfig {
+            key: args.key.as_deref().map(session::read_key).transpose()?,
+            // 3: whether the connection is lost or closed.
+            cod_type: if args.cancel_on_disconnect { 3 } else { 0 },
+            ..ClientConfig::new(addrs[0], uuid)
+        };
+        let mut client = Client::connect_following(ClientConfig { addrs, ..config }, Follow::Any)?;
+        let mut blotter = Blotter::new(args.symbol, Account(args.account));
+        let mut why = String::from("no answer");
+        let mut on_event = |event: Event<'_>| match event {
+            Event::Disconnected(reason) => why = reason.to_string(),
+            event => blotter.on_event(&event),
+        };
+        let polled = client.poll_until(CONNECT_WITHIN, &mut on_event, Client::is_established);
+        ensure!(
+            polled.map_err(outcome::judge)?,
+            "no session with {}: {why}. --connect names a running node's orders.listen",
+            args.connect
+        );
+        let mut desk = Self { args, uuid, client, blotter };
+        desk.ask_for_book()?;
+        desk.settle()?;
+        Ok(desk)
+    }
+
+    fn ask_for_book(&mut self) -> Result<()> {
+        let (md_req_id, symbol) = (MdReqId(BOOK_REQUEST), self.blotter.symbol);
+        let query =
+            MarketDataQuery { md_req_id, symbol, depth: self.args.levels, reserved: [0; 3] };
+        self.client.submit(&Application::MarketData(query))?;
+        self.client.flush();
+        Ok(())
+    }
+
+    /// Sends a command, then a request for the book, whose answer follows all of its fills.
+    fn send(&mut self, command: Command) -> Result<()> {
+        ensure!(self.client.is_established(), "not connected: nothing was sent");
+        ensure!(self.client.room() >= 2, "the node is not answering: nothing was sent");
+        if let Some(message) = self.blotter.message(command)? {
+            self.client.submit(&message)?;
+        }
+        self.ask_for_book()
+    }
+
+    /// Takes reports until everything is answered; false if the time is over first.
+    fn poll(&mut self, within: Duration) -> Result<bool> {
+        let is_idle = |client: &Client| client.is_established() && client.in_flight() == 0;
+        let polled =
+            self.client.poll_until(within, &mut |event| self.blotter.on_event(&event), is_idle);
+        ensure!(!self.blotter.is_rolled_back, Broken::RolledBack);
+        polled.map_err(outcome::judge)
+    }
+
+    fn settle(&mut self) -> Result<()> {
+        ensure!(self.poll(ANSWER_WITHIN)?, "the node has not answered within {ANSWER_WITHIN:?}");
+        Ok(())
+    }
+
+    /// Prints the new notices; true if one is a refusal.
+    fn print_notices(&mut self) -> bool {
+        let notices = std::mem::take(&mut self.blotter.notices);
+        notices.iter().for_each(|notice| println!("{}", notice.text));
+        notices.iter().any(|notice| notice.tone == Tone::Refusal)
+    }
+
+    fn leave(mut self) {
+        let is_sure = self.poll(LEAVE_WITHIN).unwrap_or(false) && !self.blotter.is_history_lost;
+        self.print_notices();
+        let live = self.blotter.orders.len();
+        if self.args.cancel_on_disconnect {
+            eprintln!("Live orders: {live}; the node cancels them.");
+        } else if live > 0 || !is_sure {
+            let live = if is_sure { live.to_string() } else { "unknown".into() };
+            eprintln!("Live orders: {live}. To return to them, add --session {}", self.uuid);
+        } else if self.args.session.is_none() {
+            // This only frees the session's place sooner.
+            self.client.finish();
+            let _ = self.client.poll_until(LEAVE_WITHIN, &mut |_| {}, Client::is_finished);
+        }
+        self.client.close();
+    }
+}
+
+/// Runs the commands of standard input, each after the answer to the one before.
+fn run_script(desk: &mut Desk<'_>) -> Result<Outcome> {
+    // The history of a resumed session is not this script's output.
+    desk.blotter.notices.clear();
+    let (lines, mut number, mut is_refused) = (read_lines(), 0, false);
+    loop {
+        desk.settle()?;
+        is_refused |= desk.print_notices();
+        let line = match lines.recv_timeout(POLL_EVERY) {
+            Ok(line) => line,
+            Err(RecvTimeoutError::Timeout) => continue,
+            Err(RecvTimeoutError::Disconnected) => break,
+        };
+        number += 1;
+        let ran = line.map_err(Into::into).and_then(|line| run_line(desk, &line));
+        if ran.with_context(|| format!("line {number}"))? == Some(Command::Quit) {
+            break;
+        }
+    }
+    Ok(Outcome::agrees_if(!is_refused))
+}
+
+fn run_line(desk: &mut Desk<'_>, line: &str) -> Result<Option<Command>> {
+    let Some(command) = command::parse(line)? else { return Ok(None) };
+    desk.send(command)?;
+    desk.settle()?;
+    match (command, desk.blotter.book.clone()) {
+        (Command::Book, Ok([bids, asks])) => ladder::print(&bids, &asks),
+        (Command::Book, Err(why)) => desk.blotter.note(Tone::Refusal, why),
+        (Command::Orders, _) => desk.blotter.order_lines().for_each(|line| println!("{line}")),
+        (Command::Help, _) => println!("{HELP}"),
+        _ => {}
+    }
+    Ok(Some(command))
+}
+
+/// Reads on a thread of its own, so that the session stays alive while input waits.
+fn read_lines() -> Receiver<io::Result<String>> {
+    let (sender, lines) = mpsc::sync_channel(1);
+    std::thread::spawn(move || {
+        let mut input = BufReader::new(encoding_rs_io::DecodeReaderBytes::new(io::stdin()));
+        loop {
+            let mut line = Vec::new();
+            let read = (&mut input).take(LINE_BYTES_MAX as u64 + 1).read_until(b'\n', &mut line);
+            let text = String::from_utf8_lossy(&line).into_owned();
+            if matches!(read, Ok(0)) || sender.send(read.map(|_| text)).is_err() {
+                return;
+            }
+        }
+    });
+    lines
+}

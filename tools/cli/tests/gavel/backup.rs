@@ -1,0 +1,150 @@
+//! `gavel backup` and `gavel restore`.
+
+use crate::gavel;
+use crate::venue::{GAVEL, Venue, WITHIN, fill_a_segment, trade, wait};
+use gavel_client::{Client, ClientConfig, Event, Order};
+use gavel_types::{ClOrdId, Price, Qty, SessionUuid, Side, SymbolId};
+use std::fs;
+use std::net::SocketAddr;
+use std::path::Path;
+
+fn connect(addrs: Vec<SocketAddr>) -> Client {
+    let config = ClientConfig::new(addrs[0], SessionUuid([7; 16]));
+    let mut client =
+        Client::connect(ClientConfig { addrs, give_up_after_ms: 600_000, ..config }).unwrap();
+    assert!(client.poll_until(WITHIN, &mut |_| {}, Client::is_established).unwrap());
+    client
+}
+
+fn buy(client: &mut Client, id: u64) {
+    let order = Order::limit(ClOrdId(id), SymbolId(1), Side::Buy, Qty(1), Price(5_000_000_000));
+    client.submit(&order.into()).unwrap();
+    assert!(client.poll_until(WITHIN, &mut |_| {}, |client| client.in_flight() == 0).unwrap());
+}
+
+/// How many of its orders a returning client is told are lost.
+fn rolled_back(client: &mut Client) -> usize {
+    let mut count = None;
+    wait("the client hears of the rollback", || {
+        let mut on_event = |event: Event<'_>| {
+            if let Event::RolledBack { lost, .. } = event {
+                count = Some(lost.len());
+            }
+        };
+        client.poll(&mut on_event).unwrap();
+        count.is_some()
+    });
+    count.unwrap()
+}
+
+#[test]
+fn a_backup_under_load_holds_what_was_acknowledged_and_clients_learn_what_is_lost() {
+    let venue = Venue::new();
+    let mut node = venue.node("data");
+    let (addr, mut client) = (node.addr(), connect(vec![node.addr()]));
+    buy(&mut client, 1);
+    fill_a_segment(addr);
+    venue.snapshot("data", || node.signal("USR1").unwrap());
+    buy(&mut client, 2);
+    let made = std::thread::scope(|scope| {
+        let backup = scope.spawn(|| venue.json(0, "backup data backup"));
+        while !backup.is_finished() {
+            fill_a_segment(addr);
+        }
+        backup.join().unwrap()
+    });
+    buy(&mut client, 3);
+    node.kill().unwrap();
+    assert!(gavel_node::backup::last_made(node.data()).is_some());
+    let source = venue.json(0, &format!("replay-log data --until {}", made["index"]));
+    assert_eq!(made["digest"], source["node_digest"]);
+
+    venue.refuses(2, "restore backup data", "is not empty");
+    fs::remove_dir_all(node.data()).unwrap();
+    venue.json(0, "restore backup data");
+    assert_eq!(venue.json(0, "journal digest data")["node_digest"], made["digest"]);
+    node.restart().and_then(|()| node.wait_ready()).unwrap();
+    // The new log grows past the lost record before the client returns.
+    fill_a_segment(addr);
+    assert!(trade(addr, "book").contains(" 2    5.00"));
+    assert_eq!(rolled_back(&mut client), 1);
+    venue.snapshot("data", || node.signal("USR1").unwrap());
+    node.stop().and_then(|()| node.restart()).and_then(|()| node.wait_ready()).unwrap();
+    assert!(trade(addr, "book").contains(" 2    5.00"));
+}
+
+#[test]
+fn a_whole_cluster_comes_back_from_one_members_backup() {
+    let venue = Venue::new();
+    let mut cluster = venue.cluster(Path::new(GAVEL));
+    let (addrs, mut client) = (cluster.addrs(), connect(cluster.addrs()));
+    let holds = |node: usize, qty: u64| {
+        let line = format!("replay-log nodes/node-{node} --book 1");
+        wait(&line, || venue.attempt(&line).1["book"]["bids"][0]["qty"] == qty);
+    };
+    buy(&mut client, 1);
+    holds(2, 1);
+    venue.snapshot("nodes/node-2", || cluster.signal(addrs[1], "USR1").unwrap());
+    buy(&mut client, 2);
+    holds(2, 2);
+    venue.json(0, "backup nodes/node-2 backup");
+    // The client sees terms that the backup does not know.
+    for _ in 0..2 {
+        wait("another node leads", || venue.attempt("cluster transfer nodes").0 == 0);
+    }
+    buy(&mut client, 3);
+    cluster.stop().unwrap();
+    addrs.iter().for_each(|addr| fs::remove_dir_all(cluster.data(*addr).unwrap()).unwrap());
+
+    venue.json(0, "restore backup nodes/node-3");
+    addrs.iter().for_each(|addr| cluster.revive(*addr).unwrap());
+    assert_eq!(rolled_back(&mut client), 1);
+    client.confirm_rollback();
+    assert!(client.poll_until(WITHIN, &mut |_| {}, Client::is_established).unwrap());
+    (4..=5).for_each(|id| buy(&mut client, id));
+    (1..=3).for_each(|node| holds(node, 4));
+    wait("the logs are equal", || venue.attempt("journal diff nodes/node-1 nodes/node-3").0 == 0);
+}
+
+#[test]
+fn damage_is_refused_and_leaves_nothing_behind() {
+    let venue = Venue::new();
+    let mut node = venue.node("data");
+    trade(node.addr(), "buy 1 @ 5\nbuy 2 @ 5");
+    node.stop().unwrap();
+    let made = venue.json(0, "backup data backup");
+    venue.refuses(2, "backup data backup", "is not empty");
+    venue.refuses(2, "restore data new", "no complete backup");
+    let text = fs::read_to_string(venue.path("backup/manifest.json")).unwrap();
+    let edited = |from: &str, to| ("manifest.json", text.replace(from, to).into_bytes());
+    let segment = "wal-0000000000000001.seg.zst";
+    for ((name, bytes), status, part) in [
+        (edited(made["digest"].as_str().unwrap(), "0"), 1, "its replay gives"),
+        (edited("\"meta\"", "\"../meta\""), 1, "no file of a backup"),
+        (edited("\"format\": 1", "\"format\": 2"), 2, "use the build that made it"),
+        ((segment, b"cut".to_vec()), 1, segment),
+        ((segment, zstd::encode_all(&vec![0; 1 << 20][..], 1).unwrap()), 1, "checksum"),
+    ] {
+        let path = venue.path("backup").join(name);
+        let good = fs::read(&path).unwrap();
+        fs::write(&path, bytes).unwrap();
+        venue.refuses(status, "restore backup new", part);
+        assert!(!venue.path("new").exists());
+        fs::write(path, good).unwrap();
+    }
+    venue.json(0, "restore backup --check");
+
+    // A block is missing in the middle of the log: that is no end to back up to.
+    let path = venue.path("data/wal-0000000000000001.seg");
+    let mut log = fs::read(&path).unwrap();
+    log[4_096..8_192].fill(0);
+    fs::write(path, log).unwrap();
+    venue.refuses(2, "backup data new", "durable");
+    assert!(!venue.path("new").exists());
+
+    fs::write(venue.path("data/restore-unfinished"), "").unwrap();
+    for (data, part) in [("backup", "is a backup"), ("data", "has not finished")] {
+        let ended = gavel(&venue.path(""), &["node", "--listen", "127.0.0.1:0", "--data", data]);
+        assert!(String::from_utf8_lossy(&ended.stderr).contains(part), "{ended:?}");
+    }
+}

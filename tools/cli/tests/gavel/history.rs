@@ -1,0 +1,73 @@
+//! `gavel trace`, `replay-log` and `journal diff`, all without `--config`.
+
+use crate::venue::{Venue, fill_a_segment, trade, trade_with, wait};
+use serde_json::{Value, json};
+
+fn kinds(trace: &Value) -> Vec<&str> {
+    trace["steps"].as_array().unwrap().iter().map(|step| step["kind"].as_str().unwrap()).collect()
+}
+
+#[test]
+fn an_order_is_traced_and_its_book_replayed_also_once_the_log_is_gone() {
+    let venue = Venue::new();
+    let mut node = venue.node("data");
+    let script = b"buy 10 @ 99\nreplace 1 12 @ 99.25\nsell 5 @ 99\ncancel 1\nbuy 1 @ 9.1\n";
+    assert_eq!(trade_with(node.addr(), &[], script).0, 1);
+    let life = venue.json(0, "trace --cl-ord-id 1 data");
+    assert_eq!(kinds(&life), ["new", "replaced", "trade", "canceled"]);
+    assert_eq!(life["steps"][2]["record"]["body"]["side"], "Sell");
+    let by_id = format!("trace {} data", life["steps"][0]["order_id"]);
+    assert_eq!(venue.json(0, &by_id)["steps"], life["steps"]);
+    assert_eq!(kinds(&venue.json(0, "trace --cl-ord-id 3 data")), ["rejected"]);
+    assert!(kinds(&venue.json(1, "trace 777 data")).is_empty());
+
+    let until = |step: usize| {
+        format!("replay-log data --book ACME --until {}", life["steps"][step]["index"])
+    };
+    let level = |price, qty| json!([{ "price": price, "qty": qty }]);
+    let books = [level("99", 10), level("99.25", 12), level("99.25", 7), json!([])];
+    for (step, bids) in books.iter().enumerate() {
+        assert_eq!(venue.json(0, &until(step))["book"]["bids"], *bids);
+    }
+    venue.refuses(2, "replay-log data --until 99999", "the log ends at record");
+    venue.refuses(2, "replay-log data --book 9", "no symbol 9");
+
+    wait("the first segment is recycled", || {
+        venue.snapshot("data", || node.signal("USR1").unwrap());
+        fill_a_segment(node.addr());
+        !venue.path("data/wal-0000000000000001.seg").exists()
+    });
+    node.stop().unwrap();
+    let stored = venue.json(0, &by_id);
+    assert_eq!(kinds(&stored), kinds(&life));
+    assert_eq!(stored["steps"][2]["trade"], life["steps"][2]["trade"]);
+    venue.refuses(2, &until(0), "restore an older backup");
+    venue.json(0, "snapshot verify data");
+    let digest = venue.json(0, "journal digest data");
+    assert_eq!(venue.json(0, "replay-log data")["node_digest"], digest["node_digest"]);
+}
+
+#[test]
+fn a_shorter_log_is_equal_and_a_fork_is_found_at_its_first_record() {
+    let venue = Venue::new();
+    let mut node = venue.node("a");
+    trade(node.addr(), "buy 1 @ 5");
+    let index = venue.json(0, "backup a backup")["index"].as_u64().unwrap();
+    trade(node.addr(), "buy 2 @ 5");
+    venue.json(0, "restore backup b");
+    for line in ["journal diff a b", "journal diff b a"] {
+        assert_eq!(venue.json(0, line)["to"], index);
+    }
+    node.stop().unwrap();
+    for (from, to) in [("a", "old"), ("b", "a")] {
+        std::fs::rename(venue.path(from), venue.path(to)).unwrap();
+    }
+    node.restart().and_then(|()| node.wait_ready()).unwrap();
+    trade(node.addr(), "buy 3 @ 5");
+    let difference = &venue.json(1, "journal diff old a")["difference"];
+    assert_eq!(
+        (&difference["index"], &difference["b"]["kind"]),
+        (&json!(index + 1), &json!("start"))
+    );
+    venue.refuses(2, "journal diff a backup", "holds no log");
+}

@@ -1,0 +1,42 @@
+//! `gavel trade` from a script.
+
+use crate::venue::{Venue, trade, trade_with, wait};
+
+#[test]
+fn orders_are_entered_replaced_filled_and_cancelled_across_two_runs() {
+    let venue = Venue::new();
+    let node = venue.node("data");
+    let said = trade(node.addr(), "buy 10 @ 99.5\nsell 5 @ 101 gtc\nreplace 1 20 @ 100\nbook\n");
+    let book = "         101.00  5\n----- spread 1.00 ------\n     20  100.00\n";
+    assert!(said.contains("#1 replaced  buy 20 @ 100\n") && said.contains(book), "{said}");
+    let resume = ["--session", said.split_whitespace().last().unwrap()];
+    assert!(trade(node.addr(), "sell 4 @ market").contains("#1 trade     sold 4 @ 100, 0 left"));
+
+    let (status, said) =
+        trade_with(node.addr(), &resume, b"orders\nbuy 1 @ 2\ncancel 1\nr 2 6 101\n");
+    assert!(said.starts_with("#1 buy 20 @ 100, 4 filled (symbol 1)\n#2 sell 5 @ 101"), "{said}");
+    assert!(said.contains("#3 new") && said.contains("#1 canceled"), "{said}");
+    assert!(status == 2 && said.contains("line 4: #2 is from an earlier run"), "{said}");
+    let (status, said) = trade_with(node.addr(), &resume, b"cancel all\nbook\n");
+    assert!(status == 0 && said.contains("canceled: 2") && said.contains("empty"), "{said}");
+}
+
+#[test]
+fn a_rejection_is_status_1_and_a_wrong_line_ends_the_script() {
+    let venue = Venue::new();
+    let node = venue.node("data");
+    let saved = "\u{feff}# off the tick\r\nbuy 1 @ 99.1\r\n";
+    for bytes in
+        [saved.into(), saved.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>()]
+    {
+        let (status, said) = trade_with(node.addr(), &[], &bytes);
+        assert!(status == 1 && said.contains("#1 rejected  buy 1 @ 99.1: "), "{said}");
+    }
+    let (status, said) = trade_with(node.addr(), &[], b"symbol 9\nbook\n");
+    assert!(status == 1 && said.starts_with("no book"), "{said}");
+    let flags = ["--cancel-on-disconnect"];
+    let (status, said) = trade_with(node.addr(), &flags, b"buy 1 @ 5\n\x1b[2J\nbuy 2 @ 5\n");
+    assert!(status == 2 && said.contains("line 2") && said.contains("#1 new"), "{said}");
+    assert!(!said.contains("#2") && !said.contains('\x1b'), "{said}");
+    wait("the order is cancelled", || trade(node.addr(), "book").contains("empty"));
+}
