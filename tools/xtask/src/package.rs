@@ -20,6 +20,7 @@ const FILES: &[(&str, &str)] = &[
     ("tools/package/sysusers.conf", "usr/lib/sysusers.d/gavel.conf"),
     ("tools/package/tmpfiles.conf", "usr/lib/tmpfiles.d/gavel.conf"),
     ("engine/wire/schema/gavel.xml", "usr/share/gavel/gavel.xml"),
+    ("tools/monitoring", "usr/share/gavel/monitoring"),
     ("LICENSE", "usr/share/doc/gavel/copyright"),
     ("README.md", "usr/share/doc/gavel/README.md"),
     ("CHANGELOG.md", "usr/share/doc/gavel/CHANGELOG.md"),
@@ -42,7 +43,7 @@ pub(crate) struct PackageArgs {
     /// Where the files go [default: target/package].
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
-    /// The version in the package's name and metadata [default: Cargo's, + the commit's time and id].
+    /// The package's version [default: Cargo's, + the commit's time and id].
     #[arg(long, value_parser = version)]
     pub(crate) version: Option<String>,
     /// Print one line of JSON.

@@ -1,0 +1,207 @@
+# Prometheus alert rules. They expect the job "gavel", and a label `cluster` on each target.
+# After a change: promtool test rules alerts_test.yml
+groups:
+  - name: gavel
+    rules:
+      - alert: GavelNodeUnhealthy
+        expr: gavel_node_healthy == 0 or on (job, instance) up{job="gavel"} == 0
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is unhealthy or does not answer"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelnodeunhealthy
+
+      - alert: GavelFailover
+        expr: increase(gavel_failovers_total[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} took over from a failed primary"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelfailover
+
+      - alert: GavelNoLeader
+        expr: max by (job, cluster) (gavel_primary) == 0
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.cluster }} serves orders"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelnoleader
+
+      - alert: GavelQuorumAtRisk
+        expr: |
+          gavel_raft_voters_up < gavel_raft_voters
+          and gavel_raft_voters_up <= floor(gavel_raft_voters / 2) + 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "One more failure stops {{ $labels.cluster }}"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelquorumatrisk
+
+      - alert: GavelStateMismatch
+        expr: increase(gavel_state_hash_mismatch_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Members of {{ $labels.cluster }} hold different states at the same record"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelstatemismatch
+
+      - alert: GavelReplicationQueueHigh
+        expr: gavel_replication_queue_entries > 10000
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} records wait for node {{ $labels.peer }} of {{ $labels.cluster }}"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelreplicationqueuehigh
+
+      - alert: GavelReplicationLagHigh
+        expr: gavel_replication_lag_seconds > 1
+        for: 15s
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.peer }} of {{ $labels.cluster }} is {{ $value | humanizeDuration }} behind"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelreplicationlaghigh
+
+      - alert: GavelTermChanged
+        expr: changes(gavel_raft_term[5m]) > 0
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }} saw an election"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveltermchanged
+
+      - alert: GavelAverageLatencyHigh
+        expr: |
+          rate(gavel_order_latency_seconds_sum{stage="total"}[1m])
+          / (rate(gavel_order_latency_seconds_count{stage="total"}[1m]) > 0) > 100e-6
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Orders at {{ $labels.instance }} take {{ $value | humanizeDuration }} on average"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelaveragelatencyhigh
+
+      - alert: GavelLatencyBudgetBurning
+        expr: |
+          rate(gavel_order_latency_seconds_bucket{stage="total", le="0.001"}[5m])
+          / ignoring (le) rate(gavel_order_latency_seconds_count{stage="total"}[5m]) < 0.99
+          and
+          rate(gavel_order_latency_seconds_bucket{stage="total", le="0.001"}[1h])
+          / ignoring (le) rate(gavel_order_latency_seconds_count{stage="total"}[1h]) < 0.99
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 1% of the orders at {{ $labels.instance }} take over 1 ms"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavellatencybudgetburning
+
+      - alert: GavelLogWritesSlow
+        expr: histogram_quantile(0.99, rate(gavel_wal_write_duration_seconds_bucket[5m])) > 0.001
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The p99 of log writes at {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavellogwritesslow
+
+      - alert: GavelRingFull
+        expr: rate(gavel_ring_full_total[1m]) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Ring {{ $labels.ring }} at {{ $labels.instance }} is full again and again"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelringfull
+
+      - alert: GavelCapacityHalfUsed
+        expr: gavel_message_capacity_used_ratio > 0.5
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its message capacity"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelcapacityhalfused
+
+      - alert: GavelBookNearlyFull
+        expr: gavel_book_orders / gavel_book_orders_capacity > 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The book at {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelbooknearlyfull
+
+      - alert: GavelDiskFull
+        expr: gavel_intake_stopped == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full, and it takes no orders"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldiskfull
+
+      - alert: GavelDiskFillingUp
+        expr: |
+          predict_linear(gavel_disk_free_bytes[1h], 4 * 3600) < 0
+          and gavel_disk_free_bytes / gavel_disk_size_bytes < 0.4
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full within four hours"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldiskfillingup
+
+      - alert: GavelBackupStale
+        expr: |
+          count by (job, cluster) (gavel_build_info)
+          unless min by (job, cluster) (gavel_backup_age_seconds) <= 26 * 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.cluster }} has no backup from the last 26 hours"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelbackupstale
+
+      - alert: GavelClockOffsetHigh
+        expr: abs(gavel_clock_offset_seconds) > 50e-6
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelclockoffsethigh
+
+      - alert: GavelClockOffsetCritical
+        expr: abs(gavel_clock_offset_seconds) > 100e-6
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelclockoffsetcritical
+
+      - alert: GavelClockUnsynchronized
+        expr: gavel_clock_synchronized == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} has no time source"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelclockunsynchronized
+
+      - alert: GavelCertificateExpiring
+        expr: gavel_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The admin certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelcertificateexpiring
+
+      - alert: GavelTuningDrift
+        expr: gavel_tuning_knobs_wrong > min_over_time(gavel_tuning_knobs_wrong[7d])
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Tuning of {{ $labels.instance }} has been undone"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveltuningdrift
+
+      - alert: GavelEventsDropped
+        expr: increase(gavel_log_events_dropped_total[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} dropped log events"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveleventsdropped
+
+      - alert: GavelKillSwitchActive
+        expr: gavel_kill_switch_active > 0
+        labels: {severity: info}
+        annotations:
+          summary: "A kill switch of scope {{ $labels.scope }} is active in {{ $labels.cluster }}"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelkillswitchactive
+
+      - alert: GavelDeadMansSwitch
+        expr: count by (job, cluster) (up{job="gavel"})
+        labels: {severity: none}
+        annotations:
+          summary: "Prometheus is watching {{ $labels.cluster }}; this alert always fires"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldeadmansswitch

@@ -1,0 +1,374 @@
+# In each test the alert fires for the cluster "fires", and not for "quiet", which is just inside the
+# rule's bounds.
+rule_files: [alerts.yml]
+evaluation_interval: 5s
+tests:
+  - name: GavelNodeUnhealthy
+    interval: 5s
+    input_series:
+      - series: 'gavel_node_healthy{job="gavel", cluster="fires"}'
+        values: 0+0x120
+      - series: 'gavel_node_healthy{job="gavel", cluster="quiet"}'
+        values: 1+0x11 0
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelNodeUnhealthy", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelNodeUnhealthy, no answer
+    interval: 5s
+    input_series:
+      - series: 'up{job="gavel", cluster="fires"}'
+        values: 0+0x120
+      - series: 'up{job="gavel", cluster="quiet"}'
+        values: 1+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelNodeUnhealthy", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelFailover
+    interval: 5s
+    input_series:
+      - series: 'gavel_failovers_total{job="gavel", cluster="fires"}'
+        values: 0 0 1+0x20
+      - series: 'gavel_failovers_total{job="gavel", cluster="quiet"}'
+        values: 3+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelFailover", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelNoLeader
+    interval: 5s
+    input_series:
+      - series: 'gavel_primary{job="gavel", cluster="fires"}'
+        values: 0+0x120
+      - series: 'gavel_primary{job="gavel", cluster="fires", instance="b"}'
+        values: 0+0x120
+      - series: 'gavel_primary{job="gavel", cluster="quiet"}'
+        values: 1+0x120
+      - series: 'gavel_primary{job="gavel", cluster="quiet", instance="b"}'
+        values: 0+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelNoLeader", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelQuorumAtRisk
+    interval: 5s
+    input_series:
+      - series: 'gavel_raft_voters{job="gavel", cluster="fires"}'
+        values: 5+0x120
+      - series: 'gavel_raft_voters_up{job="gavel", cluster="fires"}'
+        values: 3+0x120
+      - series: 'gavel_raft_voters{job="gavel", cluster="fires", instance="single"}'
+        values: 1+0x120
+      - series: 'gavel_raft_voters_up{job="gavel", cluster="fires", instance="single"}'
+        values: 1+0x120
+      - series: 'gavel_raft_voters{job="gavel", cluster="quiet"}'
+        values: 5+0x120
+      - series: 'gavel_raft_voters_up{job="gavel", cluster="quiet"}'
+        values: 4+0x120
+      - series: 'gavel_raft_voters{job="gavel", cluster="quiet", instance="single"}'
+        values: 1+0x120
+      - series: 'gavel_raft_voters_up{job="gavel", cluster="quiet", instance="single"}'
+        values: 1+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelQuorumAtRisk", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelStateMismatch
+    interval: 5s
+    input_series:
+      - series: 'gavel_state_hash_mismatch_total{job="gavel", cluster="fires"}'
+        values: 0 0 1+0x20
+      - series: 'gavel_state_hash_mismatch_total{job="gavel", cluster="quiet"}'
+        values: 0+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelStateMismatch", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelReplicationQueueHigh
+    interval: 5s
+    input_series:
+      - series: 'gavel_replication_queue_entries{job="gavel", cluster="fires", peer="2"}'
+        values: 10001+0x120
+      - series: 'gavel_replication_queue_entries{job="gavel", cluster="quiet", peer="2"}'
+        values: 10000+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelReplicationQueueHigh", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelReplicationLagHigh
+    interval: 5s
+    input_series:
+      - series: 'gavel_replication_lag_seconds{job="gavel", cluster="fires", peer="2"}'
+        values: 1.01+0x120
+      - series: 'gavel_replication_lag_seconds{job="gavel", cluster="quiet", peer="2"}'
+        values: 1+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelReplicationLagHigh", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelTermChanged
+    interval: 5s
+    input_series:
+      - series: 'gavel_raft_term{job="gavel", cluster="fires"}'
+        values: 4 4 5+0x20
+      - series: 'gavel_raft_term{job="gavel", cluster="quiet"}'
+        values: 4+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelTermChanged", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelAverageLatencyHigh
+    interval: 5s
+    input_series:
+      - series: 'gavel_order_latency_seconds_sum{job="gavel", cluster="fires", stage="total"}'
+        values: 0+0.101x120
+      - series: 'gavel_order_latency_seconds_count{job="gavel", cluster="fires", stage="total"}'
+        values: 0+1000x120
+      - series: 'gavel_order_latency_seconds_sum{job="gavel", cluster="quiet", stage="total"}'
+        values: 0+0.099x120
+      - series: 'gavel_order_latency_seconds_count{job="gavel", cluster="quiet", stage="total"}'
+        values: 0+1000x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelAverageLatencyHigh", alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelLatencyBudgetBurning
+    interval: 5s
+    input_series:
+      - series: 'gavel_order_latency_seconds_bucket{job="gavel", cluster="fires", stage="total", le="0.001"}'
+        values: 0+989x120
+      - series: 'gavel_order_latency_seconds_count{job="gavel", cluster="fires", stage="total"}'
+        values: 0+1000x120
+      - series: 'gavel_order_latency_seconds_bucket{job="gavel", cluster="quiet", stage="total", le="0.001"}'
+        values: 0+991x120
+      - series: 'gavel_order_latency_seconds_count{job="gavel", cluster="quiet", stage="total"}'
+        values: 0+1000x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelLatencyBudgetBurning", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelLogWritesSlow
+    interval: 5s
+    input_series:
+      - series: 'gavel_wal_write_duration_seconds_bucket{job="gavel", cluster="fires", le="0.001"}'
+        values: 0+989x120
+      - series: 'gavel_wal_write_duration_seconds_bucket{job="gavel", cluster="fires", le="0.01"}'
+        values: 0+1000x120
+      - series: 'gavel_wal_write_duration_seconds_bucket{job="gavel", cluster="fires", le="+Inf"}'
+        values: 0+1000x120
+      - series: 'gavel_wal_write_duration_seconds_bucket{job="gavel", cluster="quiet", le="0.001"}'
+        values: 0+991x120
+      - series: 'gavel_wal_write_duration_seconds_bucket{job="gavel", cluster="quiet", le="0.01"}'
+        values: 0+1000x120
+      - series: 'gavel_wal_write_duration_seconds_bucket{job="gavel", cluster="quiet", le="+Inf"}'
+        values: 0+1000x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelLogWritesSlow", alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelRingFull
+    interval: 5s
+    input_series:
+      - series: 'gavel_ring_full_total{job="gavel", cluster="fires", ring="r"}'
+        values: 0+1x120
+      - series: 'gavel_ring_full_total{job="gavel", cluster="quiet", ring="r"}'
+        values: 0+0x40 9+0x20
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelRingFull", alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelCapacityHalfUsed
+    interval: 5s
+    input_series:
+      - series: 'gavel_message_capacity_used_ratio{job="gavel", cluster="fires"}'
+        values: 0.51+0x120
+      - series: 'gavel_message_capacity_used_ratio{job="gavel", cluster="quiet"}'
+        values: 0.5+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelCapacityHalfUsed", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelBookNearlyFull
+    interval: 5s
+    input_series:
+      - series: 'gavel_book_orders{job="gavel", cluster="fires"}'
+        values: 81+0x120
+      - series: 'gavel_book_orders_capacity{job="gavel", cluster="fires"}'
+        values: 100+0x120
+      - series: 'gavel_book_orders{job="gavel", cluster="quiet"}'
+        values: 80+0x120
+      - series: 'gavel_book_orders_capacity{job="gavel", cluster="quiet"}'
+        values: 100+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelBookNearlyFull", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelDiskFull
+    interval: 5s
+    input_series:
+      - series: 'gavel_intake_stopped{job="gavel", cluster="fires"}'
+        values: 1+0x120
+      - series: 'gavel_intake_stopped{job="gavel", cluster="quiet"}'
+        values: 0+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelDiskFull", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelDiskFillingUp
+    interval: 5s
+    input_series:
+      - series: 'gavel_disk_free_bytes{job="gavel", cluster="fires"}'
+        values: 2800-1x120
+      - series: 'gavel_disk_size_bytes{job="gavel", cluster="fires"}'
+        values: 10000+0x120
+      - series: 'gavel_disk_free_bytes{job="gavel", cluster="quiet"}'
+        values: 3100-1x120
+      - series: 'gavel_disk_size_bytes{job="gavel", cluster="quiet"}'
+        values: 10000+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelDiskFillingUp", alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelBackupStale
+    interval: 5s
+    input_series:
+      - series: 'gavel_build_info{job="gavel", cluster="fires"}'
+        values: 1+0x120
+      - series: 'gavel_backup_age_seconds{job="gavel", cluster="fires"}'
+        values: 93601+0x120
+      - series: 'gavel_build_info{job="gavel", cluster="quiet"}'
+        values: 1+0x120
+      - series: 'gavel_backup_age_seconds{job="gavel", cluster="quiet"}'
+        values: 93600+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelBackupStale", alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelBackupStale, never made
+    interval: 5s
+    input_series:
+      - series: 'gavel_build_info{job="gavel", cluster="fires"}'
+        values: 1+0x120
+      - series: 'gavel_build_info{job="gavel", cluster="quiet"}'
+        values: 1+0x120
+      - series: 'gavel_backup_age_seconds{job="gavel", cluster="quiet"}'
+        values: 1+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelBackupStale", alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelClockOffsetHigh
+    interval: 5s
+    input_series:
+      - series: 'gavel_clock_offset_seconds{job="gavel", cluster="fires"}'
+        values: -0.000051+0x120
+      - series: 'gavel_clock_offset_seconds{job="gavel", cluster="quiet"}'
+        values: 0.00005+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelClockOffsetHigh", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelClockOffsetCritical
+    interval: 5s
+    input_series:
+      - series: 'gavel_clock_offset_seconds{job="gavel", cluster="fires"}'
+        values: 0.000101+0x120
+      - series: 'gavel_clock_offset_seconds{job="gavel", cluster="quiet"}'
+        values: 0.0001+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelClockOffsetCritical", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelClockUnsynchronized
+    interval: 5s
+    input_series:
+      - series: 'gavel_clock_synchronized{job="gavel", cluster="fires"}'
+        values: 0+0x120
+      - series: 'gavel_clock_synchronized{job="gavel", cluster="quiet"}'
+        values: 1+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelClockUnsynchronized", alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelCertificateExpiring
+    interval: 5s
+    input_series:
+      - series: 'gavel_tls_certificate_expiry_timestamp_seconds{job="gavel", cluster="fires"}'
+        values: 1209600+0x120
+      - series: 'gavel_tls_certificate_expiry_timestamp_seconds{job="gavel", cluster="quiet"}'
+        values: 1209700+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelCertificateExpiring", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelTuningDrift
+    interval: 5s
+    input_series:
+      - series: 'gavel_tuning_knobs_wrong{job="gavel", cluster="fires"}'
+        values: 2 3+0x120
+      - series: 'gavel_tuning_knobs_wrong{job="gavel", cluster="quiet"}'
+        values: 2+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelTuningDrift", alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelEventsDropped
+    interval: 5s
+    input_series:
+      - series: 'gavel_log_events_dropped_total{job="gavel", cluster="fires"}'
+        values: 0 0 1+0x20
+      - series: 'gavel_log_events_dropped_total{job="gavel", cluster="quiet"}'
+        values: 3+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelEventsDropped", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelKillSwitchActive
+    interval: 5s
+    input_series:
+      - series: 'gavel_kill_switch_active{job="gavel", cluster="fires", scope="venue"}'
+        values: 1+0x120
+      - series: 'gavel_kill_switch_active{job="gavel", cluster="quiet", scope="venue"}'
+        values: 0+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelKillSwitchActive", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelDeadMansSwitch
+    interval: 5s
+    input_series:
+      - series: 'up{job="gavel", cluster="fires"}'
+        values: 1+0x120
+      - series: 'up{job="gavel", cluster="quiet"}'
+        values: 1 1 stale
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelDeadMansSwitch", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
