@@ -1,7 +1,7 @@
 //! The command line of gavel-tune.
 
 use crate::files::Rooted;
-use crate::knob::{Knob, Risk, checklist};
+use crate::knob::{Knob, Risk, checklist, known};
 use crate::placement::{self, Placement};
 use crate::record::{RECORD, Record};
 use crate::survey::{Finding, State, rivals, survey};
@@ -46,6 +46,12 @@ struct Asked {
     /// All but these knobs.
     #[arg(long, global = true, value_name = "KNOB", value_delimiter = ',')]
     skip: Vec<String>,
+    /// These knobs too, whatever their risk.
+    #[arg(long, global = true, value_name = "KNOB", value_delimiter = ',')]
+    with: Vec<String>,
+    /// The network cards that carry orders and replication. ethtool is used only on these.
+    #[arg(long, global = true, value_name = "NAME", value_delimiter = ',')]
+    card: Vec<String>,
     /// Leave knobs out that risk more.
     #[arg(long, global = true, value_enum, default_value = "medium")]
     max_risk: Risk,
@@ -78,6 +84,9 @@ enum Verb {
     /// Measure each CPU's jitter with its causes, and the latency from core to core. It takes one
     /// CPU after the other for itself: not while orders flow.
     Measure(measure::Asked),
+    /// Measure the effect of each knob that is not yet set, by applying and reverting it in turn.
+    /// Not while orders flow.
+    Effect(measure::EffectArgs),
 }
 
 /// Exit statuses.
@@ -120,7 +129,11 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
 /// What is printed, and the exit status.
 fn answer(cli: &Cli) -> Result<(String, u8)> {
     let asked = &cli.asked;
-    let host = Rooted::new(&asked.root);
+    let host = Rooted::new(&asked.root).with_cards(&asked.card)?;
+    if matches!(cli.verb, Verb::Measure(_) | Verb::Effect(_)) {
+        let is_here = asked.root == Path::new("/");
+        ensure!(is_here, "only the machine itself can be measured: leave --root out");
+    }
     match &cli.verb {
         Verb::Explain { knob } => Ok((explain(knob.as_deref(), asked)?, exit::IN_ORDER)),
         Verb::Revert { leave_changed } => {
@@ -129,9 +142,12 @@ fn answer(cli: &Cli) -> Result<(String, u8)> {
             let code = if reverted.needs_restart() { exit::REBOOT } else { exit::IN_ORDER };
             Ok((report::reverted(&reverted, asked.json)?, code))
         }
+        Verb::Effect(args) => {
+            let _alone = alone(&host)?;
+            let cpus = Placement::of(&host, asked.config.as_deref(), asked.topology.as_deref())?;
+            Ok((measure::effects(&host, &asked.knobs()?, &cpus, args, asked.json)?, exit::IN_ORDER))
+        }
         Verb::Measure(what) => {
-            let is_here = asked.root == Path::new("/");
-            ensure!(is_here, "only the machine itself can be measured: leave --root out");
             let online = placement::online(&host)?;
             Ok((measure::measure(what, &online, asked.json)?, exit::IN_ORDER))
         }
@@ -175,20 +191,17 @@ fn looked(cli: &Cli, host: &Rooted) -> Result<(String, u8)> {
 impl Asked {
     /// The knobs that were asked for.
     fn knobs(&self) -> Result<Vec<&'static Knob>> {
-        for name in self.only.iter().chain(&self.skip) {
+        for name in self.only.iter().chain(&self.skip).chain(&self.with) {
             known(name)?;
         }
         let is_asked = |knob: &&Knob| match self.only.is_empty() {
-            true => knob.risk <= self.max_risk && !self.skip.contains(&knob.name),
-            false => self.only.contains(&knob.name) && !self.skip.contains(&knob.name),
+            _ if self.skip.contains(&knob.name) => false,
+            _ if self.with.contains(&knob.name) => true,
+            true => knob.risk <= self.max_risk,
+            false => self.only.contains(&knob.name),
         };
         Ok(checklist().iter().filter(is_asked).collect())
     }
-}
-
-fn known(name: &str) -> Result<&'static Knob> {
-    let knob = checklist().iter().find(|knob| knob.name == name);
-    knob.with_context(|| format!("there is no knob {name:?}; `gavel-tune explain` lists them"))
 }
 
 fn explain(name: Option<&str>, asked: &Asked) -> Result<String> {

@@ -4,6 +4,7 @@
 //! in its list, and a name that is not in the list is refused.
 //! Limits: texts up to [`TEXT_BYTES_MAX`].
 
+use crate::ethtool::{self, Setting};
 use crate::value::choose;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Write};
@@ -11,6 +12,7 @@ use std::path::{Path, PathBuf};
 
 /// Most bytes that are read of one file.
 const TEXT_BYTES_MAX: u64 = 1 << 20;
+const CARDS: &str = "/sys/class/net";
 
 /// What the tool does with a host. Paths are absolute, as on the host itself.
 pub trait Files {
@@ -41,20 +43,42 @@ pub trait Files {
 /// True of files that live on the disk, and not in the kernel.
 #[must_use]
 pub fn is_on_disk(path: &str) -> bool {
-    !path.starts_with("/sys/") && !path.starts_with("/proc/")
+    !["/sys/", "/proc/", ethtool::FOLDER].iter().any(|folder| path.starts_with(folder))
 }
 
 /// A host's files below a folder.
 #[derive(Clone, Debug)]
 pub struct Rooted {
     root: PathBuf,
+    /// The network cards that the operator named.
+    cards: Vec<String>,
 }
 
 impl Rooted {
     /// The files below `root`.
     #[must_use]
     pub fn new(root: &Path) -> Self {
-        Self { root: root.to_owned() }
+        Self { root: root.to_owned(), cards: Vec::new() }
+    }
+
+    /// Limits the host to these network cards, if any, and adds their ethtool settings.
+    ///
+    /// # Errors
+    /// If the host lacks one of them, or ethtool.
+    pub fn with_cards(self, cards: &[String]) -> anyhow::Result<Self> {
+        let mut present = self.names(CARDS);
+        if let Some(card) = cards.iter().find(|card| !present.contains(card)) {
+            anyhow::bail!("there is no network card {card:?}; there are: {}", present.join(", "));
+        }
+        if !cards.is_empty() && !self.is_made_up() {
+            ethtool::ethtool(&["--version"])?;
+        }
+        present.retain(|card| cards.contains(card));
+        Ok(Self { cards: present, ..self })
+    }
+
+    fn card_setting<'a>(&self, path: &'a str) -> Option<Setting<'a>> {
+        Setting::at(path).filter(|_| !self.is_made_up())
     }
 
     /// Where a file of the host really lies.
@@ -70,6 +94,9 @@ impl Rooted {
 
 impl Files for Rooted {
     fn read(&self, path: &str) -> io::Result<Option<String>> {
+        if let Some(setting) = self.card_setting(path) {
+            return setting.read();
+        }
         let mut bytes = Vec::new();
         let read = File::open(self.place(path))
             .and_then(|file| file.take(TEXT_BYTES_MAX).read_to_end(&mut bytes));
@@ -81,6 +108,9 @@ impl Files for Rooted {
     }
 
     fn names(&self, folder: &str) -> Vec<String> {
+        if !self.cards.is_empty() && matches!(folder, CARDS | ethtool::FOLDER) {
+            return self.cards.clone();
+        }
         let entries = fs::read_dir(self.place(folder)).into_iter().flatten().flatten();
         let mut names: Vec<_> =
             entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
@@ -89,6 +119,9 @@ impl Files for Rooted {
     }
 
     fn write(&self, path: &str, text: &str) -> io::Result<()> {
+        if let Some(setting) = self.card_setting(path) {
+            return setting.write(text);
+        }
         let mut text = text.to_owned();
         if self.is_made_up() {
             let old = fs::read_to_string(self.place(path))?;
@@ -98,6 +131,9 @@ impl Files for Rooted {
             if old.ends_with('\n') {
                 text.push('\n');
             }
+        } else if text.is_empty() {
+            // An empty CPU list: a write of no bytes would not reach the kernel.
+            text.push('\n');
         }
         // No file is made: where the kernel has none, there is nothing to set.
         let mut file = File::options().write(true).truncate(true).open(self.place(path))?;

@@ -13,14 +13,15 @@ use gavel_config::Topology;
 use std::path::Path;
 
 /// What is not tuned for `topology` on the host below `root`, one sentence each; those first that
-/// matter most.
+/// matter most. Knobs named in `skip` are left out.
 ///
 /// # Errors
 /// If the host cannot be read.
-pub fn not_tuned(root: &Path, topology: &Topology) -> Result<Vec<String>> {
+pub fn not_tuned(root: &Path, topology: &Topology, skip: &[String]) -> Result<Vec<String>> {
     let host = Rooted::new(root);
     let cpus = Placement::of_topology(&host, topology)?;
-    let knobs: Vec<&Knob> = checklist().iter().filter(|knob| knob.risk < Risk::High).collect();
+    let required = checklist().iter().filter(|knob| knob.risk < Risk::High && !knob.advisory);
+    let knobs: Vec<&Knob> = required.filter(|knob| !skip.contains(&knob.name)).collect();
     let found = survey(&host, &knobs, &cpus, &Record::read(&host)?)?;
     Ok(found.iter().filter(|finding| finding.state > State::InOrder).map(sentence).collect())
 }
@@ -54,16 +55,19 @@ mod tests {
             fs::create_dir_all(place.parent().unwrap()).unwrap();
             fs::write(place, text).unwrap();
         };
-        assert!(not_tuned(folder.path(), &topology).is_err(), "that is no host");
+        assert!(not_tuned(folder.path(), &topology, &[]).is_err(), "that is no host");
         put("sys/devices/system/cpu/online", "0-1\n");
         put("proc/sys/vm/swappiness", "60\n");
         put("proc/sys/vm/stat_interval", "10\n");
+        put("sys/kernel/mm/transparent_hugepage/khugepaged/defrag", "1\n");
         put("proc/cmdline", "skew_tick=1\n");
-        let said = not_tuned(folder.path(), &topology).unwrap();
+        let said = not_tuned(folder.path(), &topology, &[]).unwrap();
         let expected = [
             "vm.swappiness is 60, and should be 10",
             "boot.rcu_normal is not set, and should be 1",
         ];
         assert_eq!(said, expected);
+        let skip = ["vm.swappiness".to_owned()];
+        assert_eq!(not_tuned(folder.path(), &topology, &skip).unwrap(), expected[1..]);
     }
 }

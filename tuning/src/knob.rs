@@ -1,6 +1,8 @@
 //! The knobs, as `knobs.toml` lists them.
 
+use crate::measure::Probe;
 use crate::value::{Format, Rule};
+use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 use std::sync::LazyLock;
 
@@ -31,6 +33,11 @@ pub struct Knob {
     /// The kernel keeps some files of this kind to itself, and refuses to have them written.
     #[serde(default)]
     pub may_be_refused: bool,
+    /// A node does not check it at its start.
+    #[serde(default)]
+    pub advisory: bool,
+    /// The workload with which `gavel-tune effect` measures it.
+    pub probe: Option<Probe>,
     /// What it does for latency.
     pub why: String,
     /// Who says so.
@@ -93,6 +100,15 @@ pub fn checklist() -> &'static [Knob] {
     &CHECKLIST.knob
 }
 
+/// The knob with this name.
+///
+/// # Errors
+/// If there is none.
+pub fn known(name: &str) -> Result<&'static Knob> {
+    let knob = checklist().iter().find(|knob| knob.name == name);
+    knob.with_context(|| format!("there is no knob {name:?}; `gavel-tune explain` lists them"))
+}
+
 /// Every rival that is known.
 #[must_use]
 pub fn rivals() -> &'static [Rival] {
@@ -105,6 +121,8 @@ impl Knob {
     pub fn wanted(&self) -> String {
         let want = self.want.replace("{isolated}", "the CPUs of the tiles");
         let want = want.replace("{housekeeping}", "all CPUs but those of the tiles");
+        let want = want.replace("{partition}", "the CPUs of all the node's threads");
+        let want = want.replace("{housekeeping_count}", "the number of CPUs without a tile");
         match self.rule {
             _ if want.is_empty() => "set".to_owned(),
             Rule::Is => want,
@@ -130,10 +148,10 @@ mod tests {
 
     #[test]
     fn the_manual_names_the_twenty_that_matter_most_in_their_order() {
-        let manual = include_str!("../../docs/tuning.md");
+        let manual = include_str!("../../docs/performance.md");
+        let manual = manual.split("\n## ").find(|part| part.starts_with("Host tuning")).unwrap();
         let rows = manual.lines().filter_map(|line| line.strip_prefix("| `")?.split_once("` | "));
-        let named: Vec<_> =
-            rows.map(|(name, _)| name).filter(|name| !name.starts_with('-')).collect();
+        let named: Vec<_> = rows.map(|(name, _)| name).collect();
         let first: Vec<_> = checklist().iter().take(20).map(|knob| knob.name.as_str()).collect();
         assert_eq!(named, first);
     }
@@ -148,7 +166,7 @@ mod tests {
                 assert!(!text.is_empty(), "{} says everything", knob.name);
             }
             if let Place::File(path) = &knob.place {
-                let is_kernels = path.starts_with("/sys/") || path.starts_with("/proc/");
+                let is_kernels = !crate::files::is_on_disk(path);
                 assert!(is_kernels && !knob.want.is_empty(), "{}", knob.name);
             }
         }

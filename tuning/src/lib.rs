@@ -5,7 +5,7 @@
 //! Invariants: nothing is written before its prior value is on the disk; what somebody else has
 //! changed since is not written over by a revert.
 //! Limits: Linux; boot parameters by way of GRUB.
-//! Not here: firmware, network cards' queues (ethtool), services. They are the operator's.
+//! Not here: firmware, flow steering, services. They are the operator's.
 //! Source: `knobs.toml` names one for each knob.
 #![forbid(unsafe_code)]
 
@@ -13,6 +13,7 @@ pub mod apply;
 pub mod boot_line;
 pub mod cli;
 pub mod cpu_set;
+pub mod ethtool;
 pub mod files;
 pub mod gate;
 pub mod knob;

@@ -78,6 +78,7 @@ mod tests {
             topology: "t".to_owned(),
             isolated: [2, 3].into_iter().collect(),
             housekeeping: [0, 1].into_iter().collect(),
+            partition: CpuSet::default(),
             tiles: vec![(2, "gateway".to_owned()), (3, "journal".to_owned())],
         };
         assert!(remarks(&host, &cpus).is_empty(), "what the host does not say is no remark");

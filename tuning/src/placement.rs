@@ -18,6 +18,9 @@ pub struct Placement {
     pub isolated: CpuSet,
     /// All others.
     pub housekeeping: CpuSet,
+    /// All CPUs of the node, for its cgroup partition. Empty unless the topology pins every
+    /// thread and leaves a CPU to the system.
+    pub partition: CpuSet,
     /// Name of the tile on each isolated CPU.
     pub tiles: Vec<(usize, String)>,
 }
@@ -71,7 +74,11 @@ impl Placement {
                 topology.name
             );
         }
-        Ok(Self { topology: topology.name.clone(), isolated, housekeeping, tiles })
+        let node: CpuSet = isolated.iter().chain(topology.housekeeping.iter().copied()).collect();
+        let is_pinned = tiles.len() == topology.tiles.len() && !topology.housekeeping.is_empty();
+        let partition =
+            if is_pinned && !online.is_within(&node) { node } else { CpuSet::default() };
+        Ok(Self { topology: topology.name.clone(), isolated, housekeeping, partition, tiles })
     }
 }
 

@@ -4,6 +4,7 @@
 
 use crate::apply::Change;
 use crate::boot_line::{DROP_IN, THEN, added};
+use crate::ethtool::Setting;
 use crate::knob::{Knob, Place, Rival};
 use crate::placement::Placement;
 use crate::record::Record;
@@ -171,7 +172,7 @@ pub fn explained(knob: &Knob, as_json: bool) -> Result<String> {
 
 fn place(knob: &Knob) -> String {
     match &knob.place {
-        Place::File(path) => path.clone(),
+        Place::File(path) => Setting::at(path).map_or(path.clone(), |setting| setting.command()),
         Place::Boot(name) => format!("{name} on the kernel's command line"),
     }
 }
@@ -204,6 +205,7 @@ pub fn json(
         "topology": cpus.topology,
         "isolated": cpus.isolated.to_string(),
         "housekeeping": cpus.housekeeping.to_string(),
+        "partition": cpus.partition.to_string(),
         "knobs": found.iter().map(knob).collect::<Vec<_>>(),
         "locality": remarks,
         "rivals": rivals.iter().map(|rival| &rival.process).collect::<Vec<_>>(),

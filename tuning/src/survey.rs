@@ -4,6 +4,7 @@
 //! Limits: one `*` in each part of a path.
 
 use crate::boot_line::{self, BootLine};
+use crate::ethtool;
 use crate::files::Files;
 use crate::knob::{self, Knob, Place, Rival};
 use crate::placement::Placement;
@@ -78,6 +79,8 @@ fn look<'a>(
     const HOUSEKEEPING: &str = "{housekeeping}";
     let want = knob.want.replace(ISOLATED, &cpus.isolated.to_string());
     let want = want.replace(HOUSEKEEPING, &cpus.housekeeping.to_string());
+    let want = want.replace("{partition}", &cpus.partition.to_string());
+    let want = want.replace("{housekeeping_count}", &cpus.housekeeping.iter().count().to_string());
     let (Place::File(place) | Place::Boot(place)) = &knob.place;
     let is_boot = matches!(knob.place, Place::Boot(_));
     let needs_tiles = knob.want.contains(ISOLATED)
@@ -86,6 +89,8 @@ fn look<'a>(
     let lacks = |path: &String| !exists(host, path);
     let (state, readings, remark) = if needs_tiles && cpus.isolated.is_empty() {
         (State::NotHere, Vec::new(), "no tile has a CPU for itself".to_owned())
+    } else if let Some(remark) = precondition(host, place, cpus) {
+        (State::NotHere, Vec::new(), remark.to_owned())
     } else if knob.needs.as_ref().is_some_and(lacks) {
         (State::NotHere, Vec::new(), NONE.to_owned())
     } else if let Place::Boot(name) = &knob.place {
@@ -95,6 +100,20 @@ fn look<'a>(
         judge(readings, |path| record.is_refused(host, path))
     };
     Ok(Finding { knob, want, state, readings, remark })
+}
+
+/// What the operator has to provide before the knob at `place` applies.
+fn precondition(host: &impl Files, place: &str, cpus: &Placement) -> Option<&'static str> {
+    let is_cgroup = place.starts_with("/sys/fs/cgroup/");
+    if place.starts_with(ethtool::FOLDER) && host.names(ethtool::FOLDER).is_empty() {
+        Some("name the card with --card")
+    } else if is_cgroup && cpus.partition.is_empty() {
+        Some("the topology must pin all tiles and housekeeping, and leave a CPU to the system")
+    } else if is_cgroup && !exists(host, place) {
+        Some("needs cgroup v2, and gavel.slice started with AllowedCPUs=")
+    } else {
+        None
+    }
 }
 
 const NONE: &str = "this host has none";

@@ -151,3 +151,51 @@ fn two_at_one_time_and_a_damaged_record_are_refused_and_nothing_is_changed() {
     }
     assert_eq!(fs::read_to_string(root.join(SYSCTL)).unwrap(), "1\n");
 }
+
+#[test]
+fn the_partition_holds_all_cpus_of_the_node_and_leaves_one_to_the_system() {
+    const CPUS: &str = "sys/fs/cgroup/gavel.slice/cpuset.cpus";
+    const PARTITION: &str = "sys/fs/cgroup/gavel.slice/cpuset.cpus.partition";
+    const APPLY: &str = "apply --with cgroup.cpus,cgroup.partition";
+    let folder = host();
+    let root = folder.path();
+    let after = |housekeeping: &str, words: &str| {
+        put(root, &[("one.toml", &format!("{PINNED}[housekeeping]\ncpus = [{housekeeping}]\n"))]);
+        assert_eq!(tune(root, words).0, 3);
+        [CPUS, PARTITION].map(|path| fs::read_to_string(root.join(path)).unwrap()).concat()
+    };
+    put(root, &[(CPUS, "\n"), (PARTITION, "member\n")]);
+    assert_eq!(after("", APPLY), "\nmember\n", "housekeeping would run on the tile's CPU");
+    assert_eq!(after("0, 1, 2", APPLY), "\nmember\n", "the system would have no CPU");
+    assert_eq!(after("2", "apply"), "\nmember\n", "it is applied only on request");
+    assert_eq!(after("2", APPLY), "2-3\nisolated\n");
+    assert_eq!(after("2", "revert"), "\nmember\n");
+}
+
+#[test]
+fn ethtool_changes_only_the_named_card_and_reverts_it() {
+    // A veth pair, a /sys and a record in namespaces of the test's own.
+    const SET_UP: &str = "PATH=$PATH:/usr/sbin
+        mount -t sysfs sysfs /sys
+        mount -t tmpfs tmpfs /var/lib
+        ip link add orders type veth peer name other
+        ethtool -K orders gro on
+        ethtool -K other gro on";
+    const STEPS: &str = r#"
+        for words in apply 'apply --card typo' 'apply --card orders' revert; do
+            "$0" $words --only card.gro,card.lro,card.rx_usecs >&2 && status=0 || status=$?
+            echo $status $( (ethtool -k orders; ethtool -k other) | sed -n 's/^generic-rec.*://p')
+        done"#;
+    let run = |script: &str| {
+        let mut command = Command::new("unshare");
+        command.args(["--map-root-user", "--net", "--mount", "sh", "-ec", script]);
+        command.arg(env!("CARGO_BIN_EXE_gavel-tune")).output()
+    };
+    if !run(SET_UP).is_ok_and(|output| output.status.success()) {
+        eprintln!("SKIPPED: needs user namespaces, ip and ethtool");
+        return;
+    }
+    let output = run(&format!("{SET_UP}{STEPS}")).unwrap();
+    let expected = "4 on on\n2 on on\n0 off on\n0 on on\n";
+    assert_eq!(String::from_utf8_lossy(&output.stdout), expected, "{output:?}");
+}

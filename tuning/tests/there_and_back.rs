@@ -116,7 +116,7 @@ proptest! {
 
     #[test]
     fn a_failure_in_the_middle_takes_back_what_was_done(
-        seeds in proptest::collection::vec(any::<u32>(), 8..64), at in 0_usize..60,
+        seeds in proptest::collection::vec(any::<u32>(), 8..64), at in 0_usize..80,
         is_taken in any::<bool>()
     ) {
         let made_up = MadeUp::new(&seeds);
@@ -131,8 +131,8 @@ proptest! {
 
     #[test]
     fn after_a_crash_between_any_two_writes_a_revert_finds_the_way_back(
-        seeds in proptest::collection::vec(any::<u32>(), 8..64), first in 0_usize..60,
-        second in 0_usize..60, is_again in any::<bool>()
+        seeds in proptest::collection::vec(any::<u32>(), 8..64), first in 0_usize..80,
+        second in 0_usize..80, is_again in any::<bool>()
     ) {
         let mut made_up = MadeUp::new(&seeds);
         let before = made_up.files_and_texts();

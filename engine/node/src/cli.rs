@@ -46,6 +46,9 @@ pub(crate) struct Args {
     /// How events are printed.
     #[arg(long, value_enum, value_name = "FORMAT", default_value_t)]
     log_format: LogFormat,
+    /// Knobs that this host is allowed to leave untuned (`gavel-tune explain` lists them).
+    #[arg(long, value_name = "KNOB", value_delimiter = ',', value_parser = crate::tuned::knob)]
+    pub(crate) skip_tuning: Vec<String>,
     /// Check configuration and topology, say so, and end.
     #[arg(long)]
     check: bool,
@@ -91,6 +94,8 @@ pub struct Start {
     pub quiet: bool,
     /// Refuse to start on a host that is not tuned.
     pub require_tuning: bool,
+    /// Knobs that may be left untuned.
+    pub skip_tuning: Vec<String>,
     /// What an operator should know of the paths that he wrote.
     pub notes: Vec<String>,
 }

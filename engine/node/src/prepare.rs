@@ -208,8 +208,8 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
         }
         None => None,
     };
-    let Args { ready_file, quiet, require_tuning, .. } = args;
     let cpus = gavel_io::cpu::allowed_cpus();
+    let Args { ready_file, quiet, require_tuning, skip_tuning, .. } = args;
     Ok(Start {
         settings,
         text,
@@ -220,6 +220,7 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
         trace,
         quiet,
         require_tuning,
+        skip_tuning,
         notes,
     })
 }

@@ -13,7 +13,7 @@ pub(crate) fn look(start: &Start) -> Option<String> {
     if start.quiet && !start.require_tuning {
         return None;
     }
-    let found = gavel_tuning::gate::not_tuned(Path::new("/"), &start.topology);
+    let found = gavel_tuning::gate::not_tuned(Path::new("/"), &start.topology, &start.skip_tuning);
     let found = found.map_err(|error| format!("{error:#}"));
     if start.require_tuning {
         return refusal(found);
@@ -25,6 +25,11 @@ pub(crate) fn look(start: &Start) -> Option<String> {
     None
 }
 
+/// Parses a value of `--skip-tuning`.
+pub(crate) fn knob(name: &str) -> Result<String, String> {
+    gavel_tuning::knob::known(name).map(|knob| knob.name.clone()).map_err(|error| error.to_string())
+}
+
 fn refusal(found: Result<Vec<String>, String>) -> Option<String> {
     let what = match found {
         Ok(wrong) if wrong.is_empty() => return None,
@@ -32,8 +37,8 @@ fn refusal(found: Result<Vec<String>, String>) -> Option<String> {
         Err(error) => format!("whether this host is tuned cannot be said: {error}. "),
     };
     Some(format!(
-        "{what}`gavel-tune apply`, with this node's --config, mends it; without --require-tuning the \
-         node starts as it is"
+        "{what}Run `gavel-tune apply` with this node's --config, allow single knobs with \
+         --skip-tuning KNOB, or start without --require-tuning"
     ))
 }
 

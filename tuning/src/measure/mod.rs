@@ -6,8 +6,13 @@
 
 mod between;
 mod causes;
+mod effect;
 mod jitter;
 mod picture;
+mod probe;
+
+pub use effect::{EffectArgs, effects};
+pub use probe::Probe;
 
 use crate::cpu_set::CpuSet;
 use crate::table;

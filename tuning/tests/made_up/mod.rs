@@ -36,6 +36,7 @@ impl MadeUp {
             topology: "made up".to_owned(),
             isolated: (first_tile..count).collect(),
             housekeeping: (0..first_tile).collect(),
+            partition: (1..count).collect(),
             tiles: Vec::new(),
         };
         let files = Rooted::new(folder.path());
