@@ -87,6 +87,7 @@ impl Verb {
             Self::Trade(_) | Self::Completions(_) | Self::Man(_) => false,
             Self::Steer(args) => args.json,
             Self::Cluster(verb) => verb.is_json(),
+            Self::Drill(DrillVerb::Watch(args)) => args.json,
             Self::Drill(DrillVerb::Failover(args)) => args.json,
             Self::Drill(DrillVerb::Steady(args)) => args.json,
         }

@@ -16,6 +16,7 @@ mod fault;
 mod flow;
 mod report;
 mod steady;
+mod watch;
 
 pub use fault::Kill;
 pub(crate) use fault::trial;
@@ -42,6 +43,8 @@ pub enum DrillVerb {
     Failover(DrillArgs),
     /// Overcommit the CPUs of a cluster under load, and count false failovers.
     Steady(SteadyArgs),
+    /// Keep a running venue under load while a command runs, and report what its clients saw.
+    Watch(watch::WatchArgs),
 }
 
 /// What `gavel drill failover` is told.
@@ -122,6 +125,7 @@ pub(crate) fn run(verb: &DrillVerb) -> Result<Outcome> {
     let args = match verb {
         DrillVerb::Failover(args) => args,
         DrillVerb::Steady(args) => return steady::run(args),
+        DrillVerb::Watch(args) => return watch::run(args),
     };
     if args.kill == Kill::Partition {
         hosts::move_in()?;

@@ -6,6 +6,7 @@
 //! Not here: starting and killing nodes (demo.rs and storm.rs).
 
 pub(crate) mod ledger;
+mod live;
 mod model;
 mod random;
 mod trader;
@@ -74,6 +75,17 @@ impl Fleet {
         sessions: usize,
         seed: u64,
     ) -> Result<Self> {
+        Self::with_key(plan, addrs, sessions, seed, None)
+    }
+
+    /// The same, for a venue that requires a key.
+    pub(crate) fn with_key(
+        plan: &Plan,
+        addrs: Vec<SocketAddr>,
+        sessions: usize,
+        seed: u64,
+        key: Option<&gavel_client::Key>,
+    ) -> Result<Self> {
         let first = *addrs.first().context("a node has an address")?;
         let market = Market::new(&plan.book.symbols);
         ensure!(
@@ -88,6 +100,7 @@ impl Fleet {
             let uuid = session::new_uuid();
             let config = ClientConfig {
                 addrs: addrs.clone(),
+                key: key.cloned(),
                 in_flight_max: IN_FLIGHT_MAX,
                 ..ClientConfig::new(first, uuid)
             };

@@ -140,7 +140,7 @@ impl Trader {
         Limit { cl_ord_id, symbol, side, price, qty, time_in_force }.into()
     }
 
-    fn cancel(&mut self, orig: u64, live: &Live) -> Application {
+    pub(super) fn cancel(&mut self, orig: u64, live: &Live) -> Application {
         Application::Cancel(CancelOrder {
             cl_ord_id: ClOrdId(self.name()),
             orig_cl_ord_id: ClOrdId(orig),

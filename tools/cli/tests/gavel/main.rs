@@ -19,6 +19,7 @@ mod trade;
 mod venue;
 mod verbs;
 mod versions;
+mod watch;
 
 use serde_json::Value;
 use std::path::Path;
