@@ -43,7 +43,9 @@ impl Raft {
         }
     }
 
-    fn cannot_change(&self) -> Option<Refusal> {
+    /// Why no change of the members can begin now, if none can.
+    #[must_use]
+    pub fn cannot_change(&self) -> Option<Refusal> {
         if self.role != Role::Leader {
             return Some(Refusal::NotLeader);
         }

@@ -1,80 +1,96 @@
-//! Which records the builds of the other nodes can read.
+//! What nodes advertise about themselves: which records their build reads, and whether they would
+//! lead.
 //!
-//! A record that a build does not know ends its process. So nobody proposes a rule of
-//! acknowledgement before every node that is connected has said that it reads such records. (Not
-//! chosen: to ask all members, dead ones too: whoever waits for a dead node could not ask for a
-//! rule without it.)
+//! A record that a build does not know ends its process. So a leader proposes a newer kind of
+//! record only when every connected member has said that it reads it. (Not chosen: asking dead
+//! members too. A cluster that waits for a dead node could not change its rule to do without it.)
 //!
-//! Inputs -> outputs: streams that come up, and what is said on them -> who reads too little.
-//! Invariants: what a node said counts as long as its stream holds: the next process may be another
-//! build.
-//! Not here: which rules of the machine a log asks for (`RulesVersion`).
+//! Inputs -> outputs: connections, adverts -> which members read too little, which would lead.
+//! Invariants: an advert counts until its connection breaks: the next process may be another build.
+//! Limits: [`REPEAT_HEARTBEATS`].
+//! Not here: which matching rules a log asks for (`RulesVersion`).
 //! Source: SAFETY 22.
 
-use crate::notes::Note;
+use crate::notes::{Advert, Note};
 use crate::replicator::Replicator;
 use gavel_contract::{Lane, Peers, TailArchive, VoteStore};
 use gavel_raft::NodeSet;
-use gavel_types::NodeId;
+use gavel_raft::limits::NODES_MAX;
+use gavel_types::{Nanos, NodeId};
 
-/// What a node says that reads [`gavel_types::CommandKind::SetAck`].
+/// A build that reads [`gavel_types::CommandKind::SetAck`].
 pub(crate) const READS_RULES: u64 = 1;
 
-/// What this build says.
-const READS: u64 = READS_RULES;
+/// This build: it also reads operators' commands and rosters.
+pub(crate) const READS: u64 = 2;
+
+/// Heartbeats after which an unchanged advert is repeated.
+const REPEAT_HEARTBEATS: u64 = 16;
 
 /// What is known of the others.
 #[derive(Debug, Default)]
 pub(crate) struct Builds {
     connected: NodeSet,
-    /// This node has not said yet what it reads.
-    untold: NodeSet,
-    reads_rules: NodeSet,
+    adverts: [Option<Advert>; NODES_MAX],
+    /// This node's last advert, since when, and who was sent it.
+    sent: Option<Advert>,
+    sent_at: Nanos,
+    sent_to: NodeSet,
 }
 
 impl Builds {
+    /// The node's advert may have come first: each direction has its own connection.
     pub(crate) fn is_up(&mut self, node: NodeId) {
-        self.is_down(node);
         self.connected.insert(node);
-        self.untold.insert(node);
+        self.sent_to = self.sent_to.without(NodeSet::one(node));
     }
 
     pub(crate) fn is_down(&mut self, node: NodeId) {
-        let one = NodeSet::one(node);
-        self.connected = self.connected.without(one);
-        self.untold = self.untold.without(one);
-        self.reads_rules = self.reads_rules.without(one);
+        self.connected = self.connected.without(NodeSet::one(node));
+        self.adverts[usize::from(node.0)] = None;
     }
 
-    pub(crate) fn hear(&mut self, node: NodeId, reads: u64) {
-        if reads >= READS_RULES {
-            self.reads_rules.insert(node);
-        }
+    pub(crate) fn hear(&mut self, node: NodeId, advert: Advert) {
+        self.adverts[usize::from(node.0)] = Some(advert);
     }
 
-    /// One of these that is connected, and did not say that it reads rules.
-    pub(crate) fn lacks_rules(&self, members: NodeSet) -> Option<NodeId> {
-        members.and(self.connected).without(self.reads_rules).iter().next()
+    fn nodes(&self, matches: impl Fn(Advert) -> bool) -> NodeSet {
+        let all = self.adverts.iter().enumerate().filter(|(_, it)| it.is_some_and(&matches));
+        NodeSet::from_word(all.fold(0, |word, (id, _)| word | 1 << id))
+    }
+
+    /// One of these that is connected and has not said that it reads this much.
+    pub(crate) fn reading_less(&self, members: NodeSet, reads: u64) -> Option<NodeId> {
+        members.and(self.connected).without(self.nodes(|it| it.reads >= reads)).iter().next()
+    }
+
+    /// The nodes that said they would lead.
+    pub(crate) fn willing(&self) -> NodeSet {
+        self.nodes(|advert| !advert.declines_lead)
+    }
+
+    /// The nodes that said they would rather not.
+    pub(crate) fn declining(&self) -> NodeSet {
+        self.nodes(|advert| advert.declines_lead)
     }
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// Tells those that are newly connected what this build reads.
-    #[cold]
-    pub(crate) fn tell_builds(&mut self) {
-        let own = self.raft.id();
-        for node in self.builds.untold.iter() {
-            let head = Note::Reads(READS).head(own, node);
+    /// Sends this node's advert to the peers that lack it. Called once per heartbeat interval.
+    pub(crate) fn advertise(&mut self) {
+        let advert = Advert { reads: READS, declines_lead: self.declines_lead() };
+        let (dialled, builds) = (self.dialled(), &mut self.builds);
+        let is_due = self.mono.since(builds.sent_at) >= REPEAT_HEARTBEATS * self.heartbeat_ns;
+        if builds.sent != Some(advert) || is_due {
+            (builds.sent, builds.sent_at) = (Some(advert), self.mono);
+            builds.sent_to = NodeSet::EMPTY;
+        }
+        for node in dialled.without(builds.sent_to).iter() {
+            let head = Note::Advert(advert).head(self.raft.id(), node);
             if self.peers.send(node, Lane::Stream, head.bytes(), &[]) {
-                self.builds.untold = self.builds.untold.without(NodeSet::one(node));
+                builds.sent_to.insert(node);
             }
         }
-    }
-
-    /// True if somebody is still to be told.
-    #[inline]
-    pub(crate) fn has_builds_to_tell(&self) -> bool {
-        !self.builds.untold.is_empty()
     }
 }
 
@@ -83,17 +99,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_node_said_ends_with_its_stream() {
+    fn an_advert_counts_from_its_arrival_until_the_connection_breaks() {
         let (members, node) = (NodeSet::of(&[2, 3]), NodeId(2));
         let mut builds = Builds::default();
-        assert_eq!(builds.lacks_rules(members), None, "who is not there is not asked");
+        assert_eq!(builds.reading_less(members, READS), None, "absent nodes are not asked");
+        builds.hear(node, Advert { reads: READS_RULES, ..Advert::default() });
         builds.is_up(node);
-        assert_eq!(builds.lacks_rules(members), Some(node));
-        builds.hear(node, READS);
-        assert_eq!(builds.lacks_rules(members), None);
-        builds.is_up(node);
-        assert_eq!(builds.lacks_rules(members), Some(node), "it may be an older build now");
+        assert_eq!(builds.reading_less(members, READS_RULES), None, "it came before our dial");
+        assert_eq!(builds.reading_less(members, READS), Some(node));
         builds.is_down(node);
-        assert_eq!(builds.lacks_rules(members), None);
+        builds.is_up(node);
+        assert_eq!(builds.reading_less(members, READS_RULES), Some(node), "it may be older now");
     }
 }

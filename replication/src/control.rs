@@ -5,9 +5,12 @@
 //! Limits: `REQUESTS_MAX` requests that wait.
 //! Not here: who may ask, and how (the node's control socket).
 
+use crate::builds::READS;
+use crate::members::{MemberChange, MemberRefusal, Roster};
 use crate::replicator::Replicator;
 use gavel_contract::{
-    AckBounds, AckRule, BadCopyRule, CopyRule, CopyRuleAt, Peers, TailArchive, VoteStore,
+    AckBounds, AckRule, BadCopyRule, CopyRule, CopyRuleAt, MemberRole, Peers, TailArchive,
+    VoteStore,
 };
 use gavel_link::{Reader, Writer, ring};
 use gavel_raft::limits::MEMBERS_MAX;
@@ -30,6 +33,12 @@ pub enum ControlRequest {
     Transfer(Option<NodeId>),
     /// Orders count as acknowledged by another rule from here on.
     Rule(CopyRule),
+    /// Change the members.
+    Members(MemberChange),
+    /// Ask the leader to hand over to this node.
+    Promote,
+    /// While set, this node leads only if no other node can.
+    Maintenance(bool),
     /// The process is about to end: give up the lease, and do not lead again.
     Resign,
 }
@@ -41,7 +50,7 @@ pub enum TransferRefusal {
     NotLeader(Option<NodeId>),
     /// A handover to this node is under way.
     UnderWay(NodeId),
-    /// That node does not vote, holds no copy, or is this one.
+    /// That node does not vote, holds no copy, declines to lead, or is this one.
     CannotLead,
 }
 
@@ -67,9 +76,11 @@ pub enum ControlAnswer {
     /// The handover to this node has begun.
     Transferring(NodeId),
     Refused(TransferRefusal),
-    /// Another rule is on its way into the log. It counts once that is committed.
+    /// The request was accepted; the status shows when it has taken effect.
     Proposed,
     RuleRefused(RuleRefusal),
+    /// The members are not changed.
+    MembersRefused(MemberRefusal),
     /// The lease is given up.
     Resigned,
 }
@@ -120,6 +131,12 @@ pub struct MemberStatus {
     pub is_unsure: bool,
     /// It leads, and may answer clients now.
     pub is_open: bool,
+    /// It leads only if no other node can.
+    pub in_maintenance: bool,
+    /// A connected member whose build reads fewer kinds of records than this one.
+    pub old_build: Option<NodeId>,
+    /// The members.
+    pub roster: Roster,
     /// The others, if it leads. No memory is taken for them: a hot thread answers.
     pub peers: [Option<PeerStatus>; MEMBERS_MAX],
 }
@@ -174,7 +191,20 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 Ok(()) => ControlAnswer::Proposed,
                 Err(refusal) => ControlAnswer::RuleRefused(refusal),
             },
+            ControlRequest::Members(change) => match self.propose_members(change) {
+                Ok(()) => ControlAnswer::Proposed,
+                Err(refusal) => ControlAnswer::MembersRefused(refusal),
+            },
+            ControlRequest::Promote => match self.ask_for_lead() {
+                Ok(()) => ControlAnswer::Proposed,
+                Err(refusal) => ControlAnswer::Refused(refusal),
+            },
+            ControlRequest::Maintenance(is_on) => {
+                self.fitness.in_maintenance = is_on;
+                ControlAnswer::Proposed
+            }
             ControlRequest::Resign => {
+                self.fitness.has_resigned = true;
                 self.step(Input::Resign);
                 ControlAnswer::Resigned
             }
@@ -184,7 +214,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     /// To whom this node would hand over.
-    fn heir_for(&self, to: Option<NodeId>) -> Result<NodeId, TransferRefusal> {
+    pub(crate) fn heir_for(&self, to: Option<NodeId>) -> Result<NodeId, TransferRefusal> {
         let raft = self.raft();
         if raft.role() != Role::Leader {
             return Err(TransferRefusal::NotLeader(raft.leader()));
@@ -193,9 +223,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             return Err(TransferRefusal::UnderWay(heir));
         }
         let config = raft.config();
-        let can_lead = |node: NodeId| {
-            config.voters.has(node) && !config.witnesses.has(node) && node != raft.id()
-        };
+        let going = self.members.roster.nodes(|it| !it.stays() || it.role != MemberRole::Voter);
+        let able = config.voters.without(config.witnesses.or(going).or(self.builds.declining()));
+        let can_lead = |node: NodeId| able.has(node) && node != raft.id();
         let heir = match to {
             Some(node) => Some(node).filter(|node| can_lead(*node)),
             None => {
@@ -239,7 +269,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             last: raft.log().last().index,
             durable: raft.durable().index,
             commit: raft.commit(),
-            is_fit: self.is_fit,
+            is_fit: !self.fitness.is_disk_full,
+            in_maintenance: self.fitness.in_maintenance,
+            old_build: self.builds.reading_less(config.members(), READS),
+            roster: self.roster_status(),
             is_unsure: raft.is_unsure(),
             is_open: raft.speaks_until().is_some(),
             peers,

@@ -126,6 +126,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if let Some(accept) = self.out.accept {
             self.accept(&accept, &frame);
         }
+        if self.out.dropped.is_none() && frame.msg.body.is_of_leader() {
+            self.fitness.led_at = Some(self.mono);
+        }
         match self.out.dropped {
             Some(Dropped::Contradiction | Dropped::TwoLeaders) => {
                 self.fail(ReplicatorFault::Contradiction(from));
@@ -145,7 +148,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 self.on_part(mark, (offset_bytes, file_bytes), config, bytes);
             }
             Some(Note::Hello(hello)) => self.on_hello(from, hello),
-            Some(Note::Reads(reads)) => self.builds.hear(from, reads),
+            Some(Note::Advert(advert)) => self.builds.hear(from, advert),
+            Some(Note::Roster { term, disk, bytes }) => self.on_roster(from, term, disk, bytes),
+            Some(Note::LeadWanted(term)) => self.on_lead_wanted(from, term),
             None => self.counts.malformed += 1,
         }
     }

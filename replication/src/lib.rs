@@ -20,6 +20,7 @@ mod catch_up;
 mod control;
 mod copies;
 mod evidence;
+mod fitness;
 mod frame;
 mod inbox;
 mod links;
@@ -53,6 +54,10 @@ pub use inbox::HOLD_NS;
 pub use links::{
     END_OF_TERM, FromReplicator, INPUTS_SLOTS_MIN, ReplicatorLinks, SequencerEnds, Standing,
     Supply, SupplyLinks,
+};
+pub use members::{
+    MemberChange, MemberRefusal, ROSTER_BYTES_MAX, Roster, RosterEnds, RosterEntry, RosterLinks,
+    RosterUpdate, RosterVersion, Stage, roster_links,
 };
 #[cfg(feature = "mutate")]
 pub use mutation::Mutation;

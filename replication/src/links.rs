@@ -1,6 +1,7 @@
 //! The links between the replicator and the rest of its node.
 
-use crate::{ControlLinks, RECORDS_PER_APPEND, SnapshotLinks};
+use crate::{ControlLinks, RECORDS_PER_APPEND, RosterLinks, SnapshotLinks};
+use core::net::SocketAddr;
 use gavel_link::{Flag, LeaseWriter, Reader, Watermark, WatermarkWriter, Writer};
 use gavel_types::limits::COMMAND_BODY_BYTES;
 use gavel_types::{Command, Index, LogRecord, Nanos, NodeId, SeqNo, SessionSlot, Stamp, Term};
@@ -78,6 +79,8 @@ pub struct Standing {
     pub term: Term,
     /// Its leader, if that is known.
     pub leader: Option<NodeId>,
+    /// Where that leader takes orders.
+    pub leader_orders: Option<SocketAddr>,
     /// First record of that term, if this node leads: what it stamped before is history.
     pub leads_from: Option<Index>,
 }
@@ -136,4 +139,6 @@ pub struct ReplicatorLinks {
     pub snapshots: SnapshotLinks,
     /// To and from the operator.
     pub control: ControlLinks,
+    /// To and from the host that stores the roster and dials its nodes.
+    pub roster: RosterLinks,
 }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! no node knows of a cluster  -> all are there, and say so -> one of them founds it, alone
-//! a leader hears of a node that the plan lists, with a disk that is no member's
+//! a leader hears of a node that the roster lists, with a disk that is no member's
 //!   -> a learner with that disk -> it has what is committed -> a voter
 //! ```
 //!
@@ -19,8 +19,17 @@
 //! Invariants: a configuration that is decided is in the vote before anybody hears that it is: the
 //! log may be given up then, and the vote is where it is found.
 //! Limits: a change at a time, at most one each heartbeat; [`FOUNDING_NS`].
-//! Not here: what a change is (gavel-raft).
+//! Not here: the roster and its changes (the modules below this one).
 //! Source: Raft 6; thesis 4.2.1 (learners first); SAFETY 15, 16.
+
+mod command;
+mod reconcile;
+mod roster;
+mod sync;
+
+pub use command::{MemberChange, MemberRefusal};
+pub use roster::{ROSTER_BYTES_MAX, Roster, RosterEntry, RosterVersion, Stage};
+pub use sync::{RosterEnds, RosterLinks, RosterUpdate, roster_links};
 
 use crate::links::FromReplicator;
 use crate::notes::{Hello, Note};
@@ -29,18 +38,12 @@ use crate::state::config_command;
 use alloc::vec::Vec;
 use gavel_contract::{ClusterPlan, Lane, MemberPlan, MemberRole, Peers, TailArchive, VoteStore};
 use gavel_raft::limits::NODES_MAX;
-use gavel_raft::{Change, Config, ConfigAt, DiskId, Input, NodeSet, PeerState, Role, Want};
+use gavel_raft::{Config, ConfigAt, DiskId, Input, NodeSet, Role, Want};
 use gavel_types::{Index, Nanos, NodeId, Term};
+use sync::RosterSync;
 
 /// Heartbeats between two words of a node that is no member.
 const HELLO_HEARTBEATS: u64 = 4;
-
-/// Rounds of heartbeats that a member has not answered before another disk may take its place: who
-/// answers is there.
-const SILENT_ROUNDS: u64 = 8;
-
-/// Most records that a learner may lack of what is committed when it becomes a voter.
-const BEHIND_MAX: u64 = 4_096;
 
 /// How long a new cluster that could serve waits for those of its voters that are missing: without
 /// them it would not outlive the loss of one.
@@ -51,6 +54,9 @@ const CONFIGS_PER_APPEND: usize = 8;
 
 #[derive(Debug)]
 pub(crate) struct Members {
+    pub(crate) roster: Roster,
+    sync: RosterSync,
+    /// The members that found the cluster.
     plan: Vec<MemberPlan>,
     /// It, as nodes compare it.
     plan_word: u64,
@@ -101,11 +107,14 @@ fn word_of(plan: &[MemberPlan]) -> u64 {
 impl Members {
     pub(crate) fn new(
         plan: &ClusterPlan,
+        roster: &Roster,
         disk: DiskId,
         decided: Index,
         founding: ConfigAt,
     ) -> Self {
         Self {
+            roster: *roster,
+            sync: RosterSync::new(roster.version),
             plan_word: word_of(&plan.members),
             plan: plan.members.clone(),
             disk,
@@ -124,6 +133,7 @@ impl Members {
     pub(crate) fn forget(&mut self, node: NodeId) {
         if let Some(hello) = self.hellos.get_mut(usize::from(node.0)) {
             *hello = None;
+            self.sync.forget(node);
         }
     }
 
@@ -136,8 +146,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// How many vote and hold a copy, or will once the cluster is whole.
     pub(crate) fn copies_max(&self) -> usize {
         let config = self.raft.config();
-        let planned = self.members.plan.iter().filter(|member| member.role == MemberRole::Voter);
-        planned.count().max(config.voters.without(config.witnesses).len())
+        let (roster, copies) = (&self.members.roster, config.voters.without(config.witnesses));
+        let planned = roster.with_role(MemberRole::Voter);
+        if roster.is_edited() { copies.and(planned).len() } else { planned.len().max(copies.len()) }
     }
 
     pub(crate) fn on_hello(&mut self, from: NodeId, hello: Hello) {
@@ -163,9 +174,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if self.mono.since(self.members.looked_at) >= self.heartbeat_ns {
             self.members.looked_at = self.mono;
             self.go_on_with_members();
-            if self.has_builds_to_tell() {
-                self.tell_builds();
-            }
+            self.advertise();
+            self.shed_lead();
         }
     }
 
@@ -182,20 +192,29 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     #[cold]
     fn go_on_with_members(&mut self) {
         let own = self.raft.id();
-        if self.raft.config().disk_of(own) != self.members.disk {
+        self.sync_roster();
+        if self.raft.config().disk_of(own) != self.members.disk || self.rejoins() {
             self.say_hello(own);
             if self.is_unfounded() && self.founder() == Some(own) {
                 self.found();
             }
         }
         if self.raft.role() == Role::Leader && self.heir.is_none() {
-            self.change_members(own);
+            self.reconcile();
         }
+    }
+
+    /// True if this node is added again and its log ends before the record that removed it.
+    fn rejoins(&self) -> bool {
+        let own = self.members.roster.entry(self.raft.id());
+        own.is_some_and(|own| own.stage == Stage::Joining) && self.raft.config().members().len() > 1
     }
 
     /// It never heard of a cluster.
     fn is_unfounded(&self) -> bool {
-        self.raft.config().members().is_empty() && self.raft.hard_state().generation.0 == 0
+        self.raft.config().members().is_empty()
+            && self.raft.hard_state().generation.0 == 0
+            && !self.members.roster.is_edited()
     }
 
     fn say_hello(&mut self, own: NodeId) {
@@ -205,9 +224,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             is_unfounded: self.is_unfounded(),
             plan: self.members.plan_word,
         };
-        for member in self.members.others(own) {
-            let head = Note::Hello(hello).head(own, member.node);
-            self.peers.send(member.node, Lane::Stream, head.bytes(), &[]);
+        for node in self.dialled().iter() {
+            let head = Note::Hello(hello).head(own, node);
+            self.peers.send(node, Lane::Stream, head.bytes(), &[]);
         }
     }
 
@@ -256,51 +275,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// Makes members of those that the plan lists: one voter at a time, each a learner first.
-    fn change_members(&mut self, own: NodeId) {
-        let (config, commit) = (*self.raft.config(), self.raft.commit());
-        if config.is_joint() {
-            return;
-        }
-        let round = self.raft.heartbeat_round();
-        let is_silent = |node| {
-            self.raft.peer(node).is_none_or(|peer| round.saturating_sub(peer.round) > SILENT_ROUNDS)
-        };
-        let mut change = Change::default();
-        for member in self.members.others(own).filter(|m| m.role != MemberRole::Witness) {
-            let node = member.node;
-            let hello = self.members.hellos[usize::from(node.0)];
-            let disk = hello.map_or(DiskId::NONE, |(hello, _)| hello.disk);
-            let is_other = disk != DiskId::NONE && disk != config.disk_of(node);
-            let is_member = config.members().has(node);
-            if is_other && (!is_member || is_silent(node)) {
-                // A voter's place is given up alone: the others' majority is to be one of both.
-                if config.voters.has(node) {
-                    change = Change::default();
-                }
-                change.learners.insert(node);
-                change.disks[usize::from(node.0)] = disk;
-                if config.voters.has(node) {
-                    break;
-                }
-            }
-        }
-        if change.learners.is_empty() {
-            let learners = self.members.others(own).filter(|m| m.role == MemberRole::Voter);
-            let has_all = |node: NodeId| {
-                config.learners.has(node)
-                    && self.raft.peer(node).is_some_and(|peer| {
-                        let is_near = peer.durable.0 + BEHIND_MAX > commit.0;
-                        peer.state == PeerState::Replicate && peer.durable > Index(0) && is_near
-                    })
-            };
-            let next = learners.map(|member| member.node).find(|node| has_all(*node));
-            let Some(next) = next else { return };
-            change.voters.insert(next);
-        }
-        self.step(Input::Change(&change));
-    }
-
     /// A configuration that is decided goes into the vote.
     #[inline]
     pub(crate) fn keep_config(&mut self) {
@@ -337,6 +311,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     fn has_enough_voters(&mut self) -> bool {
+        // Only a cluster that was complete edits its roster.
+        if self.members.roster.is_edited() {
+            return true;
+        }
         let count = |is_one: fn(&MemberPlan) -> bool| {
             self.members.plan.iter().filter(|member| is_one(member)).count()
         };

@@ -3,10 +3,11 @@
 //!
 //! Inputs -> outputs: frames of one node -> events of another; two clocks for each node.
 //! Invariants: a refused probe is of the process that was probed, and dead.
-//! Limits: nodes 1 to 3.
+//! Limits: nodes 1 to 7.
 //! Not here: what members do.
 
-use alloc::collections::BTreeMap;
+use crate::{Replicator, RosterEntry};
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
 use alloc::rc::Rc;
 use alloc::string::String;
@@ -14,7 +15,8 @@ use alloc::vec::Vec;
 use core::cell::{Cell, RefCell};
 use gavel_contract::{Lane, LeaseClocks, PeerEvent, Peers};
 use gavel_link::Lease;
-use gavel_types::{Nanos, NodeId};
+use gavel_raft::NodeSet;
+use gavel_types::{Index, LogRecord, Nanos, NodeId};
 
 /// SplitMix64.
 #[derive(Clone, Debug)]
@@ -39,7 +41,32 @@ impl Random {
     }
 }
 
-const NODES: usize = 4;
+const NODES: usize = 8;
+
+/// How late a lost segment of a stream arrives.
+const RETRANSMIT_NS: u64 = 200_000_000;
+
+/// A voter with addresses of its own, which nothing listens on.
+#[must_use]
+pub fn roster_entry(id: u8) -> RosterEntry {
+    let at = |port| ([192, 0, 2, id], port).into();
+    RosterEntry::voter(NodeId(id), at(9020), at(9010))
+}
+
+/// For checkers.
+impl<P, V, A> Replicator<P, V, A> {
+    /// A record of its log, if that is still in memory.
+    #[must_use]
+    pub fn record(&self, index: Index) -> Option<&LogRecord> {
+        self.window.between(index, index)?[0].first()
+    }
+
+    /// How far reports may leave.
+    #[must_use]
+    pub fn released(&self) -> Index {
+        self.links.release.at().index
+    }
+}
 
 /// The kind byte of a frame that says that a lease was given up.
 const LEASE_RELEASED: u8 = 12;
@@ -48,7 +75,6 @@ const LEASE_RELEASED: u8 = 12;
 enum Cargo {
     Event(PeerEvent),
     Frame { from: NodeId, epoch: Option<u64>, bytes: Vec<u8> },
-    Probe { asker: usize, count: u64 },
     Refused { node: usize, count: u64 },
 }
 
@@ -65,7 +91,16 @@ pub struct Net {
 #[derive(Debug)]
 struct State {
     random: Random,
-    flying: BTreeMap<(u64, u64), (usize, Cargo)>,
+    /// By receiver, then by time of arrival.
+    flying: [BTreeMap<(u64, u64), Cargo>; NODES],
+    /// Probes on their way: when each arrives, from whom, to whom, and its number.
+    probing: VecDeque<(u64, usize, usize, u64)>,
+    /// By sender and receiver: nothing passes until then.
+    blocked: [[u64; NODES]; NODES],
+    /// The node's link loses packets until then.
+    lossy: [u64; NODES],
+    /// The nodes whose addresses each node has.
+    dialled: [NodeSet; NODES],
     count: u64,
     /// By pair: the connection's number, and when its last frame arrives.
     streams: [[(u64, u64); NODES]; NODES],
@@ -79,14 +114,18 @@ struct State {
 }
 
 impl Net {
-    /// Three nodes that do not run yet.
+    /// Nodes that do not run yet.
     #[must_use]
     pub fn new(seed: u64) -> Rc<Self> {
         let mut random = Random(seed);
         let state = State {
             drift_ppm: core::array::from_fn(|_| random.below(900)),
             random,
-            flying: BTreeMap::new(),
+            flying: Default::default(),
+            probing: VecDeque::new(),
+            blocked: [[0; NODES]; NODES],
+            lossy: [0; NODES],
+            dialled: [NodeSet::from_word(u32::MAX); NODES],
             count: 0,
             streams: [[(0, 0); NODES]; NODES],
             is_cut: [[false; NODES]; NODES],
@@ -111,7 +150,7 @@ impl Net {
     pub fn clocks(&self, id: usize) -> LeaseClocks {
         let state = self.state.borrow();
         let boot = self.now.get() + self.now.get() * state.drift_ppm[id] / 1_000_000;
-        LeaseClocks { boot: Nanos(boot), raw: Nanos(boot - state.suspended_ns[id]) }
+        LeaseClocks { boot: Nanos(boot), raw: Nanos(boot.saturating_sub(state.suspended_ns[id])) }
     }
 
     /// One of a node's clocks stood still for so long.
@@ -124,7 +163,7 @@ impl Net {
         let mut state = self.state.borrow_mut();
         state.lives[id] = lives;
         // What was on its way to an earlier process is not for this one.
-        state.flying.retain(|_, (to, cargo)| *to != id || matches!(cargo, Cargo::Probe { .. }));
+        state.flying[id].clear();
         for other in 1..NODES {
             if other != id && !state.is_cut[id][other] && state.lives[other] {
                 state.turn(self.now.get(), id, other, lives);
@@ -144,22 +183,40 @@ impl Net {
         }
     }
 
-    /// Lets probes arrive.
+    /// Nothing passes one way until then, and neither node is told: datagrams are lost, and the
+    /// stream stalls.
+    pub fn block(&self, from: usize, to: usize, until: u64) {
+        let blocked = &mut self.state.borrow_mut().blocked[from][to];
+        *blocked = until.max(*blocked);
+    }
+
+    /// A node's link loses one packet in ten until then.
+    pub fn set_lossy(&self, id: usize, until: u64) {
+        self.state.borrow_mut().lossy[id] = until;
+    }
+
+    /// A node can send only to these.
+    pub fn set_dialled(&self, id: usize, nodes: NodeSet) {
+        self.state.borrow_mut().dialled[id] = nodes;
+    }
+
+    /// The next time at which an event becomes a node's first unread one.
+    #[must_use]
+    pub fn next_arrival(&self) -> Option<u64> {
+        let state = self.state.borrow();
+        let firsts = state.flying.iter().filter_map(|queue| Some(queue.first_key_value()?.0.0));
+        firsts.filter(|at| *at > self.now.get()).min()
+    }
+
+    /// Time passes, and probes arrive.
     pub fn advance(&self, ns: u64) {
-        self.now.set(self.now.get() + ns);
-        let mut state = self.state.borrow_mut();
-        let due = |(at, cargo): (&(u64, u64), &(usize, Cargo))| match cargo {
-            (_, Cargo::Probe { .. }) if at.0 <= self.now.get() => Some(*at),
-            _ => None,
-        };
-        let probes: Vec<_> = state.flying.iter().filter_map(due).collect();
-        for at in probes {
-            let Some((node, Cargo::Probe { asker, count })) = state.flying.remove(&at) else {
-                continue;
-            };
-            if !state.lives[node] && !state.is_cut[asker][node] {
+        let (now, mut state) = (self.now.get() + ns, self.state.borrow_mut());
+        self.now.set(now);
+        while let Some((_, asker, node, count)) = state.probing.pop_front_if(|it| it.0 <= now) {
+            let is_blocked = state.blocked[asker][node].max(state.blocked[node][asker]) > now;
+            if !state.lives[node] && !state.is_cut[asker][node] && !is_blocked {
                 let late_ns = state.random.below(3_000_000);
-                state.send(self.now.get() + late_ns, asker, Cargo::Refused { node, count });
+                state.send(now + late_ns, asker, Cargo::Refused { node, count });
             }
         }
     }
@@ -168,7 +225,11 @@ impl Net {
 impl State {
     fn send(&mut self, at: u64, to: usize, cargo: Cargo) {
         self.count += 1;
-        self.flying.insert((at, self.count), (to, cargo));
+        self.flying[to].insert((at, self.count), cargo);
+    }
+
+    fn is_connected(&self, from: usize, to: usize) -> bool {
+        self.lives[to] && !self.is_cut[from][to] && self.dialled[from].has(NodeId(to as u8))
     }
 
     /// The streams between two nodes are others now, or none.
@@ -210,19 +271,22 @@ impl Peers for Wire {
         if term > self.kept_term.get() {
             self.net.breaks(format!("node {from} speaks in term {term}, and not on its disk"));
         }
-        if state.is_cut[from][to] || !state.lives[to] {
+        if !state.is_connected(from, to) {
             return false;
         }
         let bytes = [head, body].concat();
         let delay_ns = 20_000 + state.random.below(200_000);
         let source = NodeId(from as u8);
+        let is_lost = state.lossy[from].max(state.lossy[to]) > now && state.random.one_in(10);
+        let blocked = state.blocked[from][to].max(if is_lost { now + RETRANSMIT_NS } else { 0 });
         match lane {
             Lane::Stream => {
                 let (epoch, last) = state.streams[from][to];
-                let at = (now + delay_ns).max(last);
+                let at = (now + delay_ns).max(last).max(blocked);
                 state.streams[from][to].1 = at;
                 state.send(at, to, Cargo::Frame { from: source, epoch: Some(epoch), bytes });
             }
+            Lane::Datagram if blocked > now => {}
             Lane::Datagram => {
                 let frame = Cargo::Frame { from: source, epoch: None, bytes };
                 if state.random.one_in(16) {
@@ -239,7 +303,7 @@ impl Peers for Wire {
 
     fn room_bytes(&self, to: NodeId) -> usize {
         let mut state = self.net.state.borrow_mut();
-        let is_there = state.lives[usize::from(to.0)] && !state.is_cut[self.id][usize::from(to.0)];
+        let is_there = state.is_connected(self.id, usize::from(to.0));
         match state.random.below(8) {
             _ if !is_there => 0,
             0 => 1_000,
@@ -251,13 +315,7 @@ impl Peers for Wire {
         let now = self.net.now.get();
         let mut state = self.net.state.borrow_mut();
         loop {
-            let is_mine = |cargo: &(usize, Cargo)| {
-                cargo.0 == self.id && !matches!(cargo.1, Cargo::Probe { .. })
-            };
-            let mut due = state.flying.range(..=(now, u64::MAX));
-            let at = *due.find(|(_, cargo)| is_mine(cargo))?.0;
-            let (_, cargo) = state.flying.remove(&at)?;
-            match cargo {
+            match state.flying[self.id].first_entry().filter(|it| it.key().0 <= now)?.remove() {
                 Cargo::Event(event) => return Some(event),
                 Cargo::Refused { node, count } if state.probes[self.id][node] == count => {
                     return Some(PeerEvent::Refused(NodeId(node as u8)));
@@ -280,7 +338,7 @@ impl Peers for Wire {
         let mut state = self.net.state.borrow_mut();
         state.probes[self.id][node] += 1;
         let count = state.probes[self.id][node];
-        state.send(now + 50_000, node, Cargo::Probe { asker: self.id, count });
+        state.probing.push_back((now + 50_000, self.id, node, count));
     }
 
     fn clocks(&self) -> LeaseClocks {

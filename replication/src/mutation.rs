@@ -28,21 +28,10 @@ pub enum Mutation {
     ToldUnwritten,
     /// A rule of counts is met by one member less than it asks for.
     OneCopyLess,
-}
-
-impl Mutation {
-    /// All of them.
-    pub const ALL: [Self; 11] = [
-        Self::SaysBeforeVote,
-        Self::SaysBeforeVoid,
-        Self::TailNotArchived,
-        Self::TruncationNotAwaited,
-        Self::FoundsAlone,
-        Self::ServesAlone,
-        Self::ServesTooFew,
-        Self::MembersNotKept,
-        Self::RuleBeforeCommit,
-        Self::ToldUnwritten,
-        Self::OneCopyLess,
-    ];
+    /// A leader acts on a roster that no majority has stored.
+    RosterUnconfirmed,
+    /// A voter is removed although too few of the others answer.
+    MajorityUnchecked,
+    /// A learner becomes a voter before it has the log.
+    PromotedEmpty,
 }

@@ -28,7 +28,18 @@ const HEAD_BYTES: usize = WORDS_AT + 8 * WORDS;
 const ASK: u8 = 64;
 const PART: u8 = 65;
 const HELLO: u8 = 66;
-const READS: u8 = 67;
+const ADVERT: u8 = 67;
+const ROSTER: u8 = 68;
+const LEAD_WANTED: u8 = 69;
+
+/// What a node says about itself (builds.rs).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Advert {
+    /// Which kinds of records its build reads.
+    pub(crate) reads: u64,
+    /// Another node should lead rather than it.
+    pub(crate) declines_lead: bool,
+}
 
 /// What a node says that is no member yet, as far as it knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,8 +63,12 @@ pub(crate) enum Note<'a> {
     Part { mark: LogId, offset_bytes: u64, file_bytes: u64, config: ConfigAt, bytes: &'a [u8] },
     /// Here I am.
     Hello(Hello),
-    /// So much this build reads (builds.rs).
-    Reads(u64),
+    /// The sender's build and condition.
+    Advert(Advert),
+    /// The sender's term, disk and encoded roster.
+    Roster { term: Term, disk: DiskId, bytes: &'a [u8] },
+    /// The leader of this term is asked to hand over to the sender.
+    LeadWanted(Term),
 }
 
 /// The head of a note's frame; the bytes of a part follow it.
@@ -81,7 +96,9 @@ impl<'a> Note<'a> {
             Self::Part { mark, offset_bytes, file_bytes, .. } => {
                 (PART, [mark.term.0, mark.index.0, *offset_bytes, *file_bytes, 0])
             }
-            Self::Reads(reads) => (READS, [*reads, 0, 0, 0, 0]),
+            Self::Advert(it) => (ADVERT, [it.reads, u64::from(it.declines_lead), 0, 0, 0]),
+            Self::Roster { term, disk, .. } => (ROSTER, [term.0, u64::from(disk.0), 0, 0, 0]),
+            Self::LeadWanted(term) => (LEAD_WANTED, [term.0, 0, 0, 0, 0]),
             Self::Hello(hello) => {
                 let Hello { disk, last, is_unfounded, plan } = *hello;
                 (HELLO, [u64::from(disk.0), last.0, u64::from(is_unfounded), plan, 0])
@@ -124,7 +141,14 @@ impl<'a> Note<'a> {
                 let part = Self::Part { mark, offset_bytes, file_bytes, config, bytes };
                 (fits && bytes.len() <= PART_BYTES).then_some(part)
             }
-            READS if rest.is_empty() && is_low => Some(Self::Reads(word(0))),
+            ADVERT if rest.is_empty() && is_low => {
+                Some(Self::Advert(Advert { reads: word(0), declines_lead: word(1) == 1 }))
+            }
+            ROSTER if is_low => {
+                let disk = DiskId(u32::try_from(word(1)).ok()?);
+                Some(Self::Roster { term: mark.term, disk, bytes: rest })
+            }
+            LEAD_WANTED if rest.is_empty() => Some(Self::LeadWanted(mark.term)),
             HELLO if rest.is_empty() && is_low => Some(Self::Hello(Hello {
                 disk: DiskId(u32::try_from(word(0)).ok()?),
                 last: Index(word(1)),
@@ -157,7 +181,8 @@ mod tests {
             Note::Part { mark, offset_bytes: 4, file_bytes: 7, config, bytes: b"abc" },
             Note::Part { mark, offset_bytes: 4, file_bytes: 0, config, bytes: b"" },
             Note::Hello(hello),
-            Note::Reads(3),
+            Note::Advert(Advert { reads: 3, declines_lead: true }),
+            Note::LeadWanted(Term(8)),
         ];
         for note in notes {
             let mut frame = note.head(FROM, TO).bytes().to_vec();
@@ -178,7 +203,7 @@ mod tests {
             let mut frame = bytes.to_vec();
             if let Some(head) = frame.get_mut(..WORDS_AT) {
                 head.fill(0);
-                head[..4].copy_from_slice(&[FRAME_VERSION, ASK + bytes[1] % 3, FROM.0, TO.0]);
+                head[..4].copy_from_slice(&[FRAME_VERSION, ASK + bytes[1] % 8, FROM.0, TO.0]);
             }
             let _ = Note::read(&frame, FROM, TO);
         });

@@ -28,7 +28,7 @@ pub(crate) const PARKED_MAX: usize = WINDOW_MAX + 1;
 #[derive(Debug)]
 pub(crate) struct Outbox {
     waiting: VecDeque<Send>,
-    /// By id; empty for strangers.
+    /// By id: any node may become a member.
     parked: Vec<VecDeque<Message>>,
     pub(crate) shelf: Shelf,
     /// Who has some in `parked`.
@@ -43,11 +43,8 @@ pub(crate) struct Outbox {
 }
 
 impl Outbox {
-    pub(crate) fn new(members: NodeSet) -> Self {
-        let queue = |id| match members.has(NodeId(id as u8)) {
-            true => VecDeque::with_capacity(PARKED_MAX),
-            false => VecDeque::new(),
-        };
+    pub(crate) fn new() -> Self {
+        let queue = |_| VecDeque::with_capacity(PARKED_MAX);
         Self {
             waiting: VecDeque::with_capacity(WAITING_MAX),
             parked: (0..NODES_MAX).map(queue).collect(),
@@ -84,7 +81,7 @@ impl Outbox {
     /// An append that cannot leave now.
     pub(crate) fn park(&mut self, msg: Message) {
         let queue = &mut self.parked[usize::from(msg.to.0)];
-        if queue.len() < PARKED_MAX.min(queue.capacity()) {
+        if queue.len() < PARKED_MAX {
             queue.push_back(msg);
             self.parked_for.insert(msg.to);
         } else {

@@ -14,6 +14,7 @@
 use crate::builds::Builds;
 use crate::catch_up::CatchUp;
 use crate::evidence::RestartWait;
+use crate::fitness::Fitness;
 use crate::inbox::Inbox;
 use crate::members::Members;
 #[cfg(feature = "mutate")]
@@ -92,6 +93,7 @@ pub struct Replicator<P, V, A> {
     pub(crate) told: ExposedTerms,
     pub(crate) members: Members,
     pub(crate) builds: Builds,
+    pub(crate) fitness: Fitness,
     pub(crate) catch_up: CatchUp,
     /// How far the log may have reached before some of it was damaged.
     pub(crate) unsure: LogId,
@@ -246,8 +248,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let before = Index(start.last.0 - newest.len() as u64);
         let mut window = Window::new(plan.window_records, before);
         newest.iter().for_each(|record| window.push(record));
-        let mut members = raft.config().members();
-        plan.members.iter().for_each(|member| members.insert(member.node));
         let is_committed = |record: &LogRecord| record.stamp.index <= start.commit;
         let behind = &start.newest[start.newest.partition_point(is_committed)..];
         let durable_said = raft.durable();
@@ -264,12 +264,13 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             mono: Nanos(0),
             window,
             inbox: Inbox::new(),
-            outbox: Outbox::new(members),
+            outbox: Outbox::new(),
             votes: Votes::new(votes, start.vote_seq, (&hard, told), membership),
             tail: Tail::new(archive),
             told,
-            members: Members::new(plan, start.disk, decided, founding),
+            members: Members::new(plan, start.roster, start.disk, decided, founding),
             builds: Builds::default(),
+            fitness: Fitness::default(),
             catch_up: CatchUp::new(),
             unsure: start.unsure,
             opening: start.opening,
@@ -422,15 +423,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.durable_said = at;
         self.step(Input::Durable(at));
         1
-    }
-
-    /// SAFETY 14: who cannot write does not lead.
-    pub(crate) fn look_at_fitness(&mut self) {
-        let is_fit = !self.links.intake.is_set() && !self.restart_wait.is_running(self.mono);
-        if is_fit != self.is_fit {
-            self.is_fit = is_fit;
-            self.step(Input::Fit(is_fit));
-        }
     }
 
     /// SAFETY 4: a planned transfer drains first. One that comes to nothing leaves a leader whose

@@ -20,6 +20,7 @@
 //! Source: SAFETY 6, 7, 22.
 
 use crate::FromReplicator;
+use crate::builds::READS_RULES;
 use crate::control::RuleRefusal;
 use crate::replicator::{Replicator, planted};
 use crate::state::ExposedTerms;
@@ -174,7 +175,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         let config = raft.config();
         rule.check(self.copies_max()).map_err(RuleRefusal::Bad)?;
-        if let Some(node) = self.builds.lacks_rules(config.members()) {
+        if let Some(node) = self.builds.reading_less(config.members(), READS_RULES) {
             return Err(RuleRefusal::OldBuild(node));
         }
         let is_pending = self.rules.next.is_some() || self.rules.proposed == Some(term);

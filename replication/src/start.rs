@@ -1,5 +1,6 @@
 //! What a replicator finds at its start.
 
+use crate::Roster;
 use gavel_contract::CopyRuleAt;
 use gavel_raft::{ConfigAt, DiskId, Incarnation, LogId, TermRun};
 use gavel_types::{Command, Index, LogRecord};
@@ -32,6 +33,8 @@ pub struct ReplicatorStart<'a> {
     /// The configurations that vote and log hold, by rising index; none before the first is logged:
     /// the plan's members count then, unless this node is a newcomer.
     pub configs: &'a [ConfigAt],
+    /// The stored roster, or that of the configuration file.
+    pub roster: &'a Roster,
     /// It never belonged to a cluster, as far as its directory says: it votes in none before a
     /// leader has made it a member, or all nodes of the plan have found one (`members.rs`).
     pub is_newcomer: bool,

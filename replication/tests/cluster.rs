@@ -10,6 +10,21 @@ use world::{Begins, Seen, World};
 
 const SEEDS: u64 = 12;
 
+/// The planted bugs that show here; the simulator's venues find the others.
+const BUGS: [Mutation; 11] = [
+    Mutation::SaysBeforeVote,
+    Mutation::SaysBeforeVoid,
+    Mutation::TailNotArchived,
+    Mutation::TruncationNotAwaited,
+    Mutation::FoundsAlone,
+    Mutation::ServesAlone,
+    Mutation::ServesTooFew,
+    Mutation::MembersNotKept,
+    Mutation::RuleBeforeCommit,
+    Mutation::ToldUnwritten,
+    Mutation::OneCopyLess,
+];
+
 /// Runs a world; an assertion that does not hold is a finding like any other.
 fn run(
     seed: u64,
@@ -129,6 +144,6 @@ fn is_found(mutation: Mutation) -> bool {
 
 #[test]
 fn planted_bugs_are_found() {
-    let missed: Vec<Mutation> = Mutation::ALL.into_iter().filter(|bug| !is_found(*bug)).collect();
+    let missed: Vec<Mutation> = BUGS.into_iter().filter(|bug| !is_found(*bug)).collect();
     assert!(missed.is_empty(), "{missed:?}");
 }

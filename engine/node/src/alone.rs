@@ -21,6 +21,7 @@ use gavel_io::storage::LogDirectory;
 use gavel_journal::vote::{self, VOTE_FILE_BYTES, VOTE_SLOT_BYTES, VoteRecord};
 use gavel_pipeline::{GENERATION_TERMS, Vouched, assemble, assemble_former_member};
 use gavel_raft::HardState;
+use gavel_replication::Stage;
 use gavel_replication::state::member_bytes;
 use gavel_types::Term;
 use std::fs::{self, File};
@@ -68,7 +69,8 @@ pub fn question(directory: &Path) -> Result<Question, String> {
         )
     })?;
     let own = cluster.plan.node;
-    let others = cluster.peers.iter().map(|peer| peer.id).filter(|id| *id != own);
+    let roster = member::roster::read(directory, &cluster)?;
+    let others = roster.nodes(|entry| entry.stage != Stage::Removed).iter().filter(|id| *id != own);
     Ok(Question { others: others.map(|id| id.0).collect(), cluster: cluster.name })
 }
 

@@ -11,6 +11,7 @@
 //! Limits: [`LINE_BYTES_MAX`]; one caller at a time, for [`PATIENCE`] at most.
 //! Not here: what the answers mean (gavel-replication).
 
+use crate::members::{self, Change, Member};
 use gavel_replication::{
     ControlAnswer, ControlEnds, ControlRequest, CopyRule, MemberStatus, ROUNDS_OWED_MAX,
     RuleRefusal, TransferRefusal,
@@ -33,6 +34,8 @@ pub const SOCKET: &str = "control";
 pub const LINE_BYTES_MAX: u64 = 64 << 10;
 /// How long either side waits for the other.
 pub const PATIENCE: Duration = Duration::from_secs(2);
+/// The end of every refusal whose cause passes by itself.
+pub const TRY_AGAIN: &str = "try again";
 /// How long a thread that may block rests between two looks at a ring.
 const LOOK: Duration = Duration::from_micros(50);
 
@@ -52,6 +55,12 @@ pub enum Request {
         /// In memory.
         held: u8,
     },
+    /// Change the members.
+    Members(Change),
+    /// Ask the primary to hand over to this node.
+    Promote,
+    /// While set, this node leads only if no other node can.
+    Maintenance(bool),
 }
 
 /// What is answered.
@@ -62,7 +71,7 @@ pub enum Answer {
     Status(Status),
     /// The handover to this node has begun.
     Transferring(u8),
-    /// Another rule is on its way into the log: [`Status::ack`] tells once it counts.
+    /// The request was accepted: the status shows when it has taken effect.
     Proposed,
     /// Nothing was done, and why.
     Refused(String),
@@ -109,6 +118,15 @@ pub struct Status {
     pub unsure: bool,
     /// The other members, as the leader sees them.
     pub peers: Vec<Peer>,
+    /// All members with their roles and addresses, removed ones included.
+    #[serde(default)]
+    pub members: Vec<Member>,
+    /// It leads only if no other node can.
+    #[serde(default)]
+    pub maintenance: bool,
+    /// A connected member that runs an older build.
+    #[serde(default)]
+    pub old_build: Option<u8>,
 }
 
 /// A member, as the leader sees it.
@@ -159,6 +177,9 @@ impl Status {
             writes: status.is_fit,
             unsure: status.is_unsure,
             peers: peers.collect(),
+            members: status.roster.entries().map(Member::from).collect(),
+            maintenance: status.in_maintenance,
+            old_build: status.old_build.map(|node| node.0),
         }
     }
 }
@@ -171,13 +192,13 @@ fn refused(why: TransferRefusal) -> Answer {
         }
         TransferRefusal::CannotLead => {
             "that node cannot lead: it has to be another one, that votes and holds a copy of the \
-             log"
-            .into()
+             log, and is healthy and not in maintenance"
+                .into()
         }
     })
 }
 
-fn not_leader(leader: Option<NodeId>) -> String {
+pub(crate) fn not_leader(leader: Option<NodeId>) -> String {
     match leader {
         Some(leader) => format!("this node does not lead: node {} does, ask there", leader.0),
         None => {
@@ -231,10 +252,13 @@ impl Replicator {
         None
     }
 
-    fn answer(&self, request: Request) -> Answer {
+    pub(crate) fn answer(&self, request: Request) -> Answer {
         let asked = match request {
             Request::Status => ControlRequest::Status,
             Request::Transfer(to) => ControlRequest::Transfer(to.map(NodeId)),
+            Request::Members(change) => ControlRequest::Members(change.into()),
+            Request::Promote => ControlRequest::Promote,
+            Request::Maintenance(is_on) => ControlRequest::Maintenance(is_on),
             Request::Rule { durable, held } => {
                 ControlRequest::Rule(SetAck { durable, held, reserved: [0; 6] }.into())
             }
@@ -245,6 +269,7 @@ impl Replicator {
             Some(ControlAnswer::Refused(why)) => refused(why),
             Some(ControlAnswer::Proposed) => Answer::Proposed,
             Some(ControlAnswer::RuleRefused(why)) => rule_refused(why),
+            Some(ControlAnswer::MembersRefused(why)) => Answer::Refused(members::explain(why)),
             Some(ControlAnswer::Resigned) | None => {
                 Answer::Refused("the node is stopping, or does not keep up".into())
             }

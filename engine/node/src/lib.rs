@@ -18,6 +18,7 @@ pub mod exit;
 mod fits;
 mod idle;
 mod member;
+pub mod members;
 mod prepare;
 mod ready;
 mod say;

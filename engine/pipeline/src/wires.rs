@@ -22,8 +22,8 @@ use gavel_link::{
     Writer, counter, flag, lease, ring, touched_ring, watermark,
 };
 use gavel_replication::{
-    ControlEnds, FromReplicator, INPUTS_SLOTS_MIN, ReplicatorLinks, SequencerEnds, SnapshotEnds,
-    Standing, Supply, SupplyLinks, control_links, snapshot_links,
+    ControlEnds, FromReplicator, INPUTS_SLOTS_MIN, ReplicatorLinks, RosterEnds, SequencerEnds,
+    SnapshotEnds, Standing, Supply, SupplyLinks, control_links, roster_links, snapshot_links,
 };
 use gavel_types::{
     Command, ConnId, Index, LogRecord, Nanos, NotAppliedRange, Report, SeqNo, SessionSlot, Stamp,
@@ -83,6 +83,7 @@ pub(crate) struct MemberWires {
     pub(crate) supply: SupplyEnds,
     pub(crate) snapshots: SnapshotEnds,
     pub(crate) control: ControlEnds,
+    pub(crate) roster: RosterEnds,
 }
 
 /// The ends of whoever reads the log on disk for peers.
@@ -152,7 +153,7 @@ impl Wires {
         let (truncations_in, truncations) = ring(TRUNCATIONS_DEPTH);
         let (asks_in, asks) = ring(1);
         let (supplied_in, supplied) = touched_ring(SUPPLY_DEPTH, no_record());
-        let (control_ends, control) = control_links();
+        let ((control_ends, control), (roster_ends, roster)) = (control_links(), roster_links());
         let (snapshot_ends, snapshots) = snapshot_links();
         let stamped = touched_ring(REPLICATOR_SLOTS, no_record());
         let inputs = touched_ring(REPLICATOR_SLOTS, FromReplicator::Append(no_record()));
@@ -202,10 +203,12 @@ impl Wires {
                 supply: SupplyLinks { asks: asks_in, records: supplied },
                 snapshots,
                 control,
+                roster,
             },
             supply: SupplyEnds { asks, records: supplied_in, points, decided },
             snapshots: snapshot_ends,
             control: control_ends,
+            roster: roster_ends,
         };
         (wires, member)
     }

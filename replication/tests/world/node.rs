@@ -11,12 +11,12 @@ use gavel_link::{
     watermark,
 };
 use gavel_raft::{ConfigAt, DiskId, Incarnation, LogId, TermRun};
-use gavel_replication::memory::{Net, Random, Wire};
+use gavel_replication::memory::{Net, Random, Wire, roster_entry};
 use gavel_replication::state::{config_of, membership};
 use gavel_replication::{
     ControlEnds, END_OF_TERM, FromReplicator, Mutation, Replicator, ReplicatorLinks,
-    ReplicatorStart, SequencerEnds, Standing, Supply, SupplyLinks, control_links, rule_of,
-    snapshot_links,
+    ReplicatorStart, SequencerEnds, Standing, Supply, SupplyLinks, control_links, roster_links,
+    rule_of, snapshot_links,
 };
 use gavel_types::{Command, Index, LogRecord, Nanos, NodeId, SeqNo, Stamp, Term};
 use std::cell::{Cell, RefCell};
@@ -281,6 +281,7 @@ impl Node {
             supply: SupplyLinks { asks, records: supplied },
             snapshots,
             control,
+            roster: roster_links().1,
         };
         let (vote_seq, vote) = self.disk.votes.borrow().kept.clone();
         let configs = self.configs(&vote);
@@ -297,6 +298,7 @@ impl Node {
             last,
             commit: self.disk.commit,
             configs: &configs,
+            roster: &(1..=3).map(roster_entry).collect(),
             is_newcomer: self.is_founding && configs.is_empty(),
             unsure: LogId::default(),
             newest: &self.log,

@@ -278,6 +278,9 @@ impl SimClient {
                 checkers.ledger.session(client).skip(until.0);
                 return self.delivery.on_lost(from.0, until.0);
             }
+            Event::RolledBack { surviving, .. } if checkers.borrow().ledger.may_roll_back => {
+                checkers.borrow_mut().ledger.session(client).roll_back(surviving.number.0);
+            }
             Event::RolledBack { last, .. } => {
                 return fail(format!("client {client} was rolled back behind {last:?}"));
             }
@@ -366,6 +369,9 @@ impl SimClient {
         self.dial_at = Nanos(turn.now.mono.0 + 1 + turn.random.below(DIAL_NS));
         turn.checkers.borrow_mut().sights.see(&format!("{reason:?}"));
         note(turn.checkers, client, &format!("is disconnected: {reason:?}"));
+        if reason == DisconnectReason::RolledBack {
+            return self.begin_anew(turn);
+        }
         let may_be_forgotten = self.may_be_forgotten();
         let Some(session) = &mut self.session else { return };
         session.on_disconnected(reason);

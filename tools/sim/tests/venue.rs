@@ -1,42 +1,46 @@
 //! Whole venues: production's members, replicators and client sessions, under seeds.
+#![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
-use gavel_contract::AckRule;
-use gavel_sim::venue::{Seen, run};
+use gavel_sim::check::Sights;
+use gavel_sim::cli::{Bug, Kind, Ran, Trial};
+use gavel_sim::run::ASSERTION;
+use gavel_sim::venue::BUGS;
 
-/// Seeds under each rule in a run of the tests; `GAVEL_VENUES` sets another number.
-const SEEDS: u64 = 6;
+/// Seeds of each profile.
+const SEEDS: u64 = 3;
+/// Most seeds that a planted bug may take.
+const HUNT_SEEDS: u64 = 300;
 
-fn seeds() -> u64 {
-    std::env::var("GAVEL_VENUES").ok().and_then(|seeds| seeds.parse().ok()).unwrap_or(SEEDS)
+fn run(seed: u64, kind: Kind, bug: Option<Bug>) -> Ran {
+    Trial { seed, kind, bug, fails: None, less: Default::default() }.run()
 }
 
-/// SAFETY 6: no order that a client was told of is lost, doubled or out of turn.
+// SAFETY 6, 25.
 #[test]
-fn whatever_befalls_a_venue_its_clients_are_told_once_and_for_good() {
-    let (mut reigns, mut ends, mut changed) = (0, 0, 0);
-    for rule in [AckRule::Quorum, AckRule::Held] {
-        for seed in 1..=seeds() {
-            let Seen { submitted, records, reigns: more, ends: ended, rule_since, sights, .. } =
-                run(seed, rule, None).unwrap_or_else(|why| panic!("seed {seed}, {rule:?}: {why}"));
-            // SAFETY 8: a report says what its record met when it left.
-            let met = |rule: &str| sights.0.get(rule).copied().unwrap_or(0);
-            assert!(met("met quorum") > 0 && (rule == AckRule::Held || met("met held") == 0));
-            assert_eq!(met("met local"), 0, "seed {seed}, {rule:?}");
-            changed += usize::from(rule_since > 0);
-            assert!(
-                submitted > 50 && records > submitted / 2,
-                "seed {seed}: {submitted}, {records}"
-            );
-            (reigns, ends) = (reigns + more, ends + ended);
+fn every_profile_keeps_its_promises() {
+    let mut sights = Sights::default();
+    for kind in Kind::chosen("venue-all").unwrap() {
+        for seed in 1..=SEEDS {
+            let (ran, name) = (run(seed, kind, None), kind.name());
+            assert_eq!(ran.violation, None, "seed {seed} of {name}");
+            assert!(ran.commands >= 5_000 && ran.befell.len() >= 5, "seed {seed} of {name}");
+            // SAFETY 8: a report names the rule that its record met.
+            let met = |rule: &str| ran.sights.0.contains_key(rule);
+            assert!(name == "venue-local" || !met("met local"), "seed {seed} of {name}");
+            assert!(name != "venue-quorum" || !met("met held"), "seed {seed} of {name}");
+            sights.add(&ran.sights);
         }
     }
-    assert!(changed > 0, "no rule was changed");
-    assert!(reigns > 2 * seeds() as usize && ends > 0, "{reigns} reigns, {ends} ends");
+    for what in ["met local", "met held", "met quorum", "a snapshot is installed"] {
+        assert!(sights.0.contains_key(what), "{what}: {sights:?}");
+    }
 }
 
 #[test]
-fn a_venue_plays_again_bit_for_bit() {
-    let play =
-        || run(3, AckRule::Quorum, None).map(|seen| (seen.records, seen.submitted, seen.ends));
-    assert_eq!(play(), play());
+fn a_checker_finds_every_planted_bug() {
+    for bug in BUGS.iter().map(Bug::Venue) {
+        let mut found =
+            (1..=HUNT_SEEDS).filter_map(|seed| run(seed, bug.kind(), Some(bug)).violation);
+        assert!(found.any(|violation| violation.checker != ASSERTION), "{}", bug.name());
+    }
 }

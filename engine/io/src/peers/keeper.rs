@@ -13,19 +13,24 @@
 //! Limits: [`GREETINGS_MAX`] greetings at one time, each within [`GREETING`]; one more is closed.
 //! Not here: frames.
 
+mod addresses;
+
+pub use addresses::AddressBook;
+
 use super::refusal::{PeerCounts, Refusals, Stranger};
 use super::seal::{Answer, ClusterKey, Hello, Session, VERSIONS, Welcome, is_same};
-use super::{NODES_MAX, PeerOptions};
+use super::{NODES_MAX, Peer, PeerOptions};
 use crate::doorbell;
+use addresses::{Slot, lock};
 use gavel_types::NodeId;
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::os::fd::AsRawFd;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
-use std::thread::{self, JoinHandle, Thread};
+use std::sync::{Arc, Mutex};
+use std::thread::{self, JoinHandle};
 use std::time::Duration;
 use zerocopy::{FromZeros, IntoBytes};
 
@@ -84,9 +89,14 @@ pub enum PeerFault {
 }
 
 /// What the threads tell the hot half.
+#[expect(clippy::large_enum_variant, reason = "the hot half must not free a box")]
 pub(super) enum News {
+    /// Buffers for a node that was not configured at the start.
+    Added(Peer),
+    /// That node has another address now, or none: its connection is to be closed.
+    Moved(NodeId),
     /// This node can send to that one.
-    Dialled { node: NodeId, stream: TcpStream, session: Session },
+    Dialled { node: NodeId, address: SocketAddr, stream: TcpStream, session: Session },
     /// That one can send to this node.
     Accepted { node: NodeId, stream: TcpStream, session: Session },
     /// Nobody listens where that node's process did, when this question was the newest.
@@ -98,8 +108,8 @@ struct Shared {
     id: NodeId,
     cluster: String,
     key: ClusterKey,
-    /// By id: members are accepted from.
-    members: [bool; NODES_MAX],
+    slots: [Slot; NODES_MAX],
+    threads: Mutex<Vec<JoinHandle<()>>>,
     is_over: AtomicBool,
     greetings: AtomicU32,
     refusals: Refusals,
@@ -108,29 +118,12 @@ struct Shared {
     configuration: u64,
 }
 
-/// Wishes of the hot half for one node.
-#[derive(Default)]
-struct Wishes {
-    /// Connections that are wanted: one more each time that one broke.
-    dials: AtomicU32,
-    /// Questions whether the process lives.
-    probes: AtomicU32,
-}
-
-struct Dialler {
-    node: NodeId,
-    wishes: Arc<Wishes>,
-    thread: Thread,
-}
-
 /// The hot half's hold on the threads.
 pub(super) struct Keeper {
     shared: Arc<Shared>,
     news: Receiver<News>,
     listener: TcpListener,
     address: SocketAddr,
-    diallers: Vec<Dialler>,
-    threads: Vec<JoinHandle<()>>,
 }
 
 impl Keeper {
@@ -149,35 +142,32 @@ impl Keeper {
         })?;
         udp.set_nonblocking(true).map_err(system("making the datagram socket non-blocking"))?;
         let (tell, news) = sync_channel(NEWS_MAX);
-        let mut members = [false; NODES_MAX];
-        options.others.iter().for_each(|(id, _)| members[usize::from(id.0)] = true);
         let shared = Arc::new(Shared {
             id: options.id,
             cluster: options.cluster.clone(),
             key: options.key.clone(),
-            members,
+            slots: Default::default(),
+            threads: Mutex::default(),
             is_over: AtomicBool::new(false),
             greetings: AtomicU32::new(0),
             refusals: Refusals::new(options.refused),
             news: tell,
             configuration: options.configuration,
         });
-        let (mut diallers, mut threads) = (Vec::new(), Vec::new());
+        options.others.iter().for_each(|(id, _)| *lock(&shared.slot(*id).has_buffers) = true);
         let door = listener.try_clone().map_err(system("sharing the listener"))?;
         let accepting = Arc::clone(&shared);
-        let spawn = |name: String, run: Box<dyn FnOnce() + Send>| {
-            thread::Builder::new().name(name).spawn(run).map_err(system("starting a thread"))
-        };
-        threads.push(spawn("gavel-peers".into(), Box::new(move || accept(&accepting, &door)))?);
-        for (node, address) in options.others.iter().copied() {
-            let wishes = Arc::new(Wishes { dials: AtomicU32::new(1), probes: AtomicU32::new(0) });
-            let (shared, asked) = (Arc::clone(&shared), Arc::clone(&wishes));
-            let run = move || dial(&shared, &asked, node, address);
-            let handle = spawn(format!("gavel-dial-{node}"), Box::new(run))?;
-            diallers.push(Dialler { node, wishes, thread: handle.thread().clone() });
-            threads.push(handle);
-        }
-        Ok((Self { shared, news, listener, address: bound, diallers, threads }, udp))
+        let named = thread::Builder::new().name("gavel-peers".into());
+        let acceptor = named.spawn(move || accept(&accepting, &door));
+        lock(&shared.threads).push(acceptor.map_err(system("starting a thread"))?);
+        let keeper = Self { shared, news, listener, address: bound };
+        let address_of = |node| options.others.iter().find(|it| it.0 == node).map(|it| it.1);
+        keeper.address_book().update(address_of).map_err(system("starting a thread"))?;
+        Ok((keeper, udp))
+    }
+
+    pub(super) fn address_book(&self) -> AddressBook {
+        AddressBook(Arc::clone(&self.shared))
     }
 
     pub(super) fn id(&self) -> NodeId {
@@ -202,25 +192,23 @@ impl Keeper {
 
     /// The connection to a node broke: another is wanted.
     pub(super) fn dial(&self, node: NodeId) {
-        self.wish(node, |wishes| &wishes.dials);
+        self.wish(node, |slot| &slot.dials);
     }
 
     /// True if nobody asked again since this question: an older answer may be of an older life.
     pub(super) fn is_newest_probe(&self, node: NodeId, probe: u32) -> bool {
-        let dialler = self.diallers.iter().find(|dialler| dialler.node == node);
-        dialler.is_some_and(|dialler| dialler.wishes.probes.load(Ordering::Relaxed) == probe)
+        self.shared.slot(node).probes.load(Ordering::Relaxed) == probe
     }
 
     /// Whether the node's process lives is wanted to be known.
     pub(super) fn probe(&self, node: NodeId) {
-        self.wish(node, |wishes| &wishes.probes);
+        self.wish(node, |slot| &slot.probes);
     }
 
-    fn wish(&self, node: NodeId, which: impl Fn(&Wishes) -> &AtomicU32) {
-        if let Some(dialler) = self.diallers.iter().find(|dialler| dialler.node == node) {
-            which(&dialler.wishes).fetch_add(1, Ordering::Release);
-            dialler.thread.unpark();
-        }
+    fn wish(&self, node: NodeId, which: impl Fn(&Slot) -> &AtomicU32) {
+        let slot = self.shared.slot(node);
+        which(slot).fetch_add(1, Ordering::Release);
+        slot.wake();
     }
 }
 
@@ -229,8 +217,8 @@ impl Drop for Keeper {
         self.shared.is_over.store(true, Ordering::Release);
         // SAFETY: the descriptor is open; shutting a listener down wakes the thread that accepts.
         unsafe { libc::shutdown(self.listener.as_raw_fd(), libc::SHUT_RDWR) };
-        self.diallers.iter().for_each(|dialler| dialler.thread.unpark());
-        for thread in self.threads.drain(..) {
+        self.shared.slots.iter().for_each(Slot::wake);
+        for thread in lock(&self.shared.threads).drain(..) {
             // A panic of it was printed when it happened.
             let _ = thread.join();
         }
@@ -320,7 +308,8 @@ fn greet(shared: &Shared, mut stream: TcpStream) -> Result<(), Option<Stranger>>
     let answer = shared.answer().map_err(gone)?;
     let answer = hello.answer(&shared.key, &shared.cluster, shared.id, answer);
     let (welcome, expected, session) = answer.map_err(Some)?;
-    if !shared.members.get(usize::from(hello.from)).copied().unwrap_or(false) {
+    // Any id that knows the key: it may have joined while this node was down.
+    if !(1..NODES_MAX).contains(&usize::from(hello.from)) || hello.from == shared.id.0 {
         return Err(Some(Stranger::Id(NodeId(hello.from))));
     }
     stream.write_all(welcome.as_bytes()).map_err(gone)?;
@@ -331,27 +320,35 @@ fn greet(shared: &Shared, mut stream: TcpStream) -> Result<(), Option<Stranger>>
     }
     let node = NodeId(hello.from);
     shared.compare(node, hello.configuration.get()).map_err(Some)?;
+    shared.provide_buffers(node).map_err(gone)?;
     shared.hand_over(stream, |stream| News::Accepted { node, stream, session }).map_err(gone)
 }
 
 /// The thread that dials one node.
-fn dial(shared: &Shared, wishes: &Wishes, node: NodeId, address: SocketAddr) {
+fn dial(shared: &Shared, node: NodeId) {
+    let (slot, mut connected_to) = (shared.slot(node), None);
     let (mut dialled, mut answered, mut refused, mut pause) = (0, 0, 0, PAUSE_MIN);
     while !shared.is_over() {
         // Read before the attempt: a refusal answers only what was asked before it began.
         let (dials, probes) =
-            (wishes.dials.load(Ordering::Acquire), wishes.probes.load(Ordering::Acquire));
-        if dials == dialled && probes == answered {
+            (slot.dials.load(Ordering::Acquire), slot.probes.load(Ordering::Acquire));
+        let address = *lock(&slot.address);
+        if connected_to.is_some() && connected_to != address {
+            connected_to = connected_to.filter(|_| shared.tell(News::Moved(node)).is_err());
+            thread::park_timeout(PAUSE);
+            continue;
+        }
+        let Some(address) = address.filter(|_| dials != dialled || probes != answered) else {
             pause = PAUSE_MIN;
             thread::park();
             continue;
-        }
+        };
         match TcpStream::connect_timeout(&address, DIAL) {
             Ok(stream) => {
                 // It lives.
                 answered = probes;
                 if dials != dialled && introduce(shared, node, stream).is_ok() {
-                    dialled = dials;
+                    (dialled, connected_to) = (dials, Some(address));
                     continue;
                 }
             }
@@ -389,5 +386,6 @@ fn introduce(shared: &Shared, node: NodeId, mut stream: TcpStream) -> io::Result
     let (proof, session) = accepted.map_err(refused)?;
     stream.write_all(&proof)?;
     shared.compare(node, welcome.answer.configuration.get()).map_err(refused)?;
-    shared.hand_over(stream, |stream| News::Dialled { node, stream, session })
+    shared.provide_buffers(node)?;
+    shared.hand_over(stream, |stream| News::Dialled { node, address, stream, session })
 }

@@ -23,7 +23,7 @@ mod seal;
 #[cfg(test)]
 mod tests;
 
-pub use keeper::PeerFault;
+pub use keeper::{AddressBook, PeerFault};
 pub use refusal::{PeerCounts, Refusal, Stranger};
 pub use seal::{ClusterKey, KeyFault};
 
@@ -75,11 +75,18 @@ pub struct PeerOptions {
 /// One other node.
 struct Peer {
     id: NodeId,
-    address: SocketAddr,
+    /// Where it was last dialled.
+    address: Option<SocketAddr>,
     out: Outgoing,
     into: Incoming,
     /// It was said to be up.
     is_up: bool,
+}
+
+impl Peer {
+    fn new(id: NodeId) -> Self {
+        Self { id, address: None, out: Outgoing::new(), into: Incoming::new(), is_up: false }
+    }
 }
 
 /// The hot half.
@@ -128,15 +135,10 @@ impl PeerNet {
             assert!(id.0 != 0 && *id != options.id && slot.is_none(), "ids are checked");
             *slot = Some(place as u8);
         }
-        let peer = |(id, address): &(NodeId, SocketAddr)| Peer {
-            id: *id,
-            address: *address,
-            out: Outgoing::new(),
-            into: Incoming::new(),
-            is_up: false,
-        };
+        let mut peers = Vec::with_capacity(NODES_MAX);
+        peers.extend(options.others.iter().map(|(id, _)| Peer::new(*id)));
         Ok(Self {
-            peers: options.others.iter().map(peer).collect(),
+            peers,
             places,
             udp,
             has_datagrams: false,
@@ -168,6 +170,12 @@ impl PeerNet {
         self.poll.as_raw_fd()
     }
 
+    /// To change which nodes are dialled, and where.
+    #[must_use]
+    pub fn address_book(&self) -> AddressBook {
+        self.keeper.address_book()
+    }
+
     fn place(&self, id: NodeId) -> Option<usize> {
         self.places.get(usize::from(id.0)).copied().flatten().map(usize::from)
     }
@@ -182,10 +190,19 @@ impl PeerNet {
     fn take_news(&mut self) -> Option<PeerEvent> {
         while let Some(news) = self.keeper.news() {
             match news {
-                News::Dialled { node, stream, session } => {
+                News::Added(peer) => {
+                    self.places[usize::from(peer.id.0)] = Some(self.peers.len() as u8);
+                    self.peers.push(peer);
+                }
+                News::Moved(node) => {
+                    let place = self.place(node).expect("it was connected");
+                    self.peers[place].out.is_over = true;
+                }
+                News::Dialled { node, address, stream, session } => {
                     let place = self.place(node).expect("the keeper dials members");
                     self.watch(stream.as_raw_fd(), Token(place * 2));
                     self.peers[place].out.connect(stream, session);
+                    self.peers[place].address = Some(address);
                     self.peers[place].is_up = true;
                     return Some(PeerEvent::Up(node));
                 }
@@ -308,7 +325,8 @@ impl Peers for PeerNet {
                 let sealed = peer.out.seal_datagram(own, head, body, &mut datagram);
                 // What the network does not take now is lost, as anything on this lane may be.
                 sealed
-                    .is_some_and(|bytes| self.udp.send_to(&datagram[..bytes], peer.address).is_ok())
+                    .zip(peer.address)
+                    .is_some_and(|(bytes, to)| self.udp.send_to(&datagram[..bytes], to).is_ok())
             }
         }
     }

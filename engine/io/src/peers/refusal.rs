@@ -26,7 +26,7 @@ pub enum Stranger {
     Cluster,
     /// It expects this other node at our address.
     Address(NodeId),
-    /// It has this id, which is not one of this node's peers.
+    /// It has this id, which is this node's own or out of range.
     Id(NodeId),
     /// It does not know the key.
     Key,
@@ -72,8 +72,8 @@ impl fmt::Display for Refusal {
             ),
             Stranger::Id(node) => write!(
                 f,
-                "it calls itself node {node}, which is not a peer of this node. Check its \
-                 cluster.node, or add it to the cluster"
+                "it calls itself node {node}, which is this node's id or no valid one. Check its \
+                 cluster.node"
             ),
             Stranger::Key => {
                 write!(f, "it has another key. Copy one cluster.key file to every node")

@@ -134,7 +134,7 @@ fn a_node_that_is_refused_is_named_once_with_the_cause() {
     };
     assert_eq!(named(|other| other.cluster = "another".into()), [Stranger::Cluster]);
     assert_eq!(named(|other| other.key = ClusterKey::new([8; 32])), [Stranger::Key]);
-    assert_eq!(named(|other| other.id = NodeId(9)), [Stranger::Id(NodeId(9))]);
+    assert_eq!(named(|other| other.id = NodeId(40)), [Stranger::Id(NodeId(40))]);
     assert_eq!(named(|other| other.others[0].0 = NodeId(3)), [Stranger::Address(NodeId(3))]);
     let differs = Stranger::Configuration { node: NodeId(2), ours: 5, theirs: 6 };
     assert_eq!(named(|other| other.configuration = 6), [differs]);
@@ -209,4 +209,22 @@ fn a_refusal_answers_the_newest_question_only() {
     assert!(one.keeper.is_newest_probe(NodeId(2), probe));
     one.keeper.probe(NodeId(2));
     assert!(!one.keeper.is_newest_probe(NodeId(2), probe));
+}
+
+#[test]
+fn a_node_is_dialled_while_the_address_book_has_it() {
+    let at = [free_address(), free_address()];
+    let mut into = vec![0; PEER_FRAME_BYTES_MAX];
+    let alone =
+        |id| PeerNet::new(&PeerOptions { others: Vec::new(), ..options(id, at, 7) }).unwrap();
+    let (mut one, mut two) = (alone(1), alone(2));
+    for _ in 0..2 {
+        one.address_book().update(|node| (node == NodeId(2)).then_some(at[1])).unwrap();
+        until(&mut [&mut one, &mut two], &mut into, |event| *event == PeerEvent::Up(NodeId(2)));
+        assert!(one.send(NodeId(2), Lane::Stream, b"x", b""));
+        until(&mut [&mut two, &mut one], &mut into, is_frame);
+        one.address_book().update(|_| None).unwrap();
+        until(&mut [&mut one, &mut two], &mut into, |event| *event == PeerEvent::Down(NodeId(2)));
+        assert!(!one.send(NodeId(2), Lane::Stream, b"x", b""));
+    }
 }

@@ -6,6 +6,7 @@
 //! Not here: what a cluster does (replication); a single node (boot.rs).
 
 mod orphans;
+pub(crate) mod roster;
 mod votes;
 
 use crate::boot::{Failure, MakeBook, Node, NodePorts};
@@ -24,7 +25,7 @@ use gavel_link::Watermark;
 use gavel_pipeline::{Given, Life, MemberRim, Supplier, Vouched, assemble_member};
 use gavel_raft::Incarnation;
 use gavel_replication::state::member_state;
-use gavel_replication::{Replicator, ReplicatorFault};
+use gavel_replication::{Replicator, ReplicatorFault, Roster};
 use orphans::OrphanFiles;
 use std::os::fd::RawFd;
 use std::os::unix::process::CommandExt;
@@ -68,6 +69,8 @@ pub(crate) fn assemble(
 ) -> Result<(Node, Member), Failure> {
     let key = ClusterKey::read(&cluster.key).map_err(|error| Failure::new(exit::USAGE, error))?;
     let (votes, vote) = votes::open(data).map_err(|fault| Failure::new(exit::DIRECTORY, fault))?;
+    let roster = roster::open(data, cluster, vote.seq > 0)
+        .map_err(|why| Failure::new(exit::DIRECTORY, why))?;
     let archive = orphans::open(data).map_err(|error| Failure::new(exit::DIRECTORY, error))?;
     let codec = Zstd::new().map_err(|error| Failure::new(exit::USAGE, error))?;
     let files = DataFiles::new(data, 0);
@@ -80,13 +83,15 @@ pub(crate) fn assemble(
         Failure::new(exit::RECOVERY, what)
     })?;
     let configuration = Given::of(plan).instruments();
-    let peers = PeerNet::new(&peer_options(cluster, key, configuration))
+    let peers = PeerNet::new(&peer_options(cluster, &roster, key, configuration))
         .map_err(|fault| Failure::new(exit::ADDRESS, fault))?;
     // A restored directory founds its cluster above the terms of the one that it comes from.
     let former = read_vouched(data, crate::alone::VOTE);
     if let Some(former) = former.map_err(|what| Failure::new(exit::DIRECTORY, what))? {
         member.found.term = member.found.term.max(former.term);
     }
+    roster::start(data, roster, member.roster, peers.address_book())
+        .map_err(|error| Failure::new(exit::USAGE, error))?;
     let named = member.found.belong(&vote.body);
     let body = member.found.vote(&vote.body);
     let life = Life {
@@ -96,6 +101,7 @@ pub(crate) fn assemble(
         // More than four billion starts of one directory do not come.
         incarnation: Incarnation(u32::try_from(incarnation).unwrap_or(u32::MAX)),
         seed: seed(incarnation),
+        roster: &roster,
     };
     let votes = votes.with_marks(node.handles.durable.clone(), member.marks.clone());
     let start = member.found.start(&life);
@@ -125,13 +131,18 @@ fn hold_memory() -> Option<MemoryHolder> {
     held.ok()
 }
 
-fn peer_options(cluster: &ClusterSettings, key: ClusterKey, configuration: u64) -> PeerOptions {
+fn peer_options(
+    cluster: &ClusterSettings,
+    roster: &Roster,
+    key: ClusterKey,
+    configuration: u64,
+) -> PeerOptions {
     let own = cluster.own();
-    let others = cluster.peers.iter().filter(|peer| peer.id != own.id);
+    let others = roster.entries().filter(|peer| peer.node != own.id && peer.stays());
     PeerOptions {
         id: own.id,
         listen: own.address,
-        others: others.map(|peer| (peer.id, peer.address)).collect(),
+        others: others.map(|peer| (peer.node, peer.address)).collect(),
         cluster: cluster.name.clone(),
         key,
         configuration,

@@ -32,7 +32,7 @@ use gavel_journal::LogPoint;
 use gavel_link::{LogPosition, Watermark};
 use gavel_raft::{ConfigAt, DiskId, HardState, Incarnation, LogId, TermRun};
 use gavel_replication::state::{member_bytes, member_state, membership};
-use gavel_replication::{ControlEnds, ReplicatorLinks, ReplicatorStart};
+use gavel_replication::{ControlEnds, ReplicatorLinks, ReplicatorStart, Roster, RosterEnds};
 use gavel_types::{Command, Index, LogRecord, Stamp, Term};
 
 /// What only a member has at its rim.
@@ -65,6 +65,8 @@ pub struct Member<R, F, C> {
     pub must_restart: Watermark,
     /// To ask the replicator how it is, and to tell it to hand over.
     pub control: ControlEnds,
+    /// For the host that stores the roster and dials its nodes.
+    pub roster: RosterEnds,
 }
 
 /// What was found of the log.
@@ -114,6 +116,8 @@ pub struct Life<'a> {
     pub incarnation: Incarnation,
     /// Draws the timeouts of elections.
     pub seed: u64,
+    /// The stored roster, or that of the configuration file.
+    pub roster: &'a Roster,
 }
 
 impl MemberFound {
@@ -176,7 +180,7 @@ impl MemberFound {
     /// What a replicator begins with.
     #[must_use]
     pub fn start<'a>(&'a self, life: &Life<'a>) -> ReplicatorStart<'a> {
-        let Life { vote, vote_seq, disk, incarnation, seed } = *life;
+        let Life { vote, vote_seq, disk, incarnation, seed, roster } = *life;
         ReplicatorStart {
             vote,
             vote_seq,
@@ -195,6 +199,7 @@ impl MemberFound {
             rule: self.rule,
             opening: self.opening,
             seed,
+            roster,
         }
     }
 }
@@ -256,7 +261,7 @@ where
     let MemberLog { recovered, commit, applied, tail, .. } = log;
     let MemberWires { sequencer, truncations, marks, must_restart, replicator, supply, .. } =
         member;
-    let MemberWires { snapshots, control, .. } = member;
+    let MemberWires { snapshots, control, roster, .. } = member;
     let snapshot_rim = SnapshotRim {
         ports: (rim.files, rim.codec),
         links: snapshots,
@@ -295,9 +300,8 @@ where
         (marks_read, floor),
         snapshot_rim,
     );
-    let member =
-        Member { links: replicator, found, supplier, marks: marks.1, must_restart, control };
-    Ok((assembly, member))
+    let (links, marks) = (replicator, marks.1);
+    Ok((assembly, Member { links, found, supplier, marks, must_restart, control, roster }))
 }
 
 /// The terms of the log behind `base`: as the machine knows them, and as the records say that it

@@ -145,7 +145,7 @@ impl<P: Port> Egress<P> {
             links,
             port,
             start,
-            members: plan.members.clone(),
+            members: standing::addresses(&plan.members),
             live_from: if is_alone { Index(0) } else { standing::NOTHING },
             lag_max_bytes: plan.retransmit.lag_max_bytes as u64,
             windows: Windows::new(&retransmit, sessions, MAX_SERVER_FRAME_BYTES),

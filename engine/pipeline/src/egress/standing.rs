@@ -24,7 +24,8 @@
 
 use super::link::LinkState;
 use super::{DRAIN_NS, Egress, Left};
-use gavel_contract::{Deadline, Egress as Port};
+use alloc::vec::Vec;
+use gavel_contract::{Deadline, Egress as Port, MemberAddress};
 use gavel_link::{Lease, Reader, Watermark};
 use gavel_replication::Standing;
 use gavel_types::{ConnId, Index, Nanos, NodeId, SessionUuid, Term, TerminationCode};
@@ -55,6 +56,13 @@ pub struct SpeakerLinks {
     pub held: Watermark,
 }
 
+/// The configured members' addresses, with room for any that join later.
+pub(super) fn addresses(configured: &[MemberAddress]) -> Vec<MemberAddress> {
+    let mut members = Vec::with_capacity(gavel_raft::limits::NODES_MAX);
+    members.extend_from_slice(configured);
+    members
+}
+
 impl<P: Port> Egress<P> {
     /// Hears who leads. To be called between a look at `release` and the reports that it covers.
     #[inline]
@@ -63,6 +71,10 @@ impl<P: Port> Egress<P> {
         while let Some(standing) = speaker.standing.pop() {
             self.start.sender_term = standing.term;
             self.live_from = standing.leads_from.unwrap_or(NOTHING);
+            if let Some((node, orders)) = standing.leader.zip(standing.leader_orders) {
+                self.members.retain(|member| member.node != node);
+                self.members.push(MemberAddress { node, orders });
+            }
         }
     }
 

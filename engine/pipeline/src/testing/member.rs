@@ -201,7 +201,7 @@ impl MemberRig {
 
     fn hear(&mut self, term: u64, leader: Option<NodeId>, leads_from: Option<Index>) {
         self.term = Term(term);
-        let standing = Standing { term: Term(term), leader, leads_from };
+        let standing = Standing { term: Term(term), leader, leader_orders: None, leads_from };
         self.member.links.to_egress.push(standing);
         self.member.links.to_gateway.push(standing);
     }

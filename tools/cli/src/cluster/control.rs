@@ -125,6 +125,10 @@ pub(super) fn status(args: &StatusArgs) -> Result<Outcome> {
             );
         }
     }
+    if let Some(status) = found.iter().flatten().max_by_key(|status| (status.term, status.serves)) {
+        println!("Members:");
+        status.members.iter().for_each(|member| println!("      {member}"));
+    }
     if let Some(status) = found.iter().flatten().max_by_key(|status| status.ack_since)
         && status.ack_since > 0
     {

@@ -5,6 +5,7 @@
 
 mod alone;
 pub(crate) mod control;
+mod members;
 mod private;
 mod rule;
 
@@ -30,6 +31,9 @@ pub enum ClusterVerb {
     Transfer(control::TransferArgs),
     /// Let orders count as acknowledged by another rule, from a place in the log on.
     Rule(rule::RuleArgs),
+    /// Change the members.
+    #[command(flatten)]
+    Members(members::MemberVerb),
     /// Let a member go on without the others, which are lost for good.
     Alone(alone::AloneArgs),
     /// Make the key that all nodes of a cluster know.
@@ -46,6 +50,7 @@ impl ClusterVerb {
             Self::Status(args) => args.json,
             Self::Transfer(args) => args.json,
             Self::Rule(args) => args.json,
+            Self::Members(verb) => verb.is_json(),
             Self::Alone(args) => args.json,
             Self::Up(_) | Self::Key { .. } => false,
         }
@@ -86,6 +91,7 @@ pub fn run(verb: &ClusterVerb) -> Result<Outcome> {
         ClusterVerb::Status(args) => control::status(args),
         ClusterVerb::Transfer(args) => control::transfer(args),
         ClusterVerb::Rule(args) => rule::run(args),
+        ClusterVerb::Members(verb) => members::run(verb),
         ClusterVerb::Alone(args) => alone::run(args),
         ClusterVerb::Key { file } => {
             private::make_key(file)?;

@@ -9,6 +9,7 @@ mod fail_over;
 mod history;
 mod join;
 mod journal;
+mod members;
 mod replay;
 mod rule;
 mod saved;

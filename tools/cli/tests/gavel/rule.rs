@@ -4,7 +4,7 @@
 use crate::{gavel, gavel_json, place};
 use gavel_cli::cluster::{ClusterSetup, PrivateCluster};
 use gavel_cli::private_node::{PrivateNode, Setup};
-use gavel_client::{Client, ClientConfig, Event, Limit};
+use gavel_client::{Client, ClientConfig, Event, Follow, Limit};
 use gavel_io::storage::SegmentReader;
 use gavel_journal::recovery::{LogPoint, scan};
 use gavel_node::control::{Answer, Request, Status, ask};
@@ -20,13 +20,13 @@ use std::time::{Duration, Instant};
 const SEGMENT_BYTES: u64 = 4 << 20;
 
 /// Longest wait for a node to do what it should.
-const WITHIN: Duration = Duration::from_secs(60);
+pub(crate) const WITHIN: Duration = Duration::from_secs(60);
 
-fn binary() -> PathBuf {
+pub(crate) fn binary() -> PathBuf {
     PathBuf::from(env!("CARGO_BIN_EXE_gavel"))
 }
 
-fn cluster(dir: &Path, ack: &str) -> PrivateCluster {
+pub(crate) fn cluster(dir: &Path, ack: &str) -> PrivateCluster {
     let setup = ClusterSetup {
         nodes: 3,
         ack: ack.to_owned(),
@@ -36,14 +36,15 @@ fn cluster(dir: &Path, ack: &str) -> PrivateCluster {
     PrivateCluster::start_as(&binary(), &setup).unwrap()
 }
 
-fn connect(addrs: Vec<SocketAddr>, session: u8) -> Client {
+pub(crate) fn connect(addrs: Vec<SocketAddr>, session: u8) -> Client {
     let config = ClientConfig::new(addrs[0], SessionUuid([session; 16]));
-    let mut client = Client::connect(ClientConfig { addrs, ..config }).unwrap();
+    let mut client =
+        Client::connect_following(ClientConfig { addrs, ..config }, Follow::Any).unwrap();
     assert!(client.poll_until(WITHIN, &mut |_| {}, Client::is_established).unwrap());
     client
 }
 
-fn submit(client: &mut Client, id: u64) {
+pub(crate) fn submit(client: &mut Client, id: u64) {
     let order = Limit {
         cl_ord_id: ClOrdId(id),
         symbol: SymbolId(1),
@@ -57,7 +58,7 @@ fn submit(client: &mut Client, id: u64) {
 }
 
 /// Orders that are answered one after the other, and which rules their reports name.
-fn trade(addrs: Vec<SocketAddr>, session: u8, orders: u64) -> Vec<AckRule> {
+pub(crate) fn trade(addrs: Vec<SocketAddr>, session: u8, orders: u64) -> Vec<AckRule> {
     let mut client = connect(addrs, session);
     let mut met = Vec::new();
     for id in 1..=orders {
@@ -74,7 +75,7 @@ fn trade(addrs: Vec<SocketAddr>, session: u8, orders: u64) -> Vec<AckRule> {
     met
 }
 
-fn wait<T>(what: &str, look: &mut dyn FnMut() -> Option<T>) -> T {
+pub(crate) fn wait<T>(what: &str, look: &mut dyn FnMut() -> Option<T>) -> T {
     let began = Instant::now();
     loop {
         if let Some(seen) = look() {
@@ -85,7 +86,7 @@ fn wait<T>(what: &str, look: &mut dyn FnMut() -> Option<T>) -> T {
     }
 }
 
-fn status(data: &Path) -> Option<Status> {
+pub(crate) fn status(data: &Path) -> Option<Status> {
     match ask(data, Request::Status) {
         Ok(Answer::Status(status)) => Some(status),
         _ => None,
@@ -93,7 +94,7 @@ fn status(data: &Path) -> Option<Status> {
 }
 
 /// The address of the node that serves.
-fn leader(cluster: &PrivateCluster) -> SocketAddr {
+pub(crate) fn leader(cluster: &PrivateCluster) -> SocketAddr {
     wait("somebody leads", &mut || {
         let serves =
             |addr: &SocketAddr| status(cluster.data(*addr)?).filter(|status| status.serves);

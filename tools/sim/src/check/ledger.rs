@@ -49,6 +49,8 @@ pub struct SessionLedger {
 #[derive(Debug, Default)]
 pub struct Ledger {
     sessions: Vec<SessionLedger>,
+    /// Reports may be rolled back, if the client is told.
+    pub may_roll_back: bool,
 }
 
 impl Ledger {
@@ -152,6 +154,11 @@ impl SessionLedger {
     pub fn skip(&mut self, until: u64) {
         self.walked = self.walked.max(until as usize - 1);
         self.once.on_loss();
+    }
+
+    /// The client was told that its reports after this number were rolled back.
+    pub fn roll_back(&mut self, surviving: u64) {
+        self.unconfirmed.retain(|number| *number <= surviving);
     }
 
     /// Reports that were received without a gap.

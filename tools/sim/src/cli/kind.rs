@@ -1,4 +1,4 @@
-//! Both kinds of worlds, seen as one: what is run, and what came of it.
+//! All kinds of worlds, seen as one: what is run, and what came of it.
 //!
 //! Inputs -> outputs: names -> kinds of worlds and planted bugs; a [`Trial`] -> [`Ran`].
 //! Invariants: a name names one kind of world, and one bug, of either sort.
@@ -9,7 +9,7 @@ use crate::countdown::FailCall;
 use crate::faults::FaultCounts;
 use crate::forecast::{self, Befell};
 use crate::less::Less;
-use crate::{Mutation, Profile, cluster};
+use crate::{Mutation, Profile, cluster, venue};
 use gavel_types::Nanos;
 use std::collections::BTreeMap;
 
@@ -20,6 +20,8 @@ pub enum Kind {
     Node(&'static Profile),
     /// Nodes of a cluster.
     Cluster(&'static cluster::Profile),
+    /// Production's members and their clients.
+    Venue(&'static venue::Profile),
 }
 
 impl Kind {
@@ -27,7 +29,8 @@ impl Kind {
     #[must_use]
     pub fn all() -> Vec<Self> {
         let nodes = crate::PROFILES.iter().map(Self::Node);
-        nodes.chain(cluster::PROFILES.iter().map(Self::Cluster)).collect()
+        let clusters = cluster::PROFILES.iter().map(Self::Cluster);
+        nodes.chain(clusters).chain(venue::PROFILES.iter().map(Self::Venue)).collect()
     }
 
     /// The one of that name.
@@ -42,8 +45,7 @@ impl Kind {
         let mut kinds = Self::all();
         match name {
             "all" => {}
-            "node-all" => kinds.retain(|kind| !kind.is_cluster()),
-            "cluster-all" => kinds.retain(|kind| kind.is_cluster()),
+            "node-all" | "cluster-all" | "venue-all" => kinds.retain(|kind| kind.group() == name),
             _ => return Self::named(name).map(|kind| vec![kind]),
         }
         Some(kinds)
@@ -55,6 +57,7 @@ impl Kind {
         match self {
             Self::Node(profile) => profile.name,
             Self::Cluster(profile) => profile.name,
+            Self::Venue(profile) => profile.name,
         }
     }
 
@@ -64,13 +67,24 @@ impl Kind {
         match self {
             Self::Node(profile) => profile.about,
             Self::Cluster(profile) => profile.about,
+            Self::Venue(profile) => profile.about,
         }
     }
 
     /// True if it is of clusters.
     #[must_use]
     pub fn is_cluster(self) -> bool {
-        matches!(self, Self::Cluster(_))
+        !matches!(self, Self::Node(_))
+    }
+
+    /// The group that it belongs to; a bug can be planted in any world of its group.
+    #[must_use]
+    pub fn group(self) -> &'static str {
+        match self {
+            Self::Node(_) => "node-all",
+            Self::Cluster(_) => "cluster-all",
+            Self::Venue(_) => "venue-all",
+        }
     }
 
     /// True if one of these worlds knows a fault of that name.
@@ -78,6 +92,7 @@ impl Kind {
     pub fn is_fault(kinds: &[Self], name: &str) -> bool {
         kinds.iter().any(|kind| match kind {
             Self::Node(_) => crate::Fault::ALL.iter().any(|fault| fault.name() == name),
+            Self::Venue(_) => venue::fault_names().any(|fault| fault == name),
             Self::Cluster(_) => cluster::Fault::ALL.iter().any(|fault| fault.name() == name),
         })
     }
@@ -90,6 +105,8 @@ pub enum Bug {
     Node(Mutation),
     /// Of a cluster.
     Cluster(cluster::Mutation),
+    /// Of the replicator.
+    Venue(&'static venue::Bug),
 }
 
 impl Bug {
@@ -97,7 +114,8 @@ impl Bug {
     #[must_use]
     pub fn all() -> Vec<Self> {
         let nodes = Mutation::ALL.into_iter().map(Self::Node);
-        nodes.chain(cluster::Mutation::all().into_iter().map(Self::Cluster)).collect()
+        let clusters = cluster::Mutation::all().into_iter().map(Self::Cluster);
+        nodes.chain(clusters).chain(venue::BUGS.iter().map(Self::Venue)).collect()
     }
 
     /// The one of that name.
@@ -112,6 +130,7 @@ impl Bug {
         match self {
             Self::Node(mutation) => mutation.name().to_owned(),
             Self::Cluster(mutation) => mutation.name(),
+            Self::Venue(bug) => bug.name.to_owned(),
         }
     }
 
@@ -124,6 +143,7 @@ impl Bug {
         let name = match self {
             Self::Node(mutation) => mutation.profile(),
             Self::Cluster(mutation) => mutation.profile(),
+            Self::Venue(bug) => bug.profile,
         };
         Kind::named(name).expect("a mutation's profile is there")
     }
@@ -235,7 +255,7 @@ impl Trial {
             (Kind::Node(profile), None | Some(Bug::Node(_))) => {
                 let mutation = self.bug.and_then(|bug| match bug {
                     Bug::Node(mutation) => Some(mutation),
-                    Bug::Cluster(_) => None,
+                    _ => None,
                 });
                 let fails = self.fails;
                 crate::run(crate::Case { seed, profile, mutation, fails, less }).into()
@@ -243,10 +263,12 @@ impl Trial {
             (Kind::Cluster(profile), None | Some(Bug::Cluster(_))) => {
                 let mutation = self.bug.and_then(|bug| match bug {
                     Bug::Cluster(mutation) => Some(mutation),
-                    Bug::Node(_) => None,
+                    _ => None,
                 });
                 cluster::run(cluster::Case { seed, profile, mutation, less }).into()
             }
+            (Kind::Venue(profile), None) => venue::run(self, profile, None),
+            (Kind::Venue(profile), Some(Bug::Venue(bug))) => venue::run(self, profile, Some(bug)),
             _ => panic!("a bug is planted in a world of its kind"),
         }
     }
@@ -271,6 +293,9 @@ impl Trial {
     /// the time, the numbered faults and the last events are known.
     #[must_use]
     pub fn running() -> Option<(Self, Ran)> {
+        if let Some((trial, at, timeline)) = venue::running() {
+            return Some((trial, Ran::so_far(at, timeline)));
+        }
         if let Some((case, at, timeline)) = cluster::running() {
             let cluster::Case { seed, profile, mutation, less } = case;
             let (kind, bug) = (Kind::Cluster(profile), mutation.map(Bug::Cluster));
@@ -298,9 +323,10 @@ mod tests {
         }
         for bug in Bug::all() {
             assert_eq!(Bug::named(&bug.name()), Some(bug));
-            assert_eq!(bug.kind().is_cluster(), matches!(bug, Bug::Cluster(_)));
+            assert_eq!(bug.kind().is_cluster(), !matches!(bug, Bug::Node(_)));
         }
-        let (all, nodes) = (Kind::chosen("all").unwrap(), Kind::chosen("node-all").unwrap());
-        assert_eq!(all.len(), nodes.len() + Kind::chosen("cluster-all").unwrap().len());
+        let sizes =
+            ["node-all", "cluster-all", "venue-all"].map(|name| Kind::chosen(name).unwrap().len());
+        assert_eq!(Kind::all().len(), sizes.iter().sum::<usize>());
     }
 }

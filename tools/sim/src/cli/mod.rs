@@ -46,7 +46,7 @@ struct Cli {
     #[arg(long, value_name = "K", default_value = "1", value_parser = first_seed)]
     from: u64,
     /// The kind of world; `--list` says which there are. Without it: storm, or the one in which the
-    /// planted bug shows. `all`, `node-all` and `cluster-all` are groups of them.
+    /// planted bug shows. `all`, `node-all`, `cluster-all` and `venue-all` are groups of them.
     #[arg(long, value_name = "NAME")]
     profile: Option<String>,
     /// Plant a bug, and stop at the first violation. `all` plants one after the other, prints how
@@ -177,7 +177,7 @@ fn chosen(cli: &Cli, bug: Option<Bug>) -> Result<Vec<Kind>, String> {
     let name = cli.profile.as_deref().unwrap_or(usual);
     let kinds = Kind::chosen(name).ok_or(format!("no profile is named {name}: try --list"))?;
     if let Some(bug) = bug
-        && kinds.iter().any(|kind| kind.is_cluster() != bug.kind().is_cluster())
+        && kinds.iter().any(|kind| kind.group() != bug.kind().group())
     {
         let (name, kind) = (bug.name(), bug.kind().name());
         return Err(format!("{name} is no bug of all such worlds: it shows in {kind}"));

@@ -29,8 +29,7 @@ type Row = (Bug, Option<(u64, Kind, Attempt)>);
 pub(super) fn table(cli: &Cli) -> Result<bool, String> {
     let name = cli.profile.as_deref().unwrap_or("all");
     let kinds = Kind::chosen(name).ok_or(format!("no profile is named {name}: try --list"))?;
-    let is_chosen =
-        |bug: &Bug| kinds.iter().any(|kind| kind.is_cluster() == bug.kind().is_cluster());
+    let is_chosen = |bug: &Bug| kinds.iter().any(|kind| kind.group() == bug.kind().group());
     let bugs: Vec<Bug> = Bug::all().into_iter().filter(is_chosen).collect();
     let began = Instant::now();
     let rows = rows(cli, &bugs);
@@ -67,7 +66,7 @@ fn rows(cli: &Cli, bugs: &[Bug]) -> Vec<Row> {
 }
 
 fn hunt(cli: &Cli, bug: Bug) -> Option<(u64, Kind, Attempt)> {
-    let is_its = |kind: &Kind| kind.is_cluster() == bug.kind().is_cluster();
+    let is_its = |kind: &Kind| kind.group() == bug.kind().group();
     let kinds = match cli.mixed {
         true => Kind::all().into_iter().filter(is_its).collect(),
         false => vec![bug.kind()],

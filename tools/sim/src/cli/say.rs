@@ -17,11 +17,12 @@ pub(super) fn list() {
             println!("  {:<19} {}", kind.name(), kind.about());
         }
     }
-    println!("groups of profiles\n  all, node-all, cluster-all");
+    println!("groups of profiles\n  all, node-all, cluster-all, venue-all");
     let nodes: Vec<&str> = crate::Fault::ALL.iter().map(|fault| fault.name()).collect();
     let clusters: Vec<&str> = crate::cluster::Fault::ALL.iter().map(|fault| fault.name()).collect();
     println!("faults of one node\n  {}", nodes.join(", "));
     println!("faults of clusters\n  {}", clusters.join(", "));
+    println!("faults of venues\n  {}", crate::venue::fault_names().collect::<Vec<_>>().join(", "));
     println!("mutations, and the kind of world in which each shows; `all` plants each of them");
     for bug in Bug::all() {
         println!("  {:<30} {}", bug.name(), bug.kind().name());

@@ -1,412 +1,287 @@
-//! One member of a venue: its disk, and the process that `assemble_member()` made on it.
+//! One host of a venue: its disk, and the process that `assemble_member()` makes on it.
 //!
-//! Inputs -> outputs: what a crash left -> agents to be given turns; its log, to be judged.
-//! Invariants: as in production, recovery is the only way to a state; whatever the process has to
-//! start anew for is done by a new process.
-//! Not here: who has a turn (mod.rs), what its agents do.
+//! Inputs -> outputs: what a crash left -> agents to be given turns.
+//! Invariants: as in production, recovery is the only way to a state.
+//! Not here: who has a turn (world.rs), what must hold (check.rs).
 
+use super::ports::{Archive, LeasedEgress, Mortal, StartClock, VoteFile, Votes, term};
+use super::world::Setting;
+use crate::countdown::Countdown;
+use crate::crash::CrashPoint;
 use crate::machine::SimBook;
 use crate::net::Net;
+use crate::ports::{Rim, SimFiles, SimIngress};
+use crate::random::Random;
 use gavel_book::Book;
-use gavel_contract::{
-    Agent, Clock, ClusterPlan, CopyRuleAt, Deadline, Egress, Ingress, IngressEvent, Now, Plan,
-    Received, Sent, StoreFault, TailArchive, VoteStore,
-};
-use gavel_journal::LogPoint;
-use gavel_journal::format::DurableMark;
-use gavel_journal::memory::{MemoryDisk, MemoryFiles, MemoryReader, MemoryStore};
-use gavel_journal::recovery::Step;
-use gavel_journal::tail::Tail;
+use gavel_contract::{Agent, ClusterPlan, MemberPlan, Now};
+use gavel_journal::memory::{MemoryDisk, MemoryReader, MemoryStore};
 use gavel_link::{Lease, Watermark};
 use gavel_pipeline::snapshot::Plain;
-use gavel_pipeline::{
-    Assembly, Life, Member as Beside, MemberRim, Ports, Supplier, Vouched, assemble_member,
-};
-use gavel_raft::{DiskId, Incarnation, Role};
-use gavel_replication::memory::{Net as Wires, Random as WireRandom, Wire};
+use gavel_pipeline::{Assembly, Life, MemberRim, Ports, Supplier, Vouched, assemble_member};
+use gavel_raft::{DiskId, Incarnation, LogId, NodeSet, Raft};
+use gavel_replication::memory::{Wire, roster_entry};
 use gavel_replication::state::member_state;
-use gavel_replication::{ControlEnds, ControlRequest, CopyRule, Mutation, Replicator};
-use gavel_types::{ConnId, Index, LogRecord, Nanos};
+use gavel_replication::{ControlEnds, ControlRequest, Replicator, Roster, RosterEnds};
+use gavel_types::{Index, LogRecord, Nanos, NodeId};
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-/// Agents of a member.
-pub(super) const AGENTS: usize = 8;
+/// Agents of a member, and the thread that stores the roster.
+pub(super) const AGENTS: usize = 9;
+/// The replicator's number among them.
+pub(super) const REPLICATOR: usize = 3;
 
 type MakeBook = Box<dyn FnMut() -> SimBook>;
-type Node = Assembly<SimBook, MemoryStore, Door, Door, MemoryReader, MemoryFiles, Plain, MakeBook>;
-
-/// Time stands still while a process starts.
-struct StartClock(Now);
-
-impl Clock for StartClock {
-    fn now(&self) -> Now {
-        self.0
-    }
-}
-
-/// What is kept beside the log.
-#[derive(Debug, Default)]
-struct Kept {
-    vote: (u64, DurableMark, Vec<u8>),
-    writing: Option<(u64, DurableMark, Vec<u8>)>,
-}
-
-#[derive(Debug)]
-struct Votes {
-    file: Rc<RefCell<Kept>>,
-    durable: Watermark,
-    marks: Watermark,
-    kept_term: Rc<Cell<u64>>,
-    random: WireRandom,
-}
-
-/// The term that a vote begins with.
-fn term(vote: &[u8]) -> u64 {
-    vote.first_chunk().map_or(0, |term| u64::from_le_bytes(*term))
-}
-
-impl VoteStore for Votes {
-    fn submit(&mut self, seq: u64, body: &[u8]) {
-        let block_seq = self.marks.read().index.0;
-        let mark = DurableMark { position: self.durable.read(), block_seq };
-        self.file.borrow_mut().writing = Some((seq, mark, body.to_vec()));
-    }
-
-    fn poll(&mut self) -> Result<Option<u64>, StoreFault> {
-        let mut file = self.file.borrow_mut();
-        if file.writing.is_none() || !self.random.one_in(4) {
-            return Ok(None);
-        }
-        file.vote = file.writing.take().unwrap_or_default();
-        self.kept_term.set(term(&file.vote.2));
-        Ok(Some(file.vote.0))
-    }
-}
-
-#[derive(Debug)]
-struct Archive {
-    kept: Rc<RefCell<Vec<LogRecord>>>,
-    writing: Vec<LogRecord>,
-    random: WireRandom,
-}
-
-impl TailArchive for Archive {
-    fn submit(&mut self, records: &[LogRecord]) {
-        assert!(self.writing.is_empty() && !records.is_empty(), "one archive at a time");
-        self.writing = records.to_vec();
-    }
-
-    fn poll(&mut self) -> Result<bool, StoreFault> {
-        let is_done = self.random.one_in(5);
-        if is_done {
-            self.kept.borrow_mut().append(&mut self.writing);
-        }
-        Ok(is_done)
-    }
-}
-
-/// The clients' side of a member.
-struct Door {
-    net: Net,
-    mono: Rc<Cell<u64>>,
-}
-
-impl Ingress for Door {
-    fn poll(&mut self, _now: Now) -> Option<IngressEvent> {
-        self.net.poll()
-    }
-
-    fn recv(&mut self, conn: ConnId, into: &mut [u8]) -> Received {
-        self.net.recv(conn, into)
-    }
-
-    fn release(&mut self, conn: ConnId) {
-        self.net.release(conn);
-    }
-}
-
-impl Egress for Door {
-    fn send(&mut self, conn: ConnId, bytes: &[u8], not_after: Deadline) -> Sent {
-        match not_after {
-            Deadline::At(at) if at.0 < self.mono.get() => Sent::TooLate,
-            _ => self.net.send(conn, bytes),
-        }
-    }
-
-    fn finish(&mut self, conn: ConnId) {
-        self.net.finish(conn);
-    }
-}
+type Store = Mortal<MemoryStore>;
+type Node =
+    Assembly<SimBook, Store, SimIngress, LeasedEgress, MemoryReader, SimFiles, Plain, MakeBook>;
+type Parts = gavel_pipeline::Member<MemoryReader, SimFiles, Plain>;
 
 /// A running process.
-struct Process {
-    node: Node,
-    replicator: Replicator<Wire, Votes, Archive>,
-    supplier: Supplier<MemoryReader, MemoryFiles, Plain>,
-    control: ControlEnds,
+pub(super) struct Process {
+    pub(super) node: Node,
+    pub(super) replicator: Replicator<Mortal<Wire>, Votes, Archive>,
+    supplier: Supplier<MemoryReader, SimFiles, Plain>,
+    pub(super) control: ControlEnds,
+    roster: RosterEnds,
     must_restart: Watermark,
-    marks: Watermark,
+    pub(super) lease: Lease,
+    pub(super) crash: CrashPoint,
+    /// By agent: it gets no turn until then (ns).
+    pub(super) asleep_until: [u64; AGENTS],
 }
 
-/// A member.
+/// A host.
 pub(super) struct Member {
-    pub(super) id: usize,
+    pub(super) id: NodeId,
     pub(super) net: Net,
-    disk: MemoryDisk,
-    kept: Rc<RefCell<Kept>>,
+    pub(super) disk: MemoryDisk,
+    pub(super) disk_id: DiskId,
+    pub(super) votes: Rc<RefCell<VoteFile>>,
+    /// The nodes that its configuration file lists.
+    peers: NodeSet,
+    /// The roster on its disk.
+    pub(super) roster: Roster,
     pub(super) archived: Rc<RefCell<Vec<LogRecord>>>,
-    process: Option<Process>,
-    lives: u64,
-    mono: Rc<Cell<u64>>,
-    random: WireRandom,
-    /// It does nothing until then.
-    pub(super) stands_until: Nanos,
-    /// It is started again then.
-    pub(super) start_at: Nanos,
-}
-
-/// What all members of a venue are made with.
-pub(super) struct Venue {
-    pub(super) plan: Plan,
-    pub(super) clusters: Vec<ClusterPlan>,
-    pub(super) wires: Rc<Wires>,
-    pub(super) mutation: Option<Mutation>,
+    pub(super) process: Option<Process>,
+    /// The newest record that was ever durable here.
+    pub(super) durable: LogId,
+    /// Stored bytes were corrupted: recovery may refuse them.
+    pub(super) is_damaged: bool,
+    pub(super) skew_ns: i64,
+    /// It does nothing until then (ns).
+    pub(super) paused_until: u64,
+    /// When its next process starts (ns); never if None.
+    pub(super) starts_at: Option<u64>,
+    pub(super) lives: u64,
+    mono: Rc<Cell<Nanos>>,
+    random: Random,
 }
 
 impl Member {
-    pub(super) fn new(id: usize, net: Net, venue: &Venue, seed: u64) -> Self {
+    /// A host that is switched off.
+    pub(super) fn new(id: NodeId, net: Net, setting: &Setting, random: Random) -> Self {
         Self {
             id,
             net,
-            disk: MemoryDisk::new(venue.plan.journal.segment_bytes),
-            kept: Rc::default(),
+            disk: MemoryDisk::new(setting.plan.journal.segment_bytes),
+            disk_id: DiskId(id.0.into()),
+            votes: Rc::default(),
+            peers: NodeSet::EMPTY,
+            roster: Roster::default(),
             archived: Rc::default(),
             process: None,
+            durable: LogId::default(),
+            is_damaged: false,
+            skew_ns: 0,
+            paused_until: 0,
+            starts_at: None,
             lives: 0,
             mono: Rc::default(),
-            random: WireRandom(seed),
-            stands_until: Nanos(0),
-            start_at: Nanos(0),
+            random,
         }
     }
 
-    pub(super) fn lives(&self) -> bool {
-        self.process.is_some()
+    /// Gives it an empty disk and a configuration file that lists these peers.
+    pub(super) fn install(&mut self, setting: &Setting, peers: NodeSet) {
+        assert!(self.process.is_none(), "a disk is changed while the host is down");
+        self.disk = MemoryDisk::new(setting.plan.journal.segment_bytes);
+        self.disk_id.0 += 100;
+        self.peers = peers.or(NodeSet::one(self.id));
+        self.roster = self.peers.iter().map(|node| roster_entry(node.0)).collect();
+        (self.votes, self.is_damaged, self.lives) = (Rc::default(), false, 0);
     }
 
-    /// Starts a process on what is there.
+    /// Starts a process on what the disk holds.
     ///
     /// # Errors
-    /// If recovery refuses what a legal crash left.
-    pub(super) fn start(&mut self, venue: &Venue, now: Now) -> Result<(), String> {
+    /// If recovery refuses it.
+    pub(super) fn start(&mut self, setting: &Setting, now: Now) -> Result<(), String> {
         self.lives += 1;
-        self.mono.set(now.mono.0);
-        self.net.listen();
-        let (seq, mark, body) = self.kept.borrow().vote.clone();
-        let vote = match (seq, member_state(&body)) {
-            (0, _) | (_, None) => None,
-            (_, Some((hard, _))) => Some(Vouched { mark, term: hard.term }),
-        };
-        let door = || Door { net: self.net.clone(), mono: Rc::clone(&self.mono) };
-        let journal = &venue.plan.journal;
-        let ports = Ports {
-            store: self.disk.store(journal.blocks_in_flight_max + 1, journal.block_bytes_max),
-            log: self.disk.reader(),
-            files: self.disk.files(),
-            codec: Plain,
-            ingress: door(),
-            egress: door(),
-        };
-        let of_book = venue.plan.book.clone();
-        let make: MakeBook = Box::new(move || SimBook::new(Book::new(&of_book), None));
-        let cluster = &venue.clusters[self.id - 1];
-        let (supply, files) = (self.disk.reader(), self.disk.files());
-        let rim = MemberRim { supply, files, codec: Plain, vote };
-        let mut log = self.disk.reader();
-        let made = assemble_member(
-            (&venue.plan, cluster),
-            make,
-            &mut log,
-            self.lives,
-            &StartClock(now),
-            ports,
-            rim,
-        );
-        let (node, mut member) = made.map_err(|refusal| format!("it refuses: {refusal}"))?;
-        let named = member.found.belong(&body);
-        let body = member.found.vote(&body);
+        let founder = |node| MemberPlan { node, disk: 1, role: Default::default() };
+        let members = self.peers.iter().map(founder).collect();
+        let cluster = ClusterPlan { node: self.id, members, ..setting.cluster.clone() };
+        let crash = CrashPoint::default();
+        let (node, mut parts) = self.assemble(setting, &cluster, now, &crash)?;
+        let vote = self.votes.borrow().stored.clone();
+        let disk = parts.found.belong(&vote.body).unwrap_or(self.disk_id);
+        let body = parts.found.vote(&vote.body);
         let life = Life {
             vote: &body,
-            vote_seq: seq,
-            disk: named.unwrap_or(DiskId(100 + self.id as u32)),
+            vote_seq: vote.seq,
+            disk,
             incarnation: Incarnation(self.lives as u32),
-            seed: self.random.below(u64::MAX),
+            seed: self.random.word(),
+            roster: &self.roster,
         };
         let kept_term = Rc::new(Cell::new(term(&body)));
         let votes = Votes {
-            file: Rc::clone(&self.kept),
+            file: Rc::clone(&self.votes),
             durable: node.handles.durable.clone(),
-            marks: member.marks.clone(),
-            kept_term: Rc::clone(&kept_term),
-            random: WireRandom(self.random.below(u64::MAX)),
+            marks: parts.marks.clone(),
+            stored_term: Rc::clone(&kept_term),
+            random: self.random.split(),
+            crash: crash.clone(),
         };
-        let archive = Archive {
-            kept: Rc::clone(&self.archived),
-            writing: Vec::new(),
-            random: WireRandom(self.random.below(u64::MAX)),
-        };
-        let lease: Lease = member.links.lease.reader();
-        let wires = Rc::clone(&venue.wires);
-        let wire = Wire { id: self.id, net: wires, lease, stale: Rc::default(), kept_term };
-        let start = member.found.start(&life);
-        let mut replicator = Replicator::new(cluster, &start, member.links, wire, votes, archive);
-        if let Some(mutation) = venue.mutation {
+        let stored = Rc::clone(&self.archived);
+        let archive = Archive { stored, writing: Vec::new(), random: self.random.split() };
+        let (id, net, lease) =
+            (self.id.0.into(), Rc::clone(&setting.wires), parts.links.lease.reader());
+        let wire = Wire { id, net, lease: lease.clone(), stale: Rc::default(), kept_term };
+        let (start, wire) = (parts.found.start(&life), Mortal(wire, crash.clone()));
+        let mut replicator = Replicator::new(&cluster, &start, parts.links, wire, votes, archive);
+        if let Some(mutation) = setting.mutation {
             replicator.plant(mutation);
         }
-        let Beside { supplier, control, must_restart, marks, .. } = member;
-        self.process = Some(Process { node, replicator, supplier, control, must_restart, marks });
-        venue.wires.set_life(self.id, true);
+        self.process = Some(Process {
+            node,
+            replicator,
+            supplier: parts.supplier,
+            control: parts.control,
+            roster: parts.roster,
+            must_restart: parts.must_restart,
+            lease,
+            crash,
+            asleep_until: [0; AGENTS],
+        });
+        self.net.listen();
+        setting.wires.set_dialled(id, self.roster.nodes(|entry| entry.stays()));
+        setting.wires.set_life(id, true);
         Ok(())
     }
 
-    /// The process ends; of what was not durable any part may be lost.
-    pub(super) fn crash(&mut self, wires: &Wires) {
+    fn assemble(
+        &self,
+        setting: &Setting,
+        cluster: &ClusterPlan,
+        now: Now,
+        crash: &CrashPoint,
+    ) -> Result<(Node, Parts), String> {
+        let (countdown, checkers) = (Countdown::new(None), setting.checkers.clone());
+        let rim = Rim { crash: crash.clone(), countdown, checkers, mutation: None };
+        let (disk, plan, mono) = (&self.disk, &setting.plan, Rc::clone(&self.mono));
+        let store = disk.store(plan.journal.blocks_in_flight_max + 1, plan.journal.block_bytes_max);
+        let ports = Ports {
+            store: Mortal(store, crash.clone()),
+            log: disk.reader(),
+            files: SimFiles::new(disk, rim.clone()),
+            codec: Plain,
+            ingress: SimIngress::new(&self.net, rim.clone()),
+            egress: LeasedEgress { net: self.net.clone(), mono, crash: crash.clone() },
+        };
+        let book = plan.book.clone();
+        let make: MakeBook = Box::new(move || SimBook::new(Book::new(&book), None));
+        let stored = &self.votes.borrow().stored;
+        let vote = member_state(&stored.body).filter(|_| stored.seq > 0);
+        let vote = vote.map(|(hard, _)| Vouched { mark: stored.mark, term: hard.term });
+        let files = SimFiles::new(disk, rim);
+        let rim = MemberRim { supply: disk.reader(), files, codec: Plain, vote };
+        let (log, clock) = (&mut disk.reader(), &StartClock(now));
+        assemble_member((plan, cluster), make, log, self.lives, clock, ports, rim)
+            .map_err(|refusal| format!("node {} refuses to start: {refusal}", self.id))
+    }
+
+    /// The process ends; any part of what was not durable may be lost.
+    pub(super) fn crash(&mut self, setting: &Setting) {
         if self.process.take().is_none() {
             return;
         }
-        wires.set_life(self.id, false);
+        setting.wires.set_life(self.id.0.into(), false);
         self.net.crash();
-        self.disk = self.disk.crash(self.random.below(u64::MAX));
-        let mut kept = self.kept.borrow_mut();
-        if let Some(write) = kept.writing.take()
-            && self.random.one_in(2)
-        {
-            kept.vote = write;
+        self.disk = self.disk.crash(self.random.word());
+        let mut votes = self.votes.borrow_mut();
+        votes.is_stalled = false;
+        if let Some(vote) = votes.writing.take().filter(|_| self.random.one_in(2)) {
+            votes.stored = vote;
         }
     }
 
     /// Gives an agent its turn. True if it did anything.
-    pub(super) fn turn(&mut self, agent: usize, now: Now) -> bool {
-        self.mono.set(now.mono.0);
+    pub(super) fn turn(&mut self, agent: usize, now: Now, setting: &Setting) -> bool {
+        self.mono.set(now.mono);
         let Some(process) = &mut self.process else { return false };
         let node = &mut process.node;
         let work = match agent {
             0 => node.gateway.duty_cycle(now),
             1 => node.sequencer.duty_cycle(now),
             2 => node.journal.duty_cycle(now),
-            3 => node.executor.duty_cycle(now),
-            4 => node.egress.duty_cycle(now),
-            5 => node.shadow.duty_cycle(now),
-            6 => process.replicator.duty_cycle(now),
-            _ => process.supplier.duty_cycle(now),
+            REPLICATOR => process.replicator.duty_cycle(now),
+            4 => node.executor.duty_cycle(now),
+            5 => node.egress.duty_cycle(now),
+            6 => node.shadow.duty_cycle(now),
+            7 => process.supplier.duty_cycle(now),
+            _ if !process.roster.stored.has_room(1) || self.votes.borrow().is_stalled => 0,
+            _ => process.roster.updates.pop().map_or(0, |update| {
+                setting.wires.set_dialled(self.id.0.into(), update.dialled);
+                self.roster = update.roster;
+                process.roster.stored.push(update.roster.version);
+                1
+            }),
         };
         work > 0
     }
 
-    /// The disk does something.
-    pub(super) fn disk_turn(&mut self, random: &mut gavel_journal::memory::Random) -> bool {
-        self.disk.complete_any(random)
+    /// Sends an operator's request, if the process runs.
+    pub(super) fn ask(&mut self, request: ControlRequest) -> bool {
+        let requests = self.process.as_mut().map(|process| &mut process.control.requests);
+        requests.filter(|ring| ring.has_room(1)).map(|ring| ring.push(request)).is_some()
     }
 
-    /// True if the process has to end: to start anew, or for good.
-    ///
-    /// # Errors
-    /// If it ends for a reason that no legal fault is.
-    pub(super) fn must_end(&self) -> Result<bool, String> {
-        let Some(process) = &self.process else { return Ok(false) };
-        if let Some(fault) = process.replicator.fault() {
-            return Err(format!("node {} stops: {fault:?}", self.id));
-        }
-        Ok(process.must_restart.read().index.0 > 0 || process.node.journal.fault().is_some())
+    pub(super) fn raft(&self) -> Option<&Raft> {
+        self.process.as_ref().map(|process| process.replicator.raft())
     }
 
-    pub(super) fn leads(&self) -> bool {
-        let raft = self.process.as_ref().map(|process| process.replicator.raft());
-        raft.is_some_and(|raft| raft.role() == Role::Leader && raft.speaks_until().is_some())
-    }
-
-    /// Lets another node lead.
-    pub(super) fn transfer(&mut self, to: usize) {
-        if let Some(process) = &mut self.process {
-            process.replicator.transfer(gavel_types::NodeId(to as u8));
-        }
-    }
-
-    /// An operator asks for another rule of acknowledgement.
-    pub(super) fn change_rule(&mut self, rule: CopyRule) {
-        if let Some(process) = &mut self.process {
-            while process.control.answers.pop().is_some() {}
-            if process.control.requests.has_room(1) {
-                process.control.requests.push(ControlRequest::Rule(rule));
-            }
-        }
-    }
-
-    /// The rule of acknowledgement in force, and the record that says so.
-    pub(super) fn rule(&self) -> Option<CopyRuleAt> {
-        self.process.as_ref().map(|process| process.replicator.status().rule)
-    }
-
-    /// How far it has executed, and how far it knows the log to be committed.
-    pub(super) fn progress(&self) -> (Index, Index) {
-        let Some(process) = &self.process else { return (Index(0), Index(0)) };
-        (process.node.handles.applied.read().index, process.replicator.raft().commit())
-    }
-
-    pub(super) fn last(&self) -> Index {
-        let raft = self.process.as_ref().map(|process| process.replicator.raft());
-        raft.map_or(Index(0), |raft| raft.log().last().index)
-    }
-
-    /// Digests of all its state, and of its books.
-    pub(super) fn digests(&self) -> Option<(u64, u64)> {
-        let machine = self.process.as_ref()?.node.executor.machine();
-        Some((machine.node_digest(), machine.book_digest()))
-    }
-
-    /// A session's next report number.
-    pub(super) fn next_report(&self, client: usize) -> u64 {
-        let Some(process) = &self.process else { return 0 };
-        let uuid = crate::check::uuid(client);
-        let sessions = process.node.executor.machine().sessions();
-        sessions.iter().find(|session| session.uuid == uuid).map_or(1, |s| s.next_number.0)
-    }
-
-    /// Its log, as it stands on the disk.
-    ///
-    /// # Errors
-    /// If it cannot be read.
-    pub(super) fn log(&self, segment_bytes: u64) -> Result<Vec<LogRecord>, String> {
-        let Some(process) = &self.process else { return Err("no process".into()) };
-        let blocks = process.marks.read().index.0;
-        let mut tail = Tail::new(self.disk.reader(), segment_bytes, LogPoint::ORIGIN);
-        let mut records: Vec<LogRecord> = Vec::new();
-        loop {
-            let read = tail.step(blocks, &mut |step| match step {
-                Step::Record(record) => records.push(*record),
-                Step::Truncation { last, .. } => records.truncate(last.index.0 as usize),
-                Step::Decided(_) => {}
-            });
-            match read {
-                Ok(Some(_)) => {}
-                Ok(None) => return Ok(records),
-                Err(refusal) => return Err(format!("node {}'s log: {refusal}", self.id)),
-            }
-        }
-    }
-
-    pub(super) fn state(&self) -> String {
-        let Some(process) = &self.process else { return format!("node {} is dead", self.id) };
-        let raft = process.replicator.raft();
+    pub(super) fn describe(&self) -> String {
+        let Some(process) = &self.process else { return format!("node {} is down", self.id) };
+        let (raft, status) = (process.replicator.raft(), process.replicator.status());
+        let stages = status.roster.entries().map(|it| (it.node.0, it.role, it.stage));
         format!(
-            "node {}: {:?} of term {}, {} committed of {}, {} applied",
+            "node {}: {:?} of term {}, {} committed of {}..{}, {} applied, {}, unsure {}, barred \
+             ({}), {:?}",
             self.id,
             raft.role(),
             raft.term(),
             raft.commit(),
-            raft.log().last().index,
-            process.node.handles.applied.read().index
+            raft.log().base().index,
+            status.last,
+            process.applied(),
+            raft.config(),
+            status.is_unsure,
+            raft.hard_state().barred,
+            stages.collect::<Vec<_>>()
         )
+    }
+}
+
+impl Process {
+    pub(super) fn applied(&self) -> Index {
+        self.node.executor.machine().applied()
+    }
+
+    /// True if it has died, or must end and start again.
+    pub(super) fn is_over(&self) -> bool {
+        self.crash.is_dead()
+            || self.must_restart.read().index.0 > 0
+            || self.node.journal.fault().is_some()
     }
 }

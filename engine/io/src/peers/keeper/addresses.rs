@@ -1,0 +1,81 @@
+//! Which nodes are dialled, and where. It changes while the process runs.
+//!
+//! Inputs -> outputs: addresses -> a dialling thread and buffers for each node.
+//! Invariants: the hot half has a node's buffers before any connection of that node; both are made
+//! on threads that may allocate, once per id.
+//! Not here: who the members are (replication).
+
+use super::super::{NODES_MAX, Peer};
+use super::{News, Shared, dial};
+use gavel_types::NodeId;
+use std::io;
+use std::net::SocketAddr;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::thread::{self, Thread};
+
+/// What the threads share about one node id.
+#[derive(Default)]
+pub(super) struct Slot {
+    /// Connections that are wanted: one more each time that one broke.
+    pub(super) dials: AtomicU32,
+    /// Questions whether the process lives.
+    pub(super) probes: AtomicU32,
+    /// None while the node is not dialled.
+    pub(super) address: Mutex<Option<SocketAddr>>,
+    pub(super) has_buffers: Mutex<bool>,
+    dialler: OnceLock<Thread>,
+}
+
+impl Slot {
+    pub(super) fn wake(&self) {
+        self.dialler.get().inspect(|thread| thread.unpark());
+    }
+}
+
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Changes the addresses that a [`PeerNet`](super::super::PeerNet) dials. Not for a hot thread.
+pub struct AddressBook(pub(super) Arc<Shared>);
+
+impl AddressBook {
+    /// From now on each node is dialled at this address, or not at all.
+    ///
+    /// # Errors
+    /// If the system refuses a thread. The call can be repeated.
+    pub fn update(&self, address_of: impl Fn(NodeId) -> Option<SocketAddr>) -> io::Result<()> {
+        let mut threads = lock(&self.0.threads);
+        for node in (1..NODES_MAX as u8).map(NodeId).filter(|node| *node != self.0.id) {
+            let (slot, address) = (self.0.slot(node), address_of(node));
+            *lock(&slot.address) = address;
+            if address.is_some() && slot.dialler.get().is_none() {
+                slot.dials.fetch_add(1, Ordering::Release);
+                let shared = Arc::clone(&self.0);
+                let named = thread::Builder::new().name(format!("gavel-dial-{node}"));
+                let handle = named.spawn(move || dial(&shared, node))?;
+                slot.dialler.get_or_init(|| handle.thread().clone());
+                threads.push(handle);
+            }
+            slot.wake();
+        }
+        Ok(())
+    }
+}
+
+impl Shared {
+    pub(super) fn slot(&self, node: NodeId) -> &Slot {
+        &self.slots[usize::from(node.0)]
+    }
+
+    /// Gives the hot half buffers for a node, unless it has them.
+    pub(super) fn provide_buffers(&self, node: NodeId) -> io::Result<()> {
+        let mut has_buffers = lock(&self.slot(node).has_buffers);
+        if !*has_buffers {
+            self.tell(News::Added(Peer::new(node)))?;
+            *has_buffers = true;
+        }
+        Ok(())
+    }
+}

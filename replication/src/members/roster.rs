@@ -1,0 +1,221 @@
+//! The roster: the members that the operator wants, with their roles and addresses.
+//!
+//! The consensus core's configuration says who votes now. The roster says who should, and the
+//! leader moves the configuration towards it (reconcile.rs). No commit or election depends on it.
+//!
+//! Inputs -> outputs: a [`Roster`] <-> bytes.
+//! Invariants: two rosters with the same non-zero version are equal. A node is removed only by an
+//! entry that says so, never by the absence of an entry.
+//! Limits: one entry per node id; [`ROSTER_BYTES_MAX`].
+//! Not here: how it reaches the other nodes and the disk (sync.rs).
+
+use core::net::{IpAddr, Ipv6Addr, SocketAddr};
+use gavel_contract::MemberRole;
+use gavel_raft::NodeSet;
+use gavel_raft::limits::{NODES_MAX, NUMBER_MAX};
+use gavel_types::{NodeId, Term};
+
+const VERSION_BYTES: usize = 16;
+const ADDRESS_BYTES: usize = 18;
+const ENTRY_BYTES: usize = 4 + 2 * ADDRESS_BYTES;
+
+/// Longest encoded roster.
+pub const ROSTER_BYTES_MAX: usize = VERSION_BYTES + NODES_MAX * ENTRY_BYTES;
+
+/// Roles and stages, in the order of their codes.
+const ROLES: [MemberRole; 3] = [MemberRole::Voter, MemberRole::Witness, MemberRole::Learner];
+const STAGES: [Stage; 4] = [Stage::Joining, Stage::Active, Stage::Leaving, Stage::Removed];
+
+/// Orders rosters. The default is the version of a roster taken from the configuration file.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct RosterVersion {
+    /// The term of the leader that wrote it.
+    pub term: Term,
+    /// Counts the edits.
+    pub edit: u64,
+}
+
+/// How far a member's change has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Stage {
+    /// It does not have its role yet.
+    Joining,
+    /// It has its role.
+    Active,
+    /// It is to be removed.
+    Leaving,
+    /// A configuration without it is committed.
+    Removed,
+}
+
+/// One node of a roster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RosterEntry {
+    /// Its id.
+    pub node: NodeId,
+    /// The role it has, or is to get.
+    pub role: MemberRole,
+    /// How far its change has come.
+    pub stage: Stage,
+    /// The member that leaves once this one is active.
+    pub replaces: Option<NodeId>,
+    /// Where other nodes reach it.
+    pub address: SocketAddr,
+    /// Where clients reach it.
+    pub orders: SocketAddr,
+}
+
+impl RosterEntry {
+    /// An active voter, as the configuration file lists it.
+    #[must_use]
+    pub fn voter(node: NodeId, address: SocketAddr, orders: SocketAddr) -> Self {
+        let (role, stage) = (MemberRole::Voter, Stage::Active);
+        Self { node, role, stage, replaces: None, address, orders }
+    }
+
+    /// True unless it is leaving or removed.
+    #[must_use]
+    pub fn stays(&self) -> bool {
+        matches!(self.stage, Stage::Joining | Stage::Active)
+    }
+}
+
+/// The members that the operator wants.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Roster {
+    /// The higher version wins.
+    pub version: RosterVersion,
+    entries: [Option<RosterEntry>; NODES_MAX],
+}
+
+impl FromIterator<RosterEntry> for Roster {
+    fn from_iter<I: IntoIterator<Item = RosterEntry>>(entries: I) -> Self {
+        let mut roster = Self::default();
+        entries.into_iter().for_each(|entry| roster.put(entry));
+        roster
+    }
+}
+
+impl Roster {
+    /// True once a leader has edited it: the configuration file's list no longer applies.
+    #[must_use]
+    pub fn is_edited(&self) -> bool {
+        self.version > RosterVersion::default()
+    }
+
+    /// A node's entry.
+    #[must_use]
+    pub fn entry(&self, node: NodeId) -> Option<&RosterEntry> {
+        self.entries.get(usize::from(node.0))?.as_ref()
+    }
+
+    /// All entries, by rising id.
+    pub fn entries(&self) -> impl Iterator<Item = &RosterEntry> {
+        self.entries.iter().flatten()
+    }
+
+    /// The nodes whose entries match.
+    pub fn nodes(&self, matches: impl Fn(&RosterEntry) -> bool) -> NodeSet {
+        let matching = self.entries().filter(|entry| matches(entry));
+        matching.fold(NodeSet::EMPTY, |nodes, entry| nodes.or(NodeSet::one(entry.node)))
+    }
+
+    /// The nodes that stay and have, or are to get, this role.
+    #[must_use]
+    pub fn with_role(&self, role: MemberRole) -> NodeSet {
+        self.nodes(|entry| entry.stays() && entry.role == role)
+    }
+
+    pub(crate) fn put(&mut self, entry: RosterEntry) {
+        assert!(is_id(entry.node), "an entry has a valid id");
+        self.entries[usize::from(entry.node.0)] = Some(entry);
+    }
+
+    /// Encodes it into `buffer` and returns the part that was used.
+    pub fn encode<'a>(&self, buffer: &'a mut [u8; ROSTER_BYTES_MAX]) -> &'a [u8] {
+        let mut len = 0;
+        let mut put = |bytes: &[u8]| {
+            buffer[len..len + bytes.len()].copy_from_slice(bytes);
+            len += bytes.len();
+        };
+        put(&self.version.term.0.to_le_bytes());
+        put(&self.version.edit.to_le_bytes());
+        for entry in self.entries() {
+            let replaces = entry.replaces.map_or(0, |node| node.0);
+            put(&[entry.node.0, entry.role as u8, entry.stage as u8, replaces]);
+            for address in [entry.address, entry.orders] {
+                put(&match address.ip() {
+                    IpAddr::V4(ip) => ip.to_ipv6_mapped().octets(),
+                    IpAddr::V6(ip) => ip.octets(),
+                });
+                put(&address.port().to_le_bytes());
+            }
+        }
+        &buffer[..len]
+    }
+
+    /// Decodes a roster; None if the bytes are not one.
+    #[must_use]
+    pub fn decode(bytes: &[u8]) -> Option<Self> {
+        let (term, rest) = bytes.split_first_chunk()?;
+        let (edit, rest) = rest.split_first_chunk()?;
+        let (term, edit) = (u64::from_le_bytes(*term), u64::from_le_bytes(*edit));
+        let (entries, rest) = rest.as_chunks();
+        if !rest.is_empty() || entries.len() > NODES_MAX || term.max(edit) > NUMBER_MAX {
+            return None;
+        }
+        let roster: Self = entries.iter().map(decode_entry).collect::<Option<_>>()?;
+        Some(Self { version: RosterVersion { term: Term(term), edit }, ..roster })
+    }
+}
+
+pub(super) fn is_id(node: NodeId) -> bool {
+    (1..NODES_MAX).contains(&usize::from(node.0))
+}
+
+fn decode_entry(bytes: &[u8; ENTRY_BYTES]) -> Option<RosterEntry> {
+    let address = |at: usize| {
+        let (ip, rest) = bytes[at..].split_first_chunk::<16>()?;
+        let port = u16::from_le_bytes(*rest.first_chunk()?);
+        Some(SocketAddr::new(Ipv6Addr::from(*ip).to_canonical(), port))
+    };
+    let id = |byte: u8| Some(NodeId(byte)).filter(|node| is_id(*node));
+    Some(RosterEntry {
+        node: id(bytes[0])?,
+        role: *ROLES.get(usize::from(bytes[1]))?,
+        stage: *STAGES.get(usize::from(bytes[2]))?,
+        replaces: id(bytes[3]),
+        address: address(4)?,
+        orders: address(4 + ADDRESS_BYTES)?,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_roster_round_trips() {
+        let entry = |id: u8| RosterEntry {
+            node: NodeId(id),
+            role: ROLES[usize::from(id) % ROLES.len()],
+            stage: STAGES[usize::from(id) % STAGES.len()],
+            replaces: (id > 4).then_some(NodeId(2)),
+            address: ([10, 0, 0, id], 9020).into(),
+            orders: "[fd00::7]:9010".parse().unwrap(),
+        };
+        let mut roster: Roster = (1..=31).map(entry).collect();
+        roster.version = RosterVersion { term: Term(1 << 33), edit: 9 };
+        let mut buffer = [0; ROSTER_BYTES_MAX];
+        let bytes = roster.encode(&mut buffer);
+        assert_eq!(Roster::decode(bytes), Some(roster));
+        assert_eq!(Roster::decode(&bytes[..bytes.len() - 1]), None);
+    }
+
+    #[test]
+    fn arbitrary_bytes_decode_without_a_panic() {
+        bolero::check!().with_type().for_each(|entry: &[u8; ENTRY_BYTES]| {
+            let _ = Roster::decode(&[&[0; VERSION_BYTES], &entry[..]].concat());
+        });
+    }
+}

@@ -1,0 +1,153 @@
+//! Members of a cluster of real processes join and leave while a client trades.
+
+use crate::rule::{WITHIN, binary, cluster, connect, leader, status, submit, trade, wait};
+use crate::{gavel, gavel_json, place};
+use gavel_cli::private_node::{PrivateNode, Setup};
+use gavel_client::{Client, Event};
+use gavel_node::control::{Request, ask};
+use serde_json::Value;
+use std::net::{SocketAddr, TcpListener};
+use std::path::Path;
+use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::time::Duration;
+
+/// Starts a node that no other node's configuration lists. Returns it and its command-line options.
+fn newcomer(dir: &Path, id: u8) -> (PrivateNode, String) {
+    // An address of its own: no other test's connection takes these ports meanwhile.
+    let ports = [0, 1].map(|_| TcpListener::bind((format!("127.0.7.{id}"), 0)).unwrap());
+    let [address, orders] = ports.map(|port| port.local_addr().unwrap());
+    let entry = format!("peers = [{{ id = {id}, address = '{address}', orders = '{orders}' }},");
+    let text = std::fs::read_to_string(dir.join("nodes/node-1.toml")).unwrap();
+    let text = text.replace("node = 1", &format!("node = {id}")).replace("peers = [", &entry);
+    let data = dir.join(format!("nodes/node-{id}"));
+    let config = data.with_extension("toml");
+    std::fs::write(&config, text).unwrap();
+    let setup = Setup { data: Some(data), config: Some(config), goes_on: true, ..Setup::default() };
+    let mut node = PrivateNode::spawn_as(binary(), &setup, Some(orders)).unwrap();
+    node.wait_ready().unwrap();
+    (node, format!("--address {address} --orders {orders}"))
+}
+
+/// Runs `gavel cluster WORDS` until it succeeds: on a busy host a member may seem silent.
+pub(crate) fn operate(dir: &Path, words: &str) -> Value {
+    let args: Vec<_> = ["cluster"].into_iter().chain(words.split(' ')).collect();
+    wait(words, &mut || Some(gavel_json(dir, &args)).filter(|(code, _)| *code == 0)).1
+}
+
+/// Runs it until it is refused for this reason.
+fn refused(dir: &Path, words: &str, reason: &str) {
+    let args: Vec<_> = ["cluster"].into_iter().chain(words.split(' ')).collect();
+    wait(reason, &mut || {
+        let output = gavel(dir, &args);
+        assert_eq!(output.status.code(), Some(2), "{words}: {output:?}");
+        String::from_utf8_lossy(&output.stderr).contains(reason).then_some(())
+    });
+}
+
+fn states(report: &Value) -> String {
+    let members = report["members"].as_array().unwrap().iter();
+    let states = members.map(|it| format!("{} {} {}", it["node"], it["role"], it["state"]));
+    states.collect::<Vec<_>>().join(", ").replace('"', "")
+}
+
+/// Runs `work` while a client trades, and checks that each order got exactly one report.
+pub(crate) fn while_trading<T>(addrs: Vec<SocketAddr>, work: impl FnOnce() -> T) -> T {
+    let (working, ended) = channel::<()>();
+    let trader = std::thread::spawn(move || {
+        let (mut client, mut orders, mut reports) = (connect(addrs, 77), 0, 0);
+        let mut is_working = true;
+        while is_working {
+            is_working =
+                ended.recv_timeout(Duration::from_millis(2)) == Err(RecvTimeoutError::Timeout);
+            orders += 1;
+            submit(&mut client, orders);
+            let mut count =
+                |event: Event<'_>| reports += u64::from(matches!(event, Event::Report(_)));
+            let is_answered = |client: &Client| client.in_flight() == 0;
+            assert!(client.poll_until(WITHIN, &mut count, is_answered).unwrap(), "order {orders}");
+        }
+        assert_eq!(reports, orders);
+    });
+    let result = work();
+    drop(working);
+    trader.join().unwrap();
+    result
+}
+
+#[test]
+fn members_are_added_replaced_and_removed_while_a_client_trades() {
+    let place = place();
+    let (dir, mut old) = (place.path(), cluster(place.path(), "quorum"));
+    let addrs = old.addrs();
+    let [(mut fourth, four), (mut fifth, five)] = [4, 5].map(|id| newcomer(dir, id));
+    while_trading(addrs.clone(), || {
+        let add = format!("add nodes 4 {four} --role learner --wait 10");
+        assert!(states(&operate(dir, &add)).ends_with("3 voter active, 4 learner active"));
+        assert_eq!(operate(dir, &add)["changed"], false);
+        operate(dir, "promote nodes 4 --wait 10");
+        old.kill(addrs[2]).unwrap();
+        operate(dir, &format!("replace nodes 3 5 {five} --wait 10"));
+        // The founder, which normally still leads.
+        assert_eq!(
+            states(&operate(dir, "remove nodes 1 --wait 10")),
+            "1 voter removed, 2 voter active, 3 voter removed, 4 voter active, 5 voter active"
+        );
+    });
+    // Node 2's configuration names neither new node. After a restart it still forms a majority with
+    // one of them, and redirects clients there.
+    fifth.stop().unwrap();
+    old.stop().unwrap();
+    old.revive(addrs[1]).unwrap();
+    wait("node 4 leads", &mut || {
+        ask(&dir.join("nodes/node-2"), Request::Maintenance(true)).ok()?;
+        status(fourth.data()).filter(|status| status.serves)
+    });
+    assert_eq!(trade(vec![addrs[1]], 1, 5).len(), 5);
+    // A node that was down when it was removed learns of it, and can be added again.
+    old.revive(addrs[2]).unwrap();
+    let third = dir.join("nodes/node-3");
+    let own = wait("node 3 knows", &mut || {
+        status(&third)?.members.into_iter().find(|it| it.node == 3 && it.state == "removed")
+    });
+    operate(
+        dir,
+        &format!("add nodes 3 --address {} --orders {} --wait 10", own.address, own.orders),
+    );
+    fourth.stop().unwrap();
+}
+
+#[test]
+fn a_change_that_would_stop_the_cluster_is_refused_with_the_reason() {
+    let place = place();
+    let (dir, mut nodes) = (place.path(), cluster(place.path(), "durable=2,held=3"));
+    trade(nodes.addrs(), 1, 1);
+    refused(dir, "remove nodes 3", "more copies than would be left");
+    refused(dir, "remove nodes 9", "node 9 is not a member");
+    operate(dir, "rule nodes quorum");
+    let (_witness, options) = newcomer(dir, 6);
+    refused(dir, &format!("add nodes 2 {options}"), "already a member");
+    let added = operate(dir, &format!("add nodes 6 {options} --role witness --wait 10"));
+    assert!(states(&added).ends_with("6 witness active"), "{added}");
+    refused(dir, "promote nodes 6", "stop being one");
+    trade(nodes.addrs(), 2, 1);
+    operate(dir, "remove nodes 6 --wait 10");
+    nodes.kill(nodes.addrs()[2]).unwrap();
+    // The next primary has never heard from node 3.
+    operate(dir, "transfer nodes");
+    refused(dir, "remove nodes 2", "the majority would be lost");
+    refused(dir, "demote nodes 1", "the majority would be lost");
+    operate(dir, "remove nodes 3 --wait 10");
+    assert_eq!(trade(nodes.addrs(), 3, 5).len(), 5);
+}
+
+#[test]
+fn a_standby_that_asks_for_the_lead_gets_it() {
+    let place = place();
+    let nodes = cluster(place.path(), "quorum");
+    let first = leader(&nodes);
+    let standby = nodes.data(*nodes.addrs().iter().rfind(|addr| **addr != first).unwrap()).unwrap();
+    wait("it leads", &mut || {
+        ask(standby, Request::Promote).ok()?;
+        status(standby).filter(|status| status.serves)
+    });
+}

@@ -1,0 +1,220 @@
+//! What must hold in a venue, beside what its clients check (../check).
+//!
+//! | checker | holds |
+//! |---|---|
+//! | leader | one leader a term; one lease at a time |
+//! | agreement | all members commit the same records |
+//! | copies | a released record is on as many disks as the rule asks; `local` keeps its bound |
+//! | archive | a released record is in the final log or in an archive |
+//! | members | a change rests on a roster that a majority stored; a new voter has the log |
+//! | oracle | every member's state is what the naive machine makes of the committed log |
+//!
+//! Inputs -> outputs: a member after its replicator's turn, the venue at rest -> verdicts.
+//! Not here: what frames may say (gavel-replication, `memory`).
+
+use super::member::Process;
+use super::operator::place;
+use super::weather::Class;
+use super::world::World;
+use crate::check::{Oracle, Verdict, Violation, uuid};
+use crate::client::SimClient;
+use gavel_contract::CopyRule;
+use gavel_raft::limits::NODES_MAX;
+use gavel_raft::{LogId, NodeSet, Raft, Role};
+use gavel_replication::rule_of;
+use gavel_types::{Index, LogRecord, Term};
+use std::collections::BTreeMap;
+
+/// What the cluster has decided and released.
+#[derive(Default)]
+pub(super) struct History {
+    committed: Vec<LogRecord>,
+    /// The newest committed rule.
+    rule: Option<CopyRule>,
+    leaders: BTreeMap<Term, usize>,
+    /// Records that were released before they were committed.
+    exposed: Vec<LogId>,
+    seen: [Seen; NODES_MAX],
+    oracle: Option<Oracle>,
+}
+
+/// A process at the last look.
+#[derive(Clone, Copy, Default)]
+struct Seen {
+    commit: Index,
+    released: Index,
+    /// The term in which it led, and its voters.
+    led: Option<(Term, NodeSet)>,
+    could_change: bool,
+}
+
+impl History {
+    pub(super) fn restart(&mut self, at: usize) {
+        self.seen[at] = Seen::default();
+    }
+
+    fn commit(&mut self, at: usize, process: &Process) -> Verdict {
+        let commit = process.replicator.raft().commit();
+        for index in std::mem::replace(&mut self.seen[at].commit, commit).0 + 1..=commit.0 {
+            let known = self.committed.get(index as usize - 1);
+            match (known, process.replicator.record(Index(index))) {
+                (Some(known), record) if record.is_none_or(|record| record == known) => {}
+                (None, Some(record)) => {
+                    self.rule = rule_of(record).map(|at| at.rule).or(self.rule);
+                    self.committed.push(*record);
+                }
+                _ => {
+                    return fail(
+                        "agreement",
+                        format!("node {} has another record {index}", at + 1),
+                    );
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn fail(checker: &'static str, what: String) -> Verdict {
+    Err(Violation::new(checker, what))
+}
+
+fn id_at(raft: &Raft, index: Index) -> LogId {
+    LogId { term: raft.log().term_at(index).unwrap_or_default(), index }
+}
+
+impl World {
+    /// After a turn of this member's replicator.
+    pub(super) fn check_member(&mut self, at: usize) -> Verdict {
+        let member = &mut self.members[at];
+        let Some(process) = &member.process else { return Ok(()) };
+        if let Some(fault) = process.replicator.fault() {
+            return fail("agreement", format!("node {} stops: {fault:?}", member.id));
+        }
+        let raft = process.replicator.raft();
+        member.durable = member.durable.max(id_at(raft, raft.durable().index));
+        self.history.commit(at, process)?;
+        if raft.role() != Role::Leader {
+            return Ok(());
+        }
+        let (term, before) = (raft.term(), self.history.seen[at]);
+        let released = process.replicator.released();
+        let (led, could_change) =
+            (Some((term, raft.config().voters)), raft.cannot_change().is_none());
+        self.history.seen[at] = Seen { released, led, could_change, ..before };
+        if before.led != led {
+            let what = format!("node {} leads term {term}: {}", at + 1, raft.config());
+            self.note(what);
+            self.see("a new leader or new voters");
+            if *self.history.leaders.entry(term).or_insert(at) != at {
+                return fail("leader", format!("two nodes lead in term {term}"));
+            }
+        }
+        self.check_change(at, before)?;
+        if !self.holds_lease(at) {
+            return Ok(());
+        }
+        if let Some(other) = (0..self.members.len()).find(|it| *it != at && self.holds_lease(*it)) {
+            return fail("leader", format!("nodes {} and {} hold a lease", at + 1, other + 1));
+        }
+        if released > before.released { self.check_release(at, released) } else { Ok(()) }
+    }
+
+    fn check_release(&mut self, at: usize, index: Index) -> Verdict {
+        let Some(raft) = self.members[at].raft() else { return Ok(()) };
+        let (record, commit) = (id_at(raft, index), raft.commit());
+        if record.term != raft.term() || self.profile.faults.contains(&Class::Members) {
+            return Ok(());
+        }
+        let rule = self.history.rule.unwrap_or(self.profile.rule);
+        let copies = self.members.iter().filter(|member| member.durable >= record).count();
+        if copies < rule.durable.among(self.members.len()) {
+            return fail("copies", format!("record {index} is released on {copies} under {rule}"));
+        }
+        if index > raft.held().index && index.0 > commit.0 + self.setting.cluster.bounds.records {
+            return fail("copies", format!("record {index} is released, {commit} committed"));
+        }
+        if index > commit && index <= raft.durable().index {
+            self.history.exposed.push(record);
+        }
+        Ok(())
+    }
+
+    fn check_change(&self, at: usize, before: Seen) -> Verdict {
+        let Some(process) = &self.members[at].process else { return Ok(()) };
+        let raft = process.replicator.raft();
+        let Some((_, voters)) = before.led.filter(|(term, _)| *term == raft.term()) else {
+            return Ok(());
+        };
+        let config = raft.config();
+        for node in config.voters.without(voters.or(config.witnesses)).iter() {
+            if self.members[place(node)].durable.index == Index(0) {
+                return fail("members", format!("node {node} votes, and never had a record"));
+            }
+        }
+        if before.could_change && raft.cannot_change().is_some() && raft.transferee().is_none() {
+            let version = process.replicator.status().roster.version;
+            let stored =
+                voters.iter().filter(|it| self.members[place(*it)].roster.version >= version);
+            if 2 * stored.count() <= voters.len() {
+                return fail("members", format!("node {} acts on an unstored roster", at + 1));
+            }
+        }
+        Ok(())
+    }
+
+    /// The running members that hold a copy of the log.
+    fn replicas(&self) -> impl Iterator<Item = &Process> {
+        let replicas = self.primary().map(|(_, it)| it.replicator.raft().config().replicas());
+        let nodes = replicas.unwrap_or_default().iter();
+        nodes.filter_map(|node| self.members[place(node)].process.as_ref())
+    }
+
+    /// The cluster is whole, all of its log is executed everywhere, and clients have their answers.
+    pub(super) fn is_at_rest(&self) -> bool {
+        let Some((_, primary)) = self.primary() else { return false };
+        let last = primary.replicator.raft().log().last().index;
+        let sessions = primary.node.executor.machine().sessions();
+        let is_answered = |client: &SimClient| {
+            let session = sessions.iter().find(|session| session.uuid == uuid(client.session()));
+            let next = session.map_or(1, |session| session.next_number.0);
+            client.is_at_rest() && client.delivery().next() == next
+        };
+        self.time() > self.faults_end
+            && self
+                .replicas()
+                .all(|it| (it.applied(), it.replicator.raft().commit()) == (last, last))
+            && self.clients.iter().all(|(client, _)| is_answered(client))
+            && self.is_whole()
+    }
+
+    /// What must hold at rest.
+    pub(super) fn judge(&mut self) -> Verdict {
+        let oracle = self.history.oracle.take();
+        let mut oracle = oracle.unwrap_or_else(|| Oracle::new(&self.setting.plan));
+        let (log, mut checkers) = (&self.history.committed, self.setting.checkers.borrow_mut());
+        oracle.take(log, &mut checkers.sights)?;
+        for process in self.replicas() {
+            oracle.agree(process.node.executor.machine(), "at rest")?;
+            let rule = process.replicator.status().rule.rule;
+            if rule != self.history.rule.unwrap_or(self.profile.rule) {
+                return fail("agreement", format!("{rule} is in force, and the log has another"));
+            }
+        }
+        checkers.ledger.confirm(&oracle)?;
+        for (client, _) in &self.clients {
+            checkers.ledger.session(client.session()).once.finish(client.life())?;
+            client.delivery().finish(oracle.reports(client.session()))?;
+        }
+        for id in self.history.exposed.drain(..) {
+            let is_it = |record: &LogRecord| LogId::from(record.stamp) == id;
+            if !log.get(id.index.0 as usize - 1).is_some_and(is_it)
+                && !self.members.iter().any(|it| it.archived.borrow().iter().any(is_it))
+            {
+                return fail("archive", format!("record {} was released and is lost", id.index));
+            }
+        }
+        self.history.oracle = Some(oracle);
+        Ok(())
+    }
+}

@@ -1,0 +1,179 @@
+//! The ports of one member's process. Every call counts towards a crash and has no effect after it.
+//!
+//! Inputs -> outputs: as the port traits say.
+//! Not here: files beside the log and ingress, which a single node has too (../ports.rs).
+
+use crate::crash::CrashPoint;
+use crate::net::Net;
+use crate::random::Random;
+use gavel_contract::{
+    BufferId, Clock, Deadline, Egress, Lane, LeaseClocks, LogDone, LogStore, LogWrite, Now,
+    PeerEvent, Peers, SegmentNo, Sent, StoreFault, TailArchive, VoteStore,
+};
+use gavel_journal::format::DurableMark;
+use gavel_journal::memory::MemoryStore;
+use gavel_link::Watermark;
+use gavel_replication::memory::Wire;
+use gavel_types::{ConnId, LogRecord, Nanos, NodeId};
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
+
+/// Time stands still while a process starts.
+pub(super) struct StartClock(pub(super) Now);
+
+impl Clock for StartClock {
+    fn now(&self) -> Now {
+        self.0
+    }
+}
+
+/// A port that ends with its process.
+pub(super) struct Mortal<T>(pub(super) T, pub(super) CrashPoint);
+
+impl LogStore for Mortal<MemoryStore> {
+    fn buffer_bytes(&self) -> usize {
+        self.0.buffer_bytes()
+    }
+
+    fn buffers(&self) -> usize {
+        self.0.buffers()
+    }
+
+    fn segment_bytes(&self) -> u64 {
+        self.0.segment_bytes()
+    }
+
+    fn buffer(&mut self, id: BufferId) -> &mut [u8] {
+        self.0.buffer(id)
+    }
+
+    fn submit(&mut self, write: LogWrite) {
+        if self.1.call() {
+            self.0.submit(write);
+        }
+    }
+
+    fn prepare(&mut self, segment: SegmentNo, free_below: SegmentNo) {
+        if self.1.call() {
+            self.0.prepare(segment, free_below);
+        }
+    }
+
+    fn poll(&mut self) -> Option<LogDone> {
+        self.0.poll().filter(|_| self.1.call())
+    }
+}
+
+impl Peers for Mortal<Wire> {
+    fn send(&mut self, to: NodeId, lane: Lane, head: &[u8], body: &[u8]) -> bool {
+        self.1.call() && self.0.send(to, lane, head, body)
+    }
+
+    fn room_bytes(&self, to: NodeId) -> usize {
+        self.0.room_bytes(to)
+    }
+
+    fn poll(&mut self, into: &mut [u8]) -> Option<PeerEvent> {
+        self.0.poll(into).filter(|_| self.1.call())
+    }
+
+    fn probe(&mut self, node: NodeId) {
+        self.0.probe(node);
+    }
+
+    fn clocks(&self) -> LeaseClocks {
+        self.0.clocks()
+    }
+}
+
+/// Sends to clients while the lease holds.
+pub(super) struct LeasedEgress {
+    pub(super) net: Net,
+    pub(super) mono: Rc<Cell<Nanos>>,
+    pub(super) crash: CrashPoint,
+}
+
+impl Egress for LeasedEgress {
+    fn send(&mut self, conn: ConnId, bytes: &[u8], not_after: Deadline) -> Sent {
+        match not_after {
+            Deadline::At(at) if at < self.mono.get() => Sent::TooLate,
+            _ if !self.crash.call() => Sent::Full,
+            _ => self.net.send(conn, bytes),
+        }
+    }
+
+    fn finish(&mut self, conn: ConnId) {
+        if self.crash.call() {
+            self.net.finish(conn);
+        }
+    }
+}
+
+/// One write of the vote file.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Vote {
+    pub(super) seq: u64,
+    pub(super) mark: DurableMark,
+    pub(super) body: Vec<u8>,
+}
+
+/// The term that a vote begins with.
+pub(super) fn term(body: &[u8]) -> u64 {
+    body.first_chunk().map_or(0, |term| u64::from_le_bytes(*term))
+}
+
+#[derive(Debug, Default)]
+pub(super) struct VoteFile {
+    pub(super) stored: Vote,
+    pub(super) writing: Option<Vote>,
+    pub(super) is_stalled: bool,
+}
+
+pub(super) struct Votes {
+    pub(super) file: Rc<RefCell<VoteFile>>,
+    pub(super) durable: Watermark,
+    pub(super) marks: Watermark,
+    pub(super) stored_term: Rc<Cell<u64>>,
+    pub(super) random: Random,
+    pub(super) crash: CrashPoint,
+}
+
+impl VoteStore for Votes {
+    fn submit(&mut self, seq: u64, body: &[u8]) {
+        let block_seq = self.marks.read().index.0;
+        let mark = DurableMark { position: self.durable.read(), block_seq };
+        if self.crash.call() {
+            self.file.borrow_mut().writing = Some(Vote { seq, mark, body: body.to_vec() });
+        }
+    }
+
+    fn poll(&mut self) -> Result<Option<u64>, StoreFault> {
+        let file = &mut *self.file.borrow_mut();
+        let is_done = |_: &mut Vote| !file.is_stalled && self.random.one_in(2) && self.crash.call();
+        let Some(vote) = file.writing.take_if(is_done) else { return Ok(None) };
+        self.stored_term.set(term(&vote.body));
+        file.stored = vote;
+        Ok(Some(file.stored.seq))
+    }
+}
+
+pub(super) struct Archive {
+    pub(super) stored: Rc<RefCell<Vec<LogRecord>>>,
+    pub(super) writing: Vec<LogRecord>,
+    pub(super) random: Random,
+}
+
+impl TailArchive for Archive {
+    fn submit(&mut self, records: &[LogRecord]) {
+        assert!(self.writing.is_empty() && !records.is_empty(), "one archive at a time");
+        self.writing = records.to_vec();
+    }
+
+    fn poll(&mut self) -> Result<bool, StoreFault> {
+        let is_done = self.random.one_in(3);
+        if is_done {
+            self.stored.borrow_mut().append(&mut self.writing);
+        }
+        Ok(is_done)
+    }
+}

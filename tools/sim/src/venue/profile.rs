@@ -1,0 +1,93 @@
+//! The kinds of venue, their fault budgets, and the bugs that show in each.
+//!
+//! Invariants: every budget is within what the profile's acknowledgement rule promises.
+//! Not here: what a fault does (weather.rs).
+
+use super::weather::Class;
+use gavel_contract::CopyRule;
+use gavel_replication::Mutation;
+
+/// A kind of venue.
+#[derive(Clone, Copy, Debug)]
+pub struct Profile {
+    /// Its name on the command line.
+    pub name: &'static str,
+    /// What it is for, and its fault budget.
+    pub about: &'static str,
+    /// Nodes that found the cluster.
+    pub(super) voters: usize,
+    /// The rule that the cluster begins with; operators choose no weaker one.
+    pub(super) rule: CopyRule,
+    pub(super) faults: &'static [Class],
+}
+
+const COMMON: &[Class] = &[Class::Single, Class::Correlated, Class::ClientLoss, Class::DiskLoss];
+
+/// All of them.
+pub const PROFILES: &[Profile] = &[
+    Profile {
+        name: "venue-quorum",
+        about: "three production nodes: any faults together, one disk lost or damaged at a time",
+        voters: 3,
+        rule: CopyRule::QUORUM,
+        faults: COMMON,
+    },
+    Profile {
+        name: "venue-five",
+        about: "the same with five nodes",
+        voters: 5,
+        rule: CopyRule::QUORUM,
+        faults: COMMON,
+    },
+    Profile {
+        name: "venue-held",
+        about: "the rule held: one fault at a time, no disk lost",
+        voters: 3,
+        rule: CopyRule::HELD,
+        faults: &[Class::Single, Class::ClientLoss],
+    },
+    Profile {
+        name: "venue-local",
+        about: "the rule local: any faults together, no disk lost; clients must hear of each loss",
+        voters: 3,
+        rule: CopyRule::LOCAL,
+        faults: &[Class::Single, Class::Correlated],
+    },
+    Profile {
+        name: "venue-members",
+        about: "as venue-quorum, while members join, leave, change roles and are destroyed",
+        voters: 3,
+        rule: CopyRule::QUORUM,
+        faults: &[Class::Single, Class::Correlated, Class::DiskLoss, Class::Members],
+    },
+];
+
+/// A bug of the replicator that can be planted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Bug {
+    /// Its name on the command line.
+    pub name: &'static str,
+    /// The profile in which it shows.
+    pub profile: &'static str,
+    pub(super) mutation: Mutation,
+}
+
+const fn bug(name: &'static str, profile: &'static str, mutation: Mutation) -> Bug {
+    Bug { name, profile, mutation }
+}
+
+/// All of them.
+pub const BUGS: &[Bug] = &[
+    bug("sends-before-vote", "venue-quorum", Mutation::SaysBeforeVote),
+    bug("lease-voided-late", "venue-quorum", Mutation::SaysBeforeVoid),
+    bug("founds-alone", "venue-quorum", Mutation::FoundsAlone),
+    bug("serves-alone", "venue-quorum", Mutation::ServesAlone),
+    bug("members-not-kept", "venue-quorum", Mutation::MembersNotKept),
+    bug("one-copy-less", "venue-quorum", Mutation::OneCopyLess),
+    bug("cut-without-archive", "venue-local", Mutation::TailNotArchived),
+    bug("rule-before-commit", "venue-local", Mutation::RuleBeforeCommit),
+    bug("exposure-unwritten", "venue-local", Mutation::ToldUnwritten),
+    bug("roster-unconfirmed", "venue-members", Mutation::RosterUnconfirmed),
+    bug("majority-unchecked", "venue-members", Mutation::MajorityUnchecked),
+    bug("promoted-empty", "venue-members", Mutation::PromotedEmpty),
+];

@@ -1,0 +1,319 @@
+//! The faults of a venue. Datagrams are always lost, doubled and delayed, clocks always drift, and
+//! every crash tears or loses the writes in flight.
+//!
+//! Inputs -> outputs: a numbered draw -> a fault, done to the world.
+//! Invariants: every fault ends, or the operator repairs it. A disk is lost or damaged only while
+//! the cluster is whole and can spare it.
+//! Limits: [`FAULT_NS`], [`GAP_NS`].
+//! Not here: which classes a profile has (profile.rs).
+
+use super::member::{AGENTS, Process};
+use super::world::{MS, World};
+use gavel_contract::{CopyRule, FileName, LogReader, StoreFaultKind};
+use gavel_replication::ControlRequest;
+use gavel_types::Nanos;
+
+/// Longest fault, and longest time between two.
+const FAULT_NS: u64 = 3_000 * MS;
+const GAP_NS: u64 = 5_000 * MS;
+/// Most port calls until a crash or a failure that is set.
+const CALLS: u64 = 40;
+
+/// Faults that a profile has or lacks together.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Class {
+    /// One node, link or client is affected for a while.
+    Single,
+    /// Several nodes are; with this class, faults also overlap.
+    Correlated,
+    /// A client loses its memory.
+    ClientLoss,
+    /// Durable data is lost.
+    DiskLoss,
+    Members,
+}
+
+/// Something that happens later; numbers are places in the list of members.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Timed {
+    Fault,
+    Reconnect(usize, usize),
+    MendDisk(usize),
+    Resign(usize),
+    End(usize),
+    EndMaintenance(usize),
+}
+
+/// Whom a fault hits, and for how long.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Hit {
+    /// A member: mostly the primary.
+    pub(super) at: usize,
+    /// Another member.
+    other: usize,
+    client: usize,
+    ns: u64,
+    until: u64,
+    /// A random word.
+    pub(super) draw: u64,
+}
+
+/// Name, class, weight, and what it does: None if it cannot happen now.
+type Fault = (&'static str, Class, u32, fn(&mut World, Hit) -> Option<()>);
+
+const FAULTS: &[Fault] = &[
+    ("crash", Class::Single, 4, World::crash),
+    ("crash_at_call", Class::Single, 6, World::crash_at_call),
+    ("stop", Class::Single, 2, World::stop),
+    ("pause", Class::Single, 3, World::pause),
+    ("suspend", Class::Single, 2, World::suspend),
+    ("agent_sleeps", Class::Single, 4, World::starve),
+    ("isolate", Class::Single, 6, |world, hit| world.split(hit, 1 << hit.at)),
+    ("partial", Class::Single, 2, World::disconnect),
+    ("false_suspicion", Class::Single, 2, |world, hit| {
+        world.disconnect(Hit { until: world.time() + MS, ..hit })
+    }),
+    ("one_way", Class::Single, 3, World::one_way),
+    ("lossy_link", Class::Single, 2, World::lose_packets),
+    ("disk_stall", Class::Single, 3, World::stall_disk),
+    ("full_disk", Class::Single, 3, World::fill_disk),
+    ("write_fails", Class::Single, 1, World::fail_write),
+    ("file_call_fails", Class::Single, 2, World::fail_file_call),
+    ("clock_steps", Class::Single, 2, World::step_clock),
+    ("transfer", Class::Single, 2, |world, hit| world.ask(hit.at, ControlRequest::Transfer(None))),
+    ("promote", Class::Single, 1, |world, hit| world.ask(hit.other, ControlRequest::Promote)),
+    ("maintenance", Class::Single, 1, World::maintain),
+    ("rule_change", Class::Single, 6, World::change_rule),
+    ("cut_connection", Class::Single, 2, World::cut_client),
+    ("client_stalls", Class::Single, 1, World::stall_client),
+    ("split", Class::Correlated, 2, |world, hit| world.split(hit, hit.draw)),
+    ("crash_all", Class::Correlated, 1, World::crash_all),
+    ("client_dies", Class::ClientLoss, 2, World::kill_client),
+    ("wipe", Class::DiskLoss, 5, World::wipe),
+    ("rot", Class::DiskLoss, 4, World::rot_log),
+    ("snapshot_rots", Class::DiskLoss, 2, World::rot_snapshot),
+    ("destroy", Class::Members, 6, World::destroy),
+    ("member_change", Class::Members, 50, World::change_members),
+];
+
+/// The names of all faults of venues.
+pub fn fault_names() -> impl Iterator<Item = &'static str> {
+    FAULTS.iter().map(|(name, ..)| *name)
+}
+
+impl World {
+    pub(super) fn happen(&mut self, timed: Timed) {
+        match timed {
+            Timed::Fault => self.fault(),
+            Timed::Reconnect(one, other) => self.setting.wires.set_cut(one + 1, other + 1, false),
+            Timed::MendDisk(at) => {
+                self.set_stalled(at, false);
+                self.members[at].disk.set_full(0);
+                self.members[at].disk.set_files_full(false);
+            }
+            Timed::Resign(at) => _ = self.ask(at, ControlRequest::Resign),
+            Timed::End(at) => self.end(at, 100 * MS),
+            Timed::EndMaintenance(at) => _ = self.ask(at, ControlRequest::Maintenance(false)),
+        }
+    }
+
+    fn fault(&mut self) {
+        let ((number, mut random), time) = (self.forecast.next_fault(), self.time());
+        // Mostly far below the bounds, so that faults overlap.
+        let gap_ns = random.below(GAP_NS) >> (2 * random.below(3));
+        self.agenda.push((time + gap_ns, Timed::Fault));
+        let has = |class| self.profile.faults.contains(&class);
+        let weights: Vec<_> = FAULTS.iter().map(|it| if has(it.1) { it.2 } else { 0 }).collect();
+        let (name, _, _, inflict) = FAULTS[random.weighted(&weights)];
+        let (hosts, ns) = (self.members.len(), 1 + (random.below(FAULT_NS) >> random.below(4)));
+        let (any, spares_primary) = (random.place(hosts), random.one_in(3));
+        let at = self.primary().filter(|_| !spares_primary).map_or(any, |(at, _)| at);
+        let other = (at + 1 + random.place(hosts - 1)) % hosts;
+        let client = random.place(self.clients.len());
+        let hit = Hit { at, other, client, ns, until: time + ns, draw: random.word() };
+        let may_come = has(Class::Correlated) || (time > self.faults_end && self.is_whole());
+        if may_come && self.less.has_fault(number, name) && inflict(self, hit).is_some() {
+            self.faults_end = self.faults_end.max(hit.until + 500 * MS);
+            self.forecast.befell(number, name);
+            self.note(format!("fault {number}: {name}, node {}, {} ms", at + 1, ns / MS));
+        }
+    }
+
+    fn process(&mut self, at: usize) -> Option<&mut Process> {
+        self.members[at].process.as_mut()
+    }
+
+    pub(super) fn ask(&mut self, at: usize, request: ControlRequest) -> Option<()> {
+        self.members[at].ask(request).then_some(())
+    }
+
+    fn crash(&mut self, hit: Hit) -> Option<()> {
+        self.process(hit.at)?;
+        self.end(hit.at, hit.ns);
+        Some(())
+    }
+
+    fn crash_at_call(&mut self, hit: Hit) -> Option<()> {
+        self.process(hit.at).map(|process| process.crash.set(1 + hit.draw % CALLS))
+    }
+
+    fn crash_all(&mut self, hit: Hit) -> Option<()> {
+        (0..self.members.len()).for_each(|at| self.end(at, (hit.draw >> at) % hit.ns));
+        Some(())
+    }
+
+    /// As on SIGTERM: it hands over, gives up its lease, and ends.
+    fn stop(&mut self, Hit { at, .. }: Hit) -> Option<()> {
+        self.ask(at, ControlRequest::Transfer(None))?;
+        let time = self.time();
+        self.agenda
+            .extend([(time + 50 * MS, Timed::Resign(at)), (time + 100 * MS, Timed::End(at))]);
+        Some(())
+    }
+
+    fn pause(&mut self, hit: Hit) -> Option<()> {
+        let is_running = self.members[hit.at].paused_until <= self.time();
+        is_running.then(|| self.members[hit.at].paused_until = hit.until)
+    }
+
+    /// One of its clocks stands still too.
+    fn suspend(&mut self, hit: Hit) -> Option<()> {
+        self.pause(hit).map(|()| self.setting.wires.suspend(hit.at + 1, hit.ns))
+    }
+
+    fn starve(&mut self, hit: Hit) -> Option<()> {
+        self.process(hit.at).map(|it| it.asleep_until[hit.draw as usize % AGENTS] = hit.until)
+    }
+
+    /// Nothing passes between the members whose bits are set and the others; neither side is told.
+    fn split(&mut self, hit: Hit, side: u64) -> Option<()> {
+        for from in 0..self.members.len() {
+            for to in (0..self.members.len()).filter(|to| (side >> from ^ side >> to) & 1 == 1) {
+                self.setting.wires.block(from + 1, to + 1, hit.until);
+            }
+        }
+        Some(())
+    }
+
+    fn one_way(&mut self, hit: Hit) -> Option<()> {
+        let (one, other) = (hit.at + 1, hit.other + 1);
+        let (from, to) = if hit.draw & 1 == 0 { (one, other) } else { (other, one) };
+        self.setting.wires.block(from, to, hit.until);
+        Some(())
+    }
+
+    /// The connections between two members break, and both are told.
+    fn disconnect(&mut self, hit: Hit) -> Option<()> {
+        self.setting.wires.set_cut(hit.at + 1, hit.other + 1, true);
+        self.agenda.push((hit.until, Timed::Reconnect(hit.at, hit.other)));
+        Some(())
+    }
+
+    fn lose_packets(&mut self, hit: Hit) -> Option<()> {
+        self.setting.wires.set_lossy(hit.at + 1, hit.until);
+        Some(())
+    }
+
+    fn set_stalled(&self, at: usize, is_stalled: bool) {
+        self.members[at].disk.set_stalled(is_stalled);
+        self.members[at].votes.borrow_mut().is_stalled = is_stalled;
+    }
+
+    fn stall_disk(&mut self, hit: Hit) -> Option<()> {
+        self.process(hit.at)?;
+        self.set_stalled(hit.at, true);
+        self.agenda.push((hit.until, Timed::MendDisk(hit.at)));
+        Some(())
+    }
+
+    fn fill_disk(&mut self, hit: Hit) -> Option<()> {
+        self.process(hit.at)?;
+        self.members[hit.at].disk.set_full(u32::MAX);
+        self.members[hit.at].disk.set_files_full(true);
+        self.agenda.push((hit.until, Timed::MendDisk(hit.at)));
+        Some(())
+    }
+
+    fn fail_write(&mut self, hit: Hit) -> Option<()> {
+        self.process(hit.at)?;
+        self.members[hit.at].disk.fail_write_after(hit.draw % 3);
+        Some(())
+    }
+
+    fn fail_file_call(&mut self, hit: Hit) -> Option<()> {
+        self.process(hit.at)?.node.shadow.machine()?;
+        self.members[hit.at].disk.fail_file_call_after(hit.draw % CALLS, StoreFaultKind::Io);
+        Some(())
+    }
+
+    fn step_clock(&mut self, hit: Hit) -> Option<()> {
+        self.members[hit.at].skew_ns = (hit.draw % (4_000 * MS)) as i64 - (2_000 * MS) as i64;
+        Some(())
+    }
+
+    fn maintain(&mut self, hit: Hit) -> Option<()> {
+        self.agenda.push((hit.until, Timed::EndMaintenance(hit.at)));
+        self.ask(hit.at, ControlRequest::Maintenance(true))
+    }
+
+    fn change_rule(&mut self, hit: Hit) -> Option<()> {
+        let (first, most) = (self.profile.rule, self.profile.voters as u8 / 2 + 1);
+        let counted = CopyRule::of(most + (hit.draw >> 8 & 1) as u8, most + 1).ok()?;
+        let is_first = self.process(hit.at)?.replicator.status().rule.rule == first;
+        let other = if hit.draw & 1 == 0 { counted } else { CopyRule::QUORUM };
+        self.ask(hit.at, ControlRequest::Rule(if is_first { other } else { first }))
+    }
+
+    fn cut_client(&mut self, hit: Hit) -> Option<()> {
+        let (client, place) = &mut self.clients[hit.client];
+        client.cut(&self.members[*place].net).then_some(())
+    }
+
+    fn stall_client(&mut self, hit: Hit) -> Option<()> {
+        self.clients[hit.client].0.stall(Nanos(hit.until));
+        Some(())
+    }
+
+    fn kill_client(&mut self, hit: Hit) -> Option<()> {
+        self.clients[hit.client].0.doom(hit.ns);
+        Some(())
+    }
+
+    /// Ends a member's process, if the cluster can spare its disk.
+    fn lose_disk(&mut self, hit: Hit) -> Option<()> {
+        self.can_spare_a_disk().then(|| self.crash(hit))??;
+        self.operator.is_healing = true;
+        Some(())
+    }
+
+    fn wipe(&mut self, hit: Hit) -> Option<()> {
+        self.lose_disk(hit)?;
+        self.members[hit.at].install(&self.setting, self.operator.members);
+        Some(())
+    }
+
+    /// The host never comes back.
+    fn destroy(&mut self, hit: Hit) -> Option<()> {
+        self.lose_disk(hit).map(|()| self.members[hit.at].starts_at = None)
+    }
+
+    fn rot_log(&mut self, hit: Hit) -> Option<()> {
+        self.lose_disk(hit)?;
+        let member = &mut self.members[hit.at];
+        let segments = member.disk.reader().segments().ok()?;
+        let info = segments.iter().rev().nth((hit.draw >> 40) as usize % 4)?;
+        member.disk.flip_bit(info.segment, hit.draw.checked_rem(info.bytes)?, 0);
+        member.is_damaged = true;
+        Some(())
+    }
+
+    fn rot_snapshot(&mut self, hit: Hit) -> Option<()> {
+        self.lose_disk(hit)?;
+        let member = &mut self.members[hit.at];
+        let names = member.disk.file_names();
+        let name = names.into_iter().rfind(|name| matches!(name, FileName::Snapshot(_)))?;
+        let at = hit.draw.checked_rem(member.disk.file_bytes(name)?.len() as u64)?;
+        member.is_damaged = true;
+        member.disk.flip_file_bit(name, at, 0).then_some(())
+    }
+}

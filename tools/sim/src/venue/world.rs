@@ -1,0 +1,329 @@
+//! The scheduler of a venue: a storm of faults under load, a calm, a restart of all, a verdict.
+//!
+//! Inputs -> outputs: a trial -> turns of agents, disks and clients in virtual time.
+//! Limits: [`STORM_NS`], [`COMMANDS`], [`FAULTS`], [`CALM_NS`].
+//! Not here: faults (weather.rs), the operator (operator.rs), what must hold (check.rs).
+
+use super::check::History;
+use super::member::{AGENTS, Member, Process, REPLICATOR};
+use super::operator::Operator;
+use super::profile::Profile;
+use super::weather::{Class, Timed};
+use crate::check::{Shared, Verdict, Violation};
+use crate::cli::Trial;
+use crate::client::{ClientLimits, SimClient, Turn};
+use crate::forecast::Forecast;
+use crate::less::Less;
+use crate::net::{Net, NetLimits};
+use crate::random::Random;
+use crate::timeline::Happened;
+use gavel_client::initiator::Now as ClientNow;
+use gavel_contract::{AckBounds, ClusterPlan, ClusterTiming, CopyRule, Now, Plan};
+use gavel_journal::memory::Random as DiskRandom;
+use gavel_raft::NodeSet;
+use gavel_replication::Mutation;
+use gavel_replication::memory::Net as Wires;
+use gavel_types::{Nanos, NodeId};
+use std::rc::Rc;
+
+pub(super) const MS: u64 = 1_000_000;
+
+/// A storm lasts until it has had this much time, and this many commands and faults (SAFETY 25).
+const STORM_NS: u64 = 60_000 * MS;
+const COMMANDS: u64 = 5_000;
+const FAULTS: usize = 5;
+/// A storm ends after this long in any case.
+const STORM_NS_MAX: u64 = 10 * STORM_NS;
+/// Time in which the venue must come to rest afterwards.
+const CALM_NS: u64 = 60_000 * MS;
+
+const CLIENTS: usize = 3;
+/// Hosts of a venue whose members change.
+const HOSTS: usize = 6;
+/// Longest round with work, and longest jump after one without.
+const ROUND_NS: u64 = 100_000;
+const JUMP_NS: u64 = 30 * MS;
+/// UTC when the world begins.
+const DAWN: u64 = 1_700_000_000_000_000_000;
+
+/// What all members are made with.
+pub(super) struct Setting {
+    pub(super) plan: Plan,
+    pub(super) cluster: ClusterPlan,
+    pub(super) wires: Rc<Wires>,
+    pub(super) checkers: Shared,
+    pub(super) mutation: Option<Mutation>,
+}
+
+pub(super) struct World {
+    pub(super) profile: &'static Profile,
+    pub(super) less: Less,
+    pub(super) setting: Setting,
+    pub(super) members: Vec<Member>,
+    /// Each with the member that it is connected to, or tries next.
+    pub(super) clients: Vec<(SimClient, usize)>,
+    pub(super) history: History,
+    pub(super) operator: Operator,
+    pub(super) forecast: Forecast,
+    /// What happens when (ns).
+    pub(super) agenda: Vec<(u64, Timed)>,
+    /// When the last of the faults so far ends (ns).
+    pub(super) faults_end: u64,
+    pub(super) random: Random,
+    client_random: Random,
+    disk_random: DiskRandom,
+    pub(super) rounds: u64,
+    pub(super) submitted: u64,
+    began: u64,
+    is_storm: bool,
+}
+
+/// Slower than production, so that a minute has few heartbeats and many faults.
+fn cluster_plan(rule: CopyRule) -> ClusterPlan {
+    ClusterPlan {
+        node: NodeId(0),
+        members: Vec::new(),
+        timing: ClusterTiming {
+            election_ns: 300 * MS,
+            election_max_ns: 900 * MS,
+            heartbeat_ns: 50 * MS,
+            lease_ns: 250 * MS,
+            ..ClusterTiming::default()
+        },
+        ack: rule,
+        bounds: AckBounds { records: 40, age_ns: 150 * MS },
+        window_records: 2_048,
+        trusts_refusal: true,
+    }
+}
+
+impl World {
+    pub(super) fn new(
+        trial: &Trial,
+        profile: &'static Profile,
+        mutation: Option<Mutation>,
+        checkers: Shared,
+    ) -> Self {
+        let (mut random, less) = (Random::new(trial.seed), trial.less.clone());
+        let node = crate::Profile::named("calm").expect("a profile of that name");
+        let mut plan = node.plan(&mut random);
+        plan.snapshot.every_records *= 3;
+        let connections = plan.session.connections_max as usize;
+        let limits = NetLimits { connections, socket_bytes: node.socket_bytes(&mut random) };
+        checkers.borrow_mut().ledger.may_roll_back = profile.rule == CopyRule::LOCAL;
+        let (cluster, wires) = (cluster_plan(profile.rule), Wires::new(random.word()));
+        let began = wires.now.get();
+        let setting = Setting { plan, cluster, wires, checkers, mutation };
+        let voters = Less::of(less.nodes, profile.voters);
+        let founders = NodeSet::from_word((2 << voters) - 1);
+        let hosts = if profile.faults.contains(&Class::Members) { HOSTS } else { voters };
+        let member = |id| {
+            let net = Net::new(limits, random.split());
+            let mut member = Member::new(NodeId(id), net, &setting, random.split());
+            if founders.has(member.id) {
+                member.install(&setting, founders);
+                member.starts_at = Some(began + random.below(300 * MS));
+            }
+            member
+        };
+        let members = (1..=hosts as u8).map(member).collect();
+        let mut habits = node.habits;
+        if profile.rule == CopyRule::LOCAL {
+            // A client that has finished its session never hears of a rollback.
+            habits.finishes_one_in = 0;
+        }
+        // Stored reports do not travel with a snapshot.
+        let limits = ClientLimits { history_may_be_lost: true, act_ns: 330 * MS, habits };
+        let client = |client| (SimClient::new(client, limits, &mut random, None), 0);
+        Self {
+            clients: (0..Less::of(less.clients, CLIENTS)).map(client).collect(),
+            history: History::default(),
+            operator: Operator::new(founders),
+            forecast: Forecast::new(trial.seed, &less),
+            agenda: vec![(began + random.below(2_000 * MS), Timed::Fault)],
+            faults_end: 0,
+            client_random: random.split(),
+            disk_random: DiskRandom::new(random.word()),
+            rounds: 0,
+            submitted: 0,
+            is_storm: true,
+            profile,
+            less,
+            setting,
+            members,
+            random,
+            began,
+        }
+    }
+
+    pub(super) fn run(&mut self) -> Verdict {
+        while !self.is_storm_over() {
+            self.round()?;
+        }
+        self.is_storm = false;
+        self.agenda.retain(|(_, timed)| *timed != Timed::Fault);
+        self.come_to_rest()?;
+        self.judge()?;
+        // What the disks hold must give the same state.
+        (0..self.members.len()).for_each(|at| self.end(at, 0));
+        self.come_to_rest()?;
+        self.judge()
+    }
+
+    fn is_storm_over(&self) -> bool {
+        let is_whole = self.less == Less::default();
+        let is_short = self.submitted < COMMANDS || self.forecast.list().len() < FAULTS;
+        let whole_ns = if is_whole && is_short { STORM_NS_MAX } else { STORM_NS };
+        self.elapsed_ns() >= self.less.until_ns.unwrap_or(whole_ns)
+    }
+
+    fn come_to_rest(&mut self) -> Verdict {
+        let until = self.time() + CALM_NS;
+        while !self.is_at_rest() {
+            if self.time() > until {
+                let members = self.members.iter().map(Member::describe);
+                let clients = self.clients.iter().map(|(client, _)| client.standing());
+                let state = members.chain(clients).collect::<Vec<_>>().join("; ");
+                return Err(Violation::new("liveness", state));
+            }
+            self.repair();
+            self.round()?;
+        }
+        Ok(())
+    }
+
+    /// True time (ns).
+    pub(super) fn time(&self) -> u64 {
+        self.setting.wires.now.get()
+    }
+
+    pub(super) fn elapsed_ns(&self) -> u64 {
+        self.time() - self.began
+    }
+
+    /// A member's clocks: each has an origin of its own, and drifts.
+    fn now(&self, at: usize) -> Now {
+        let mono = self.setting.wires.clocks(at + 1).boot.0 + at as u64 * 1_000_000 * MS;
+        let utc = (DAWN + self.time()).saturating_add_signed(self.members[at].skew_ns);
+        Now { mono: Nanos(mono), utc: Nanos(utc) }
+    }
+
+    pub(super) fn holds_lease(&self, at: usize) -> bool {
+        self.members[at].process.as_ref().is_some_and(|it| it.lease.until() > self.now(at).mono)
+    }
+
+    /// The member that may answer clients now.
+    pub(super) fn primary(&self) -> Option<(usize, &Process)> {
+        let at = (0..self.members.len()).find(|at| self.holds_lease(*at))?;
+        Some((at, self.members[at].process.as_ref()?))
+    }
+
+    pub(super) fn note(&self, what: String) {
+        self.setting.checkers.borrow_mut().timeline.note(Happened::Fault { what });
+    }
+
+    pub(super) fn see(&self, what: &str) {
+        self.setting.checkers.borrow_mut().sights.see(what);
+    }
+
+    /// Members, their disks and the clients have a turn; then time passes.
+    fn round(&mut self) -> Verdict {
+        self.rounds += 1;
+        let (time, elapsed) = (self.time(), Nanos(self.elapsed_ns()));
+        self.setting.checkers.borrow_mut().timeline.at(self.rounds, elapsed);
+        while let Some(at) = self.agenda.iter().position(|(due, _)| *due <= time) {
+            let (_, timed) = self.agenda.swap_remove(at);
+            self.happen(timed);
+        }
+        let mut worked = false;
+        for at in 0..self.members.len() {
+            worked |= self.member_turn(at)?;
+        }
+        for client in 0..self.clients.len() {
+            worked |= self.client_turn(client);
+        }
+        let mut pass_ns = self.random.below(ROUND_NS);
+        if !worked {
+            let arrival_ns = self.setting.wires.next_arrival().map_or(u64::MAX, |at| at - time);
+            pass_ns += ROUND_NS + arrival_ns.min(self.random.below(JUMP_NS));
+        }
+        self.setting.wires.advance(pass_ns);
+        if let Some(what) = self.setting.wires.broken.take() {
+            return Err(Violation::new("wire", what));
+        }
+        self.setting.checkers.borrow().violation().cloned().map_or(Ok(()), Err)
+    }
+
+    fn member_turn(&mut self, at: usize) -> Result<bool, Violation> {
+        let (time, member) = (self.time(), &self.members[at]);
+        if member.paused_until > time {
+            return Ok(false);
+        }
+        if member.process.is_none() {
+            let is_due = member.starts_at.is_some_and(|due| due <= time);
+            return if is_due { self.start(at).map(|()| true) } else { Ok(false) };
+        }
+        // Each agent misses one round in eight, so they run in any order over time.
+        let (now, draw) = (self.now(at), self.random.word());
+        let mut worked = false;
+        for agent in (0..AGENTS).filter(|agent| (draw >> (3 * agent)) & 7 != 0) {
+            let member = &mut self.members[at];
+            if member.process.as_ref().is_none_or(|it| it.asleep_until[agent] > time) {
+                continue;
+            }
+            worked |= member.turn(agent, now, &self.setting);
+            if agent == REPLICATOR {
+                self.check_member(at)?;
+                self.hear_answer(at);
+            }
+            if self.members[at].process.as_ref().is_some_and(Process::is_over) {
+                let down_ns = self.random.below(100 * MS);
+                self.end(at, down_ns);
+            }
+        }
+        Ok(self.members[at].disk.complete_any(&mut self.disk_random) || worked)
+    }
+
+    fn start(&mut self, at: usize) -> Verdict {
+        let now = self.now(at);
+        self.note(format!("node {} starts", at + 1));
+        self.history.restart(at);
+        match self.members[at].start(&self.setting, now) {
+            Err(why) if self.members[at].is_damaged => {
+                self.note(why);
+                self.see("a damaged disk is refused");
+                self.members[at].install(&self.setting, self.operator.members);
+                Ok(())
+            }
+            started => started.map_err(|why| Violation::new("recovery", why)),
+        }
+    }
+
+    /// Ends a member's process, if it runs; the next one starts after so long.
+    pub(super) fn end(&mut self, at: usize, down_ns: u64) {
+        let Some(process) = &self.members[at].process else { return };
+        if process.replicator.counts().snapshots_taken > 0 {
+            self.see("a snapshot is installed");
+        }
+        self.note(format!("node {} ends", at + 1));
+        self.members[at].crash(&self.setting);
+        self.members[at].starts_at = Some(self.time() + down_ns);
+    }
+
+    fn client_turn(&mut self, client: usize) -> bool {
+        let time = self.time();
+        let (client, place) = &mut self.clients[client];
+        if !client.is_connected() {
+            *place = self.client_random.place(self.members.len());
+        }
+        let (submitted, moved) = client.turn(&mut Turn {
+            now: ClientNow { mono: Nanos(time), utc: Nanos(DAWN + time) },
+            net: &self.members[*place].net,
+            submits: self.is_storm && self.less.commands.is_none_or(|max| self.submitted < max),
+            random: &mut self.client_random,
+            checkers: &self.setting.checkers,
+        });
+        self.submitted += submitted;
+        moved
+    }
+}
