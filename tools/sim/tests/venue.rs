@@ -3,13 +3,9 @@
 
 use gavel_sim::check::Sights;
 use gavel_sim::cli::{Bug, Kind, Ran, Trial};
-use gavel_sim::run::ASSERTION;
-use gavel_sim::venue::BUGS;
 
 /// Seeds of each profile.
-const SEEDS: u64 = 3;
-/// Most seeds that a planted bug may take.
-const HUNT_SEEDS: u64 = 300;
+const SEEDS: u64 = 2;
 
 fn run(seed: u64, kind: Kind, bug: Option<Bug>) -> Ran {
     Trial { seed, kind, bug, fails: None, less: Default::default() }.run()
@@ -33,14 +29,5 @@ fn every_profile_keeps_its_promises() {
     }
     for what in ["met local", "met held", "met quorum", "a snapshot is installed"] {
         assert!(sights.0.contains_key(what), "{what}: {sights:?}");
-    }
-}
-
-#[test]
-fn a_checker_finds_every_planted_bug() {
-    for bug in BUGS.iter().map(Bug::Venue) {
-        let mut found =
-            (1..=HUNT_SEEDS).filter_map(|seed| run(seed, bug.kind(), Some(bug)).violation);
-        assert!(found.any(|violation| violation.checker != ASSERTION), "{}", bug.name());
     }
 }

@@ -67,6 +67,8 @@ kinds! {
     ReloadFailed "reload_failed" Warning,
     SignalIgnored "signal_ignored" Warning,
     PeerRefused "peer_refused" Warning,
+    MembersChanged "members_changed" Info,
+    MembersUnsaved "members_unsaved" Warning,
     SnapshotReceived "snapshot_received" Info,
     RolledBack "rolled_back" Warning,
     ReplicationFailed "replication_failed" Error,

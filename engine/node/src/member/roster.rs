@@ -93,7 +93,7 @@ pub(super) fn start(
             };
             if let Err(error) = apply(&data, &stored, update, &book) {
                 let path = data.join(NAME);
-                say::complain!("gaveld: updating {}: {error}; trying again", path.display());
+                say::event!(MembersUnsaved, "updating {}: {error}; trying again", path.display());
                 thread::park_timeout(RETRY);
                 continue;
             }
@@ -111,7 +111,7 @@ fn apply(data: &Path, old: &Roster, update: &RosterUpdate, book: &AddressBook) -
         write(data, roster)?;
     }
     for entry in roster.entries().filter(|entry| old.entry(entry.node) != Some(entry)) {
-        say::complain!("gaveld: members changed: {}", Member::from(entry));
+        say::event!(MembersChanged, "members changed: {}", Member::from(entry));
     }
     Ok(())
 }
