@@ -24,6 +24,7 @@ use crate::notes::Note;
 use crate::replicator::{Replicator, planted};
 use crate::snapshots::{Part, SnapshotAsk, SnapshotNews};
 use crate::stamped::ROLE_SLOTS;
+use crate::votes::replaced_disks;
 use alloc::boxed::Box;
 use gavel_contract::{Lane, Peers, TailArchive, VoteStore};
 use gavel_raft::{ConfigAt, Input, LogId, Role};
@@ -269,6 +270,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             return;
         }
         if self.votes.config() != Some(&config) {
+            if !planted!(self, StartsInherited) {
+                self.votes.replaced = replaced_disks(self.raft.config(), &config.config);
+            }
             self.votes.decide(config);
             self.votes.write_again(self.raft.hard_state(), self.told);
         }

@@ -34,4 +34,6 @@ pub enum Mutation {
     MajorityUnchecked,
     /// A learner becomes a voter before it has the log.
     PromotedEmpty,
+    /// After a snapshot, a member's new disk is held against the old disk's count of starts.
+    StartsInherited,
 }

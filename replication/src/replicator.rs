@@ -22,9 +22,9 @@ use crate::mutation::Mutation;
 use crate::outbox::Outbox;
 use crate::release::Exposure;
 use crate::rules::Rules;
-use crate::state::{ExposedTerms, Membership, member_state};
+use crate::state::{ExposedTerms, Membership, member_state, membership};
 use crate::tail::Tail;
-use crate::votes::Votes;
+use crate::votes::{Votes, forgetting, replaced_disks};
 use crate::window::Window;
 use crate::{INPUTS_SLOTS_MIN, RECORDS_PER_APPEND, ReplicatorLinks, ReplicatorStart, Standing};
 use gavel_contract::{
@@ -229,6 +229,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             false => founding(plan),
         };
         let configs = if start.configs.is_empty() { &[founding] } else { start.configs };
+        // The log may have a configuration that the vote was not written for.
+        let voted = membership(start.vote).and_then(|it| it.config).unwrap_or(founding);
+        hard = forgetting(hard, replaced_disks(&voted.config, &configs[configs.len() - 1].config));
         let now = both(peers.clocks());
         let known = Start {
             hard,

@@ -9,7 +9,21 @@ use crate::state::{
     ExposedTerms, MEMBER_BYTES, Membership, VOTE_BYTES, member_bytes, membership_bytes,
 };
 use gavel_contract::{StoreFault, VoteStore};
-use gavel_raft::{ConfigAt, DurablePoint, HardState};
+use gavel_raft::{Config, ConfigAt, DurablePoint, HardState, Incarnation, NodeSet};
+
+/// The members whose disk is another one in the newer configuration.
+pub(crate) fn replaced_disks(older: &Config, newer: &Config) -> NodeSet {
+    let replaced = newer.members().iter().filter(|it| older.disk_of(*it) != newer.disk_of(*it));
+    replaced.fold(NodeSet::EMPTY, |nodes, node| nodes.or(NodeSet::one(node)))
+}
+
+/// The hard state without what it knows of these nodes' disks. A new disk counts its starts from
+/// one: held against the old disk's count, its messages would be dropped for ever. The core forgets
+/// by itself only when it takes the configuration from an append.
+pub(crate) fn forgetting(mut hard: HardState, nodes: NodeSet) -> HardState {
+    nodes.iter().for_each(|node| hard.seen[usize::from(node.0)] = Incarnation(0));
+    HardState { barred: hard.barred.without(nodes), ..hard }
+}
 
 #[derive(Debug)]
 pub(crate) struct Votes<V> {
@@ -22,6 +36,8 @@ pub(crate) struct Votes<V> {
     membership: Membership,
     /// The newest version that was to be written.
     newest: DurablePoint,
+    /// Nodes whose disks a snapshot's configuration replaces, unknown to the core.
+    pub(crate) replaced: NodeSet,
 }
 
 impl<V: VoteStore> Votes<V> {
@@ -33,8 +49,16 @@ impl<V: VoteStore> Votes<V> {
         membership: Membership,
     ) -> Self {
         let newest = DurablePoint(0);
-        let mut votes =
-            Self { store, seq, writing: None, next: None, durable: None, membership, newest };
+        let mut votes = Self {
+            store,
+            seq,
+            writing: None,
+            next: None,
+            durable: None,
+            membership,
+            newest,
+            replaced: NodeSet::EMPTY,
+        };
         votes.write(newest, hard, told);
         votes
     }
@@ -68,7 +92,8 @@ impl<V: VoteStore> Votes<V> {
     pub(crate) fn write(&mut self, point: DurablePoint, hard: &HardState, told: ExposedTerms) {
         self.newest = point;
         let mut bytes = [0; VOTE_BYTES];
-        bytes[..MEMBER_BYTES].copy_from_slice(&member_bytes(hard, told));
+        bytes[..MEMBER_BYTES]
+            .copy_from_slice(&member_bytes(&forgetting(*hard, self.replaced), told));
         bytes[MEMBER_BYTES..].copy_from_slice(&membership_bytes(&self.membership));
         self.next = Some((point, bytes));
         self.submit();

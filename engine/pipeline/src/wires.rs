@@ -144,8 +144,7 @@ impl Wires {
         // They start at nothing in each process.
         let ((release_in, release), (held_in, held)) = (mark(), mark());
         let (points_in, points) = ring(POINTS_DEPTH);
-        let (decided_in, decided) = watermark(LogPosition::default());
-        let (must_restart_in, must_restart) = watermark(LogPosition::default());
+        let ((decided_in, decided), (must_restart_in, must_restart)) = (mark(), mark());
         let (lease_in, lease) = lease();
         let (to_gateway_in, to_gateway) = ring(STANDINGS_DEPTH);
         let (to_egress_in, to_egress) = ring(STANDINGS_DEPTH);

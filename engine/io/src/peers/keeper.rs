@@ -89,7 +89,6 @@ pub enum PeerFault {
 }
 
 /// What the threads tell the hot half.
-#[expect(clippy::large_enum_variant, reason = "the hot half must not free a box")]
 pub(super) enum News {
     /// Buffers for a node that was not configured at the start.
     Added(Peer),

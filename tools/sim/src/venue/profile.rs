@@ -87,6 +87,7 @@ pub const BUGS: &[Bug] = &[
     bug("cut-without-archive", "venue-local", Mutation::TailNotArchived),
     bug("rule-before-commit", "venue-local", Mutation::RuleBeforeCommit),
     bug("exposure-unwritten", "venue-local", Mutation::ToldUnwritten),
+    bug("starts-inherited", "venue-five", Mutation::StartsInherited),
     bug("roster-unconfirmed", "venue-members", Mutation::RosterUnconfirmed),
     bug("majority-unchecked", "venue-members", Mutation::MajorityUnchecked),
     bug("promoted-empty", "venue-members", Mutation::PromotedEmpty),
