@@ -114,6 +114,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         {
             return false;
         }
+        self.traffic.count(&frame.msg, self.mono);
         let before = self.life_of(from);
         let mut configs = core::mem::take(&mut self.members.heard);
         configs.clear();

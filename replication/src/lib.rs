@@ -41,6 +41,7 @@ mod stamped;
 mod start;
 pub mod state;
 mod tail;
+pub mod traffic;
 mod votes;
 mod window;
 

@@ -87,6 +87,7 @@ pub struct Replicator<P, V, A> {
     pub(crate) mono: Nanos,
     pub(crate) window: Window,
     pub(crate) inbox: Inbox,
+    pub(crate) traffic: crate::traffic::Traffic,
     pub(crate) outbox: Outbox,
     pub(crate) votes: Votes<V>,
     pub(crate) tail: Tail<A>,
@@ -302,6 +303,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             probed_at: Nanos(0),
             restart_wait: RestartWait::new(plan.timing.restart_wait_ns),
             fault: None,
+            traffic: Default::default(),
             counts: ReplicatorCounts::default(),
             #[cfg(feature = "mutate")]
             planted: None,

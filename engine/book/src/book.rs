@@ -88,6 +88,7 @@ pub struct Book {
     pub(crate) ended: Ended,
     pub(crate) timers: Timers,
     pub(crate) risk: Risk,
+    pub(crate) receipt: Option<crate::Receipt>,
     pub(crate) counters: Counters,
     /// Entries of orders that expire.
     pub(crate) entries: u64,
@@ -132,6 +133,7 @@ impl Book {
             ended: Ended::new(plan.sessions_max),
             timers: Timers::new(plan.orders_max),
             risk: Risk::new(plan.sessions_max, plan.accounts_max, plan.positions_max),
+            receipt: None,
             counters: Counters::default(),
             entries: 0,
             now: Nanos(0),
@@ -345,6 +347,7 @@ impl Book {
             Body::SetBands(asked) => self.set_bands(session, asked, emit),
             Body::SetRisk(asked) => self.set_risk(session, asked, emit),
             Body::Kill(asked) => self.kill(session, asked, emit),
+            Body::Operator(command) => self.operate(command, emit),
             _ => self.finish(emit),
         }
     }

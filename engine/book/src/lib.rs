@@ -48,6 +48,7 @@ mod lifecycle;
 mod market_events;
 mod mass;
 mod matching;
+mod operator;
 mod order_kinds;
 mod orders;
 mod pages;
@@ -75,6 +76,7 @@ mod verify;
 pub use book::Book;
 pub use digest::LiveOrder;
 pub use ended::ENDED_MAX;
+pub use operator::{Controls, Receipt, SymbolSummary};
 
 /// Template of OrderStatusRequest on the wire, which BusinessMessageReject names.
 pub const ORDER_STATUS_REQUEST_TEMPLATE: u16 = 104;

@@ -102,6 +102,7 @@ impl Book {
             }
             if mass.next == Slot::NIL {
                 answer(&mass, &mut self.counters, emit);
+                self.count_cancelled(emit.stamp(), mass.affected);
                 return self.finish(emit);
             }
             self.end_if_meant(&mut mass, emit);

@@ -65,6 +65,7 @@ pub(crate) struct Likeness {
 pub(crate) struct Party {
     pub(crate) limits: Limits,
     pub(crate) is_killed: bool,
+    pub(crate) is_stopped: bool,
     /// Units of tokens in the bucket, as of `filled_at`.
     pub(crate) units: u64,
     pub(crate) filled_at: Nanos,
@@ -86,6 +87,7 @@ const NOBODY: Party = Party {
         duplicate_ms: 0,
     },
     is_killed: false,
+    is_stopped: false,
     units: 0,
     filled_at: Nanos(0),
     last: None,
@@ -95,7 +97,10 @@ const NOBODY: Party = Party {
 impl Party {
     /// True if anything was ever said of it.
     pub(crate) fn is_somebody(&self) -> bool {
-        self.is_killed || self.limits != Limits::default() || self.filled_at != Nanos(0)
+        self.is_killed
+            || self.is_stopped
+            || self.limits != Limits::default()
+            || self.filled_at != Nanos(0)
     }
 
     /// True if the bucket holds no more than it can, and has something to hold where it fills.
@@ -186,6 +191,7 @@ pub(crate) struct Risk {
     /// True once a command named limits or a switch: until then nothing is asked.
     pub(crate) is_armed: bool,
     pub(crate) is_venue_killed: bool,
+    pub(crate) is_venue_stopped: bool,
     /// By slot.
     pub(crate) sessions: Vec<Party>,
     /// In the order in which they were named.
@@ -204,6 +210,7 @@ impl Risk {
         Self {
             is_armed: false,
             is_venue_killed: false,
+            is_venue_stopped: false,
             sessions: vec![NOBODY; sessions_max as usize],
             accounts: Vec::with_capacity(most),
             accounts_max,
@@ -288,7 +295,8 @@ impl Risk {
     ) -> Result<(), OrderRejectReason> {
         let session = &self.sessions[wish.session.0 as usize];
         let party = account.map_or(&NOBODY, |account| &self.accounts[account.index()].1);
-        let is_killed = self.is_venue_killed || wish.is_symbol_killed;
+        let is_stopped = self.is_venue_stopped | session.is_stopped;
+        let is_killed = self.is_venue_killed | wish.is_symbol_killed | is_stopped;
         let units = [session.units_at(wish.now), party.units_at(wish.now)];
         check_parties(is_killed, [session, party], units, wish)?;
         let limit = party.limits.position_max;

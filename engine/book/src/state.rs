@@ -115,7 +115,8 @@ layout! {
         positions: u32,
         is_armed: u8,
         is_venue_killed: u8,
-        reserved: [u8; 2],
+        is_venue_stopped: u8,
+        reserved: [u8; 1],
         /// 0 in version 2, as are those behind it.
         ended: u32,
         forgetful: u32,
@@ -225,7 +226,8 @@ layout! {
         last_side: u8,
         has_last: u8,
         is_killed: u8,
-        reserved: [u8; 5],
+        is_stopped: u8,
+        reserved: [u8; 4],
     }
 }
 
@@ -320,6 +322,7 @@ impl PartyRow {
             filled_at: party.filled_at,
             party: name,
             is_killed: party.is_killed.into(),
+            is_stopped: party.is_stopped.into(),
             ..Self::new_zeroed()
         };
         if let Some((last, at)) = party.last {
@@ -355,9 +358,9 @@ impl PartyRow {
             rate_burst: self.rate_burst,
             duplicate_ms: self.duplicate_ms,
         };
-        let is_killed = self.is_killed == 1;
+        let (is_killed, is_stopped) = (self.is_killed == 1, self.is_stopped == 1);
         let (units, filled_at) = (self.units, self.filled_at);
-        let party = Party { limits, is_killed, units, filled_at, last, live: 0 };
+        let party = Party { limits, is_killed, is_stopped, units, filled_at, last, live: 0 };
         let is_known = last.is_none_or(|(last, _)| last.book.0 < books);
         // Every byte means something, so what it means is written as it was read.
         let is_same = Self::of(self.party, &party) == *self;

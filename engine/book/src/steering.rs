@@ -96,7 +96,7 @@ impl Book {
         self.finish(emit)
     }
 
-    fn limit(&mut self, asked: &SetRisk) -> Result<(), SteeringResult> {
+    pub(crate) fn limit(&mut self, asked: &SetRisk) -> Result<(), SteeringResult> {
         use SteeringResult as No;
         let is_rate_whole = asked.rate_per_s == 0 || asked.rate_burst > 0;
         if !is_rate_whole || asked.collar < Price(0) {
@@ -241,7 +241,7 @@ impl Book {
         self.finish(emit)
     }
 
-    fn switch(&mut self, asked: &Kill) -> Result<(), SteeringResult> {
+    pub(crate) fn switch(&mut self, asked: &Kill) -> Result<(), SteeringResult> {
         let is_on = asked.action != KillAction::Reinstate;
         match asked.scope {
             KillScope::Venue => self.risk.is_venue_killed = is_on,

@@ -115,6 +115,12 @@ impl<M: Machine> Executor<M> {
         &self.machine
     }
 
+    /// Occupancy of the ring to egress.
+    #[must_use]
+    pub fn occupancy(&self) -> crate::Occupancy {
+        crate::Occupancy::of(&self.reports.0)
+    }
+
     /// Plants a bug.
     #[cfg(feature = "mutate")]
     pub fn plant(&mut self, mutation: crate::Mutation) {

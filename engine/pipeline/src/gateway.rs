@@ -12,6 +12,7 @@
 //! whoever may steer the venue opens a session: a venue that is full still hears its operator.
 //! Not here: stamping, matching, waiting for the disk; what a duplicate is (the machine knows).
 
+mod admin;
 mod events;
 mod hear;
 mod standing;
@@ -23,6 +24,7 @@ mod verify;
 pub use verify::AuthenticatorRings;
 
 use crate::connection::{FromEgress, ToEgress};
+use crate::counts::GatewayCounts;
 use crate::throttle::Throttle;
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -129,6 +131,7 @@ pub struct Gateway<P> {
     opened: u64,
     scratch: Vec<u8>,
     throttle: Throttle,
+    counts: GatewayCounts,
     timer_cursor: usize,
     timers_checked_at: Nanos,
     intake_stopped: bool,
@@ -168,6 +171,7 @@ impl<P: Ingress> Gateway<P> {
             opened: 0,
             scratch: vec![0xA5; READ_BYTES_MAX + HELD_BYTES],
             throttle: Throttle::new(plan),
+            counts: GatewayCounts::default(),
             timer_cursor: 0,
             timers_checked_at: Nanos(0),
             intake_stopped: false,
@@ -342,7 +346,7 @@ impl<P: Ingress> Gateway<P> {
         // says that every session is disconnected. Where an answer is on its way, the log it is.
         let at_once = self.is_stopping && self.intake_stopped && conn.acceptor.slot().is_some();
         match conn.acceptor.on_gone(close).filter(|_| !at_once) {
-            Some(command) => self.links.commands.push(command),
+            Some(command) => self.submit(command),
             None => self.links.requests.push(ToEgress::Close { conn: id, uuid, code: close.code }),
         }
         conn.is_told = true;
@@ -366,6 +370,7 @@ impl<P: Ingress> Gateway<P> {
             Some(Received::Bytes(bytes)) => bytes,
             _ => 0,
         };
+        self.counts.received_bytes += bytes as u64;
         let used = self.frames(conn, now, &scratch[..held + bytes], moved);
         let left = &scratch[used..held + bytes];
         if conn.gone.is_none() {
@@ -433,9 +438,9 @@ impl<P: Ingress> Gateway<P> {
                 let reason = BusinessRejectReason::ThrottleLimitExceeded;
                 let body = client::refusal(&command, reason);
                 let refused = Command::rejected(command.session, command.client_seq, &body);
-                self.links.commands.push(refused);
+                self.submit(refused);
             }
-            Verdict::Log(command) => self.links.commands.push(command),
+            Verdict::Log(command) => self.submit(command),
             Verdict::Verify(claim) => {
                 conn.claim = Some(claim);
                 self.ask_authenticator(conn);

@@ -16,6 +16,7 @@ mod batch;
 mod calendar;
 mod configuration;
 mod connection;
+mod counts;
 mod decided;
 mod egress;
 mod executor;
@@ -41,6 +42,7 @@ pub use assemble::{
 pub use authenticator::{Authenticator, AuthenticatorLinks, CLAIMS_PER_CYCLE};
 pub use configuration::{Difference, Given, configuration};
 pub use connection::{FromAuthenticator, FromEgress, ToAuthenticator, ToEgress};
+pub use counts::{GatewayCounts, Occupancy, ReportCounts};
 pub use egress::{
     Egress, EgressLinks, EgressStart, FetchLinks, REPORTS_PER_CYCLE, REQUESTS_PER_CYCLE,
     SpeakerLinks,

@@ -17,6 +17,7 @@
 mod member;
 
 use crate::calendar::Calendar;
+use crate::counts::Occupancy;
 use crate::session::NEVER;
 use alloc::boxed::Box;
 use gavel_contract::{Agent, Now, TradingHours};
@@ -70,6 +71,8 @@ pub struct Sequencer {
     calendar_at: Nanos,
     /// In a cluster: its other mouth.
     member: Option<Box<Member>>,
+    /// Entries taken from the gateway's ring.
+    taken: u64,
 }
 
 impl Sequencer {
@@ -78,7 +81,7 @@ impl Sequencer {
     pub fn new(links: SequencerLinks, end: NextRecord) -> Self {
         let (calendar, calendar_at) = Calendar::new(&[], end.time);
         let (time, mono, tick_at) = (end.time, None, NEVER);
-        Self { links, end, time, mono, tick_at, calendar, calendar_at, member: None }
+        Self { links, end, time, mono, tick_at, calendar, calendar_at, member: None, taken: 0 }
     }
 
     /// The same with trading hours, by which days begin and end.
@@ -100,13 +103,33 @@ impl Sequencer {
         Self { member, ..Self::new(links, end) }
     }
 
+    /// The index of the last record, and how many entries were taken from the gateway's ring.
+    #[must_use]
+    #[inline]
+    pub fn progress(&self) -> (Index, u64) {
+        (Index(self.end.next.0 - 1), self.taken)
+    }
+
+    /// Occupancy of the rings to the journal and to the executor.
+    #[must_use]
+    pub fn occupancy(&self) -> [Occupancy; 2] {
+        [Occupancy::of(&self.links.journal), Occupancy::of(&self.links.executor)]
+    }
+
+    #[inline]
+    fn pop_gateway(&mut self) -> Option<Command> {
+        let command = self.links.gateway.pop();
+        self.taken += u64::from(command.is_some());
+        command
+    }
+
     fn has_room(&self) -> bool {
         self.links.journal.has_room(1) && self.links.executor.has_room(1)
     }
 
     /// The next command in the order of the rings' rank.
     fn take(&mut self) -> Option<Command> {
-        self.next_own().or_else(|| self.links.gateway.pop())
+        self.next_own().or_else(|| self.pop_gateway())
     }
 
     /// The node's own next command, and what the calendar says is due.

@@ -57,6 +57,8 @@ code! {
         SetRisk = 35,
         /// PartyActionRequest: a kill switch.
         Kill = 36,
+        /// A command of the admin API.
+        Operator = 37,
     }
 }
 
@@ -103,9 +105,11 @@ macro_rules! body {
 }
 
 mod opening;
+mod operator;
 mod session;
 mod steering;
 pub use opening::Opening;
+pub use operator::{OperatorAction, OperatorCommand, RiskLimits};
 pub use session::{
     AdminStart, DisconnectSession, EstablishSession, FinishSending, NegotiateSession,
     RejectedMessage, SetAck, SkipSequence,
@@ -309,6 +313,8 @@ pub enum Body<'a> {
     SetRisk(&'a SetRisk),
     /// PartyActionRequest.
     Kill(&'a Kill),
+    /// A command of the admin API.
+    Operator(&'a OperatorCommand),
 }
 
 macro_rules! constructors {
@@ -377,6 +383,12 @@ impl Command {
         Self::from_parts(CommandKind::SetAck, SessionSlot::NONE, SeqNo(0), body.as_bytes())
     }
 
+    /// A command of the admin API.
+    #[must_use]
+    pub fn operator(body: &OperatorCommand) -> Self {
+        Self::from_parts(CommandKind::Operator, SessionSlot::NONE, SeqNo(0), body.as_bytes())
+    }
+
     fn from_parts(kind: CommandKind, session: SessionSlot, client_seq: SeqNo, body: &[u8]) -> Self {
         let mut command = Self {
             session,
@@ -428,6 +440,7 @@ impl Command {
             CommandKind::SetBands => view!(SetBands, SetBands),
             CommandKind::SetRisk => view!(SetRisk, SetRisk),
             CommandKind::Kill => view!(Kill, Kill),
+            CommandKind::Operator => view!(Operator, OperatorCommand),
         }
     }
 }

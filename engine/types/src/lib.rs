@@ -25,8 +25,9 @@ mod session;
 pub use command::{
     AdminStart, BadCommand, Body, CancelOrder, Command, CommandKind, DefineSymbol,
     DisconnectSession, EstablishSession, FinishSending, Kill, MarketDataQuery, MassAction,
-    NegotiateSession, NewOrder, Opening, OrderStatusQuery, ReduceOrder, RejectedMessage,
-    ReplaceOrder, SetAck, SetBands, SetPhase, SetRisk, SkipSequence,
+    NegotiateSession, NewOrder, Opening, OperatorAction, OperatorCommand, OrderStatusQuery,
+    ReduceOrder, RejectedMessage, ReplaceOrder, RiskLimits, SetAck, SetBands, SetPhase, SetRisk,
+    SkipSequence,
 };
 pub use event::{Event, EventKind};
 pub use number::{

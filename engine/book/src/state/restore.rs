@@ -97,15 +97,16 @@ fn check_head(book: &Book, head: &Head) -> Result<(), BadState> {
 
 fn check_head2(first: &Head, head: &Head2) -> Result<(), BadState> {
     check(head.entries <= COUNTER_MAX, "a counter is out of range")?;
-    let are_bits = head.is_armed <= 1 && head.is_venue_killed <= 1;
+    let blocks = head.is_venue_killed | head.is_venue_stopped;
+    let are_bits = head.is_armed <= 1 && blocks <= 1;
     let is_armed = head.is_armed == 1;
-    let is_needed = head.is_venue_killed != 0 || head.sessions != 0 || head.accounts != 0;
+    let is_needed = blocks != 0 || head.sessions != 0 || head.accounts != 0;
     check(
         are_bits && (is_armed || !is_needed),
         "a flag of risk limits or of the venue's kill switch is invalid",
     )?;
     let later = first.version == VERSION || (head.ended, head.forgetful) == (0, 0);
-    let is_zero = head.reserved == [0; 2] && head.reserved_2 == [0; 4];
+    let is_zero = head.reserved == [0] && head.reserved_2 == [0; 4];
     check(later && is_zero, "a reserved byte is not zero")
 }
 

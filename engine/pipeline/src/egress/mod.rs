@@ -21,6 +21,7 @@ mod tests;
 mod window;
 
 use crate::connection::{FromEgress, ToEgress};
+use crate::counts::{CountingPort, ReportCounts};
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::{Agent, Deadline, Egress as Port, MemberAddress, Now, Plan, RetransmitPlan};
@@ -86,7 +87,10 @@ pub struct EgressLinks {
 #[derive(Debug)]
 pub struct Egress<P> {
     links: EgressLinks,
-    port: P,
+    port: CountingPort<P>,
+    counts: ReportCounts,
+    /// First and last record whose reports this duty cycle took.
+    released: Option<(Index, Index)>,
     start: EgressStart,
     /// Where clients are sent.
     members: Vec<MemberAddress>,
@@ -143,7 +147,9 @@ impl<P: Port> Egress<P> {
         let pages = Pages::new(links.stored.take(), plan.reports.pages, connections);
         Self {
             links,
-            port,
+            port: CountingPort { port, sent_bytes: 0 },
+            counts: ReportCounts::default(),
+            released: None,
             start,
             members: standing::addresses(&plan.members),
             live_from: if is_alone { Index(0) } else { standing::NOTHING },

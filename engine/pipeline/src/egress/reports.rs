@@ -3,11 +3,25 @@
 use super::link::LinkState;
 use super::{Egress, REPORTS_PER_CYCLE};
 use crate::connection::FromEgress;
+use crate::counts::ReportCounts;
 use gavel_contract::Egress as Port;
 use gavel_types::{EstablishmentAccepted, Index, Nanos, Report, ReportBody, ReportNo, SessionSlot};
 use gavel_wire::server::{self, Envelope, Stamps};
 
 impl<P: Port> Egress<P> {
+    /// The counters of reports, and the bytes sent.
+    #[must_use]
+    pub fn counts(&self) -> (&ReportCounts, u64) {
+        (&self.counts, self.port.sent_bytes)
+    }
+
+    /// The first and the last record whose reports the last duty cycle took.
+    #[must_use]
+    #[inline]
+    pub fn released(&self) -> Option<(Index, Index)> {
+        self.released
+    }
+
     pub(super) fn take_reports(&mut self, now: Nanos) -> usize {
         let release = self.links.release.read().index;
         self.hear_standing();
@@ -20,6 +34,7 @@ impl<P: Port> Egress<P> {
             _ => release,
         };
         let mut taken = 0;
+        self.released = None;
         while taken < REPORTS_PER_CYCLE {
             // ARCHITECTURE.md, invariant 2: nothing passes `release`.
             match self.links.reports.peek() {
@@ -28,6 +43,8 @@ impl<P: Port> Egress<P> {
             }
             let Some(report) = self.links.reports.pop() else { break };
             self.take(&report, &stamps, now);
+            let index = report.stamp.index;
+            self.released.get_or_insert((index, index)).1 = index;
             taken += 1;
         }
         taken
@@ -40,6 +57,7 @@ impl<P: Port> Egress<P> {
             return;
         }
         if report.is_sequenced() {
+            self.counts.count(report);
             self.store(report, &stamps.envelope(report.stamp.index));
             if let Some(at) = self.carrier(report.session) {
                 self.mark(at);

@@ -83,7 +83,7 @@ impl<P: Ingress> Gateway<P> {
                 self.dismiss_all();
             }
             if let Some(term) = leads {
-                self.links.commands.push(speak_for(term));
+                self.submit(speak_for(term));
             }
             self.place.leads = leads;
         }

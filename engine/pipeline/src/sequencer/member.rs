@@ -369,12 +369,12 @@ impl Member {
                 self.spoken_for = term;
             } else {
                 match (self.spoken_for.cmp(&self.led), self.role) {
-                    (Ordering::Equal, Role::Leads) => return log.links.gateway.pop(),
+                    (Ordering::Equal, Role::Leads) => return log.pop_gateway(),
                     (Ordering::Equal, Role::Begins) | (Ordering::Greater, _) => return None,
                     (Ordering::Equal, Role::Follows) | (Ordering::Less, _) => {}
                 }
             }
-            log.links.gateway.pop();
+            log.pop_gateway();
         }
         None
     }

@@ -160,6 +160,7 @@ impl Right {
             | Body::Disconnect(_)
             | Body::Finish(_)
             | Body::SetAck(_)
+            | Body::Operator(_)
             | Body::Tick
             | Body::Skip(_)
             | Body::Rejected(_) => None,
@@ -227,6 +228,7 @@ impl<M: Machine> Sessioned<M> {
             Body::Skip(skip) => self.skip(stamp, slot, skip.until, out),
             Body::Rejected(rejected) => self.rejected(record, rejected, out),
             Body::SetPhase(_) if slot == SessionSlot::NONE => self.of_the_node(record, out),
+            Body::Operator(_) => self.of_the_node(record, out),
             Body::MarketData(_)
             | Body::OrderStatus(_)
             | Body::NewOrder(_)

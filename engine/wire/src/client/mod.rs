@@ -215,6 +215,7 @@ pub const fn template_of(kind: CommandKind) -> Option<u16> {
         | CommandKind::Rejected
         | CommandKind::Tick
         | CommandKind::Finish
+        | CommandKind::Operator
         | CommandKind::SetAck => return None,
     })
 }

@@ -222,6 +222,7 @@ fn steered(body: &Body<'_>) -> (&'static str, Value) {
                 "rate_burst": b.rate_burst, "duplicate_ms": b.duplicate_ms,
             }),
         ),
+        Body::Operator(b) => ("operator", operator(b)),
         Body::Kill(b) => (
             "kill",
             json!({
@@ -231,6 +232,24 @@ fn steered(body: &Body<'_>) -> (&'static str, Value) {
         ),
         other => unreachable!("said with those of sessions and orders: {other:?}"),
     }
+}
+
+fn operator(command: &gavel_types::OperatorCommand) -> Value {
+    let name = |value: &dyn core::fmt::Debug| format!("{value:?}");
+    let mut fields = json!({
+        "request_id": command.request_id, "action": name(&command.action),
+        "scope": name(&command.scope), "target": command.target,
+    });
+    if command.action == gavel_types::OperatorAction::SetLimits {
+        let b = &command.limits;
+        fields["limits"] = json!({
+            "qty_max": b.qty_max.0, "notional_max": b.notional_max,
+            "position_max": b.position_max.0, "collar": given(b.collar),
+            "orders_max": b.orders_max, "rate_per_s": b.rate_per_s,
+            "rate_burst": b.rate_burst, "duplicate_ms": b.duplicate_ms,
+        });
+    }
+    fields
 }
 
 /// A price where 0 says that there is none.

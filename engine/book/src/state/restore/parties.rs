@@ -20,6 +20,7 @@ pub(super) fn take(
 ) -> Result<(), BadState> {
     book.risk.is_armed = head.is_armed == 1;
     book.risk.is_venue_killed = head.is_venue_killed == 1;
+    book.risk.is_venue_stopped = head.is_venue_stopped == 1;
     let books = book.books.len() as u32;
     let bad = BadState::new("the risk limits of a session or account are invalid");
     let mut next = 0;

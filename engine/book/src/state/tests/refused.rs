@@ -284,7 +284,7 @@ refuses! {
         a_last_order_of_no_symbol: |parts| parts.accounts[0].last_symbol = 3;
         half_a_last_order: |parts| parts.accounts[0].has_last = 0;
         a_last_order_and_a_half: |parts| parts.accounts[0].has_last = 2;
-        a_reserved_byte_of_a_party: |parts| parts.accounts[0].reserved[4] = 1;
+        a_reserved_byte_of_a_party: |parts| parts.accounts[0].reserved[3] = 1;
     }
     "an account with risk limits is 0, repeated or beyond accounts_max" {
         account_0: |parts| parts.accounts[1].party = 0;

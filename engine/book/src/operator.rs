@@ -1,0 +1,191 @@
+//! Commands of the admin API, and the read-only views that it shows.
+//!
+//! Inputs -> outputs: [`OperatorCommand`] -> Canceled reports for the orders' owners, a [`Receipt`].
+//! Invariants: a refused command changes nothing; stops and kill switches are independent; the
+//! receipt is not part of the saved state, and no rule reads it.
+//! Not here: kill switches and limits themselves (steering.rs), cancelling (mass.rs).
+
+use crate::book::{Book, Step, Task};
+use crate::reports::{Emit, Steered};
+use crate::risk::Party;
+use crate::symbol::resting;
+use gavel_contract::Outbox;
+use gavel_types::{
+    Account, CommandKind, Kill, KillAction, KillScope, OperatorAction, OperatorCommand, Price, Qty,
+    RiskLimits, RiskScope, SessionSlot, SetRisk, Side, Stamp, SteeringResult, SymbolId,
+    TradingPhase,
+};
+
+/// The outcome of an operator's command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Receipt {
+    /// From the command.
+    pub request_id: u64,
+    /// Its log record.
+    pub stamp: Stamp,
+    /// Done, or why not.
+    pub result: SteeringResult,
+    /// Orders that it cancelled.
+    pub cancelled: u32,
+}
+
+/// The risk controls of the venue, an account or a session.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Controls {
+    /// Its limits; the venue has none.
+    pub limits: RiskLimits,
+    /// Its kill switch is active.
+    pub is_killed: bool,
+    /// Order entry is stopped.
+    pub is_stopped: bool,
+}
+
+/// One symbol in figures.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SymbolSummary {
+    /// Its id.
+    pub symbol: SymbolId,
+    /// Its trading phase.
+    pub phase: TradingPhase,
+    /// Its kill switch is active.
+    pub is_killed: bool,
+    /// Live orders.
+    pub orders: u32,
+    /// Price levels of both sides.
+    pub levels: u32,
+}
+
+impl Book {
+    #[cold]
+    pub(crate) fn operate(
+        &mut self,
+        command: &OperatorCommand,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Step {
+        let OperatorCommand { request_id, target, scope, action, reserved, .. } = *command;
+        let kill = Kill { request_id, target, scope, action: KillAction::Suspend, reserved };
+        let outcome = match action {
+            OperatorAction::Stop | OperatorAction::Start => self.set_stopped(command),
+            OperatorAction::Kill => self.switch(&kill),
+            OperatorAction::Release => self.switch(&Kill { action: KillAction::Reinstate, ..kill }),
+            OperatorAction::MassCancel => self.check_target(command),
+            OperatorAction::SetLimits => as_set_risk(command).and_then(|risk| self.limit(&risk)),
+        };
+        let result = outcome.err().unwrap_or(SteeringResult::Done);
+        self.receipt = Some(Receipt { request_id, stamp: emit.stamp(), result, cancelled: 0 });
+        if outcome.is_ok() && matches!(action, OperatorAction::Kill | OperatorAction::MassCancel) {
+            let (session, command) = (SessionSlot::NONE, CommandKind::Operator);
+            let mass = self.killed(&kill, Steered { session, command, request_id });
+            return self.continue_with(Task::MassCancel(mass));
+        }
+        self.finish(emit)
+    }
+
+    /// Completes the receipt if the mass cancel of this record was an operator's.
+    pub(crate) fn count_cancelled(&mut self, stamp: Stamp, cancelled: u32) {
+        if let Some(receipt) = self.receipt.as_mut().filter(|receipt| receipt.stamp == stamp) {
+            receipt.cancelled = cancelled;
+        }
+    }
+
+    fn check_target(&self, command: &OperatorCommand) -> Result<(), SteeringResult> {
+        match command.scope {
+            KillScope::Session if command.target >= self.regime.limits.sessions_max => {
+                Err(SteeringResult::UnknownSession)
+            }
+            KillScope::Symbol if self.book_of(SymbolId(command.target)).is_none() => {
+                Err(SteeringResult::UnknownSymbol)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn set_stopped(&mut self, command: &OperatorCommand) -> Result<(), SteeringResult> {
+        self.check_target(command)?;
+        let is_stopped = match command.scope {
+            KillScope::Venue => &mut self.risk.is_venue_stopped,
+            KillScope::Session => &mut self.risk.sessions[command.target as usize].is_stopped,
+            KillScope::Account | KillScope::Symbol => return Err(SteeringResult::ValueIncorrect),
+        };
+        *is_stopped = command.action == OperatorAction::Stop;
+        self.risk.is_armed = true;
+        Ok(())
+    }
+
+    /// The outcome of the last operator's command; `None` while a record is paused.
+    #[must_use]
+    pub fn receipt(&self) -> Option<Receipt> {
+        self.receipt.filter(|_| self.is_between_records())
+    }
+
+    /// The controls of the whole venue.
+    #[must_use]
+    pub fn venue_controls(&self) -> Controls {
+        let (is_killed, is_stopped) = (self.risk.is_venue_killed, self.risk.is_venue_stopped);
+        Controls { limits: RiskLimits::default(), is_killed, is_stopped }
+    }
+
+    /// The controls of one session.
+    #[must_use]
+    pub fn session_controls(&self, session: SessionSlot) -> Controls {
+        self.risk.sessions.get(session.0 as usize).map(controls).unwrap_or_default()
+    }
+
+    /// The n-th account that ever had limits or a kill switch.
+    #[must_use]
+    pub fn account_controls(&self, nth: usize) -> Option<(Account, Controls)> {
+        self.risk.accounts.get(nth).map(|(account, party)| (*account, controls(party)))
+    }
+
+    /// The n-th symbol, in the order of definition.
+    #[must_use]
+    pub fn symbol_summary(&self, nth: usize) -> Option<SymbolSummary> {
+        let book = self.books.get(nth)?;
+        let levels = |side| book.ladders[resting(side).index()].len();
+        Some(SymbolSummary {
+            symbol: book.rules.symbol,
+            phase: book.phase,
+            is_killed: book.is_killed,
+            orders: book.live,
+            levels: levels(Side::Buy) + levels(Side::Sell),
+        })
+    }
+}
+
+fn controls(party: &Party) -> Controls {
+    let own = &party.limits;
+    let limits = RiskLimits {
+        qty_max: Qty(own.qty_max),
+        notional_max: own.notional_max,
+        position_max: Qty(own.position_max),
+        collar: Price(own.collar),
+        orders_max: own.orders_max,
+        rate_per_s: own.rate_per_s,
+        rate_burst: own.rate_burst,
+        duplicate_ms: own.duplicate_ms,
+    };
+    Controls { limits, is_killed: party.is_killed, is_stopped: party.is_stopped }
+}
+
+fn as_set_risk(command: &OperatorCommand) -> Result<SetRisk, SteeringResult> {
+    let scope = match command.scope {
+        KillScope::Account => RiskScope::Account,
+        KillScope::Session => RiskScope::Session,
+        KillScope::Venue | KillScope::Symbol => return Err(SteeringResult::ValueIncorrect),
+    };
+    let limits = &command.limits;
+    Ok(SetRisk {
+        request_id: command.request_id,
+        qty_max: limits.qty_max,
+        notional_max: limits.notional_max,
+        position_max: limits.position_max,
+        collar: limits.collar,
+        orders_max: limits.orders_max,
+        rate_per_s: limits.rate_per_s,
+        rate_burst: limits.rate_burst,
+        duplicate_ms: limits.duplicate_ms,
+        target: command.target,
+        scope,
+        reserved: [0; 3],
+    })
+}

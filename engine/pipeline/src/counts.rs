@@ -1,0 +1,119 @@
+//! Plain counters of the gateway, the sequencer and egress. Each agent owns its own.
+//!
+//! Invariants: no decision of an agent depends on them.
+//! Not here: how they leave the hot thread (the node's probes).
+
+use gavel_contract::{Deadline, Egress, Sent};
+use gavel_link::Writer;
+use gavel_types::{CancelReason, ConnId, Report, ReportBody};
+
+/// More than the highest `OrderRejectReason` code.
+const REJECT_CODES: usize = 128;
+
+/// What the gateway has done.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct GatewayCounts {
+    /// Entries pushed into the ring to the sequencer.
+    pub commands: u64,
+    /// Bytes read from clients.
+    pub received_bytes: u64,
+}
+
+/// How full a ring is.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Occupancy {
+    /// Slots in use.
+    pub used_slots: usize,
+    /// All slots.
+    pub depth_slots: usize,
+}
+
+impl Occupancy {
+    pub(crate) fn of<T>(ring: &Writer<T>) -> Self {
+        Self { used_slots: ring.depth() - ring.free(), depth_slots: ring.depth() }
+    }
+}
+
+/// The reports that egress has released while its node was the primary.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ReportCounts {
+    /// Accepted new orders.
+    pub new: u64,
+    /// Rejected new orders, by `OrderRejectReason` code.
+    pub rejected: [u64; REJECT_CODES],
+    /// Accepted cancel requests.
+    pub cancels: u64,
+    /// Rejected cancel requests.
+    pub cancel_rejects: u64,
+    /// Accepted replaces and reductions.
+    pub replaces: u64,
+    /// Rejected replaces and reductions.
+    pub replace_rejects: u64,
+    /// BusinessMessageRejects.
+    pub business_rejects: u64,
+    /// Fills: two for each trade.
+    pub fills: u64,
+}
+
+impl Default for ReportCounts {
+    fn default() -> Self {
+        Self {
+            new: 0,
+            rejected: [0; REJECT_CODES],
+            cancels: 0,
+            cancel_rejects: 0,
+            replaces: 0,
+            replace_rejects: 0,
+            business_rejects: 0,
+            fills: 0,
+        }
+    }
+}
+
+impl ReportCounts {
+    #[inline]
+    pub(crate) fn count(&mut self, report: &Report) {
+        let counter = match report.parse() {
+            Ok(ReportBody::New(_)) => &mut self.new,
+            Ok(ReportBody::Trade(_)) => &mut self.fills,
+            Ok(ReportBody::Replaced(_)) => &mut self.replaces,
+            Ok(ReportBody::Canceled(exec)) => match CancelReason::from_code(exec.order.detail) {
+                Some(CancelReason::Requested) => &mut self.cancels,
+                Some(CancelReason::ReplacedToFilled) => &mut self.replaces,
+                _ => return,
+            },
+            Ok(ReportBody::Rejected(exec)) => {
+                &mut self.rejected[usize::from(exec.order.detail) % REJECT_CODES]
+            }
+            Ok(ReportBody::CancelReject(reject)) => match reject.response_to {
+                b'1' => &mut self.cancel_rejects,
+                _ => &mut self.replace_rejects,
+            },
+            Ok(ReportBody::BusinessReject(_)) => &mut self.business_rejects,
+            _ => return,
+        };
+        *counter += 1;
+    }
+}
+
+/// An egress port that counts the bytes sent.
+#[derive(Debug)]
+pub(crate) struct CountingPort<P> {
+    pub(crate) port: P,
+    pub(crate) sent_bytes: u64,
+}
+
+impl<P: Egress> Egress for CountingPort<P> {
+    #[inline]
+    fn send(&mut self, conn: ConnId, bytes: &[u8], not_after: Deadline) -> Sent {
+        let sent = self.port.send(conn, bytes, not_after);
+        if let Sent::Bytes(bytes) = sent {
+            self.sent_bytes += bytes as u64;
+        }
+        sent
+    }
+
+    fn finish(&mut self, conn: ConnId) {
+        self.port.finish(conn);
+    }
+}

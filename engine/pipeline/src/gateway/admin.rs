@@ -1,0 +1,35 @@
+//! What the admin API reads from the gateway and asks of it.
+
+use super::Gateway;
+use crate::counts::{GatewayCounts, Occupancy};
+use gavel_contract::Ingress;
+use gavel_types::{Command, ConnId, DisconnectCause, TerminationCode};
+use gavel_wire::acceptor::Close;
+
+impl<P: Ingress> Gateway<P> {
+    /// The counters.
+    #[must_use]
+    #[inline]
+    pub fn counts(&self) -> GatewayCounts {
+        self.counts
+    }
+
+    /// Occupancy of the ring to the sequencer.
+    #[must_use]
+    pub fn occupancy(&self) -> Occupancy {
+        Occupancy::of(&self.links.commands)
+    }
+
+    /// Closes a connection, if it is still open. Cancel-on-disconnect applies; the client may
+    /// connect again.
+    pub fn disconnect(&mut self, conn: ConnId) {
+        self.lose(conn, Close::of(TerminationCode::ShuttingDown, DisconnectCause::ShuttingDown));
+    }
+
+    /// Counts a command and passes it to the sequencer.
+    #[inline]
+    pub(super) fn submit(&mut self, command: Command) {
+        self.counts.commands += 1;
+        self.links.commands.push(command);
+    }
+}
