@@ -58,7 +58,7 @@ impl Node {
         let began = Instant::now();
         let mut child = Command::new(std::env::current_exe()?)
             .arg(NODE)
-            .args(["--listen", "127.0.0.1:0", "--data"])
+            .args(["--admin=127.0.0.2:0", "--listen", "127.0.0.1:0", "--data"])
             .arg(directory.join("data"))
             .arg("--ready-file")
             .arg(&ready)

@@ -35,6 +35,8 @@ pub enum ControlRequest {
     Rule(CopyRule),
     /// Change the members.
     Members(MemberChange),
+    /// Answer as for `Members`, and change nothing.
+    CheckMembers(MemberChange),
     /// Ask the leader to hand over to this node.
     Promote,
     /// While set, this node leads only if no other node can.
@@ -190,6 +192,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             ControlRequest::Rule(rule) => match self.propose_rule(rule) {
                 Ok(()) => ControlAnswer::Proposed,
                 Err(refusal) => ControlAnswer::RuleRefused(refusal),
+            },
+            ControlRequest::CheckMembers(change) => match self.check_members(change) {
+                Ok(_) => ControlAnswer::Proposed,
+                Err(refusal) => ControlAnswer::MembersRefused(refusal),
             },
             ControlRequest::Members(change) => match self.propose_members(change) {
                 Ok(()) => ControlAnswer::Proposed,

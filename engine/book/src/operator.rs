@@ -1,6 +1,6 @@
 //! Commands of the admin API, and the read-only views that it shows.
 //!
-//! Inputs -> outputs: [`OperatorCommand`] -> Canceled reports for the orders' owners, a [`Receipt`].
+//! Inputs -> outputs: [`OperatorCommand`] -> Canceled reports and a [`Receipt`].
 //! Invariants: a refused command changes nothing; stops and kill switches are independent; the
 //! receipt is not part of the saved state, and no rule reads it.
 //! Not here: kill switches and limits themselves (steering.rs), cancelling (mass.rs).

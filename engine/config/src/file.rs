@@ -28,6 +28,17 @@ section!(Orders {
     connections_max: u32 = 2048,
     establish_timeout_ms: u32 = 10_000,
 });
+section!(Admin {
+    listen: String = String::new(),
+    tls_cert: String = String::new(),
+    tls_key: String = String::new(),
+    client_ca: String = String::new(),
+    users: Vec<AdminUser> = Vec::new(),
+    open_probes: bool = false,
+    backup_dir: String = String::new(),
+    lag_ms_max: u32 = 1_000,
+    capacity_per_s: u32 = 0,
+});
 section!(Sessions {
     sessions_max: u32 = 256,
     keepalive_min_ms: u32 = 100,
@@ -100,6 +111,7 @@ section!(
     File {
         node: Node = Node::default(),
         orders: Orders = Orders::default(),
+        admin: Admin = Admin::default(),
         sessions: Sessions = Sessions::default(),
         retransmit: Retransmit = Retransmit::default(),
         journal: Journal = Journal::default(),
@@ -113,6 +125,16 @@ section!(
         symbol: Vec<Symbol> = Vec::new(),
     }
 );
+
+/// A user of the admin API.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AdminUser {
+    pub name: String,
+    pub role: String,
+    /// Left out: the user has a client certificate.
+    pub token_file: Option<std::path::PathBuf>,
+}
 
 /// One node of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]

@@ -8,6 +8,7 @@
 //! Not here: reading the host (gavel-io does), opening anything.
 #![forbid(unsafe_code)]
 
+mod admin;
 mod changes;
 mod cluster;
 mod decimal;
@@ -20,10 +21,12 @@ mod settings;
 mod text;
 mod topology;
 
+pub use admin::{AdminListen, AdminSettings, effective_keys};
 pub use changes::changes;
 pub use cluster::{ClusterSettings, FOUNDING_DISK, PEERS_MAX, PeerSettings};
 pub use decimal::parse_decimal;
 pub use error::{ConfigError, line_of};
+pub use file::AdminUser;
 pub use keys::{key_entry, parse_keys};
 pub use path::{NoPath, expand};
 pub use settings::{DurableMode, HotAlloc, STP_NAMES, Settings};

@@ -59,6 +59,7 @@ pub struct Settings {
     pub hot_alloc: HotAlloc,
     /// Where clients connect.
     pub listen: SocketAddr,
+    pub admin: crate::AdminSettings,
     /// How blocks are made durable.
     pub durable_mode: DurableMode,
     /// Most bytes a second written of snapshots and stored reports; 0 for no bound.
@@ -193,6 +194,7 @@ impl Check<'_> {
             topology: raw.node.topology.clone(),
             hot_alloc,
             listen,
+            admin: self.admin(raw)?,
             durable_mode,
             files_bytes_per_s_max: u64::from(raw.snapshots.write_mib_per_s_max) * MIB as u64,
             keys: Some(&raw.sessions.keys).filter(|path| !path.is_empty()).map(PathBuf::from),

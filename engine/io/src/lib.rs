@@ -18,6 +18,7 @@ pub mod faults;
 #[cfg(not(feature = "faults"))]
 mod faults;
 pub mod files;
+pub mod gauges;
 pub mod hot_alloc;
 mod huge;
 pub mod memory;

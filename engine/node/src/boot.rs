@@ -6,6 +6,7 @@
 //! Limits: [`STOP_GRACE`] for clients to be told that the node stops.
 //! Not here: agents (gavel-pipeline), ports (gavel-io).
 
+use crate::admin::{self, Listener, Service};
 use crate::cli::Start;
 use crate::member::{self, Member};
 use crate::prepare::{in_the_way, read_keys};
@@ -125,6 +126,7 @@ pub fn serve(start: Start) -> Result<(), Failure> {
         tcp::listen(settings.listen, settings.plan.session.connections(), &clock)
             .map_err(|fault| Failure::new(exit::ADDRESS, fault))?;
     let address = ingress.local_address();
+    let admin = admin::listen(&start)?;
     let mut readiness = vec![ingress.readiness()];
     readiness.extend(store.readiness());
     let (store, full_disk) = silenced(store);
@@ -167,6 +169,7 @@ pub fn serve(start: Start) -> Result<(), Failure> {
     say::recovered(&node.handles);
     say::memory(&node.handles.memory, &locked);
     let times = say::Times { whole: began.elapsed(), opening: opened, locking };
+    admin.iter().for_each(|listener| listener.announce(&start));
     say::serving(&start, address, &mode, &node.handles.restart.times, &times);
     hot_alloc::set_mode(match settings.hot_alloc {
         HotAlloc::Count => hot_alloc::HotMode::Count,
@@ -178,7 +181,7 @@ pub fn serve(start: Start) -> Result<(), Failure> {
     let sleeper =
         (start.topology.tiles.len() == 1).then(|| Sleeper::new(&readiness).ok()).flatten();
     let parts = (node, member, sleeper);
-    let ended = run(&start, parts, &clock, (&signals, supervisor), watch, (&ready, address));
+    let ended = run(&start, parts, &clock, (&signals, supervisor), watch, (&ready, address, admin));
     ready.remove();
     ended
 }
@@ -238,7 +241,7 @@ fn store_options(start: &Start) -> StoreOptions {
 }
 
 /// The journal on its tile: a fault ends the process at once, on whatever thread it shows.
-struct FailStop<S: LogStore>(Journal<S>, Arc<ReadyFile>);
+pub(crate) struct FailStop<S: LogStore>(pub(crate) Journal<S>, Arc<ReadyFile>);
 
 impl<S: LogStore> Agent for FailStop<S> {
     fn name(&self) -> &'static str {
@@ -275,22 +278,23 @@ fn run(
     clock: &SystemClock,
     (signals, mut supervisor): (&Signals, Supervisor),
     mut watch: Watch,
-    (ready, address): (&Arc<ReadyFile>, SocketAddr),
+    (ready, address, listener): (&Arc<ReadyFile>, SocketAddr, Option<Listener>),
 ) -> Result<(), Failure> {
     let Assembly { gateway, sequencer, journal, executor, egress, shadow, mut handles } = node;
     let trace = start.trace.as_ref().map(|path| (Trace::new(clock), path));
     let timed = trace.as_ref().map(|(trace, _)| trace);
+    let (probes, readers) = admin::probes(clock, listener.is_some());
     let mut agents = vec![
-        placed(gateway, timed),
-        placed(sequencer, timed),
-        placed(FailStop(journal, Arc::clone(ready)), timed),
-        placed(executor, timed),
-        placed(egress, timed),
+        placed(probes.gateway.attach(gateway), timed),
+        placed(probes.sequencer.attach(sequencer), timed),
+        placed(probes.journal.attach(FailStop(journal, Arc::clone(ready))), timed),
+        placed(probes.executor.attach(executor), timed),
+        placed(probes.egress.attach(egress), timed),
     ];
     let stop = Arc::new(AtomicBool::new(false));
     let (mut must_restart, mut control, mut held) = (None, None, None);
     let supplier = member.map(|member| {
-        agents.push(placed(member.replicator, timed));
+        agents.push(placed(probes.replicator.attach(member.replicator), timed));
         must_restart = Some(member.must_restart);
         control = Some(member.control);
         held = member.memory;
@@ -313,6 +317,8 @@ fn run(
     let _ = memory::lock_no_more();
     // Whoever reads that it is ready may ask it how it is.
     control.iter().for_each(|control| hear_operators(start, control));
+    let admin = listener.map(|port| Service::start(start, port, readers, &mut handles, &control));
+    let admin = admin.transpose().map_err(no_thread)?;
     ready.publish(address).map_err(|error| Failure::new(exit::USAGE, error))?;
     supervisor.ready(address);
     let shadow = shadow.with_read_pause(background::SHADOW_READ_PAUSE_NS);
@@ -322,10 +328,11 @@ fn run(
     }
     let mut look = |handles: &mut Handles| {
         supervisor.feed(&tiles);
-        watch.look(handles, clock.now());
+        watch.look(handles, clock.now(), admin.as_deref());
         must_restart.as_ref().is_some_and(|must| must.read().index.0 > 0)
     };
-    let ending = serve_on(start, signals, authenticator.as_ref(), &mut handles, &mut look);
+    let reload = || read_again(start, authenticator.as_ref(), admin.as_deref());
+    let ending = serve_on(signals, reload, &mut handles, &mut look);
     ready.remove();
     if ending == Ending::Anew {
         say::begins_anew(must_restart.as_ref());
@@ -333,21 +340,17 @@ fn run(
         return Err(member::begin_anew(held, &start.cpus));
     }
     supervisor.stopping();
+    admin.inspect(|admin| admin.stopping());
     say::stopping();
-    if let Some(control) = control {
-        control.step_down();
-    }
+    control.inspect(|control| control.step_down());
     handles.stop.set(true);
     wait_for_clients(signals);
     stop.store(true, Ordering::Release);
     tiles.into_iter().for_each(tile::Running::join);
-    if let Some(thread) = authenticator {
-        thread.join();
-    }
+    authenticator.into_iter().for_each(authenticator::Running::join);
     if let Some((trace, path)) = trace {
-        trace.write(path).map_err(|error| {
-            Failure::new(exit::USAGE, format!("{}: the trace: {error}", path.display()))
-        })?;
+        let what = |error| format!("{}: the trace: {error}", path.display());
+        trace.write(path).map_err(|error| Failure::new(exit::USAGE, what(error)))?;
     }
     say::stopped(&handles, hot_alloc::counted());
     Ok(())
@@ -392,9 +395,8 @@ enum Ending {
 /// Does what signals ask for and tells what changes, until the node is to stop. `look` answers
 /// whether it must start anew.
 fn serve_on(
-    start: &Start,
     signals: &Signals,
-    authenticator: Option<&authenticator::Running>,
+    reload: impl Fn(),
     handles: &mut Handles,
     look: &mut impl FnMut(&mut Handles) -> bool,
 ) -> Ending {
@@ -402,7 +404,7 @@ fn serve_on(
         match signals.wait(Watch::EVERY) {
             Some(Signal::Stop) => return Ending::Stop,
             Some(Signal::Snapshot) => handles.snapshot_asked.add(1),
-            Some(Signal::ReadAgain) => read_again(start, authenticator),
+            Some(Signal::ReadAgain) => reload(),
             Some(Signal::Pause) => say::no_pause(),
             None => {}
         }
@@ -413,7 +415,12 @@ fn serve_on(
 }
 
 /// Reads the file of keys again. With a file that is wrong the keys stay as they were.
-fn read_again(start: &Start, authenticator: Option<&authenticator::Running>) {
+fn read_again(
+    start: &Start,
+    authenticator: Option<&authenticator::Running>,
+    admin: Option<&Service>,
+) {
+    admin.inspect(|admin| admin.hang_up());
     let (Some(path), Some(authenticator)) = (&start.settings.keys, authenticator) else {
         return say::nothing_read_again();
     };

@@ -27,6 +27,9 @@ pub(crate) struct Args {
     /// Where clients connect (orders.listen); port 0 lets the system choose.
     #[arg(long, value_name = "IP:PORT", value_parser = address)]
     pub(crate) listen: Option<SocketAddr>,
+    /// Address of the admin API, the metrics and the status page (admin.listen).
+    #[arg(long, value_name = "IP:PORT|off", overrides_with = "admin")]
+    pub(crate) admin: Option<String>,
     /// "shared", "pinned" or a file (node.topology).
     #[arg(long, value_name = "NAME|FILE")]
     pub(crate) topology: Option<String>,
@@ -74,8 +77,12 @@ asks for a snapshot.
 A node on defaults: data in ./gavel-data, orders on 127.0.0.1:9010. Stop it with Ctrl-C.";
 
 /// What a node is started with.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Start {
+    pub(crate) admin: crate::admin::Loaded,
+    pub(crate) config_file: Option<PathBuf>,
+    /// The configuration keys that flags override, with their values.
+    pub(crate) flags: Vec<(&'static str, String)>,
     /// The checked configuration.
     pub settings: Settings,
     /// Its text.

@@ -57,6 +57,8 @@ pub enum Request {
     },
     /// Change the members.
     Members(Change),
+    /// Answer as for `Members`, and change nothing.
+    CheckMembers(Change),
     /// Ask the primary to hand over to this node.
     Promote,
     /// While set, this node leads only if no other node can.
@@ -256,6 +258,7 @@ impl Replicator {
         let asked = match request {
             Request::Status => ControlRequest::Status,
             Request::Transfer(to) => ControlRequest::Transfer(to.map(NodeId)),
+            Request::CheckMembers(change) => ControlRequest::CheckMembers(change.into()),
             Request::Members(change) => ControlRequest::Members(change.into()),
             Request::Promote => ControlRequest::Promote,
             Request::Maintenance(is_on) => ControlRequest::Maintenance(is_on),

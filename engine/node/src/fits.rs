@@ -17,7 +17,8 @@ const OTHER_BYTES: u64 = 32 << 20;
 /// Addresses that are taken and never used: stacks, arenas, the ends of huge pages (bytes).
 const UNUSED_BYTES: u64 = 256 << 20;
 /// Threads beside the tiles: shadow, authenticator, read-ahead, log writer, flight recorder.
-const OTHER_THREADS: u64 = 5;
+/// The admin API adds two.
+const OTHER_THREADS: u64 = 7;
 /// A book is measured at this part of its size.
 const PART: u32 = 64;
 

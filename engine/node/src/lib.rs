@@ -6,6 +6,7 @@
 //! Not here: anything that the simulator must run too; that is in gavel-pipeline.
 #![forbid(unsafe_code)]
 
+mod admin;
 pub mod alone;
 mod authenticator;
 mod background;

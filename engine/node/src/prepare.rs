@@ -20,18 +20,18 @@ use std::path::{Path, PathBuf};
 const COMMAND_LINE: &str = "command line";
 
 /// Where a path was written: the flag, or the key of the configuration.
-struct Asked<'a> {
-    name: &'a str,
-    file: &'a str,
-    line: Option<usize>,
+pub(crate) struct Asked<'a> {
+    pub(crate) name: &'a str,
+    pub(crate) file: &'a str,
+    pub(crate) line: Option<usize>,
 }
 
 impl Asked<'_> {
-    fn flag(name: &str) -> Asked<'_> {
+    pub(crate) fn flag(name: &str) -> Asked<'_> {
         Asked { name, file: COMMAND_LINE, line: None }
     }
 
-    fn refuse(&self, what: &str, fix: &str) -> ConfigError {
+    pub(crate) fn refuse(&self, what: &str, fix: &str) -> ConfigError {
         ConfigError {
             file: self.file.into(),
             line: self.line,
@@ -42,7 +42,11 @@ impl Asked<'_> {
 
     /// The path that is meant. A name that is there exactly as it is written is what is meant, and
     /// `notes` says so: no log is left behind because its name could be read in another way.
-    fn path(&self, written: &Path, notes: &mut Vec<String>) -> Result<PathBuf, ConfigError> {
+    pub(crate) fn path(
+        &self,
+        written: &Path,
+        notes: &mut Vec<String>,
+    ) -> Result<PathBuf, ConfigError> {
         // What is no text has nothing that a shell would replace.
         let Some(text) = written.to_str() else { return Ok(written.into()) };
         let meant = expand(text, |name| std::env::var(name).ok());
@@ -62,7 +66,7 @@ impl Asked<'_> {
     }
 
     /// The text of a file.
-    fn text(&self, path: &Path) -> Result<String, ConfigError> {
+    pub(crate) fn text(&self, path: &Path) -> Result<String, ConfigError> {
         let unreadable = |why: &str, fix: &str| {
             let what = format!("names {}, which cannot be read: {why}", whole(path).display());
             self.refuse(&what, fix)
@@ -174,9 +178,7 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
         Some(data) => Asked::flag("--data").path(data, &mut notes)?,
         None => key("node.data_dir").path(&settings.data_dir, &mut notes)?,
     });
-    if let Some(listen) = args.listen {
-        settings.listen = listen;
-    }
+    let flags = apply_flags(&args, &mut settings)?;
     let keys = match &settings.keys {
         None => Vec::new(),
         Some(written) => {
@@ -195,7 +197,6 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
         Some(_) => Asked::flag("--topology"),
         None => key("node.topology"),
     };
-    settings.topology = args.topology.unwrap_or(settings.topology);
     let topology = topology(&asked, &settings.topology, &mut notes)?;
     let trace = match &args.trace {
         Some(written) => {
@@ -211,6 +212,9 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
     let cpus = gavel_io::cpu::allowed_cpus();
     let Args { ready_file, quiet, require_tuning, skip_tuning, .. } = args;
     Ok(Start {
+        admin: crate::admin::load(&settings.admin, &keys, (&file, &text))?,
+        config_file: args.config.map(|_| whole(Path::new(&file))),
+        flags,
         settings,
         text,
         keys,
@@ -223,6 +227,31 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
         skip_tuning,
         notes,
     })
+}
+
+/// Lets flags override the configuration, and returns the keys that they stand for.
+fn apply_flags(
+    args: &Args,
+    settings: &mut Settings,
+) -> Result<Vec<(&'static str, String)>, ConfigError> {
+    let mut flags = Vec::new();
+    if args.data.is_some() {
+        flags.push(("node.data_dir", settings.data_dir.display().to_string()));
+    }
+    if let Some(listen) = args.listen {
+        settings.listen = listen;
+        flags.push(("orders.listen", listen.to_string()));
+    }
+    if let Some(text) = &args.admin {
+        let refuse = |fix| Asked::flag("--admin").refuse(&format!("is {text:?}"), fix);
+        settings.admin.listen = text.parse().map_err(refuse)?;
+        flags.push(("admin.listen", text.clone()));
+    }
+    if let Some(name) = &args.topology {
+        settings.topology.clone_from(name);
+        flags.push(("node.topology", name.clone()));
+    }
+    Ok(flags)
 }
 
 fn topology(

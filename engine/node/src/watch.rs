@@ -1,5 +1,6 @@
 //! Watches the node from a thread that may block, and tells the operator what changed.
 
+use crate::admin::Service;
 use crate::say;
 use crate::set_back::SetBack;
 use crate::store::NoRoom;
@@ -30,12 +31,14 @@ impl Watch {
 
     /// Says what changed since the last look. A full disk and a clock that was set back are said
     /// even by a quiet node.
-    pub(crate) fn look(&mut self, handles: &mut Handles, now: Now) {
+    pub(crate) fn look(&mut self, handles: &mut Handles, now: Now, admin: Option<&Service>) {
+        admin.inspect(|admin| admin.tick(handles));
         if let Some(told) = self.clock.look(now) {
             say::clock(told);
         }
         while let Some(news) = handles.news.pop() {
             say::shadow(&news);
+            admin.inspect(|admin| admin.note(&news));
         }
         while let Some(what) = self.full_disk.pop() {
             self.why = match what {

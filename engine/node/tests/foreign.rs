@@ -20,7 +20,7 @@ impl Node {
     fn start(directory: &Path) -> Self {
         let ready = directory.join("ready");
         let mut child = Command::new(env!("CARGO_BIN_EXE_gaveld"))
-            .args(["--quiet", "--listen", "127.0.0.1:0", "--data"])
+            .args(["--quiet", "--admin=127.0.0.2:0", "--listen", "127.0.0.1:0", "--data"])
             .arg(directory.join("data"))
             .arg("--ready-file")
             .arg(&ready)

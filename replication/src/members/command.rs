@@ -64,6 +64,15 @@ pub enum MemberRefusal {
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// Checks a change and writes it into the roster.
     pub(crate) fn propose_members(&mut self, change: MemberChange) -> Result<(), MemberRefusal> {
+        let roster = self.check_members(change)?;
+        if roster != self.members.roster {
+            self.edit_roster(roster);
+        }
+        Ok(())
+    }
+
+    /// The roster after a change, if the change is allowed now.
+    pub(crate) fn check_members(&mut self, change: MemberChange) -> Result<Roster, MemberRefusal> {
         if self.raft.role() != Role::Leader {
             return Err(MemberRefusal::NotLeader(self.raft.leader()));
         }
@@ -76,9 +85,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         let config = self.raft.config();
         let roster = changed(&self.members.roster, change, config.members())?;
-        if roster == self.members.roster {
-            return Ok(());
-        }
         // The voters once all pending removals are done, without those that must still catch up.
         let voters_under = |roster: &Roster| {
             let going = roster.nodes(|entry| !entry.stays() || entry.role == MemberRole::Learner);
@@ -87,8 +93,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if voters_under(&roster) != voters_under(&self.members.roster) {
             self.check_voters(voters_under(&roster), roster.with_role(MemberRole::Witness))?;
         }
-        self.edit_roster(roster);
-        Ok(())
+        Ok(roster)
     }
 
     /// Checks that these voters could commit and acknowledge now.

@@ -29,6 +29,8 @@ pub(crate) struct Args {
 /// What to do.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
+    #[command(flatten)]
+    Admin(crate::admin::AdminVerb),
     /// Drive a recorded day through a real session, and judge every fill and every book.
     Replay(ReplayArgs),
     /// Run files of neutral matching cases against the machine, and against its naive twin.
@@ -73,6 +75,7 @@ impl Verb {
     /// True if standard output is to be one line of JSON.
     pub(crate) fn is_json(&self) -> bool {
         match self {
+            Self::Admin(verb) => verb.connection().json,
             Self::Replay(args) => args.json,
             Self::Cases(args) => args.json,
             Self::Demo(args) => args.json,

@@ -11,6 +11,7 @@
 //! of its own).
 #![forbid(unsafe_code)]
 
+mod admin;
 mod args;
 mod backup;
 pub mod cases;
@@ -49,7 +50,7 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
     // The hidden verb: this process is a private node. It has gaveld's own command line.
     if args.get(1).is_some_and(|verb| verb == private_node::VERB) {
         private_node::end_with_parent();
-        return gavel_node::cli::run(args.into_iter().skip(1));
+        return gavel_node::cli::run(private_node::with_admin_port(args).skip(1));
     }
     closed_pipe::ends_quietly();
     let args = match Args::try_parse_from(args) {
@@ -66,6 +67,7 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
     };
     let json = args.verb.is_json();
     let done = match &args.verb {
+        Verb::Admin(verb) => admin::run(verb),
         Verb::Replay(args) => replay::run(args),
         Verb::Cases(args) => cases::run(args),
         Verb::Demo(args) => demo::run(args),

@@ -24,6 +24,15 @@ pub const VERB: &str = "node";
 /// Set for a private node, whose standard input closes when its parent exits for any reason.
 const PARENT: &str = "GAVEL_PRIVATE";
 
+/// Gives a private node an admin port that the system chooses, unless `args` name one. On a loopback
+/// address of its own it cannot take a port that is set aside for a node that is down.
+pub(crate) fn with_admin_port(mut args: Vec<OsString>) -> impl Iterator<Item = OsString> {
+    if !args.iter().any(|arg| arg.as_encoded_bytes().starts_with(b"--admin")) {
+        args.push("--admin=127.0.0.2:0".into());
+    }
+    args.into_iter()
+}
+
 /// In a private node: ends this process with the one that started it.
 pub(crate) fn end_with_parent() {
     if std::env::var_os(PARENT).is_none() {

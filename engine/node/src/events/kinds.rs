@@ -65,6 +65,8 @@ kinds! {
     ClockCaughtUp "clock_caught_up" Warning,
     Reloaded "reloaded" Info,
     ReloadFailed "reload_failed" Warning,
+    AdminChange "admin_change" Info,
+    AuditFailed "audit_failed" Warning,
     SignalIgnored "signal_ignored" Warning,
     PeerRefused "peer_refused" Warning,
     MembersChanged "members_changed" Info,

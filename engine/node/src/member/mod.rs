@@ -186,7 +186,7 @@ fn seed(incarnation: u64) -> u64 {
 }
 
 /// The replicator on its tile: a fault ends the process at once.
-pub(crate) struct FailStop(NodeReplicator);
+pub(crate) struct FailStop(pub(crate) NodeReplicator);
 
 impl Agent for FailStop {
     fn name(&self) -> &'static str {

@@ -112,7 +112,9 @@ fn an_address_that_is_taken_is_named() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
     let mut command = Command::new(env!("CARGO_BIN_EXE_gaveld"));
-    command.args(["--quiet", "--listen", &address, "--data"]).arg(place.data());
+    command
+        .args(["--quiet", "--admin=127.0.0.2:0", "--listen", &address, "--data"])
+        .arg(place.data());
     command.arg("--config").arg(place.config());
     run(command).assert(5, &[&address, "taken by another process"]);
 }

@@ -7,6 +7,7 @@
 //! Not here: schedules that only a simulator can force.
 #![allow(clippy::unwrap_used)]
 
+mod admin;
 mod boot;
 mod crash;
 mod faults;

@@ -42,7 +42,7 @@ fn where_nobody_reads_what_it_says_a_node_serves_and_stops() {
     let says = || Stdio::from(OwnedFd::from(full.try_clone().unwrap()));
     let ready = place.path().join("ready");
     let mut command = Command::new(env!("CARGO_BIN_EXE_gaveld"));
-    command.args(["--listen", "127.0.0.1:0", "--ready-file"]).arg(&ready);
+    command.args(["--admin=127.0.0.2:0", "--listen", "127.0.0.1:0", "--ready-file"]).arg(&ready);
     command.arg("--config").arg(place.config()).arg("--data").arg(place.data());
     let mut child = command.stdout(says()).stderr(says()).spawn().unwrap();
     let began = Instant::now();
@@ -110,7 +110,13 @@ fn at_home(place: &Place, config: &str) -> Command {
     }
     let mut command = Command::new(env!("CARGO_BIN_EXE_gaveld"));
     command.current_dir(place.path().join("cwd")).env("HOME", place.path().join("home"));
-    command.args(["--listen", "127.0.0.1:0", "--ready-file=../ready", "--config=../gavel.toml"]);
+    command.args([
+        "--admin=127.0.0.2:0",
+        "--listen",
+        "127.0.0.1:0",
+        "--ready-file=../ready",
+        "--config=../gavel.toml",
+    ]);
     command
 }
 

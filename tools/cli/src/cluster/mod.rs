@@ -113,7 +113,8 @@ fn up(args: &UpArgs) -> Result<Outcome> {
     let UpArgs { nodes, ack, dir, config, .. } = args.clone();
     let mut cluster = PrivateCluster::start(&ClusterSetup { nodes, ack, dir, config })?;
     for (id, orders, _, process) in cluster.nodes() {
-        println!("node {id}  orders on {orders}  process {process}");
+        let admin = admin_url(&cluster, orders)?;
+        println!("node {id}  orders on {orders}  status page {admin}  process {process}");
     }
     let first = cluster.addrs()[0];
     println!("{nodes} nodes run; one of them leads, and the others follow it. Ctrl-C stops them.");
@@ -146,10 +147,18 @@ fn up(args: &UpArgs) -> Result<Outcome> {
 fn publish(path: &Path, cluster: &PrivateCluster) -> Result<()> {
     let mut lines = String::new();
     for (id, orders, _, process) in cluster.nodes() {
-        let _ = writeln!(lines, "id={id} order={orders} pid={process}");
+        let url = admin_url(cluster, orders)?;
+        let admin = url.rsplit('/').next().unwrap_or_default();
+        let _ = writeln!(lines, "id={id} order={orders} admin={admin} pid={process}");
     }
     let half = path.with_extension("half");
     std::fs::write(&half, lines)
         .and_then(|()| std::fs::rename(&half, path))
         .with_context(|| format!("the ready file {} cannot be written", path.display()))
+}
+
+fn admin_url(cluster: &PrivateCluster, orders: std::net::SocketAddr) -> Result<String> {
+    let file = cluster.data(orders).context("no such node")?.join(gavel_admin::URL_FILE);
+    let url = std::fs::read_to_string(&file).with_context(|| file.display().to_string())?;
+    Ok(url.trim().into())
 }

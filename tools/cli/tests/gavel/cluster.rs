@@ -71,6 +71,7 @@ fn the_others_go_on_when_somebody_kills_a_node() {
     let mut up = up(dir.path());
     let ready = || std::fs::read_to_string(dir.path().join("ready")).ok();
     let nodes = std::iter::repeat_with(ready).find_map(|nodes| nodes).unwrap();
+    assert!(nodes.lines().all(|line| line.contains(" admin=127.")), "{nodes}");
     let first = nodes.lines().next().unwrap().rsplit_once("pid=").unwrap().1;
     let kill = |how, process: &str| Command::new("kill").args([how, process]).status().unwrap();
     assert!(kill("-9", first).success());

@@ -1,6 +1,7 @@
 //! `gavel` as outsiders call it: real processes, real TCP, a real disk.
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
+mod admin;
 mod backup;
 mod cases;
 mod cluster;

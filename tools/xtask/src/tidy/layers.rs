@@ -61,6 +61,7 @@ const NODE: &[&str] = &[
     "pipeline",
     "config",
     "io",
+    "admin",
     "tuning",
 ];
 const TUNING: &[&str] = &["types", "contract", "config", "io"];
@@ -86,6 +87,7 @@ const ROOMS: &[Room] = &[
     room("engine/pipeline", Layer::Pipeline, PIPELINE),
     room("engine/config", Layer::Rim, &["types", "contract"]),
     room("engine/io", Layer::Rim, &["types", "contract"]),
+    room("engine/admin", Layer::Rim, &[]),
     room("engine/node", Layer::Node, NODE),
     room("tuning", Layer::Node, TUNING),
     room("tools/xtask", Layer::Tool, ANYTHING),

@@ -75,7 +75,7 @@ pub enum ListenFault {
 }
 
 /// Descriptors beyond the connections: log, listeners, epoll, ring, standard streams and a margin.
-const OTHER_FILES: u64 = 64;
+const OTHER_FILES: u64 = 208;
 
 /// Listens for clients. Port 0 takes a free one; [`TcpIngress::local_address`] tells which.
 ///

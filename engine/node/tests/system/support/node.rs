@@ -145,7 +145,9 @@ impl Place {
 
     /// What a node is told.
     pub(crate) fn arguments(&self, command: &mut Command, data: &Path) {
-        command.args(["--quiet", "--listen", "127.0.0.1:0", "--data"]).arg(data);
+        command
+            .args(["--quiet", "--admin=127.0.0.2:0", "--listen", "127.0.0.1:0", "--data"])
+            .arg(data);
         command.arg("--ready-file").arg(self.path().join("ready"));
         command.arg("--config").arg(self.config());
     }

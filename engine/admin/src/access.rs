@@ -1,0 +1,185 @@
+//! Authentication, roles, and the checks that keep other web sites out.
+//!
+//! Inputs -> outputs: request headers and a client certificate's name -> a [`User`] or a refusal.
+//! Invariants: without configured users only a loopback caller that also addresses a loopback host
+//! is served (against DNS rebinding); a request from another origin is never served (against CSRF).
+//! Not here: reading token files (the node), verifying certificates (tls.rs).
+
+use crate::Problem;
+use crate::tls::ServerTls;
+use axum::http::HeaderMap;
+use axum::http::uri::Authority;
+use base64::Engine;
+use std::net::{IpAddr, SocketAddr};
+
+/// What a user may do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    /// Reads status, metrics, sessions, limits and the audit trail.
+    Viewer,
+    /// Also runs the node and the cluster.
+    Operator,
+    /// Also uses kill switches, mass cancels, limits and disconnects.
+    Risk,
+    /// Everything.
+    Admin,
+}
+
+impl Role {
+    /// The role with this name in the configuration.
+    #[must_use]
+    pub fn parse(name: &str) -> Option<Self> {
+        let all = [Self::Viewer, Self::Operator, Self::Risk, Self::Admin];
+        all.into_iter().find(|role| role.name() == name)
+    }
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Viewer => "viewer",
+            Self::Operator => "operator",
+            Self::Risk => "risk",
+            Self::Admin => "admin",
+        }
+    }
+}
+
+/// A user of the API.
+#[derive(Clone, Debug)]
+pub struct User {
+    pub(crate) name: String,
+    role: Role,
+    /// Digests are compared, so the time of a comparison says nothing about the token.
+    token_digest: Option<String>,
+}
+
+impl User {
+    /// A user with a token, or else with a client certificate whose common name is `name`.
+    #[must_use]
+    pub fn new(name: &str, role: Role, token: Option<&str>) -> Self {
+        let token_digest = token.map(|token| crate::sha256_hex(token.as_bytes()));
+        Self { name: name.into(), role, token_digest }
+    }
+
+    pub(crate) fn require(&self, needed: Role) -> Result<(), Problem> {
+        if self.role == needed || self.role == Role::Admin || needed == Role::Viewer {
+            return Ok(());
+        }
+        let (name, role, needed) = (&self.name, self.role.name(), needed.name());
+        let detail = format!("User {name:?} has the role {role}; this needs {needed} or admin.");
+        Err(Problem::new(403, "forbidden", detail))
+    }
+}
+
+/// The other end of a connection.
+#[derive(Clone, Debug)]
+pub(crate) struct Remote {
+    pub(crate) address: SocketAddr,
+    /// The common name of its verified certificate.
+    pub(crate) certificate: Option<String>,
+}
+
+/// The access rules of a node.
+#[derive(Debug, Default)]
+pub struct Access {
+    /// Empty: every caller on loopback is an admin.
+    pub users: Vec<User>,
+    /// Health probes give their bare status without credentials.
+    pub open_probes: bool,
+    /// `None` for plain HTTP.
+    pub tls: Option<ServerTls>,
+}
+
+impl Access {
+    pub(crate) fn authenticate(
+        &self,
+        headers: &HeaderMap,
+        remote: &Remote,
+    ) -> Result<User, Problem> {
+        if self.users.is_empty() {
+            // A browser always sends Host; HTTP/1.0 health checks do not.
+            let is_local = header(headers, "host").is_none_or(is_loopback);
+            if is_local && remote.address.ip().to_canonical().is_loopback() {
+                return Ok(User::new("local", Role::Admin, None));
+            }
+            let detail = "Without admin.users the node must be addressed as localhost or by a \
+                          loopback address.";
+            return Err(Problem::new(403, "foreign_host", detail));
+        }
+        let digest = token(headers).map(|token| crate::sha256_hex(token.as_bytes()));
+        let found = self.users.iter().find(|user| {
+            user.token_digest == digest
+                && (digest.is_some() || remote.certificate.as_ref() == Some(&user.name))
+        });
+        found.cloned().ok_or_else(|| {
+            let detail = "Send a user's token (Authorization: Bearer, or gavel --token-file) or \
+                          client certificate. In a browser the token is the password.";
+            Problem::new(401, "unauthenticated", detail)
+        })
+    }
+}
+
+/// Refuses what a page of another origin makes a browser send. A link to the node still opens.
+pub(crate) fn check_origin(headers: &HeaderMap, is_get: bool) -> Result<(), Problem> {
+    let is_own_origin = header(headers, "origin").is_none_or(|origin| {
+        origin.split_once("://").is_some_and(|(_, host)| Some(host) == header(headers, "host"))
+    });
+    let is_own_site =
+        matches!(header(headers, "sec-fetch-site"), None | Some("same-origin" | "none"));
+    let is_link = is_get && header(headers, "sec-fetch-dest") == Some("document");
+    if is_own_origin && (is_own_site || is_link) {
+        return Ok(());
+    }
+    Err(Problem::new(403, "foreign_origin", "Pages of another origin may not use this API."))
+}
+
+/// A header's value; one that is not ASCII reads as empty, not as absent.
+fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    headers.get(name).map(|value| value.to_str().unwrap_or_default())
+}
+
+/// True if `HOST[:PORT]` names this machine without the help of DNS.
+pub(crate) fn is_loopback(authority: &str) -> bool {
+    authority.parse::<Authority>().is_ok_and(|authority| {
+        let host = authority.host().trim_matches(['[', ']']);
+        host.eq_ignore_ascii_case("localhost")
+            || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
+    })
+}
+
+fn token(headers: &HeaderMap) -> Option<String> {
+    let (scheme, value) = header(headers, "authorization")?.split_once(' ')?;
+    match scheme.to_ascii_lowercase().as_str() {
+        "bearer" => Some(value.trim().into()),
+        "basic" => {
+            let pair = base64::engine::general_purpose::STANDARD.decode(value.trim()).ok()?;
+            Some(str::from_utf8(&pair).ok()?.split_once(':')?.1.into())
+        }
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn without_users_a_remote_caller_is_refused_whatever_host_it_names() {
+        let mut headers = HeaderMap::new();
+        headers.insert("host", "localhost:8080".parse().unwrap());
+        let from = |address: &str| {
+            let remote = Remote { address: address.parse().unwrap(), certificate: None };
+            Access::default().authenticate(&headers, &remote).is_ok()
+        };
+        assert!(from("127.0.0.1:1") && from("[::1]:1"));
+        assert!(!from("192.0.2.1:1"));
+    }
+
+    #[test]
+    fn a_certificate_does_not_stand_in_for_a_users_token() {
+        let users = vec![User::new("ops", Role::Admin, Some("secret"))];
+        let address = "192.0.2.1:1".parse().unwrap();
+        let remote = Remote { address, certificate: Some("ops".into()) };
+        let access = Access { users, ..Access::default() };
+        assert_eq!(access.authenticate(&HeaderMap::new(), &remote).unwrap_err().status, 401);
+    }
+}

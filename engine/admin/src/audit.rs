@@ -1,0 +1,149 @@
+//! The audit trail: hash-chained JSON lines in the data directory.
+//!
+//! Invariants: a record is synced before its request is answered; the chain continues across
+//! restarts and files; a line torn by a crash is skipped.
+//! Limits: at [`FILE_BYTES_MAX`] the file replaces the previous one, so two are kept.
+
+use crate::call::to_json;
+use crate::model::{Audit, AuditRecord};
+use crate::{lock, sha256_hex, unix_seconds};
+use std::collections::VecDeque;
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, BufRead, BufReader, Write};
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+use std::time::SystemTime;
+
+/// About 60,000 records.
+const FILE_BYTES_MAX: u64 = 32 << 20;
+/// Most records in one answer.
+const PAGE_RECORDS_MAX: usize = 1_000;
+
+pub(crate) struct AuditTrail {
+    directory: PathBuf,
+    file_bytes_max: u64,
+    /// Number and hash of the last record; read from the disk on first use.
+    last: Mutex<Option<(u64, String)>>,
+}
+
+impl AuditTrail {
+    pub(crate) fn new(directory: &Path) -> Self {
+        Self { directory: directory.into(), file_bytes_max: FILE_BYTES_MAX, last: Mutex::default() }
+    }
+
+    /// Numbers, chains and stores a record.
+    pub(crate) fn append(&self, record: &mut AuditRecord) -> io::Result<()> {
+        let mut last = lock(&self.last);
+        let stored = || self.records().last().map(|record| (record.seq, record.hash));
+        let (seq, previous) = last.take().or_else(stored).unwrap_or_default();
+        (record.seq, record.previous) = (seq.saturating_add(1), previous);
+        record.time_ms = (unix_seconds(SystemTime::now()) * 1e3) as u64;
+        record.hash = hash(record);
+        *last = Some((record.seq, record.hash.clone()));
+        self.write(&to_json(record))
+    }
+
+    /// The records after `after`, or the newest. Checks the whole chain.
+    pub(crate) fn read(&self, after: Option<u64>) -> Audit {
+        let (expected, records) = {
+            let last = lock(&self.last);
+            (last.as_ref().map_or(0, |(seq, _)| *seq), self.records())
+        };
+        let (mut page, mut broken_at, mut last_seq) = (VecDeque::new(), None, 0_u64);
+        // Only a trail that was rotated may begin in the middle of the chain.
+        let mut previous = (!self.paths()[0].exists()).then(String::new);
+        for record in records {
+            if previous.is_some_and(|previous| previous != record.previous) {
+                broken_at.get_or_insert(last_seq.saturating_add(1));
+            } else if record.hash != hash(&record) {
+                broken_at.get_or_insert(record.seq);
+            }
+            (last_seq, previous) = (record.seq, Some(record.hash.clone()));
+            if after.is_none() && page.len() == PAGE_RECORDS_MAX {
+                page.pop_front();
+            }
+            if Some(record.seq) > after && page.len() < PAGE_RECORDS_MAX {
+                page.push_back(record);
+            }
+        }
+        let broken_at = broken_at.or_else(|| (last_seq < expected).then(|| last_seq + 1));
+        Audit { records: page.into(), last_seq, broken_at }
+    }
+
+    /// The previous file and the current one.
+    fn paths(&self) -> [PathBuf; 2] {
+        ["audit.1.jsonl", "audit.jsonl"].map(|name| self.directory.join(name))
+    }
+
+    fn records(&self) -> impl Iterator<Item = AuditRecord> + use<> {
+        let files = self.paths().map(File::open).into_iter().flatten();
+        let lines = files.flat_map(|file| BufReader::new(file).split(b'\n').map_while(Result::ok));
+        lines.filter_map(|line| serde_json::from_slice(&line).ok())
+    }
+
+    fn write(&self, line: &[u8]) -> io::Result<()> {
+        let [previous, current] = self.paths();
+        if fs::metadata(&current).is_ok_and(|file| file.len() >= self.file_bytes_max) {
+            fs::rename(&current, previous)?;
+        }
+        let mut file =
+            OpenOptions::new().read(true).append(true).create(true).mode(0o600).open(current)?;
+        let mut end = *b"\n";
+        match file.metadata()?.len() {
+            0 => File::open(&self.directory)?.sync_all()?,
+            length => file.read_exact_at(&mut end, length - 1)?,
+        }
+        let separator: &[u8] = if end == *b"\n" { b"" } else { b"\n" };
+        file.write_all(&[separator, line, b"\n"].concat())?;
+        file.sync_data()
+    }
+}
+
+fn hash(record: &AuditRecord) -> String {
+    sha256_hex(&to_json(&AuditRecord { hash: String::new(), ..record.clone() }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn append(trail: &AuditTrail, actor: &str) {
+        trail.append(&mut AuditRecord { actor: actor.into(), ..AuditRecord::default() }).unwrap();
+    }
+
+    #[test]
+    fn an_edited_or_removed_record_breaks_the_chain() {
+        let dir = tempfile::tempdir().unwrap();
+        let trail = AuditTrail::new(dir.path());
+        ["ann", "bob", "cy"].into_iter().for_each(|actor| append(&trail, actor));
+        assert_eq!(trail.read(None).broken_at, None);
+        let [_, path] = trail.paths();
+        let text = fs::read_to_string(&path).unwrap();
+        fs::write(&path, text.replace("bob", "eve")).unwrap();
+        assert_eq!(trail.read(None).broken_at, Some(2));
+        for (line, seq) in text.lines().zip(1..) {
+            fs::write(&path, text.replace(line, "")).unwrap();
+            assert_eq!(trail.read(None).broken_at, Some(seq));
+        }
+    }
+
+    #[test]
+    fn the_chain_continues_after_a_torn_line_a_restart_and_a_rotation() {
+        let dir = tempfile::tempdir().unwrap();
+        append(&AuditTrail::new(dir.path()), "ann");
+        let mut trail = AuditTrail::new(dir.path());
+        let mut file = OpenOptions::new().append(true).open(&trail.paths()[1]).unwrap();
+        file.write_all(b"{\"seq\":2,").unwrap();
+        append(&trail, "bob");
+        let seqs = |audit: Audit| {
+            assert_eq!(audit.broken_at, None);
+            audit.records.iter().map(|record| record.seq).collect::<Vec<_>>()
+        };
+        assert_eq!(seqs(trail.read(Some(1))), [2]);
+        trail.file_bytes_max = 1;
+        append(&trail, "cy");
+        append(&trail, "di");
+        assert_eq!(seqs(trail.read(None)), [3, 4]);
+    }
+}

@@ -1,0 +1,116 @@
+//! A request that has been read and authenticated, and its reply.
+
+use crate::Problem;
+use crate::access::User;
+use axum::body::{Body, Bytes};
+use axum::http::{HeaderMap, Response};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value};
+use std::net::SocketAddr;
+
+pub(crate) const JSON: &str = "application/json";
+pub(crate) const PROBLEM_JSON: &str = "application/problem+json";
+
+pub(crate) struct Call {
+    /// Method and path.
+    pub(crate) request: String,
+    /// `None` only at an open health probe.
+    pub(crate) user: Option<User>,
+    pub(crate) source: SocketAddr,
+    /// The route's path parameter, if it has one.
+    pub(crate) parameter: String,
+    pub(crate) query: Vec<(String, String)>,
+    pub(crate) headers: HeaderMap,
+    pub(crate) body: Bytes,
+}
+
+impl Call {
+    /// The body; none reads as `{}`. Content-Type is ignored, so that `curl -d` works.
+    pub(crate) fn json<T: DeserializeOwned>(&self) -> Result<T, Problem> {
+        let text = self.body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&self.body).trim_ascii();
+        let object = if text.is_empty() { Ok(Map::new()) } else { serde_json::from_slice(text) };
+        object.and_then(|object| T::deserialize(with_integers(object))).map_err(|error| {
+            Problem::malformed(format!("The JSON body is wrong: {error}. See /openapi.json."))
+        })
+    }
+
+    pub(crate) fn query<T: std::str::FromStr>(&self, name: &str) -> Result<Option<T>, Problem> {
+        let mut values = self.query.iter().filter(|(key, _)| key == name);
+        match (values.next(), values.next()) {
+            (None, _) => Ok(None),
+            (Some((_, value)), None) => value.parse().map(Some).map_err(|_| {
+                Problem::malformed(format!("{name} cannot be {value:?}. See /openapi.json."))
+            }),
+            _ => Err(Problem::malformed(format!("The parameter {name} is given twice."))),
+        }
+    }
+
+    /// A header's value, if it is there and not empty.
+    pub(crate) fn header(&self, name: &str) -> Option<String> {
+        let value = self.headers.get(name).filter(|value| !value.is_empty())?;
+        Some(value.as_bytes().iter().copied().map(char::from).collect())
+    }
+}
+
+/// In JSON Schema 5.0 is an integer. Requests have no nested objects.
+fn with_integers(mut object: Map<String, Value>) -> Value {
+    let is_whole = |number: &f64| number.fract() == 0.0 && (0.0..u64::MAX as f64).contains(number);
+    for value in object.values_mut().filter(|value| value.is_f64()) {
+        if let Some(number) = value.as_f64().filter(is_whole) {
+            *value = (number as u64).into();
+        }
+    }
+    object.into()
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Reply {
+    pub(crate) status: u16,
+    headers: Vec<(&'static str, String)>,
+    body: Vec<u8>,
+}
+
+impl Reply {
+    pub(crate) fn new(status: u16, media_type: &str, body: Vec<u8>) -> Self {
+        Self { status, headers: vec![("content-type", media_type.into())], body }
+    }
+
+    pub(crate) fn json(status: u16, document: &impl Serialize) -> Self {
+        Self::new(status, JSON, to_json(document))
+    }
+
+    pub(crate) fn with(mut self, name: &'static str, value: impl Into<String>) -> Self {
+        self.headers.push((name, value.into()));
+        self
+    }
+
+    pub(crate) fn into_response(mut self) -> Response<Body> {
+        if !self.body.ends_with(b"\n") {
+            self.body.push(b'\n');
+        }
+        let mut response = Response::builder()
+            .status(self.status)
+            .header("cache-control", "no-store")
+            .header("x-content-type-options", "nosniff");
+        for (name, value) in self.headers {
+            response = response.header(name, value);
+        }
+        response.body(self.body.into()).expect("no caller's text is put into a header")
+    }
+}
+
+impl From<Problem> for Reply {
+    fn from(problem: Problem) -> Self {
+        let reply = Self::new(problem.status, PROBLEM_JSON, to_json(&problem));
+        if problem.status != 401 {
+            return reply;
+        }
+        let reply = reply.with("www-authenticate", "Basic realm=\"gavel\"");
+        reply.with("www-authenticate", "Bearer realm=\"gavel\"")
+    }
+}
+
+pub(crate) fn to_json(document: &impl Serialize) -> Vec<u8> {
+    serde_json::to_vec(document).expect("documents have only strings as keys")
+}

@@ -1,0 +1,193 @@
+//! `/metrics`: a [`Status`] in Prometheus conventions.
+//!
+//! Invariants: counters are exported from 0, so that `increase()` sees their first step; no label
+//! takes its values from clients, so the number of series is bounded.
+
+mod compat;
+mod text;
+
+pub(crate) use compat::compat;
+
+use crate::Problem;
+use crate::call::{Call, Reply};
+use crate::health::{self, ProbeKind};
+use crate::model::{Peer, Replication, Scope, Status};
+use crate::server::Api;
+use std::collections::BTreeSet;
+use text::Text;
+
+pub(crate) fn standard(api: &Api, _: &Call) -> Result<Reply, Problem> {
+    let status = api.node.status();
+    let mut page = Text::default();
+    for section in [node, orders, pipeline, storage, raft, host] {
+        section(&mut page, &status);
+    }
+    peers(&mut page, &status.replication);
+    Ok(page.into_reply())
+}
+
+fn node(page: &mut Text, status: &Status) {
+    page.gauge("gavel_build_info", "Always 1.").labelled(&[("version", &status.version)], 1);
+    page.gauge("gavel_node_healthy", "1 if nothing critical is wrong.").flag(status.healthy);
+    let is_ready = health::failures(status, ProbeKind::Ready).is_empty();
+    page.gauge("gavel_node_ready", "1 if /readyz answers 200.").flag(is_ready);
+    page.gauge("gavel_node_problem", "1 for each current finding.");
+    let findings = status.findings.iter().map(|finding| (&finding.code, finding.severity));
+    for (code, severity) in findings.collect::<BTreeSet<_>>() {
+        page.labelled(&[("code", code), ("severity", severity.name())], 1);
+    }
+    page.gauge("gavel_maintenance", "1 in maintenance.").flag(status.maintenance);
+}
+
+fn orders(page: &mut Text, Status { totals, venue, rates, .. }: &Status) {
+    page.counter("gavel_orders_total", "Requests answered as the primary.");
+    for (result, counts) in [("accepted", &totals.accepted), ("rejected", &totals.rejected)] {
+        for (kind, count) in counts {
+            page.labelled(&[("type", kind), ("result", result)], count);
+        }
+    }
+    page.counter("gavel_rejects_total", "Rejected requests.");
+    for (reason, count) in &totals.reject_reasons {
+        page.labelled(&[("reason", reason)], count);
+    }
+    page.counter("gavel_trades_total", "Trades reported as the primary.").value(totals.trades);
+    page.gauge("gavel_accepting_orders", "0 while the venue is stopped or killed.")
+        .flag(!venue.stopped && !venue.kill_switches.contains(&Scope::Venue {}));
+    page.gauge("gavel_kill_switch_active", "Active kill switches.");
+    for scope in ["venue", "member", "session", "symbol"] {
+        let active = venue.kill_switches.iter().filter(|each| each.kind() == scope);
+        page.labelled(&[("scope", scope)], active.count());
+    }
+    page.gauge("gavel_sessions", "Known sessions.");
+    page.labelled(&[("state", "connected")], venue.sessions_connected);
+    page.labelled(&[("state", "disconnected")], venue.sessions_disconnected);
+    page.gauge("gavel_book_orders", "Live orders.").value(venue.orders);
+    page.gauge("gavel_book_orders_capacity", "Most live orders.").value(venue.orders_max);
+    page.gauge("gavel_book_levels", "Price levels of all books.").value(venue.levels);
+    page.gauge("gavel_message_capacity_used_ratio", "Share of admin.capacity_per_s in use.")
+        .optional(rates.capacity_used_ratio);
+    page.counter("gavel_net_receive_bytes_total", "Bytes from clients.")
+        .value(totals.received_bytes);
+    page.counter("gavel_net_transmit_bytes_total", "Bytes to clients.").value(totals.sent_bytes);
+}
+
+fn pipeline(page: &mut Text, status: &Status) {
+    page.histogram("gavel_order_latency_seconds", "From read to sent, and by stage; sampled.");
+    for stage in &status.latency {
+        page.buckets(&[("stage", &stage.stage)], &stage.histogram_ns, 1e9);
+    }
+    page.gauge("gavel_order_latency_quantile_seconds", "Of the last 10 to 20 s; 0 when idle.");
+    for stage in &status.latency {
+        for (q, us) in [("0.5", stage.p50_us), ("0.99", stage.p99_us), ("0.999", stage.p999_us)] {
+            page.labelled(&[("stage", &stage.stage), ("q", q)], us / 1e6);
+        }
+    }
+    page.gauge("gavel_ring_occupancy_ratio", "Share of a ring's slots in use.");
+    for ring in &status.rings {
+        page.labelled(&[("ring", &ring.name)], ring.used_slots as f64 / ring.depth_slots as f64);
+    }
+    page.counter("gavel_ring_full_total", "Samples, 50 a second, with a ring 7/8 full or more.");
+    for ring in &status.rings {
+        page.labelled(&[("ring", &ring.name)], ring.full_samples);
+    }
+    page.gauge("gavel_thread_busy_ratio", "Share of time in rounds in which the agent had work.");
+    for agent in &status.agents {
+        page.labelled(&[("thread", &agent.thread), ("agent", &agent.agent)], agent.busy_ratio);
+    }
+}
+
+fn storage(page: &mut Text, Status { storage, .. }: &Status) {
+    page.histogram("gavel_wal_write_duration_seconds", "Durable writes of the log.").buckets(
+        &[],
+        &storage.write_ns,
+        1e9,
+    );
+    page.histogram("gavel_wal_batch_records", "Records in a write.").buckets(
+        &[],
+        &storage.batch_records,
+        1.0,
+    );
+    page.counter("gavel_wal_durable_bytes_total", "Bytes written.").value(storage.written_bytes);
+    page.gauge("gavel_intake_stopped", "1 while the disk is full.").flag(storage.intake_stopped);
+    page.gauge("gavel_disk_free_bytes", "Room for the log.").value(storage.disk_free_bytes);
+    page.gauge("gavel_disk_size_bytes", "Size of its file system.").value(storage.disk_size_bytes);
+    page.gauge("gavel_raft_log_bytes", "Size of the log's segments.").value(storage.log_bytes);
+    page.gauge("gavel_raft_log_entries", "Records after the snapshot.").value(storage.log_entries);
+    page.gauge("gavel_snapshot_age_seconds", "Age of the newest snapshot.")
+        .optional(storage.snapshot_age_seconds);
+    page.gauge("gavel_backup_age_seconds", "Age of the newest backup.")
+        .optional(storage.backup_age_seconds);
+}
+
+fn raft(page: &mut Text, Status { replication: view, totals, .. }: &Status) {
+    page.gauge("gavel_primary", "1 while this node serves clients.").flag(view.primary);
+    page.gauge("gavel_raft_state", "1 for the current role. A single node is a leader.");
+    let role = if view.cluster.is_some() { &view.role } else { "leader" };
+    for state in ["leader", "follower", "candidate", "pre-candidate"] {
+        page.labelled(&[("state", state)], u8::from(state == role));
+    }
+    page.gauge("gavel_raft_term", "The term.").value(view.term);
+    page.gauge("gavel_raft_has_leader", "1 if a leader is known.").flag(view.has_leader());
+    page.gauge("gavel_raft_voters", "Voting members.").value(view.voters);
+    page.gauge("gavel_raft_voters_up", "Voters that the leader reaches.")
+        .optional(view.voters_up());
+    page.gauge("gavel_raft_commit_index", "Last committed record.").value(view.commit_index);
+    page.gauge("gavel_raft_applied_index", "Last applied record.").value(view.applied_index);
+    page.gauge("gavel_replication_queue_capacity", "Records kept in memory for peers.")
+        .value(view.queue_capacity);
+    page.counter("gavel_replication_received_entries_total", "Records received from a leader.")
+        .value(totals.received_entries);
+    page.counter("gavel_replication_applied_entries_total", "Records applied.")
+        .value(totals.applied_entries);
+    page.counter("gavel_failovers_total", "Unplanned takeovers by this node.")
+        .value(totals.failovers);
+    page.counter("gavel_ack_fallbacks_total", "Times the rule local fell back to quorum.")
+        .value(totals.ack_fallbacks);
+    page.counter("gavel_state_hash_mismatch_total", "Comparisons in which states differed.")
+        .value(totals.state_hash_mismatches);
+}
+
+fn peers(page: &mut Text, view: &Replication) {
+    let mut each = |name, help, value: &dyn Fn(&Peer) -> f64| {
+        page.gauge(name, help);
+        for peer in &view.peers {
+            page.labelled(&[("peer", &peer.node.to_string())], value(peer));
+        }
+    };
+    each("gavel_replication_peer_up", "1 if the peer answers.", &|peer| peer.reachable.into());
+    each("gavel_replication_queue_entries", "Records that the peer has not received.", &|peer| {
+        view.last_index.saturating_sub(peer.received_index) as f64
+    });
+    each("gavel_replication_lag_entries", "Records not on its disk.", &|peer| {
+        peer.lag_entries as f64
+    });
+    each("gavel_replication_lag_seconds", "Age of the oldest of them.", &|peer| peer.lag_seconds);
+    each("gavel_last_heartbeat_timestamp_seconds", "Its newest message; 0 if none.", &|peer| {
+        peer.last_heartbeat_time.unwrap_or_default()
+    });
+    page.counter("gavel_replication_appends_total", "The peer's answers to appends.");
+    for peer in &view.peers {
+        for (result, count) in [("ok", peer.appends_ok), ("failed", peer.appends_failed)] {
+            page.labelled(&[("peer", &peer.node.to_string()), ("result", result)], count);
+        }
+    }
+}
+
+fn host(page: &mut Text, Status { host, totals, .. }: &Status) {
+    page.counter("process_cpu_seconds_total", "User and system CPU time.").value(host.cpu_seconds);
+    page.gauge("process_resident_memory_bytes", "Resident memory.").value(host.resident_bytes);
+    page.gauge("process_start_time_seconds", "When it began to serve.").value(host.start_time);
+    page.gauge("gavel_hugepage_bytes", "Memory in huge pages at start.").value(host.hugepage_bytes);
+    page.gauge("gavel_clock_synchronized", "1 if the kernel's clock is synchronised.")
+        .flag(host.clock_offset_seconds.is_some());
+    page.gauge("gavel_clock_offset_seconds", "Estimated distance from the time source.");
+    if let Some(offset) = host.clock_offset_seconds {
+        page.labelled(&[("source", "kernel")], offset);
+    }
+    page.gauge("gavel_tuning_knobs_wrong", "Host settings that are not tuned.")
+        .optional(host.tuning_knobs_wrong);
+    page.gauge("gavel_tls_certificate_expiry_timestamp_seconds", "Of the admin certificate.")
+        .optional(host.certificate_expiry_time);
+    page.counter("gavel_log_events_dropped_total", "Events that found no room.")
+        .value(totals.events_dropped);
+}

@@ -1,0 +1,19 @@
+//! The JSON documents of the API. Their doc comments become the OpenAPI descriptions.
+
+/// Adds the derives that every document needs.
+macro_rules! documents {
+    ($($item:item)+) => {
+        $(#[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize)]
+        #[derive(schemars::JsonSchema)]
+        $item)+
+    };
+}
+pub(crate) use documents;
+
+mod change;
+mod status;
+mod venue;
+
+pub use change::*;
+pub use status::*;
+pub use venue::*;

@@ -1,0 +1,344 @@
+//! What a node reports about itself.
+
+use crate::histogram::Histogram;
+use std::collections::BTreeMap;
+
+documents! {
+    /// Everything that the status page, `gavel top` and the metrics show.
+    #[derive(Default)]
+    pub struct Status {
+        /// Gavel's version.
+        pub version: String,
+        /// When this was sampled (Unix seconds).
+        pub time: f64,
+        /// No finding is critical.
+        pub healthy: bool,
+        /// What needs attention, most severe first.
+        pub findings: Vec<Finding>,
+        /// The node is in maintenance.
+        pub maintenance: bool,
+        /// The node is shutting down.
+        pub stopping: bool,
+        /// Its place in the cluster.
+        pub replication: Replication,
+        /// Sessions, books and blocks, at most about a second old.
+        pub venue: VenueSummary,
+        /// Rates over the last second.
+        pub rates: Rates,
+        /// Counters since the process started.
+        pub totals: Totals,
+        /// The whole path of a request, then each stage in order.
+        pub latency: Vec<StageLatency>,
+        /// The rings between the agents.
+        pub rings: Vec<Ring>,
+        /// The hot agents.
+        pub agents: Vec<AgentLoad>,
+        /// The log and its disk.
+        pub storage: Storage,
+        /// The process and its host.
+        pub host: Host,
+    }
+
+    /// How urgent a finding is.
+    #[derive(Copy, Eq, PartialOrd, Ord)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Severity {
+        /// The node cannot do its job.
+        Critical,
+        /// Trading is restricted or at risk.
+        Warning,
+    }
+
+    /// Something that needs attention.
+    pub struct Finding {
+        /// A stable name.
+        pub code: String,
+        /// How urgent it is.
+        pub severity: Severity,
+        /// What is wrong.
+        pub summary: String,
+        /// What to do.
+        pub action: String,
+    }
+
+    /// The answer to a health probe.
+    pub struct Probe {
+        /// True with status 200, false with 503.
+        pub ok: bool,
+        /// Why not. Empty for a caller without credentials.
+        pub reasons: Vec<Finding>,
+    }
+
+    /// A node's view of its cluster.
+    #[derive(Default)]
+    pub struct Replication {
+        /// This node's id; 0 for a single node.
+        pub node: u8,
+        /// The cluster's name.
+        pub cluster: Option<String>,
+        /// leader, follower, candidate, pre-candidate or single.
+        pub role: String,
+        /// The Raft term.
+        pub term: u64,
+        /// The leader, if one is known.
+        pub leader: Option<u8>,
+        /// This node serves clients.
+        pub primary: bool,
+        /// The acknowledgement rule.
+        pub ack: String,
+        /// Voting members.
+        pub voters: usize,
+        /// The last record of the log.
+        pub last_index: u64,
+        /// The last record on this node's disk.
+        pub durable_index: u64,
+        /// The last record known to be committed.
+        pub commit_index: u64,
+        /// The last record applied to the books.
+        pub applied_index: u64,
+        /// Records that the slowest peer lacks; at a standby, that it lacks.
+        pub queue_entries: u64,
+        /// Records kept in memory for peers; older ones come from the disk.
+        pub queue_capacity: u64,
+        /// Age of the oldest of the records in `queue_entries`.
+        pub lag_seconds: f64,
+        /// The newest message from another node (Unix seconds).
+        pub last_heartbeat_time: Option<f64>,
+        /// Part of the log was damaged and is being fetched again.
+        pub repairing: bool,
+        /// The last comparison of the members' states.
+        pub state_hash: Option<StateHash>,
+        /// The other members. Only the leader has this view.
+        pub peers: Vec<Peer>,
+    }
+
+    /// A comparison of state digests at one log index.
+    pub struct StateHash {
+        /// The record after which the digests were taken.
+        pub index: u64,
+        /// Digests by node id.
+        pub digests: BTreeMap<String, String>,
+        /// The nodes whose state differs.
+        pub differing: Vec<u8>,
+    }
+
+    /// A member as the leader sees it.
+    #[derive(Default)]
+    pub struct Peer {
+        /// Its id.
+        pub node: u8,
+        /// Its vote counts.
+        pub voter: bool,
+        /// It was heard within the last second or election timeout.
+        pub reachable: bool,
+        /// The last record in its memory.
+        pub received_index: u64,
+        /// The last record on its disk.
+        pub match_index: u64,
+        /// Records that are not on its disk yet.
+        pub lag_entries: u64,
+        /// Age of the oldest of them.
+        pub lag_seconds: f64,
+        /// Its newest message (Unix seconds).
+        pub last_heartbeat_time: Option<f64>,
+        /// Appends that it acknowledged.
+        pub appends_ok: u64,
+        /// Appends that it rejected.
+        pub appends_failed: u64,
+    }
+
+    /// The venue in figures.
+    #[derive(Default)]
+    pub struct VenueSummary {
+        /// Order entry is stopped for the whole venue.
+        pub stopped: bool,
+        /// The active kill switches.
+        pub kill_switches: Vec<super::Scope>,
+        /// Sessions with a connection.
+        pub sessions_connected: usize,
+        /// Known sessions without one.
+        pub sessions_disconnected: usize,
+        /// Sessions whose order entry is stopped.
+        pub sessions_stopped: usize,
+        /// Up to ten sessions: connected ones first, then by messages sent.
+        pub busiest_sessions: Vec<super::Session>,
+        /// Live orders.
+        pub orders: u64,
+        /// `book.orders_max`.
+        pub orders_max: u64,
+        /// Price levels of all books.
+        pub levels: u64,
+    }
+
+    /// Rates over the last second.
+    #[derive(Default)]
+    pub struct Rates {
+        /// New orders, cancels and replaces answered.
+        pub orders_per_s: f64,
+        /// Trades.
+        pub trades_per_s: f64,
+        /// Rejected requests.
+        pub rejects_per_s: f64,
+        /// Log records applied.
+        pub records_per_s: f64,
+        /// Bytes from and to clients.
+        pub network_bytes_per_s: f64,
+        /// Mean time of a durable write; 0 if there was none.
+        pub wal_write_us: f64,
+        /// CPU time of the process; 100 is one core.
+        pub cpu_percent: f64,
+        /// The share of the host's CPU time spent waiting for I/O.
+        pub io_wait_percent: f64,
+        /// `records_per_s` divided by `admin.capacity_per_s`.
+        pub capacity_used_ratio: Option<f64>,
+    }
+
+    /// Counters since the process started.
+    #[derive(Default)]
+    pub struct Totals {
+        /// Accepted requests by type: new, cancel, replace.
+        pub accepted: BTreeMap<String, u64>,
+        /// Rejected requests by type.
+        pub rejected: BTreeMap<String, u64>,
+        /// Rejected requests by reason.
+        pub reject_reasons: BTreeMap<String, u64>,
+        /// Trades.
+        pub trades: u64,
+        /// Bytes read from clients.
+        pub received_bytes: u64,
+        /// Bytes sent to clients.
+        pub sent_bytes: u64,
+        /// Records received from a leader.
+        pub received_entries: u64,
+        /// Records applied.
+        pub applied_entries: u64,
+        /// Times this node took over without a planned transfer.
+        pub failovers: u64,
+        /// Times the rule `local` fell back to `quorum`.
+        pub ack_fallbacks: u64,
+        /// Comparisons in which members' states differed.
+        pub state_hash_mismatches: u64,
+        /// Log events that found no room.
+        pub events_dropped: u64,
+    }
+
+    /// Time spent in one stage, from sampled requests. Mean and percentiles cover the last 10 to
+    /// 20 seconds and are 0 without requests.
+    #[derive(Default)]
+    pub struct StageLatency {
+        /// total, gateway, sequencer, match, journal, commit or egress.
+        pub stage: String,
+        /// Requests that the recent samples stand for.
+        pub requests: u64,
+        /// The mean.
+        pub mean_us: f64,
+        /// The median.
+        pub p50_us: f64,
+        /// The 99th percentile.
+        pub p99_us: f64,
+        /// The 99.9th percentile.
+        pub p999_us: f64,
+        /// The slowest sample.
+        pub max_us: f64,
+        /// All samples since the start. Subtract two readings for a run.
+        pub histogram_ns: Histogram,
+    }
+
+    /// A ring between two agents.
+    pub struct Ring {
+        /// Its key in `[rings]`.
+        pub name: String,
+        /// Slots in use.
+        pub used_slots: usize,
+        /// All slots.
+        pub depth_slots: usize,
+        /// Samples, 50 a second, that found it at least seven eighths full.
+        pub full_samples: u64,
+    }
+
+    /// A hot agent.
+    pub struct AgentLoad {
+        /// Its name.
+        pub agent: String,
+        /// Its tile.
+        pub thread: String,
+        /// The share of the last second spent in rounds in which it had work.
+        pub busy_ratio: f64,
+        /// It has not run for two seconds.
+        pub stalled: bool,
+    }
+
+    /// The log and its disk.
+    #[derive(Default)]
+    pub struct Storage {
+        /// The disk is full and clients wait.
+        pub intake_stopped: bool,
+        /// Room left for the data directory.
+        pub disk_free_bytes: u64,
+        /// Size of its file system.
+        pub disk_size_bytes: u64,
+        /// Size of the log's segments.
+        pub log_bytes: u64,
+        /// Records after the newest snapshot.
+        pub log_entries: u64,
+        /// Bytes written to the log since the start.
+        pub written_bytes: u64,
+        /// Durations of durable writes.
+        pub write_ns: Histogram,
+        /// Records in each write.
+        pub batch_records: Histogram,
+        /// Age of the newest snapshot.
+        pub snapshot_age_seconds: Option<f64>,
+        /// Why the last snapshot failed.
+        pub snapshot_error: Option<String>,
+        /// Age of the newest backup.
+        pub backup_age_seconds: Option<f64>,
+        /// Why the last audit record could not be stored.
+        pub audit_error: Option<String>,
+    }
+
+    /// The process and its host.
+    #[derive(Default)]
+    pub struct Host {
+        /// When the node began to serve (Unix seconds).
+        pub start_time: f64,
+        /// CPU time of the process.
+        pub cpu_seconds: f64,
+        /// Its resident memory.
+        pub resident_bytes: u64,
+        /// Its memory in huge pages when it began to serve.
+        pub hugepage_bytes: u64,
+        /// The kernel's estimate; null if not synchronised.
+        pub clock_offset_seconds: Option<f64>,
+        /// Host settings that `gavel-tune check` would report.
+        pub tuning_knobs_wrong: Option<usize>,
+        /// When the TLS certificate expires (Unix seconds).
+        pub certificate_expiry_time: Option<f64>,
+    }
+}
+
+impl Replication {
+    /// Voters that the leader can reach, itself included; `None` at other nodes.
+    #[must_use]
+    pub fn voters_up(&self) -> Option<usize> {
+        let others = self.peers.iter().filter(|peer| peer.voter && peer.reachable).count();
+        (self.role == "leader").then_some(others + 1)
+    }
+
+    /// True for a single node, and for a member that knows its leader.
+    #[must_use]
+    pub fn has_leader(&self) -> bool {
+        self.cluster.is_none() || self.leader.is_some()
+    }
+}
+
+impl Severity {
+    /// Its name in JSON and in labels.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Critical => "critical",
+            Self::Warning => "warning",
+        }
+    }
+}

@@ -1,0 +1,263 @@
+//! Sessions, members, symbols and their risk controls.
+
+use crate::Problem;
+use std::fmt;
+
+/// A decimal number with at most nine decimals.
+const DECIMAL: &str = r"^[0-9]{1,11}(\.[0-9]{1,9})?$";
+
+documents! {
+    /// What a stop, a kill switch or a mass cancel applies to.
+    #[serde(tag = "scope", rename_all = "snake_case", deny_unknown_fields)]
+    pub enum Scope {
+        /// Every order.
+        Venue {},
+        /// The orders of one account.
+        #[serde(alias = "account")]
+        Member {
+            /// The account (tag 1).
+            #[schemars(range(max = u32::MAX))]
+            target: std::num::NonZeroU32,
+        },
+        /// The orders of one session.
+        Session {
+            /// Its slot or its UUID.
+            target: Target,
+        },
+        /// The orders in one symbol.
+        Symbol {
+            /// Its id or its name.
+            target: Target,
+        },
+    }
+
+    /// A number or a name.
+    #[serde(untagged)]
+    pub enum Target {
+        /// An id or a slot.
+        Number(#[schemars(range(max = u32::MAX))] u32),
+        /// A name or a UUID.
+        Name(String),
+    }
+
+    /// Pre-trade risk limits. A limit that is 0, null or left out does not apply.
+    #[derive(Default)]
+    #[serde(default, deny_unknown_fields)]
+    pub struct Limits {
+        /// Largest quantity of one order.
+        #[schemars(range(max = u64::MAX))]
+        pub qty_max: u64,
+        /// Largest price times quantity of one order, as a decimal string.
+        #[schemars(pattern(DECIMAL))]
+        pub notional_max: Option<String>,
+        /// Largest position in one symbol. Members only.
+        #[schemars(range(max = u64::MAX))]
+        pub position_max: u64,
+        /// Furthest price from the last trade, as a decimal string.
+        #[schemars(pattern(DECIMAL))]
+        pub collar: Option<String>,
+        /// Most live orders.
+        #[schemars(range(max = u32::MAX))]
+        pub orders_max: u32,
+        /// Orders and replaces a second.
+        #[schemars(range(max = u32::MAX))]
+        pub rate_per_s: u32,
+        /// Orders and replaces at once; at least 1 with a rate.
+        #[schemars(range(max = u32::MAX))]
+        pub rate_burst: u32,
+        /// The same order again within this time is rejected.
+        #[schemars(range(max = u32::MAX))]
+        pub duplicate_ms: u32,
+    }
+
+    /// The limits of a member or a session.
+    pub struct MemberLimits {
+        /// The account's number or the session's UUID.
+        pub member: String,
+        /// Send this as If-Match to overwrite exactly these limits.
+        pub version: String,
+        /// The limits.
+        pub limits: Limits,
+    }
+
+    /// A session.
+    #[derive(Default)]
+    pub struct Session {
+        /// Its UUID.
+        pub id: String,
+        /// Its slot.
+        pub slot: u32,
+        /// The name of the key that opened it.
+        pub name: Option<String>,
+        /// trade, read or admin.
+        pub role: String,
+        /// The id of its connection, if it is connected.
+        pub connection: Option<u64>,
+        /// Live orders.
+        pub orders: u32,
+        /// Sequence numbers that the client has used.
+        pub messages_in: u64,
+        /// Reports made for it.
+        pub reports_out: u64,
+        /// The client asked for cancel-on-disconnect.
+        pub cancel_on_disconnect: bool,
+        /// Its order entry is stopped.
+        pub stopped: bool,
+        /// Its kill switch is active.
+        pub killed: bool,
+        /// Its risk limits.
+        pub limits: Limits,
+    }
+
+    /// A symbol.
+    #[derive(Default)]
+    pub struct Symbol {
+        /// Its id (tag 48).
+        pub id: u32,
+        /// Its name in the configuration.
+        pub name: Option<String>,
+        /// Its trading phase.
+        pub phase: String,
+        /// Live orders.
+        pub orders: u32,
+        /// Price levels of both sides.
+        pub levels: u32,
+        /// Its kill switch is active.
+        pub killed: bool,
+    }
+}
+
+/// An account that has, or had, limits or a kill switch.
+#[derive(Clone, Debug)]
+pub struct Member {
+    /// Tag 1.
+    pub account: u32,
+    /// Its kill switch is active.
+    pub killed: bool,
+    /// Its risk limits.
+    pub limits: Limits,
+}
+
+/// The tables of a venue.
+#[derive(Clone, Debug, Default)]
+pub struct Venue {
+    /// Order entry is stopped for the whole venue.
+    pub stopped: bool,
+    /// The venue's kill switch is active.
+    pub killed: bool,
+    /// The known sessions.
+    pub sessions: Vec<Session>,
+    /// The accounts with risk controls.
+    pub members: Vec<Member>,
+    /// The symbols.
+    pub symbols: Vec<Symbol>,
+}
+
+impl Venue {
+    /// Finds a session by slot or UUID.
+    ///
+    /// # Errors
+    /// 404 if there is none.
+    pub fn session(&self, target: &Target) -> Result<&Session, Problem> {
+        let name = target.to_string().to_ascii_lowercase();
+        let slot = name.parse().ok();
+        let found = self.sessions.iter().find(|each| each.id == name || Some(each.slot) == slot);
+        found.ok_or_else(|| {
+            Problem::not_found(format!(
+                "There is no session {name:?}. `gavel sessions` lists them."
+            ))
+        })
+    }
+
+    /// Finds a symbol by id or name. A string is a name first: symbols may be named by digits.
+    ///
+    /// # Errors
+    /// 404 if there is none.
+    pub fn symbol(&self, target: &Target) -> Result<&Symbol, Problem> {
+        let name = target.to_string();
+        let is_name = matches!(target, Target::Name(_));
+        let by_name = self.symbols.iter().find(|each| is_name && each.name.as_ref() == Some(&name));
+        let by_id = || self.symbols.iter().find(|each| Ok(each.id) == name.parse());
+        by_name.or_else(by_id).ok_or_else(|| {
+            Problem::not_found(format!("There is no symbol {name:?}. `gavel symbols` lists them."))
+        })
+    }
+
+    /// The limits of an account, by number, or of a session, by UUID.
+    ///
+    /// # Errors
+    /// 404 if `member` is neither.
+    pub fn limits(&self, member: &str) -> Result<(Scope, MemberLimits), Problem> {
+        if let Ok(target) = member.parse::<std::num::NonZeroU32>() {
+            let found = self.members.iter().find(|each| each.account == target.get());
+            let limits = found.map(|member| member.limits.clone()).unwrap_or_default();
+            return Ok((Scope::Member { target }, MemberLimits::new(target.to_string(), limits)));
+        }
+        let found = self.sessions.iter().find(|each| each.id.eq_ignore_ascii_case(member));
+        let Session { id, limits, .. } = found.cloned().ok_or_else(|| {
+            Problem::not_found(format!(
+                "{member:?} is neither an account number nor a session's UUID."
+            ))
+        })?;
+        Ok((Scope::Session { target: Target::Name(id.clone()) }, MemberLimits::new(id, limits)))
+    }
+
+    /// The active kill switches.
+    #[must_use]
+    pub fn kill_switches(&self) -> Vec<Scope> {
+        let mut active = Vec::from_iter(self.killed.then_some(Scope::Venue {}));
+        for symbol in self.symbols.iter().filter(|symbol| symbol.killed) {
+            let target = symbol.name.clone().map_or(Target::Number(symbol.id), Target::Name);
+            active.push(Scope::Symbol { target });
+        }
+        for member in self.members.iter().filter(|member| member.killed) {
+            active.extend(member.account.try_into().map(|target| Scope::Member { target }));
+        }
+        for session in self.sessions.iter().filter(|session| session.killed) {
+            active.push(Scope::Session { target: Target::Name(session.id.clone()) });
+        }
+        active
+    }
+}
+
+impl MemberLimits {
+    pub(crate) fn new(member: String, limits: Limits) -> Self {
+        let mut version = crate::sha256_hex(&crate::call::to_json(&limits));
+        version.truncate(16);
+        Self { member, version, limits }
+    }
+}
+
+impl Scope {
+    /// The value of the field `scope`.
+    #[must_use]
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Self::Venue {} => "venue",
+            Self::Member { .. } => "member",
+            Self::Session { .. } => "session",
+            Self::Symbol { .. } => "symbol",
+        }
+    }
+}
+
+impl fmt::Display for Scope {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Venue {} => f.write_str("the venue"),
+            Self::Member { target } => write!(f, "member {target}"),
+            Self::Session { target } | Self::Symbol { target } => {
+                write!(f, "{} {target}", self.kind())
+            }
+        }
+    }
+}
+
+impl fmt::Display for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Number(number) => number.fmt(f),
+            Self::Name(name) => name.fmt(f),
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! Handlers that change nothing.
+
+use crate::Problem;
+use crate::call::{Call, Reply};
+use crate::health::{self, ProbeKind};
+use crate::model::{
+    Audit, Configuration, Limits, MemberLimits, Probe, Scope, Session, SnapshotFile, StageLatency,
+    Status, Symbol,
+};
+use crate::routes::ok;
+use crate::server::Api;
+use base64::Engine;
+use schemars::JsonSchema;
+use serde::Serialize;
+use sha2::{Digest, Sha256};
+
+const PAGE: &str = include_str!("status.html");
+
+/// Objects with one field, so that more fields can be added later.
+macro_rules! envelopes {
+    ($($name:ident { $field:ident: $type:ty })+) => {
+        $(#[derive(Serialize, JsonSchema)]
+        pub(crate) struct $name { $field: $type })+
+    };
+}
+
+envelopes! {
+    Version { version: &'static str }
+    Latency { stages: Vec<StageLatency> }
+    Sessions { sessions: Vec<Session> }
+    Symbols { symbols: Vec<Symbol> }
+    KillSwitches { kill_switches: Vec<Scope> }
+    AllLimits { members: Vec<MemberLimits> }
+    Snapshots { snapshots: Vec<SnapshotFile> }
+}
+
+/// What a support request needs. It holds no orders and no secrets.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct SupportBundle {
+    status: Status,
+    configuration: Configuration,
+    snapshots: Vec<SnapshotFile>,
+    audit: Audit,
+}
+
+pub(crate) fn probe(api: &Api, call: &Call, kind: ProbeKind) -> Reply {
+    let mut reasons = health::failures(&api.node.status(), kind);
+    let ok = reasons.is_empty();
+    if call.user.is_none() {
+        reasons.clear();
+    }
+    Reply::json(if ok { 200 } else { 503 }, &Probe { ok, reasons })
+}
+
+/// The page may run its own script and no other.
+pub(crate) fn page(_: &Api, _: &Call) -> Result<Reply, Problem> {
+    let script = PAGE.split_once("<script>").and_then(|(_, rest)| rest.split_once("</script>"));
+    let digest = Sha256::digest(script.expect("the page has a script").0);
+    let policy = format!(
+        "default-src 'none'; script-src 'sha256-{}'; style-src 'unsafe-inline'; \
+         connect-src 'self'; img-src data:; frame-ancestors 'none'",
+        base64::engine::general_purpose::STANDARD.encode(digest)
+    );
+    let reply = Reply::new(200, "text/html; charset=utf-8", PAGE.into());
+    Ok(reply.with("content-security-policy", policy))
+}
+
+pub(crate) fn version(_: &Api, _: &Call) -> Result<Reply, Problem> {
+    ok(&Version { version: env!("CARGO_PKG_VERSION") })
+}
+
+pub(crate) fn latency(api: &Api, _: &Call) -> Result<Reply, Problem> {
+    ok(&Latency { stages: api.node.status().latency })
+}
+
+pub(crate) fn sessions(api: &Api, _: &Call) -> Result<Reply, Problem> {
+    ok(&Sessions { sessions: api.node.venue()?.sessions.clone() })
+}
+
+pub(crate) fn symbols(api: &Api, _: &Call) -> Result<Reply, Problem> {
+    ok(&Symbols { symbols: api.node.venue()?.symbols.clone() })
+}
+
+pub(crate) fn kill_switches(api: &Api, _: &Call) -> Result<Reply, Problem> {
+    ok(&KillSwitches { kill_switches: api.node.venue()?.kill_switches() })
+}
+
+pub(crate) fn all_limits(api: &Api, _: &Call) -> Result<Reply, Problem> {
+    let venue = api.node.venue()?;
+    let accounts = venue.members.iter().map(|member| (member.account.to_string(), &member.limits));
+    let sessions = venue.sessions.iter().map(|session| (session.id.clone(), &session.limits));
+    let limited = accounts.chain(sessions).filter(|(_, limits)| **limits != Limits::default());
+    let members = limited.map(|(name, limits)| MemberLimits::new(name, limits.clone())).collect();
+    ok(&AllLimits { members })
+}
+
+pub(crate) fn limits(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    let (_, limits) = api.node.venue()?.limits(&call.parameter)?;
+    Ok(Reply::json(200, &limits).with("etag", format!("\"{}\"", limits.version)))
+}
+
+pub(crate) fn snapshots(api: &Api, _: &Call) -> Result<Reply, Problem> {
+    ok(&Snapshots { snapshots: api.node.snapshots() })
+}
+
+pub(crate) fn support_bundle(api: &Api, _: &Call) -> Result<Reply, Problem> {
+    ok(&SupportBundle {
+        status: api.node.status(),
+        configuration: api.node.configuration(),
+        snapshots: api.node.snapshots(),
+        audit: api.changes.audit.read(None),
+    })
+}

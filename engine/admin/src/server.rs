@@ -1,0 +1,222 @@
+//! The HTTP server: one thread for connections and a small pool for handlers that block.
+//!
+//! Invariants: a body is read only after its caller is authenticated; idle or unauthenticated
+//! connections cannot lock out an operator, because a new one evicts the least recently used.
+//! Limits: the constants below.
+
+use crate::access::{self, Remote};
+use crate::call::{Call, Reply};
+use crate::changes::Changes;
+use crate::routes::{Handler, ROUTES, Route};
+use crate::{Node, Problem, lock, reads, tls};
+use axum::Router;
+use axum::extract::{FromRequestParts, RawPathParams, Request};
+use axum::http::Method;
+use axum::routing::{MethodFilter, on};
+use hyper::service::{Service, service_fn};
+use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::service::TowerToHyperService;
+use std::io;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinHandle;
+use tokio::time::timeout;
+
+/// Most open connections.
+const CONNECTIONS_MAX: usize = 128;
+/// Most bytes of a request's line and headers.
+const HEAD_BYTES_MAX: usize = 64 << 10;
+/// Most bytes of a body; the largest is a configuration with thousands of symbols.
+const BODY_BYTES_MAX: usize = 4 << 20;
+/// Longest wait for a handshake, a request or a body.
+const READ_TIMEOUT: Duration = Duration::from_secs(30);
+/// Most reads that run at one time. One more thread is kept for a change.
+const READERS_MAX: usize = 4;
+/// Pause after a failed accept, for example at the limit of open files.
+const ACCEPT_RETRY: Duration = Duration::from_millis(100);
+
+/// What handlers share.
+pub(crate) struct Api {
+    pub(crate) node: Arc<dyn Node>,
+    pub(crate) changes: Changes,
+    readers: Arc<tokio::sync::Semaphore>,
+    writer: Arc<tokio::sync::Semaphore>,
+}
+
+struct Connection {
+    remote: Remote,
+    last_used: LastUsed,
+}
+
+/// When a connection last carried an authenticated request.
+type LastUsed = Arc<Mutex<Option<Instant>>>;
+
+pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
+
+/// Serves until the process ends. The threads inherit the caller's CPU affinity.
+///
+/// # Errors
+/// If the system refuses a thread or a file descriptor.
+pub fn serve(
+    listener: std::net::TcpListener,
+    node: Arc<dyn Node>,
+    data_dir: &Path,
+) -> io::Result<()> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .thread_name("gavel-admin")
+        .max_blocking_threads(READERS_MAX + 1)
+        .thread_keep_alive(Duration::from_secs(u32::MAX.into()))
+        .build()?;
+    listener.set_nonblocking(true)?;
+    let listener = runtime.block_on(async { TcpListener::from_std(listener) })?;
+    let api = Arc::new(Api {
+        node,
+        changes: Changes::new(data_dir),
+        readers: Arc::new(tokio::sync::Semaphore::new(READERS_MAX)),
+        writer: Arc::new(tokio::sync::Semaphore::new(1)),
+    });
+    // Tokio panics if it cannot start its first pool thread. Start it now, not during trading.
+    drop(runtime.spawn_blocking(|| ()));
+    let thread = std::thread::Builder::new().name("gavel-admin".into());
+    thread.spawn(move || runtime.block_on(accept(listener, api)))?;
+    Ok(())
+}
+
+async fn accept(listener: TcpListener, api: Arc<Api>) {
+    let router = router(&api);
+    let mut open: Vec<(JoinHandle<_>, LastUsed)> = Vec::new();
+    loop {
+        let Ok((stream, address)) = listener.accept().await else {
+            tokio::time::sleep(ACCEPT_RETRY).await;
+            continue;
+        };
+        open.retain(|(task, _)| !task.is_finished());
+        if open.len() == CONNECTIONS_MAX {
+            // Half of the places stay available to connections that have not sent a request yet.
+            let unused = open.iter().filter(|(_, used)| lock(used).is_none()).count();
+            let spare_unused = unused < CONNECTIONS_MAX / 2;
+            let ranked = open.iter().map(|(_, used)| *lock(used)).zip(0..);
+            if let Some((_, at)) = ranked.filter(|(used, _)| used.is_some() == spare_unused).min() {
+                open.remove(at).0.abort();
+            }
+        }
+        let used = LastUsed::default();
+        let served = connect(stream, address, Arc::clone(&used), Arc::clone(&api), router.clone());
+        open.push((tokio::spawn(served), used));
+        // Lets an evicted connection close before the next one is accepted.
+        tokio::task::yield_now().await;
+    }
+}
+
+async fn connect(
+    stream: TcpStream,
+    address: SocketAddr,
+    last_used: LastUsed,
+    api: Arc<Api>,
+    router: Router,
+) -> io::Result<()> {
+    stream.set_nodelay(true)?;
+    let (stream, certificate): (Box<dyn Stream>, _) = match &api.node.access().tls {
+        None => (Box::new(stream), None),
+        Some(server) => {
+            let acceptor = tokio_rustls::TlsAcceptor::from(Arc::clone(&server.config));
+            let stream = timeout(READ_TIMEOUT, acceptor.accept(stream)).await??;
+            let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
+            let name = chain.first().and_then(tls::subject_name);
+            (Box::new(stream), name)
+        }
+    };
+    let connection = Arc::new(Connection { remote: Remote { address, certificate }, last_used });
+    let router = TowerToHyperService::new(router);
+    let service = service_fn(move |mut request: Request<hyper::body::Incoming>| {
+        request.extensions_mut().insert(Arc::clone(&connection));
+        router.call(request)
+    });
+    hyper::server::conn::http1::Builder::new()
+        .timer(TokioTimer::new())
+        .header_read_timeout(READ_TIMEOUT)
+        .max_buf_size(HEAD_BYTES_MAX)
+        .half_close(true)
+        .serve_connection(TokioIo::new(stream), service)
+        .await
+        .map_err(io::Error::other)
+}
+
+fn router(api: &Arc<Api>) -> Router {
+    let mut router = Router::new();
+    for route in ROUTES {
+        let (method, path) = route.method_and_path();
+        let method =
+            method.parse::<Method>().ok().and_then(|method| MethodFilter::try_from(method).ok());
+        let api = Arc::clone(api);
+        let handler = move |request| async move {
+            handle(api, route, request).await.unwrap_or_else(Reply::from).into_response()
+        };
+        router = router.route(path, on(method.expect("routes use standard methods"), handler));
+    }
+    let refuse = |problem: Problem| move || async move { Reply::from(problem).into_response() };
+    let detail = "This path takes another method; the Allow header names it.";
+    router
+        .method_not_allowed_fallback(refuse(Problem::new(405, "method_not_allowed", detail)))
+        .fallback(refuse(Problem::not_found("There is no such path. See /openapi.json.")))
+        .with_state(())
+}
+
+async fn handle(api: Arc<Api>, route: &'static Route, request: Request) -> Result<Reply, Problem> {
+    let call = read(&api, route, request).await?;
+    let gate = if route.is_change() { &api.writer } else { &api.readers };
+    let permit = Arc::clone(gate).acquire_owned().await;
+    // A change runs to its end, and is audited, even if its caller goes away.
+    let task = tokio::task::spawn_blocking(move || {
+        let _permit = permit;
+        match route.handler {
+            Handler::Probe(kind) => Ok(reads::probe(&api, &call, kind)),
+            Handler::Read(read) => {
+                route.authorize(&call)?;
+                read(&api, &call)
+            }
+            Handler::Change(parse) | Handler::Operation(parse) => api.change(route, &call, parse),
+        }
+    });
+    task.await.map_err(|error| Problem::new(500, "internal", error.to_string()))?
+}
+
+async fn read(api: &Api, route: &Route, request: Request) -> Result<Call, Problem> {
+    let (mut head, body) = request.into_parts();
+    let connection: Arc<Connection> = head.extensions.remove().expect("`connect` has put it there");
+    access::check_origin(&head.headers, head.method == Method::GET)?;
+    let access = api.node.access();
+    let user = match access.authenticate(&head.headers, &connection.remote) {
+        Err(_) if access.open_probes && matches!(route.handler, Handler::Probe(_)) => None,
+        other => Some(other?),
+    };
+    if user.is_some() {
+        *lock(&connection.last_used) = Some(Instant::now());
+    }
+    let parameters = RawPathParams::from_request_parts(&mut head, &()).await;
+    let parameters = parameters.map_err(|_| Problem::not_found("The path is not UTF-8."))?;
+    let limit = if user.is_some() { BODY_BYTES_MAX } else { 0 };
+    let body = timeout(READ_TIMEOUT, axum::body::to_bytes(body, limit))
+        .await
+        .map_err(|_| Problem::new(408, "timeout", "The body did not arrive in time."))?
+        .map_err(|_| {
+            Problem::new(413, "too_large", format!("The body is cut off or exceeds {limit} bytes."))
+        })?;
+    let query = form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes());
+    Ok(Call {
+        request: format!("{} {}", head.method, head.uri.path()),
+        user,
+        source: connection.remote.address,
+        parameter: parameters.iter().map(|(_, value)| value).collect(),
+        query: query.into_owned().collect(),
+        headers: head.headers,
+        body,
+    })
+}

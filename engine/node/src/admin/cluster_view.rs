@@ -1,0 +1,154 @@
+//! From the replicator's samples to lag, reachability and failovers.
+//!
+//! Limits: lag in seconds has the resolution of the samples, 20 ms.
+
+use super::observers::ReplicatorSample;
+use super::tables::snake_case;
+use gavel_admin::model::{Peer, Replication};
+use gavel_config::ClusterSettings;
+use gavel_raft::Role;
+use gavel_types::{Index, Nanos, NodeId, Term};
+use std::collections::VecDeque;
+
+/// Points kept of the log's growth; beyond this the older half is thinned.
+const HISTORY_MAX: usize = 2_048;
+/// A peer is down after this much silence and more than a few missed heartbeats.
+const SILENCE_NS_MAX: u64 = 1_000_000_000;
+
+#[derive(Default)]
+pub(super) struct ClusterView {
+    history: History,
+    /// The last leader that was known.
+    leader: Option<NodeId>,
+    last: Option<Index>,
+    pub(super) failovers: u64,
+    pub(super) received_entries: u64,
+}
+
+impl ClusterView {
+    pub(super) fn take(&mut self, sample: &ReplicatorSample, at: Nanos) {
+        let ReplicatorSample { status, traffic, .. } = sample;
+        let before = self.last.replace(status.last).unwrap_or(status.last);
+        if status.role == Role::Leader {
+            let is_planned = traffic.handover_term == Some(Term(status.term.0 - 1));
+            let took_over = self.leader.is_some_and(|leader| leader != status.node);
+            self.failovers += u64::from(took_over && !is_planned);
+        } else {
+            self.received_entries += status.last.0.saturating_sub(before.0);
+        }
+        self.leader = status.leader.or(self.leader);
+        self.history.note(head(sample), at);
+        self.history.forget(slowest(sample));
+    }
+
+    /// `at` is the sample's monotone time, and `unix` the same moment in Unix seconds.
+    pub(super) fn report(
+        &self,
+        cluster: &ClusterSettings,
+        sample: &ReplicatorSample,
+        (at, unix): (Nanos, f64),
+    ) -> Replication {
+        let ReplicatorSample { status, traffic, .. } = sample;
+        let heard = |then: Nanos| (then.0 > 0).then(|| unix - at.since(then) as f64 / 1e9);
+        let peers = status.peers.iter().flatten().map(|peer| {
+            let counts = traffic.peers[usize::from(peer.node.0)];
+            let is_recent = at.since(counts.heard_at) < SILENCE_NS_MAX;
+            let answers = is_recent || peer.unanswered <= gavel_replication::ROUNDS_OWED_MAX;
+            Peer {
+                node: peer.node.0,
+                voter: peer.is_voter,
+                reachable: counts.heard_at.0 > 0 && answers,
+                received_index: peer.received.0,
+                match_index: peer.durable.0,
+                lag_entries: status.last.0.saturating_sub(peer.durable.0),
+                lag_seconds: self.history.lag_seconds(peer.durable, at),
+                last_heartbeat_time: heard(counts.heard_at),
+                appends_ok: counts.appends_ok,
+                appends_failed: counts.appends_failed,
+            }
+        });
+        let slowest = slowest(sample);
+        Replication {
+            node: status.node.0,
+            cluster: Some(cluster.name.clone()),
+            role: snake_case(&status.role).replace('_', "-"),
+            term: status.term.0,
+            leader: status.leader.map(|leader| leader.0),
+            primary: status.is_open,
+            ack: status.rule.rule.to_string(),
+            voters: status.voters,
+            last_index: status.last.0,
+            durable_index: status.durable.0,
+            commit_index: status.commit.0,
+            queue_entries: head(sample).0.saturating_sub(slowest.0),
+            queue_capacity: cluster.plan.window_records as u64,
+            lag_seconds: self.history.lag_seconds(slowest, at),
+            last_heartbeat_time: traffic
+                .peers
+                .iter()
+                .map(|peer| peer.heard_at)
+                .max()
+                .and_then(heard),
+            repairing: status.is_unsure,
+            peers: peers.collect(),
+            ..Replication::default()
+        }
+    }
+}
+
+/// The end of the cluster's log, as far as this node knows.
+fn head(sample: &ReplicatorSample) -> Index {
+    sample.status.last.max(sample.traffic.leader_commit)
+}
+
+/// When the log was first seen to reach each index, ascending.
+#[derive(Default)]
+struct History(VecDeque<(Index, Nanos)>);
+
+impl History {
+    fn note(&mut self, head: Index, at: Nanos) {
+        while self.0.pop_back_if(|(index, _)| *index > head).is_some() {}
+        if self.0.back().is_some_and(|(index, _)| *index == head) {
+            return;
+        }
+        if self.0.len() == HISTORY_MAX {
+            // Pairs are merged and keep the earlier time, so an old lag is never understated.
+            let old: Vec<_> = self.0.drain(..HISTORY_MAX / 2).collect();
+            old.rchunks_exact(2).for_each(|pair| self.0.push_front((pair[1].0, pair[0].1)));
+        }
+        self.0.push_back((head, at));
+    }
+
+    /// Forgets what every member has.
+    fn forget(&mut self, upto: Index) {
+        while self.0.len() > 1 && self.0.pop_front_if(|(index, _)| *index <= upto).is_some() {}
+    }
+
+    /// The age of the first record after `reached`.
+    fn lag_seconds(&self, reached: Index, now: Nanos) -> f64 {
+        let first = self.0.partition_point(|(index, _)| *index <= reached);
+        self.0.get(first).map_or(0.0, |(_, at)| now.since(*at) as f64 / 1e9)
+    }
+}
+
+/// What the slowest peer has on its disk; at a standby, what it has itself.
+fn slowest(ReplicatorSample { status, .. }: &ReplicatorSample) -> Index {
+    status.peers.iter().flatten().map(|peer| peer.durable).min().unwrap_or(status.durable)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_lag_of_a_peer_that_stays_down_keeps_growing_in_bounded_memory() {
+        let (mut history, second) = (History::default(), |n| Nanos(n * 1_000_000_000));
+        for n in 1..=10_000 {
+            history.note(Index(n), second(n));
+            history.forget(Index(99));
+        }
+        assert!(history.0.len() <= HISTORY_MAX);
+        let lag = |reached| history.lag_seconds(Index(reached), second(10_000));
+        assert_eq!([lag(99), lag(9_990), lag(10_000)], [9_900.0, 9.0, 0.0]);
+    }
+}

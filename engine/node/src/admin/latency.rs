@@ -1,0 +1,299 @@
+//! Where the time of a request goes: sampled stamps at each hop, joined off the hot path.
+//!
+//! Every record whose index is a multiple of the stride is sampled. An agent reads the clock once,
+//! at the end of a duty cycle that handled such a record, so orders carry no stamps. Sampling by
+//! index, not by time, weighs a burst by its orders. The stride is a power of three, to stay out of
+//! step with batches and with alternating orders and cancels.
+//!
+//! The gateway knows no indexes. It counts commands, and the sequencer publishes the offset between
+//! the two numberings. The few requests in flight while that offset changes are not sampled.
+//!
+//! Invariants: the stages of a sample add up to its total.
+//! Limits: [`SAMPLES_PER_TICK_MAX`]; time in the kernel's socket buffers is not seen.
+
+use gavel_admin::histogram::Histogram;
+use gavel_admin::model::StageLatency;
+use gavel_io::clock::SystemClock;
+use gavel_link::{Reader, Writer, touched_ring};
+use gavel_types::{Index, Nanos};
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+const STAGES: [&str; 7] = ["total", "gateway", "sequencer", "match", "journal", "commit", "egress"];
+/// Gateway, sequencer, executor, journal, egress.
+const HOPS: usize = 5;
+/// About 2,000 a second.
+const SAMPLES_PER_TICK_MAX: u64 = 200;
+/// Stamps of one hop in its ring, and as many again waiting to be joined.
+const SPANS_MAX: usize = 2_048;
+/// Percentiles cover between one and two of these.
+const WINDOW_NS: u64 = 10_000_000_000;
+/// Percentiles show longer times as this.
+const LATENCY_NS_MAX: u64 = 600_000_000_000;
+
+/// The records, or commands, that one duty cycle handled.
+#[derive(Clone, Copy, Debug, Default)]
+struct Span {
+    first: u64,
+    last: u64,
+    /// Index minus the gateway's count, modulo 2^64.
+    offset: u64,
+    stride: u64,
+    began: Nanos,
+    ended: Nanos,
+}
+
+struct Sampling {
+    /// Written by the monitor.
+    stride: AtomicU64,
+    /// Written by the sequencer.
+    offset: AtomicU64,
+}
+
+/// The hot side of one hop.
+pub(super) struct Stamper {
+    spans: Writer<Span>,
+    sampling: Arc<Sampling>,
+    clock: SystemClock,
+    position: u64,
+    offset: u64,
+    stride: u64,
+    /// The next index to be sampled.
+    next: u64,
+}
+
+pub(super) fn links(clock: &SystemClock) -> ([Stamper; HOPS], Latency) {
+    let sampling = Arc::new(Sampling { stride: 1.into(), offset: 0.into() });
+    let mut hops = Vec::new();
+    let stampers = std::array::from_fn(|_| {
+        let (spans, ring) = touched_ring(SPANS_MAX, Span::default());
+        hops.push(Hop { ring, spans: VecDeque::new() });
+        let (sampling, clock) = (Arc::clone(&sampling), clock.clone());
+        Stamper { spans, sampling, clock, position: 0, offset: 0, stride: 1, next: 0 }
+    });
+    let stages = std::array::from_fn(|_| Stage::new());
+    (stampers, Latency { hops, sampling, stages, applied: None, window_began: Nanos(0) })
+}
+
+impl Stamper {
+    /// The gateway has passed on so many commands.
+    #[inline]
+    pub(super) fn read(&mut self, commands: u64, now: Nanos) {
+        if commands != self.position {
+            self.stamp(commands, commands.wrapping_add(self.sampling.offset.load(Relaxed)), now);
+        }
+    }
+
+    /// The sequencer is at this index and has taken so many commands from the gateway.
+    #[inline]
+    pub(super) fn sequenced(&mut self, last: Index, taken: u64, now: Nanos) {
+        let offset = last.0.wrapping_sub(taken);
+        if offset != self.offset {
+            (self.offset, self.position) = (offset, last.0);
+            self.sampling.offset.store(offset, Relaxed);
+        }
+        self.reached(last, now);
+    }
+
+    #[inline]
+    pub(super) fn reached(&mut self, index: Index, now: Nanos) {
+        if index.0 != self.position {
+            self.stamp(index.0, index.0, now);
+        }
+    }
+
+    /// Egress has sent reports of these records. Records without a report are passed over.
+    #[inline]
+    pub(super) fn sent(&mut self, (first, last): (Index, Index), now: Nanos) {
+        self.position = self.position.max(first.0 - 1);
+        self.reached(last, now);
+    }
+
+    /// Takes over the current stride.
+    pub(super) fn refresh(&mut self) {
+        (self.stride, self.next) = (self.sampling.stride.load(Relaxed), 0);
+    }
+
+    #[inline]
+    fn stamp(&mut self, last: u64, index: u64, began: Nanos) {
+        let first = std::mem::replace(&mut self.position, last) + 1;
+        if index >= self.next && self.spans.has_room(1) {
+            let Self { offset, stride, .. } = *self;
+            self.next = (index - index % stride).saturating_add(stride);
+            self.spans.push(Span { first, last, offset, stride, began, ended: self.clock.mono() });
+        }
+    }
+}
+
+struct Hop {
+    ring: Reader<Span>,
+    spans: VecDeque<Span>,
+}
+
+impl Hop {
+    fn drain(&mut self) {
+        while let Some(span) = self.ring.pop() {
+            // The log may have been truncated.
+            while self.spans.pop_back_if(|older| older.last >= span.first).is_some() {}
+            if self.spans.len() == SPANS_MAX {
+                self.spans.pop_front();
+            }
+            self.spans.push_back(span);
+        }
+    }
+
+    /// Positions are asked for in ascending order.
+    fn find(&mut self, position: u64) -> Option<Span> {
+        while self.spans.pop_front_if(|span| span.last < position).is_some() {}
+        self.spans.front().copied().filter(|span| span.first <= position)
+    }
+}
+
+/// The monitor's side.
+pub(super) struct Latency {
+    hops: Vec<Hop>,
+    sampling: Arc<Sampling>,
+    stages: [Stage; STAGES.len()],
+    /// At the last tick.
+    applied: Option<Index>,
+    window_began: Nanos,
+}
+
+impl Latency {
+    /// Joins the stamps that have come in, and fits the stride to the load.
+    pub(super) fn tick(&mut self, applied: Index, now: Nanos) {
+        let records = applied.0 - self.applied.replace(applied).unwrap_or(applied).0;
+        let mut stride = 1;
+        while records / stride > SAMPLES_PER_TICK_MAX {
+            stride *= 3;
+        }
+        self.sampling.stride.store(stride, Relaxed);
+        if now.since(self.window_began) >= WINDOW_NS {
+            self.window_began = now;
+            self.stages.iter_mut().for_each(Stage::rotate);
+        }
+        // Egress first: the earlier stamps of its records are then in their rings.
+        self.hops.iter_mut().rev().for_each(Hop::drain);
+        while let Some(sent) = self.hops[HOPS - 1].spans.pop_front() {
+            let stride = stride.max(sent.stride);
+            for index in (sent.first.next_multiple_of(stride)..=sent.last).step_by(stride as usize)
+            {
+                let durations = self.join(index, &sent).into_iter().flatten();
+                self.stages
+                    .iter_mut()
+                    .zip(durations)
+                    .for_each(|(stage, ns)| stage.record(ns, stride));
+            }
+        }
+    }
+
+    /// Matching, writing and replicating overlap: each stage gets the time that it adds.
+    fn join(&mut self, index: u64, sent: &Span) -> Option<[u64; STAGES.len()]> {
+        let sequenced = self.hops[1].find(index)?;
+        let read = self.hops[0].find(index.wrapping_sub(sequenced.offset))?;
+        let matched = self.hops[2].find(index)?;
+        // Some acknowledgement rules do not wait for this node's disk.
+        let written = self.hops[3].find(index).filter(|span| span.began <= sent.ended);
+        let written = written.unwrap_or(matched);
+        let ends =
+            [read.ended, sequenced.ended, matched.ended, written.ended, sent.began, sent.ended];
+        let mut durations = [sent.ended.since(read.began); STAGES.len()];
+        let mut time = read.began;
+        for (duration, end) in durations[1..].iter_mut().zip(ends) {
+            let end = end.min(sent.ended).max(time);
+            (*duration, time) = (end.since(time), end);
+        }
+        Some(durations)
+    }
+
+    pub(super) fn report(&self) -> Vec<StageLatency> {
+        self.stages.iter().zip(STAGES).map(|(stage, name)| stage.report(name)).collect()
+    }
+}
+
+struct Stage {
+    all: Histogram,
+    /// Two overlapping windows, the older first, each with the sum of its values.
+    windows: [(hdrhistogram::Histogram<u64>, f64); 2],
+}
+
+impl Stage {
+    fn new() -> Self {
+        let window = hdrhistogram::Histogram::new_with_max(LATENCY_NS_MAX, 2);
+        let window = (window.expect("the bounds are valid"), 0.0);
+        Self { all: Histogram::default(), windows: [window.clone(), window] }
+    }
+
+    fn record(&mut self, ns: u64, weight: u64) {
+        self.all.record(ns, weight);
+        for (window, sum_ns) in &mut self.windows {
+            window.saturating_record_n(ns, weight);
+            *sum_ns += ns as f64 * weight as f64;
+        }
+    }
+
+    fn rotate(&mut self) {
+        self.windows.swap(0, 1);
+        self.windows[1].0.reset();
+        self.windows[1].1 = 0.0;
+    }
+
+    fn report(&self, name: &str) -> StageLatency {
+        let (window, sum_ns) = &self.windows[0];
+        let us = |quantile| match window.len() {
+            0 => 0.0,
+            _ => window.value_at_quantile(quantile) as f64 / 1e3,
+        };
+        StageLatency {
+            stage: name.into(),
+            requests: window.len(),
+            mean_us: sum_ns / window.len().max(1) as f64 / 1e3,
+            p50_us: us(0.5),
+            p99_us: us(0.99),
+            p999_us: us(0.999),
+            max_us: window.max() as f64 / 1e3,
+            histogram_ns: self.all,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn overlapping_hops_get_the_time_that_they_add() {
+        let (mut stampers, mut latency) = links(&SystemClock::new());
+        let hops = [(2, 100, 110), (9, 110, 130), (9, 130, 200), (9, 130, 180), (9, 500, 540)];
+        for (stamper, (at, began, ended)) in stampers.iter_mut().zip(hops) {
+            let (began, ended) = (Nanos(began), Nanos(ended));
+            stamper.spans.push(Span { first: at, last: at, offset: 7, stride: 1, began, ended });
+        }
+        latency.tick(Index(9), Nanos(0));
+        let sums: Vec<_> = latency.report().iter().map(|stage| stage.histogram_ns.sum).collect();
+        assert_eq!(sums, [440, 10, 20, 70, 0, 300, 40]);
+    }
+
+    #[test]
+    fn under_load_few_requests_are_stamped_and_they_stand_for_all() {
+        let clock = SystemClock::new();
+        let (mut stampers, mut latency) = links(&clock);
+        latency.tick(Index(0), Nanos(0));
+        latency.tick(Index(8_101), Nanos(0));
+        stampers.iter_mut().for_each(Stamper::refresh);
+        let [gateway, sequencer, executor, journal, egress] = &mut stampers;
+        sequencer.sequenced(Index(8_101), 0, clock.mono());
+        for count in 1..=8_100 {
+            let (index, now) = (Index(8_101 + count), clock.mono());
+            gateway.read(count, now);
+            sequencer.sequenced(index, count, now);
+            executor.reached(index, now);
+            journal.reached(index, now);
+            egress.sent((index, index), now);
+        }
+        assert!(latency.hops.iter().all(|hop| hop.ring.waiting() as u64 <= SAMPLES_PER_TICK_MAX));
+        latency.tick(Index(16_201), Nanos(0));
+        assert_eq!(latency.report()[0].requests, 8_100);
+    }
+}

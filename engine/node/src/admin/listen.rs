@@ -1,0 +1,102 @@
+//! The admin port, and the file that tells tools where it is.
+//!
+//! Invariants: a configured port that is taken stops the start; a port that the system chose is
+//! kept across restarts if it is still free.
+
+use crate::boot::Failure;
+use crate::cli::Start;
+use crate::{exit, say};
+use gavel_admin::URL_FILE;
+use gavel_config::AdminListen;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::path::Path;
+use std::{fs, io};
+
+const DEFAULT_PORT: u16 = 8080;
+
+pub(crate) struct Listener {
+    pub(super) socket: TcpListener,
+    url: String,
+}
+
+/// Opens the port. `None` if the API is off, or no port was configured and none can be had.
+pub(crate) fn listen(start: &Start) -> Result<Option<Listener>, Failure> {
+    let (admin, file) = (&start.settings.admin, start.settings.data_dir.join(URL_FILE));
+    let socket = match admin.listen {
+        AdminListen::Off => None,
+        AdminListen::At(address) if address.port() != 0 => Some(Ok(TcpListener::bind(address)
+            .map_err(|error| {
+                let what = format!(
+                    "the admin API cannot listen on {address}: {error}. Free the port, or name \
+                     another address with --admin or admin.listen"
+                );
+                Failure::new(exit::ADDRESS, what)
+            })?)),
+        AdminListen::At(address) => Some(bind_any(address, &file)),
+        AdminListen::Default => Some(bind_any((Ipv4Addr::LOCALHOST, DEFAULT_PORT).into(), &file)),
+    };
+    match socket.map(|socket| Listener::new(socket?, admin.tls.is_some())) {
+        Some(Ok(listener)) => {
+            listener.publish(&file);
+            return Ok(Some(listener));
+        }
+        Some(Err(error)) => say::event!(HostLimit, "the node runs without an admin API: {error}"),
+        None => {}
+    }
+    // A stale URL could lead tools to another node. Usually there is no file.
+    let _ = fs::remove_file(file);
+    Ok(None)
+}
+
+/// Tries the preferred port, then that of the last start, then any.
+fn bind_any(preferred: SocketAddr, url_file: &Path) -> io::Result<TcpListener> {
+    let url = fs::read_to_string(url_file).unwrap_or_default();
+    let last = url.trim().rsplit_once(':').and_then(|(_, port)| port.parse().ok());
+    let ports = [preferred.port(), last.unwrap_or(0)].into_iter().filter(|port| *port != 0);
+    let addresses: Vec<_> =
+        ports.chain([0]).map(|port| SocketAddr::new(preferred.ip(), port)).collect();
+    TcpListener::bind(&addresses[..])
+}
+
+impl Listener {
+    fn new(socket: TcpListener, has_tls: bool) -> io::Result<Self> {
+        let url = format!("http{}://{}", if has_tls { "s" } else { "" }, socket.local_addr()?);
+        let url = url.replace("//0.0.0.0:", "//localhost:").replace("//[::]:", "//localhost:");
+        Ok(Self { socket, url })
+    }
+
+    fn publish(&self, file: &Path) {
+        let (line, half) = (format!("{}\n", self.url), file.with_extension("tmp"));
+        if fs::read_to_string(file).is_ok_and(|old| old == line) {
+            return;
+        }
+        if fs::write(&half, line).and_then(|()| fs::rename(&half, file)).is_err() {
+            // A full disk is reported by the journal; the start names the URL in any case.
+            let _ = (fs::remove_file(half), fs::remove_file(file));
+        }
+    }
+
+    pub(crate) fn announce(&self, start: &Start) {
+        let users = match start.settings.admin.users.len() {
+            0 => "open to every user of this host".into(),
+            count => format!("{count} users"),
+        };
+        let line = format!("  admin       {} (status page, metrics, API; {users})", self.url);
+        crate::events::announce(crate::events::Kind::Startup, &line);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_taken_default_port_gives_way_to_a_free_one() {
+        let dir = tempfile::tempdir().unwrap();
+        let taken = TcpListener::bind("127.0.0.2:0").unwrap();
+        let preferred = taken.local_addr().unwrap();
+        let chosen = bind_any(preferred, &dir.path().join(URL_FILE)).unwrap().local_addr().unwrap();
+        assert_eq!(chosen.ip(), preferred.ip());
+        assert_ne!(chosen.port(), preferred.port());
+    }
+}

@@ -1,0 +1,273 @@
+//! Collects the probes' samples and turns them into a [`Status`].
+//!
+//! Invariants: nothing here touches the data directory, so a slow disk cannot block the lock.
+//! Not here: the health rules (gavel-admin), figures from files (host.rs).
+
+use super::cluster_view::ClusterView;
+use super::observers::Readers;
+use super::tables::snake_case;
+use super::{Loaded, host};
+use crate::cli::Start;
+use gavel_admin::model::{
+    AgentLoad, Rates, Replication, Ring, Status, Storage, Totals, VenueSummary,
+};
+use gavel_pipeline::Occupancy;
+use gavel_types::{Index, Nanos, OrderRejectReason};
+use std::cmp::Reverse;
+use std::time::{Duration, SystemTime};
+
+/// An agent without a sample for this long is stalled.
+pub(super) const STALL: Duration = Duration::from_secs(2);
+const RATE_INTERVAL_NS: u64 = 1_000_000_000;
+const BUSIEST_SESSIONS: usize = 10;
+const AGENTS: [&str; 6] = ["gateway", "sequencer", "journal", "executor", "egress", "replicator"];
+const RINGS: [&str; 4] =
+    ["gateway_to_sequencer", "sequencer_to_journal", "sequencer_to_executor", "executor_to_egress"];
+
+pub(super) struct Monitor {
+    pub(super) readers: Readers,
+    is_member: bool,
+    cluster: ClusterView,
+    /// Each ring's last sample, and how many found it full.
+    rings: [(Occupancy, u64); RINGS.len()],
+    /// What recovery had applied.
+    applied_at_start: Index,
+    /// Rates are the difference of these two readings, the older first.
+    readings: [Reading; 2],
+}
+
+/// The counters at one moment.
+#[derive(Clone, Default)]
+struct Reading {
+    at: Nanos,
+    totals: Totals,
+    /// Time of the sample and busy time, for each agent.
+    agents: [(Nanos, u64); AGENTS.len()],
+    /// Count and total duration (ns).
+    writes: (u64, u64),
+    cpu_seconds: f64,
+    io_wait_ticks: (u64, u64),
+}
+
+impl Monitor {
+    pub(super) fn new(readers: Readers, is_member: bool, applied_at_start: Index) -> Self {
+        let (cluster, rings, readings) = Default::default();
+        let mut monitor = Self { readers, is_member, cluster, rings, applied_at_start, readings };
+        let first = monitor.read(monitor.readers.clock.mono());
+        monitor.readings.fill(first);
+        monitor
+    }
+
+    pub(super) fn drain(&mut self, start: &Start, loaded: &Loaded) {
+        let Self { readers, rings, cluster, .. } = self;
+        let mut note = |nth: usize, ring: Occupancy| {
+            rings[nth] =
+                (ring, rings[nth].1 + u64::from(ring.used_slots * 8 >= ring.depth_slots * 7));
+        };
+        readers.gateway.drain(|sample| note(0, sample.counts.1));
+        readers
+            .sequencer
+            .drain(|sample| (1..).zip(sample.counts.1).for_each(|(nth, ring)| note(nth, ring)));
+        readers.executor.drain(|sample| note(3, sample.counts.ring));
+        readers.journal.drain(|_| ());
+        readers.egress.drain(|_| ());
+        readers.replicator.drain(|sample| {
+            if let Some(counts) = &sample.counts {
+                cluster.take(counts, sample.at);
+            }
+        });
+        readers.tables.drain(&loaded.key_names, &start.settings.plan.book.symbols);
+    }
+
+    /// Called ten times a second.
+    pub(super) fn tick(&mut self, applied: Index, now: Nanos) {
+        self.readers.latency.tick(applied, now);
+        // Counters are as of their sample, not as of now.
+        let sampled = self.readers.egress.last.at;
+        let at = if now.since(sampled) < RATE_INTERVAL_NS { sampled } else { now };
+        if at.since(self.readings[1].at) >= RATE_INTERVAL_NS {
+            self.readings[0] = self.read(at);
+            self.readings.swap(0, 1);
+        }
+    }
+
+    /// True if every agent has been sampled at `time` or later.
+    pub(super) fn is_current(&self, time: Nanos) -> bool {
+        self.agents()[..self.agent_count()].iter().all(|(at, _)| *at >= time)
+    }
+
+    /// An agent that was last sampled before `asked` counts as stalled.
+    pub(super) fn status(&self, start: &Start, asked: Nanos) -> Status {
+        let journal = &self.readers.journal.last.counts;
+        let ring = |(name, (ring, full_samples)): (&str, (Occupancy, u64))| Ring {
+            name: name.into(),
+            used_slots: ring.used_slots,
+            depth_slots: ring.depth_slots,
+            full_samples,
+        };
+        Status {
+            replication: self.replication(start),
+            venue: self.venue(start),
+            rates: self.rates(),
+            totals: self.totals(),
+            latency: self.readers.latency.report(),
+            rings: RINGS.into_iter().zip(self.rings).map(ring).collect(),
+            agents: (0..self.agent_count()).map(|nth| self.load(start, nth, asked)).collect(),
+            storage: Storage {
+                intake_stopped: journal.is_stopped,
+                written_bytes: journal.counts.bytes,
+                write_ns: journal.write_ns,
+                batch_records: journal.batch_records,
+                ..Storage::default()
+            },
+            ..Status::default()
+        }
+    }
+
+    pub(super) fn replication(&self, start: &Start) -> Replication {
+        let Readers { replicator, executor, journal, sequencer, clock, .. } = &self.readers;
+        let applied_index = executor.last.counts.applied.0;
+        let Some(cluster) = &start.settings.cluster else {
+            let durable_index = journal.last.counts.durable.0;
+            return Replication {
+                role: "single".into(),
+                term: executor.last.counts.term.0,
+                primary: true,
+                ack: "local".into(),
+                voters: 1,
+                last_index: sequencer.last.counts.0.0,
+                durable_index,
+                commit_index: durable_index,
+                applied_index,
+                ..Replication::default()
+            };
+        };
+        let Some(sample) = &replicator.last.counts else {
+            return Replication { cluster: Some(cluster.name.clone()), ..Replication::default() };
+        };
+        let at = replicator.last.at;
+        let unix =
+            gavel_admin::unix_seconds(SystemTime::now()) - clock.mono().since(at) as f64 / 1e9;
+        Replication { applied_index, ..self.cluster.report(cluster, sample, (at, unix)) }
+    }
+
+    fn agent_count(&self) -> usize {
+        AGENTS.len() - usize::from(!self.is_member)
+    }
+
+    fn agents(&self) -> [(Nanos, u64); AGENTS.len()] {
+        let Readers { gateway, sequencer, journal, executor, egress, replicator, .. } =
+            &self.readers;
+        [
+            (gateway.last.at, gateway.last.busy_ns),
+            (sequencer.last.at, sequencer.last.busy_ns),
+            (journal.last.at, journal.last.busy_ns),
+            (executor.last.at, executor.last.busy_ns),
+            (egress.last.at, egress.last.busy_ns),
+            (replicator.last.at, replicator.last.busy_ns),
+        ]
+    }
+
+    fn load(&self, start: &Start, nth: usize, asked: Nanos) -> AgentLoad {
+        let tile_of = |name| start.topology.tiles.iter().find(|tile| tile.agents.contains(&name));
+        // The replicator runs beside the sequencer.
+        let tile = tile_of(AGENTS[nth]).or_else(|| tile_of("sequencer"));
+        let [old, new] = self.readings.each_ref().map(|reading| reading.agents[nth]);
+        AgentLoad {
+            agent: AGENTS[nth].into(),
+            thread: tile.map(|tile| tile.name.clone()).unwrap_or_default(),
+            busy_ratio: ratio(new.1 - old.1, new.0.since(old.0)),
+            stalled: self.agents()[nth].0 < asked,
+        }
+    }
+
+    fn venue(&self, start: &Start) -> VenueSummary {
+        let venue = &self.readers.tables.venue;
+        let mut sessions: Vec<_> = venue.sessions.iter().collect();
+        sessions
+            .sort_by_key(|session| (session.connection.is_none(), Reverse(session.messages_in)));
+        let connected = sessions.partition_point(|session| session.connection.is_some());
+        VenueSummary {
+            stopped: venue.stopped,
+            kill_switches: venue.kill_switches(),
+            sessions_connected: connected,
+            sessions_disconnected: sessions.len() - connected,
+            sessions_stopped: sessions.iter().filter(|session| session.stopped).count(),
+            busiest_sessions: sessions.into_iter().take(BUSIEST_SESSIONS).cloned().collect(),
+            orders: venue.symbols.iter().map(|symbol| u64::from(symbol.orders)).sum(),
+            orders_max: start.settings.plan.book.orders_max.into(),
+            levels: venue.symbols.iter().map(|symbol| u64::from(symbol.levels)).sum(),
+        }
+    }
+
+    fn totals(&self) -> Totals {
+        let Readers { gateway, executor, egress, replicator, .. } = &self.readers;
+        let (reports, sent_bytes) = &egress.last.counts;
+        let by_type = |counts: [u64; 3]| {
+            ["new", "cancel", "replace"].map(String::from).into_iter().zip(counts).collect()
+        };
+        let reasons = OrderRejectReason::ALL.iter();
+        let reasons = reasons
+            .map(|reason| (snake_case(reason), reports.rejected[usize::from(reason.code())]));
+        let others = [
+            ("cancel_reject".into(), reports.cancel_rejects + reports.replace_rejects),
+            ("business_reject".into(), reports.business_rejects),
+        ];
+        let replicator = replicator.last.counts.as_ref();
+        Totals {
+            accepted: by_type([reports.new, reports.cancels, reports.replaces]),
+            rejected: by_type([
+                reports.rejected.iter().sum(),
+                reports.cancel_rejects,
+                reports.replace_rejects,
+            ]),
+            reject_reasons: reasons.chain(others).collect(),
+            trades: reports.fills / 2,
+            received_bytes: gateway.last.counts.0.received_bytes,
+            sent_bytes: *sent_bytes,
+            received_entries: self.cluster.received_entries,
+            applied_entries: executor.last.counts.applied.0.saturating_sub(self.applied_at_start.0),
+            failovers: self.cluster.failovers,
+            ack_fallbacks: replicator.map_or(0, |sample| sample.counts.falls),
+            state_hash_mismatches: 0,
+            events_dropped: crate::events::dropped(),
+        }
+    }
+
+    fn read(&self, at: Nanos) -> Reading {
+        let writes = &self.readers.journal.last.counts.write_ns;
+        Reading {
+            at,
+            totals: self.totals(),
+            agents: self.agents(),
+            writes: (writes.count, writes.sum),
+            cpu_seconds: host::cpu_seconds(),
+            io_wait_ticks: host::io_wait_ticks(),
+        }
+    }
+
+    fn rates(&self) -> Rates {
+        let [old, new] = &self.readings;
+        let per_s = ratio(1_000_000_000, new.at.since(old.at));
+        let grown = |of: fn(&Reading) -> u64| of(new).saturating_sub(of(old));
+        let rate = |of: fn(&Totals) -> u64| (of(&new.totals) - of(&old.totals)) as f64 * per_s;
+        Rates {
+            orders_per_s: rate(|totals| {
+                totals.accepted.values().chain(totals.rejected.values()).sum()
+            }),
+            trades_per_s: rate(|totals| totals.trades),
+            rejects_per_s: rate(|totals| totals.reject_reasons.values().sum()),
+            records_per_s: rate(|totals| totals.applied_entries),
+            network_bytes_per_s: rate(|totals| totals.received_bytes + totals.sent_bytes),
+            wal_write_us: ratio(grown(|at| at.writes.1), grown(|at| at.writes.0)) / 1e3,
+            cpu_percent: (new.cpu_seconds - old.cpu_seconds).max(0.0) * per_s * 100.0,
+            io_wait_percent: ratio(grown(|at| at.io_wait_ticks.0), grown(|at| at.io_wait_ticks.1))
+                * 100.0,
+            capacity_used_ratio: None,
+        }
+    }
+}
+
+fn ratio(part: u64, whole: u64) -> f64 {
+    if whole == 0 { 0.0 } else { part as f64 / whole as f64 }
+}

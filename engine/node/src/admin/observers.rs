@@ -1,0 +1,262 @@
+//! What the probe of each hot agent reads. All of this runs on hot threads.
+
+use super::latency::{self, Latency, Stamper};
+use super::probe::{Feed, Observer, Probe, probe};
+use super::tables::{self, Scanner, Tables};
+use crate::{boot, member};
+use gavel_admin::histogram::{BATCH, Histogram};
+use gavel_book::{Book, Receipt};
+use gavel_contract::{Ingress, LogStore};
+use gavel_io::clock::SystemClock;
+use gavel_journal::JournalCounts;
+use gavel_link::{Reader, Writer, ring};
+use gavel_pipeline::{
+    Egress, Executor, Gateway, GatewayCounts, Occupancy, ReportCounts, Sequencer,
+};
+use gavel_replication::traffic::Traffic;
+use gavel_replication::{MemberStatus, ReplicatorCounts};
+use gavel_types::{ConnId, Index, Nanos, Term};
+use std::collections::VecDeque;
+
+/// Most writes of the log that are timed at once.
+const WRITES_MAX: usize = 64;
+
+/// One probe for each hot agent.
+pub(crate) struct Probes {
+    pub(crate) gateway: Probe<GatewayObserver, (GatewayCounts, Occupancy)>,
+    pub(crate) sequencer: Probe<SequencerObserver, (Index, [Occupancy; 2])>,
+    pub(crate) journal: Probe<JournalObserver, JournalSample>,
+    pub(crate) executor: Probe<ExecutorObserver, ExecutorSample>,
+    pub(crate) egress: Probe<EgressObserver, (ReportCounts, u64)>,
+    pub(crate) replicator: Probe<ReplicatorObserver, Option<ReplicatorSample>>,
+}
+
+/// The other ends of the probes.
+pub(crate) struct Readers {
+    pub(super) gateway: Feed<(GatewayCounts, Occupancy)>,
+    pub(super) sequencer: Feed<(Index, [Occupancy; 2])>,
+    pub(super) journal: Feed<JournalSample>,
+    pub(super) executor: Feed<ExecutorSample>,
+    pub(super) egress: Feed<(ReportCounts, u64)>,
+    pub(super) replicator: Feed<Option<ReplicatorSample>>,
+    pub(super) latency: Latency,
+    pub(super) tables: Tables,
+    pub(super) disconnects: Writer<ConnId>,
+    pub(super) clock: SystemClock,
+}
+
+/// Probes that are not `is_on` do nothing.
+pub(crate) fn probes(clock: &SystemClock, is_on: bool) -> (Probes, Readers) {
+    let ([read, sequenced, matched, written, sent], latency) = latency::links(clock);
+    let (scanner, tables) = tables::links();
+    let (disconnects, requests) = ring(8);
+    let journal = JournalObserver {
+        stamper: written,
+        clock: clock.clone(),
+        writes: VecDeque::with_capacity(WRITES_MAX),
+        sample: JournalSample { batch_records: Histogram::new(BATCH), ..JournalSample::default() },
+        block_seq: None,
+        completed: 0,
+    };
+    let gateway = probe(GatewayObserver { stamper: read, disconnects: requests }, is_on);
+    let sequencer = probe(SequencerObserver(sequenced), is_on);
+    let journal = probe(journal, is_on);
+    let executor = probe(ExecutorObserver { stamper: matched, scanner }, is_on);
+    let egress = probe(EgressObserver(sent), is_on);
+    let replicator = probe(ReplicatorObserver, is_on);
+    let probes = Probes {
+        gateway: gateway.0,
+        sequencer: sequencer.0,
+        journal: journal.0,
+        executor: executor.0,
+        egress: egress.0,
+        replicator: replicator.0,
+    };
+    let readers = Readers {
+        gateway: gateway.1,
+        sequencer: sequencer.1,
+        journal: journal.1,
+        executor: executor.1,
+        egress: egress.1,
+        replicator: replicator.1,
+        latency,
+        tables,
+        disconnects,
+        clock: clock.clone(),
+    };
+    (probes, readers)
+}
+
+pub(crate) struct GatewayObserver {
+    stamper: Stamper,
+    disconnects: Reader<ConnId>,
+}
+
+impl<P: Ingress> Observer<Gateway<P>> for GatewayObserver {
+    type Counts = (GatewayCounts, Occupancy);
+
+    #[inline]
+    fn after_cycle(&mut self, gateway: &Gateway<P>, now: Nanos) {
+        self.stamper.read(gateway.counts().commands, now);
+    }
+
+    fn sample(&mut self, gateway: &mut Gateway<P>, _: Nanos) -> Self::Counts {
+        self.stamper.refresh();
+        if let Some(conn) = self.disconnects.pop() {
+            gateway.disconnect(conn);
+        }
+        (gateway.counts(), gateway.occupancy())
+    }
+}
+
+pub(crate) struct SequencerObserver(Stamper);
+
+impl Observer<Sequencer> for SequencerObserver {
+    type Counts = (Index, [Occupancy; 2]);
+
+    #[inline]
+    fn after_cycle(&mut self, sequencer: &Sequencer, now: Nanos) {
+        let (last, taken) = sequencer.progress();
+        self.0.sequenced(last, taken, now);
+    }
+
+    fn sample(&mut self, sequencer: &mut Sequencer, _: Nanos) -> Self::Counts {
+        self.0.refresh();
+        (sequencer.progress().0, sequencer.occupancy())
+    }
+}
+
+#[derive(Clone, Copy, Default)]
+pub(crate) struct JournalSample {
+    pub(super) counts: JournalCounts,
+    pub(super) durable: Index,
+    pub(super) is_stopped: bool,
+    pub(super) write_ns: Histogram,
+    pub(super) batch_records: Histogram,
+}
+
+pub(crate) struct JournalObserver {
+    stamper: Stamper,
+    clock: SystemClock,
+    /// Writes in flight: how many blocks had been issued with each, and when.
+    writes: VecDeque<(u64, Nanos)>,
+    sample: JournalSample,
+    /// The last durable block, and how many have become durable in this process.
+    block_seq: Option<u64>,
+    completed: u64,
+}
+
+impl<S: LogStore> Observer<boot::FailStop<S>> for JournalObserver {
+    type Counts = JournalSample;
+
+    #[inline]
+    fn after_cycle(&mut self, journal: &boot::FailStop<S>, now: Nanos) {
+        let (counts, durable) = (journal.0.counts(), journal.0.durable_mark());
+        let before = self.block_seq.replace(durable.block_seq).unwrap_or(durable.block_seq);
+        if before == durable.block_seq && counts.blocks == self.sample.counts.blocks {
+            return;
+        }
+        let time = self.clock.mono();
+        self.completed += durable.block_seq - before;
+        while let Some((_, issued)) = self.writes.pop_front_if(|write| write.0 <= self.completed) {
+            self.sample.write_ns.record(time.since(issued), 1);
+        }
+        let records = counts.records - self.sample.counts.records;
+        if records > 0 && self.writes.len() < WRITES_MAX {
+            self.writes.push_back((counts.blocks, time));
+            self.sample.batch_records.record(records, 1);
+        }
+        self.sample.counts = counts;
+        self.stamper.reached(durable.position.index, now);
+    }
+
+    fn sample(&mut self, journal: &mut boot::FailStop<S>, _: Nanos) -> JournalSample {
+        self.stamper.refresh();
+        let durable = journal.0.durable_mark().position.index;
+        JournalSample { durable, is_stopped: journal.0.is_stopped(), ..self.sample }
+    }
+}
+
+#[derive(Clone, Copy, Default)]
+pub(crate) struct ExecutorSample {
+    pub(super) applied: Index,
+    pub(super) term: Term,
+    pub(super) receipt: Option<Receipt>,
+    pub(super) ring: Occupancy,
+}
+
+pub(crate) struct ExecutorObserver {
+    stamper: Stamper,
+    scanner: Scanner,
+}
+
+impl Observer<Executor<Book>> for ExecutorObserver {
+    type Counts = ExecutorSample;
+
+    #[inline]
+    fn after_cycle(&mut self, executor: &Executor<Book>, now: Nanos) {
+        self.stamper.reached(executor.machine().applied(), now);
+        self.scanner.advance(executor.machine());
+    }
+
+    #[inline]
+    fn is_awaited(&self) -> bool {
+        self.scanner.is_awaited()
+    }
+
+    fn sample(&mut self, executor: &mut Executor<Book>, now: Nanos) -> ExecutorSample {
+        self.stamper.refresh();
+        self.scanner.begin_if_due(now);
+        let machine = executor.machine();
+        ExecutorSample {
+            applied: machine.applied(),
+            term: machine.term_runs().last().map_or(Term(0), |run| run.term),
+            receipt: machine.machine().receipt(),
+            ring: executor.occupancy(),
+        }
+    }
+}
+
+pub(crate) struct EgressObserver(Stamper);
+
+impl<P: gavel_contract::Egress> Observer<Egress<P>> for EgressObserver {
+    type Counts = (ReportCounts, u64);
+
+    #[inline]
+    fn after_cycle(&mut self, egress: &Egress<P>, now: Nanos) {
+        if let Some(records) = egress.released() {
+            self.0.sent(records, now);
+        }
+    }
+
+    fn sample(&mut self, egress: &mut Egress<P>, _: Nanos) -> Self::Counts {
+        self.0.refresh();
+        let (reports, sent_bytes) = egress.counts();
+        (*reports, sent_bytes)
+    }
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct ReplicatorSample {
+    pub(super) status: MemberStatus,
+    pub(super) counts: ReplicatorCounts,
+    pub(super) traffic: Traffic,
+}
+
+pub(crate) struct ReplicatorObserver;
+
+impl Observer<member::FailStop> for ReplicatorObserver {
+    type Counts = Option<ReplicatorSample>;
+
+    #[inline]
+    fn after_cycle(&mut self, _: &member::FailStop, _: Nanos) {}
+
+    fn sample(&mut self, agent: &mut member::FailStop, _: Nanos) -> Self::Counts {
+        let replicator = &agent.0;
+        Some(ReplicatorSample {
+            status: replicator.status(),
+            counts: replicator.counts(),
+            traffic: *replicator.traffic(),
+        })
+    }
+}

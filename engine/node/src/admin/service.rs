@@ -1,0 +1,321 @@
+//! The node as the admin API sees it: its status, the dispatch of changes, snapshots and backups.
+//!
+//! Invariants: every wait has a deadline; the monitor is not locked while waiting.
+//! Not here: changes of the venue and of the cluster (venue_changes.rs, cluster_changes.rs).
+
+use super::monitor::{Monitor, STALL};
+use super::{Listener, Loaded, Readers, host};
+use crate::cli::Start;
+use crate::{backup, control, say};
+use gavel_admin::access::Access;
+use gavel_admin::model::{
+    Applied, AuditRecord, Change, ConfigCheck, Configuration, Host, Replication, SnapshotFile,
+    Status, Venue,
+};
+use gavel_admin::{Node, Problem, health, lock, unix_seconds};
+use gavel_io::clock::SystemClock;
+use gavel_link::{Watermark, Writer};
+use gavel_pipeline::{Handles, ShadowNews};
+use gavel_types::{Command, Nanos, OperatorAction};
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::{Duration, Instant, SystemTime};
+
+/// Longest wait for a change that is answered at once.
+pub(super) const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Longest wait for a snapshot or a new member.
+pub(super) const OPERATION_TIMEOUT: Duration = Duration::from_secs(3_600);
+/// Pause between two looks at a ring. Hot threads wake no other thread.
+const POLL: Duration = Duration::from_millis(5);
+/// How often the host's tuning is checked while the node is watched.
+const TUNING_INTERVAL: Duration = Duration::from_secs(300);
+
+pub(crate) struct Service {
+    pub(super) start: Start,
+    pub(super) loaded: Mutex<Arc<Loaded>>,
+    /// To the sequencer.
+    pub(super) commands: Mutex<Writer<Command>>,
+    pub(super) replicator: Option<Arc<control::Replicator>>,
+    pub(super) is_in_maintenance: AtomicBool,
+    pub(super) clock: SystemClock,
+    monitor: Mutex<Monitor>,
+    shadowed: Watermark,
+    snapshot: Watermark,
+    wants_snapshot: AtomicBool,
+    is_stopping: AtomicBool,
+    snapshot_failure: Mutex<Option<(Instant, String)>>,
+    audit_error: Mutex<Option<String>>,
+    tuning: Mutex<Option<(Instant, Option<usize>)>>,
+    start_time: f64,
+    hugepage_bytes: u64,
+}
+
+impl Service {
+    /// Starts the HTTP server on the calling thread's CPUs. Takes the control ring from `handles`.
+    pub(crate) fn start(
+        start: &Start,
+        listener: Listener,
+        readers: Readers,
+        handles: &mut Handles,
+        replicator: &Option<Arc<control::Replicator>>,
+    ) -> std::io::Result<Arc<Self>> {
+        let service = Arc::new(Self {
+            start: start.clone(),
+            loaded: Mutex::new(Arc::new(start.admin.clone())),
+            commands: Mutex::new(std::mem::replace(&mut handles.control, gavel_link::ring(1).0)),
+            clock: readers.clock.clone(),
+            monitor: Mutex::new(Monitor::new(
+                readers,
+                replicator.is_some(),
+                handles.applied.read().index,
+            )),
+            replicator: replicator.clone(),
+            is_in_maintenance: false.into(),
+            shadowed: handles.shadowed.clone(),
+            snapshot: handles.snapshot.clone(),
+            wants_snapshot: false.into(),
+            is_stopping: false.into(),
+            snapshot_failure: Mutex::default(),
+            audit_error: Mutex::default(),
+            tuning: Mutex::default(),
+            start_time: unix_seconds(SystemTime::now()),
+            hugepage_bytes: host::hugepage_bytes(),
+        });
+        service.resume_maintenance();
+        gavel_admin::serve(listener.socket, service.clone(), &start.settings.data_dir)?;
+        Ok(service)
+    }
+
+    /// The main thread calls this ten times a second.
+    pub(crate) fn tick(&self, handles: &mut Handles) {
+        self.monitor().tick(handles.applied.read().index, self.clock.mono());
+        if self.wants_snapshot.swap(false, Relaxed) {
+            handles.snapshot_asked.add(1);
+        }
+    }
+
+    /// Keeps track of whether snapshots fail.
+    pub(crate) fn note(&self, news: &ShadowNews) {
+        *lock(&self.snapshot_failure) = match news {
+            ShadowNews::Snapshot { .. } => None,
+            ShadowNews::GaveUp { why, .. } | ShadowNews::Stopped { why } => {
+                Some((Instant::now(), why.clone()))
+            }
+            _ => return,
+        };
+    }
+
+    /// From now on the node is not ready, and refuses changes.
+    pub(crate) fn stopping(&self) {
+        self.is_stopping.store(true, Relaxed);
+    }
+
+    /// Reloads after SIGHUP.
+    pub(crate) fn hang_up(&self) {
+        if let Err(problem) = self.reload(false) {
+            say::event!(ReloadFailed, "[admin]: {problem}");
+        }
+    }
+
+    /// The monitor with all samples taken in.
+    pub(super) fn monitor(&self) -> MutexGuard<'_, Monitor> {
+        let mut monitor = lock(&self.monitor);
+        monitor.drain(&self.start, &self.loaded());
+        monitor
+    }
+
+    /// Waits for the next samples, so that an answer shows everything that happened before it.
+    fn await_samples(&self) -> Nanos {
+        let asked = self.clock.mono();
+        wait(STALL, || self.monitor().is_current(asked).then_some(()));
+        asked
+    }
+
+    pub(super) fn replication(&self) -> Replication {
+        self.await_samples();
+        self.monitor().replication(&self.start)
+    }
+
+    pub(super) fn require_primary(&self) -> Result<Replication, Problem> {
+        let view = self.replication();
+        if view.primary {
+            return Ok(view);
+        }
+        let detail = format!("{} Send this request to the primary.", health::not_primary(&view));
+        Err(Problem { leader: view.leader, ..Problem::conflict("not_primary", detail) })
+    }
+
+    fn host(&self, loaded: &Loaded) -> Host {
+        let mut tuning = lock(&self.tuning);
+        tuning.take_if(|(checked, _)| checked.elapsed() > TUNING_INTERVAL);
+        let (_, tuning_knobs_wrong) = *tuning.get_or_insert_with(|| {
+            let wrong = gavel_tuning::gate::not_tuned(
+                Path::new("/"),
+                &self.start.topology,
+                &self.start.skip_tuning,
+            );
+            (Instant::now(), wrong.ok().map(|wrong| wrong.len()))
+        });
+        Host {
+            start_time: self.start_time,
+            cpu_seconds: host::cpu_seconds(),
+            resident_bytes: host::resident_bytes(),
+            hugepage_bytes: self.hugepage_bytes,
+            clock_offset_seconds: gavel_io::gauges::clock_offset_ns().map(|ns| ns as f64 / 1e9),
+            tuning_knobs_wrong,
+            certificate_expiry_time: loaded.access.tls.as_ref().and_then(|tls| tls.expiry_time),
+        }
+    }
+
+    fn take_snapshot(&self, dry_run: bool) -> Result<Applied, Problem> {
+        let (view, began) = (self.replication(), Instant::now());
+        let wanted = view.commit_index.min(view.durable_index);
+        let newest = || self.snapshot.read().index.0;
+        let changed = newest() < wanted;
+        let mut is_asked = false;
+        let progress = || {
+            // The shadow writes the state that it has, so it must catch up first.
+            if !is_asked && self.shadowed.read().index.0 >= wanted {
+                is_asked = true;
+                self.wants_snapshot.store(true, Relaxed);
+            }
+            match &*lock(&self.snapshot_failure) {
+                _ if newest() >= wanted => Some(Ok(())),
+                Some((at, why)) if *at > began || began.elapsed() > CHANGE_TIMEOUT => {
+                    Some(Err(Problem::conflict("snapshot_failed", format!("No snapshot: {why}."))))
+                }
+                _ => None,
+            }
+        };
+        if changed && !dry_run {
+            let outcome = wait(OPERATION_TIMEOUT, progress);
+            outcome.ok_or_else(|| Problem::unconfirmed("The snapshot is not written yet."))??;
+        }
+        let index = newest().max(wanted);
+        let summary = format!("A snapshot holds the state up to record {index}.");
+        Ok(Applied { index: Some(index), ..Applied::new(changed, summary) })
+    }
+
+    fn back_up(&self, dry_run: bool) -> Result<Applied, Problem> {
+        let parent = self.loaded().settings.backup_dir.clone().ok_or_else(|| {
+            Problem::conflict(
+                "not_configured",
+                "Set admin.backup_dir and reload the configuration.",
+            )
+        })?;
+        let path = parent.join(format!("backup-{:.0}", unix_seconds(SystemTime::now()) * 1e3));
+        let mut applied = Applied::new(true, format!("A backup is in {}.", path.display()));
+        if !dry_run {
+            // This thread ends with the backup. If refused, it keeps an ordinary share of the CPU.
+            let _ = gavel_io::cpu::step_back();
+            let manifest = backup::create(&self.start.settings.data_dir, &path)
+                .map_err(|error| Problem::conflict("backup_failed", format!("{error:#}")))?;
+            applied.index = Some(manifest.index);
+        }
+        Ok(Applied { path: Some(path.display().to_string()), ..applied })
+    }
+}
+
+impl Node for Service {
+    fn access(&self) -> Arc<Access> {
+        Arc::clone(&self.loaded().access)
+    }
+
+    fn status(&self) -> Status {
+        let (asked, loaded) = (self.await_samples(), self.loaded());
+        let mut status = self.monitor().status(&self.start, asked);
+        status.version = env!("CARGO_PKG_VERSION").into();
+        status.time = unix_seconds(SystemTime::now());
+        status.maintenance = self.is_in_maintenance.load(Relaxed);
+        status.stopping = self.is_stopping.load(Relaxed);
+        status.host = self.host(&loaded);
+        host::read_storage(
+            &mut status.storage,
+            &self.start.settings,
+            status.replication.last_index,
+        );
+        status.storage.snapshot_error = lock(&self.snapshot_failure).clone().map(|(_, why)| why);
+        status.storage.audit_error = lock(&self.audit_error).clone();
+        let capacity = f64::from(loaded.settings.capacity_per_s);
+        status.rates.capacity_used_ratio =
+            (capacity > 0.0).then(|| status.rates.records_per_s / capacity);
+        health::assess(&mut status, f64::from(loaded.settings.lag_ms_max) / 1e3);
+        status
+    }
+
+    fn venue(&self) -> Result<Arc<Venue>, Problem> {
+        let asked = self.clock.mono();
+        self.monitor().readers.tables.request_scan(asked);
+        let scanned = wait(CHANGE_TIMEOUT, || {
+            let tables = &self.monitor().readers.tables;
+            (tables.began >= asked).then(|| Arc::clone(&tables.venue))
+        });
+        scanned.ok_or_else(|| Problem::new(503, "agent_stalled", "The executor does not answer."))
+    }
+
+    fn snapshots(&self) -> Vec<SnapshotFile> {
+        host::list(&self.start.settings.data_dir).1
+    }
+
+    fn configuration(&self) -> Configuration {
+        self.show_configuration()
+    }
+
+    fn check_configuration(&self, text: Option<&str>) -> ConfigCheck {
+        self.validate(text)
+    }
+
+    fn apply(&self, change: &Change, dry_run: bool) -> Result<Applied, Problem> {
+        if self.is_stopping.load(Relaxed) {
+            return Err(Problem::conflict("stopping", "The node is shutting down."));
+        }
+        match change {
+            Change::StopOrders(scope) => self.control(OperatorAction::Stop, scope, dry_run),
+            Change::StartOrders(scope) => self.control(OperatorAction::Start, scope, dry_run),
+            Change::Kill(scope) => self.control(OperatorAction::Kill, scope, dry_run),
+            Change::Release(scope) => self.control(OperatorAction::Release, scope, dry_run),
+            Change::MassCancel(scope) => self.control(OperatorAction::MassCancel, scope, dry_run),
+            Change::SetLimits(member, limits) => self.set_limits(member, limits, dry_run),
+            Change::Disconnect(session) => self.disconnect(session, dry_run),
+            Change::Transfer(transfer) => self.transfer(transfer.to, dry_run),
+            Change::Promote => self.promote(dry_run),
+            Change::Maintenance(maintenance) => self.maintain(maintenance.enabled, dry_run),
+            Change::Join(join) => self.join(join, dry_run),
+            Change::Leave(leave) => self.leave(leave.node, dry_run),
+            Change::Snapshot => self.take_snapshot(dry_run),
+            Change::Backup => self.back_up(dry_run),
+            Change::Reload => self.reload(dry_run).inspect(|_| {
+                if !dry_run && self.start.settings.keys.is_some() {
+                    // The main thread owns the authenticator. A valid signal is always raised.
+                    let _ = signal_hook::low_level::raise(signal_hook::consts::SIGHUP);
+                }
+            }),
+        }
+    }
+
+    fn audited(&self, record: &AuditRecord, error: Option<&std::io::Error>) {
+        let AuditRecord { seq, actor, request, status, result, hash, .. } = record;
+        let operation =
+            record.operation.map(|id| format!(" of operation {id}")).unwrap_or_default();
+        let line =
+            format!("audit {seq}{operation}: {actor:?} {request}: {status} {result:?} {hash}");
+        match error {
+            None => say::event!(AdminChange, "{line}"),
+            Some(error) => say::event!(AuditFailed, "{line}; it is not stored: {error}"),
+        }
+        *lock(&self.audit_error) = error.map(ToString::to_string);
+    }
+}
+
+/// Polls until there is a value or the time is up.
+pub(super) fn wait<T>(timeout: Duration, mut poll: impl FnMut() -> Option<T>) -> Option<T> {
+    let began = Instant::now();
+    loop {
+        let is_last = began.elapsed() >= timeout;
+        match poll() {
+            None if !is_last => std::thread::park_timeout(POLL),
+            value => return value,
+        }
+    }
+}

@@ -1,0 +1,224 @@
+//! Tokens and certificates from their files; showing, checking and reloading the configuration.
+//!
+//! Invariants: the API listens beyond loopback only with TLS and a user, also after a reload; a
+//! reload that fails changes nothing.
+
+use super::Service;
+use crate::prepare::{Asked, read_keys, whole};
+use gavel_admin::access::{Access, Role, User};
+use gavel_admin::model::{Applied, ConfigCheck, Configuration, Difference, Setting};
+use gavel_admin::tls::{Identity, ServerTls};
+use gavel_admin::{Problem, lock};
+use gavel_config::{AdminListen, AdminSettings, ConfigError, Settings, effective_keys, line_of};
+use gavel_contract::SessionKey;
+use std::collections::BTreeMap;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+const TOKEN_CHARS: std::ops::RangeInclusive<usize> = 16..=4_096;
+
+/// What a reload replaces.
+#[derive(Clone, Debug)]
+pub(crate) struct Loaded {
+    pub(super) settings: AdminSettings,
+    pub(super) access: Arc<Access>,
+    /// Names of the clients' keys, by id.
+    pub(super) key_names: BTreeMap<u64, String>,
+    /// The configuration that this was read from.
+    text: String,
+}
+
+/// Reads the files that `[admin]` names. `file` and `text` are the configuration's.
+pub(crate) fn load(
+    settings: &AdminSettings,
+    keys: &[SessionKey],
+    (file, text): (&str, &str),
+) -> Result<Loaded, ConfigError> {
+    let key = |name: &'static str| Asked {
+        name,
+        file,
+        line: line_of(text, "admin", 0, name.trim_start_matches("admin.")),
+    };
+    check_exposure(settings, &key("admin.listen"))?;
+    let mut tls = None;
+    if let Some((certificate, private_key)) = &settings.tls {
+        let chain_pem = read(&key("admin.tls_cert"), certificate)?.1;
+        let key_pem = read_secret(&key("admin.tls_key"), private_key)?;
+        let ca = settings.client_ca.as_ref().map(|path| read(&key("admin.client_ca"), path));
+        let ca = ca.transpose()?.map(|(_, pem)| pem);
+        let server = ServerTls::new(&Identity { chain_pem, key_pem }, ca.as_deref());
+        tls = Some(server.map_err(|why| {
+            let fix = "Check the files of tls_cert, tls_key and client_ca";
+            key("admin.tls_cert").refuse(&format!("cannot be used: {why}"), fix)
+        })?);
+    }
+    let users = users(settings, &key("admin.users"))?;
+    let backup_dir = settings.backup_dir.as_ref();
+    let backup_dir = backup_dir.map(|path| key("admin.backup_dir").path(path, &mut Vec::new()));
+    let backup_dir = backup_dir.transpose()?.as_deref().map(whole);
+    Ok(Loaded {
+        settings: AdminSettings { backup_dir, ..settings.clone() },
+        access: Arc::new(Access { users, open_probes: settings.open_probes, tls }),
+        key_names: keys.iter().map(|key| (key.identity.key_id, key.name.clone())).collect(),
+        text: text.into(),
+    })
+}
+
+fn check_exposure(settings: &AdminSettings, key: &Asked<'_>) -> Result<(), ConfigError> {
+    let AdminListen::At(address) = settings.listen else { return Ok(()) };
+    if address.ip().is_loopback() || (settings.tls.is_some() && !settings.users.is_empty()) {
+        return Ok(());
+    }
+    let what = format!("is {address}: beyond loopback the admin API needs TLS and credentials");
+    Err(key.refuse(&what, "Set admin.tls_cert, admin.tls_key and admin.users, or use 127.0.0.1"))
+}
+
+fn users(settings: &AdminSettings, key: &Asked<'_>) -> Result<Vec<User>, ConfigError> {
+    let (mut users, mut tokens) = (Vec::new(), Vec::new());
+    for user in &settings.users {
+        let refuse = |what: &str, fix| key.refuse(&format!("gives {:?} {what}", user.name), fix);
+        let role = Role::parse(&user.role).ok_or_else(|| {
+            refuse(&format!("the role {:?}", user.role), "Choose viewer, operator, risk or admin")
+        })?;
+        let text = user.token_file.as_ref().map(|path| read_secret(key, path)).transpose()?;
+        let token = text.as_deref().map(str::trim);
+        if let Some(token) = token {
+            let fix = "Make one with `openssl rand -hex 32`";
+            if !TOKEN_CHARS.contains(&token.len()) || !token.bytes().all(|b| b.is_ascii_graphic()) {
+                let (least, most) = TOKEN_CHARS.into_inner();
+                let what =
+                    format!("a token that is not one word of {least} to {most} ASCII characters");
+                return Err(refuse(&what, fix));
+            }
+            if tokens.iter().any(|other| other == token) {
+                return Err(refuse("the token of another user", fix));
+            }
+            tokens.push(token.to_owned());
+        }
+        users.push(User::new(&user.name, role, token));
+    }
+    Ok(users)
+}
+
+fn read(key: &Asked<'_>, written: &Path) -> Result<(PathBuf, String), ConfigError> {
+    let path = key.path(written, &mut Vec::new())?;
+    key.text(&path).map(|text| (path, text))
+}
+
+/// The file's group may read it: systemd credentials and Prometheus need that.
+fn read_secret(key: &Asked<'_>, written: &Path) -> Result<String, ConfigError> {
+    let (path, text) = read(key, written)?;
+    if path.metadata().is_ok_and(|file| file.permissions().mode() & 0o006 != 0) {
+        let what = format!("names {}, a secret that is open to every user", path.display());
+        return Err(key.refuse(&what, "Run chmod 600 on it"));
+    }
+    Ok(text)
+}
+
+fn is_reloadable(key: &str) -> bool {
+    key.starts_with("admin.") && key != "admin.listen"
+}
+
+impl Service {
+    pub(super) fn loaded(&self) -> Arc<Loaded> {
+        Arc::clone(&lock(&self.loaded))
+    }
+
+    /// The keys of the file as they are in force, flags aside.
+    fn keys_in_force(&self) -> BTreeMap<String, (String, bool)> {
+        let mut keys = effective_keys(&self.start.text);
+        keys.extend(
+            effective_keys(&self.loaded().text).into_iter().filter(|(key, _)| is_reloadable(key)),
+        );
+        keys
+    }
+
+    pub(super) fn show_configuration(&self) -> Configuration {
+        let setting = |(key, (value, is_set)): (String, (String, bool))| {
+            let setting = match self.start.flags.iter().find(|(name, _)| *name == key) {
+                Some((_, value)) => Setting { value: format!("{value:?}"), origin: "flag".into() },
+                None => Setting { value, origin: if is_set { "file" } else { "default" }.into() },
+            };
+            (key, setting)
+        };
+        let file = self.start.config_file.as_ref().map(|path| path.display().to_string());
+        Configuration { file, keys: self.keys_in_force().into_iter().map(setting).collect() }
+    }
+
+    /// Name and text of the configuration file as it is now. A pipe cannot be read again.
+    fn read_configuration(&self) -> Result<(String, String), ConfigError> {
+        match self.start.config_file.as_ref().filter(|path| path.is_file() || !path.exists()) {
+            Some(path) => Ok((path.display().to_string(), Asked::flag("--config").text(path)?)),
+            None => Ok(("configuration".into(), self.start.text.clone())),
+        }
+    }
+
+    fn differences(&self, text: &str) -> Vec<Difference> {
+        let mut new = effective_keys(text);
+        let differs = |(key, (old, _)): (String, (String, bool))| {
+            let (new, needs_restart) = (new.remove(&key)?.0, !is_reloadable(&key));
+            (old != new).then_some(Difference { key, old, new, needs_restart })
+        };
+        self.keys_in_force().into_iter().filter_map(differs).collect()
+    }
+
+    /// Opens no file that `text` names: a caller must not be able to probe the host with it.
+    pub(super) fn validate(&self, text: Option<&str>) -> ConfigCheck {
+        let source = text.map(|text| Ok(("text".into(), text.into())));
+        let parsed =
+            source.unwrap_or_else(|| self.read_configuration()).and_then(|(file, text)| {
+                let settings = Settings::parse(&file, &text)?;
+                check_exposure(
+                    &settings.admin,
+                    &Asked { name: "admin.listen", file: &file, line: None },
+                )?;
+                Ok((settings, self.differences(&text)))
+            });
+        let (errors, differences) = match parsed {
+            Err(error) => (vec![error.to_string()], Vec::new()),
+            Ok((settings, differences)) => {
+                let (old, new) = (&self.start.settings.plan.book, &settings.plan.book);
+                let mut errors = gavel_config::changes(old, new);
+                if !old.limits().fit_in(&new.limits()) {
+                    errors.push("the limits of [book] and sessions_max cannot be lowered".into());
+                }
+                (errors, differences)
+            }
+        };
+        let valid = errors.is_empty();
+        ConfigCheck { valid, error: (!valid).then(|| errors.join("; ")), differences }
+    }
+
+    /// Applies the reloadable keys, and reads the files that they name.
+    pub(super) fn reload(&self, dry_run: bool) -> Result<Applied, Problem> {
+        let refuse = |why: String| {
+            Problem::conflict("invalid_configuration", format!("{why} Nothing was reloaded."))
+        };
+        let own = &self.start.settings;
+        let loaded = self.read_configuration().and_then(|(file, text)| {
+            let admin =
+                AdminSettings { listen: own.admin.listen, ..Settings::parse(&file, &text)?.admin };
+            let keys = own.keys.as_deref().map(read_keys).transpose()?;
+            load(&admin, &keys.unwrap_or_default(), (&file, &text))
+        });
+        let loaded = loaded.map_err(|error| refuse(error.to_string()))?;
+        if loaded.settings.tls.is_some() != own.admin.tls.is_some() {
+            return Err(refuse("Switching TLS on or off needs a restart.".into()));
+        }
+        if loaded.settings.users.is_empty() && !self.loaded().settings.users.is_empty() {
+            return Err(refuse(
+                "Removing all admin.users opens the API, and needs a restart.".into(),
+            ));
+        }
+        let differences = self.differences(&loaded.text);
+        let mut summary = "Keys, users and certificates are reloaded.".to_owned();
+        if differences.iter().any(|difference| difference.needs_restart) {
+            summary += " Some changes need a restart.";
+        }
+        if !dry_run {
+            *lock(&self.loaded) = Arc::new(loaded);
+        }
+        Ok(Applied { differences: Some(differences), ..Applied::new(true, summary) })
+    }
+}

@@ -1,0 +1,197 @@
+//! Sessions, accounts and symbols, copied out of the executor a few rows at a time.
+//!
+//! Invariants: a duty cycle copies at most [`ROWS_PER_CYCLE`] rows, however large the venue; so
+//! the rows of one scan may be from slightly different moments.
+//! Limits: one scan a second, and one when the API needs current tables.
+
+use gavel_admin::model::{self, Limits, Member, Symbol, Venue};
+use gavel_book::{Book, Controls, SymbolSummary};
+use gavel_contract::{Machine, SymbolSpec};
+use gavel_link::{Reader, Writer, touched_ring};
+use gavel_pipeline::session::{Session, Sessioned};
+use gavel_types::{Account, Nanos, RiskLimits, SessionSlot};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+const ROWS_PER_CYCLE: usize = 4;
+const RING_SLOTS: usize = 512;
+const SCAN_INTERVAL_NS: u64 = 1_000_000_000;
+
+#[derive(Clone, Copy)]
+enum Row {
+    Session { slot: SessionSlot, session: Session, orders: u32, controls: Controls },
+    Account(Account, Controls),
+    Symbol(SymbolSummary),
+    End { began: Nanos, venue: Controls },
+}
+
+#[derive(Clone, Copy)]
+enum Table {
+    Sessions,
+    Accounts,
+    Symbols,
+}
+
+/// The executor's side.
+pub(super) struct Scanner {
+    rows: Writer<Row>,
+    wanted: Arc<AtomicU64>,
+    began: Nanos,
+    /// The next row of the scan that is under way.
+    cursor: Option<(Table, usize)>,
+    /// When the last finished scan began.
+    finished: Nanos,
+}
+
+/// The monitor's side.
+pub(super) struct Tables {
+    rows: Reader<Row>,
+    /// A scan is wanted that begins at this time or later.
+    wanted: Arc<AtomicU64>,
+    partial: Venue,
+    /// The last whole scan, and when it began.
+    pub(super) venue: Arc<Venue>,
+    pub(super) began: Nanos,
+}
+
+pub(super) fn links() -> (Scanner, Tables) {
+    let began = Nanos(0);
+    let (writer, rows) = touched_ring(RING_SLOTS, Row::End { began, venue: Controls::default() });
+    let wanted = Arc::new(AtomicU64::new(1));
+    let scanner =
+        Scanner { rows: writer, wanted: Arc::clone(&wanted), began, cursor: None, finished: began };
+    (scanner, Tables { rows, wanted, partial: Venue::default(), venue: Arc::default(), began })
+}
+
+impl Scanner {
+    pub(super) fn begin_if_due(&mut self, now: Nanos) {
+        let is_due = now.since(self.began) >= SCAN_INTERVAL_NS;
+        if self.cursor.is_none() && (is_due || self.wanted.load(Relaxed) > self.began.0) {
+            (self.began, self.cursor) = (now, Some((Table::Sessions, 0)));
+        }
+    }
+
+    #[inline]
+    pub(super) fn advance(&mut self, machine: &Sessioned<Book>) {
+        if self.cursor.is_some() && self.rows.has_room(ROWS_PER_CYCLE) {
+            (0..ROWS_PER_CYCLE).for_each(|_| self.copy_row(machine));
+        }
+    }
+
+    #[inline]
+    pub(super) fn is_awaited(&self) -> bool {
+        self.cursor.is_some() && self.wanted.load(Relaxed) > self.finished.0
+    }
+
+    #[cold]
+    fn copy_row(&mut self, machine: &Sessioned<Book>) {
+        let Some((table, nth)) = self.cursor else { return };
+        let book = machine.machine();
+        let row = match table {
+            Table::Sessions => machine.sessions().get(nth).map(|&session| {
+                let slot = SessionSlot(nth as u32);
+                Row::Session {
+                    slot,
+                    session,
+                    orders: book.live_orders(slot),
+                    controls: book.session_controls(slot),
+                }
+            }),
+            Table::Accounts => book.account_controls(nth).map(|(id, own)| Row::Account(id, own)),
+            Table::Symbols => book.symbol_summary(nth).map(Row::Symbol),
+        };
+        self.cursor = match (row, table) {
+            (Some(row), _) => {
+                self.rows.push(row);
+                Some((table, nth + 1))
+            }
+            (None, Table::Sessions) => Some((Table::Accounts, 0)),
+            (None, Table::Accounts) => Some((Table::Symbols, 0)),
+            (None, Table::Symbols) => {
+                self.finished = self.began;
+                self.rows.push(Row::End { began: self.began, venue: book.venue_controls() });
+                None
+            }
+        };
+    }
+}
+
+impl Tables {
+    pub(super) fn request_scan(&self, now: Nanos) {
+        self.wanted.fetch_max(now.0, Relaxed);
+    }
+
+    /// `symbols` ascend by id.
+    pub(super) fn drain(&mut self, key_names: &BTreeMap<u64, String>, symbols: &[SymbolSpec]) {
+        while let Some(row) = self.rows.pop() {
+            match row {
+                Row::Session { session, .. } if !session.is_negotiated() => {}
+                Row::Session { slot, session, orders, controls } => {
+                    self.partial.sessions.push(model::Session {
+                        id: session.uuid.to_string(),
+                        slot: slot.0,
+                        name: key_names.get(&session.key_id).cloned(),
+                        role: snake_case(&session.role),
+                        connection: session.conn.map(|conn| conn.0),
+                        orders,
+                        messages_in: session.expected_seq.0 - 1,
+                        reports_out: session.next_number.0 - 1,
+                        cancel_on_disconnect: session.cod_type != 0,
+                        stopped: controls.is_stopped,
+                        killed: controls.is_killed,
+                        limits: limits(&controls.limits),
+                    })
+                }
+                Row::Account(account, controls) => self.partial.members.push(Member {
+                    account: account.0,
+                    killed: controls.is_killed,
+                    limits: limits(&controls.limits),
+                }),
+                Row::Symbol(SymbolSummary { symbol, phase, is_killed, orders, levels }) => {
+                    let at = symbols.binary_search_by_key(&symbol, |spec| spec.symbol).ok();
+                    let (name, phase) = (at.map(|at| symbols[at].name.clone()), snake_case(&phase));
+                    let row =
+                        Symbol { id: symbol.0, name, phase, orders, levels, killed: is_killed };
+                    self.partial.symbols.push(row);
+                }
+                Row::End { began, venue } => {
+                    (self.partial.stopped, self.partial.killed) =
+                        (venue.is_stopped, venue.is_killed);
+                    (self.venue, self.began) = (Arc::new(std::mem::take(&mut self.partial)), began);
+                }
+            }
+        }
+    }
+}
+
+pub(super) fn limits(limits: &RiskLimits) -> Limits {
+    let decimal = |units: u64| {
+        (units != 0).then(|| {
+            let text = format!("{}.{:09}", units / 1_000_000_000, units % 1_000_000_000);
+            text.trim_end_matches('0').trim_end_matches('.').to_owned()
+        })
+    };
+    Limits {
+        qty_max: limits.qty_max.0,
+        notional_max: decimal(limits.notional_max),
+        position_max: limits.position_max.0,
+        collar: decimal(limits.collar.0.unsigned_abs()),
+        orders_max: limits.orders_max,
+        rate_per_s: limits.rate_per_s,
+        rate_burst: limits.rate_burst,
+        duplicate_ms: limits.duplicate_ms,
+    }
+}
+
+/// The name of an enum's variant, as JSON and labels write it.
+pub(super) fn snake_case(variant: &dyn std::fmt::Debug) -> String {
+    let mut name = String::new();
+    for letter in format!("{variant:?}").chars() {
+        if letter.is_ascii_uppercase() && !name.is_empty() {
+            name.push('_');
+        }
+        name.push(letter.to_ascii_lowercase());
+    }
+    name
+}

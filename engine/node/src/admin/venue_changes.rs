@@ -1,0 +1,233 @@
+//! Stops, kill switches, mass cancels, limits and disconnects. All of them go through the log.
+//!
+//! Invariants: success is reported only once the record is committed in the term that wrote it,
+//! whatever the acknowledgement rule; one command is under way at a time.
+
+use super::service::{CHANGE_TIMEOUT, wait};
+use super::{Service, tables};
+use gavel_admin::model::{Applied, Limits, Scope, Target, Venue};
+use gavel_admin::{Node, Problem, lock};
+use gavel_book::Receipt;
+use gavel_contract::Clock;
+use gavel_types::{
+    Command, ConnId, KillScope, OperatorAction, OperatorCommand, Price, Qty, RiskLimits,
+    SteeringResult,
+};
+
+/// What a scope names, and its present state.
+struct Resolved {
+    scope: KillScope,
+    target: u32,
+    is_killed: bool,
+    /// `None` where order entry cannot be stopped.
+    is_stopped: Option<bool>,
+    /// Live orders; they are not counted by account.
+    orders: Option<u64>,
+}
+
+impl Service {
+    pub(super) fn control(
+        &self,
+        action: OperatorAction,
+        scope: &Scope,
+        dry_run: bool,
+    ) -> Result<Applied, Problem> {
+        self.require_writable()?;
+        let found = resolve(&*self.venue()?, scope)?;
+        let (changed, mut summary) = describe(action, scope, &found)?;
+        let cancels = matches!(action, OperatorAction::Kill | OperatorAction::MassCancel);
+        let (mut index, mut cancelled) = (None, found.orders);
+        // Releasing an account without a switch would take a place in the table of accounts.
+        let is_void = action == OperatorAction::Release && !changed;
+        if !dry_run && !is_void {
+            let receipt = self.submit(action, &found, RiskLimits::default())?;
+            (index, cancelled) = (Some(receipt.stamp.index.0), Some(receipt.cancelled.into()));
+        }
+        let changed = changed || (cancels && cancelled != Some(0));
+        let cancelled = cancelled.filter(|_| cancels);
+        summary.extend(cancelled.map(|count| format!(" Orders cancelled: {count}.")));
+        Ok(Applied { index, cancelled, ..Applied::new(changed, summary) })
+    }
+
+    pub(super) fn set_limits(
+        &self,
+        member: &str,
+        limits: &Limits,
+        dry_run: bool,
+    ) -> Result<Applied, Problem> {
+        let limits = parse_limits(limits)?;
+        self.require_writable()?;
+        let venue = self.venue()?;
+        let (scope, before) = venue.limits(member)?;
+        let found = resolve(&venue, &scope)?;
+        if found.scope == KillScope::Session && limits.position_max != Qty(0) {
+            return Err(Problem::invalid("Only a member can have position_max, not a session."));
+        }
+        let changed = before.limits != tables::limits(&limits);
+        let mut applied = Applied::new(changed, format!("The limits of {scope} are set."));
+        if !dry_run && (changed || limits != RiskLimits::default()) {
+            let receipt = self.submit(OperatorAction::SetLimits, &found, limits)?;
+            applied.index = Some(receipt.stamp.index.0);
+        }
+        Ok(applied)
+    }
+
+    pub(super) fn disconnect(&self, target: &Target, dry_run: bool) -> Result<Applied, Problem> {
+        self.require_primary()?;
+        let session = self.venue()?.session(target)?.clone();
+        if let Some(connection) = session.connection.filter(|_| !dry_run) {
+            {
+                let ring = &mut self.monitor().readers.disconnects;
+                if !ring.has_room(1) {
+                    return Err(Problem::conflict("busy", "The gateway does not answer."));
+                }
+                ring.push(ConnId(connection));
+            }
+            let is_closed = |venue: &Venue| {
+                venue.sessions.iter().all(|each| each.connection != Some(connection))
+            };
+            wait(CHANGE_TIMEOUT, || self.venue().ok().filter(|venue| is_closed(venue)))
+                .ok_or_else(|| Problem::unconfirmed("The connection is not closed yet."))?;
+        }
+        let summary = format!("Session {} is disconnected; it may connect again.", session.id);
+        Ok(Applied::new(session.connection.is_some(), summary))
+    }
+
+    fn require_writable(&self) -> Result<(), Problem> {
+        self.require_primary()?;
+        let sample = self.monitor().readers.replicator.last.counts;
+        let Some(node) = sample.and_then(|sample| sample.status.old_build) else { return Ok(()) };
+        let detail = format!(
+            "Node {node} runs a build that cannot read this command, or has only just connected. \
+             Try again, or use `gavel steer` until it is upgraded."
+        );
+        Err(Problem::conflict("old_build", detail))
+    }
+
+    /// Logs a command and waits until it is applied and committed.
+    fn submit(
+        &self,
+        action: OperatorAction,
+        found: &Resolved,
+        limits: RiskLimits,
+    ) -> Result<Receipt, Problem> {
+        let mut ring = lock(&self.commands);
+        if !ring.has_room(1) {
+            return Err(Problem::conflict("busy", "The log takes no records. See /healthz."));
+        }
+        let (request_id, Resolved { scope, target, .. }) = (self.clock.now().utc.0, found);
+        let (scope, target, reserved) = (*scope, *target, [0; 2]);
+        let term = self.monitor().replication(&self.start).term;
+        ring.push(Command::operator(&OperatorCommand {
+            request_id,
+            limits,
+            target,
+            scope,
+            action,
+            reserved,
+        }));
+        let committed = wait(CHANGE_TIMEOUT, || {
+            let monitor = self.monitor();
+            let view = monitor.replication(&self.start);
+            if view.cluster.is_some() && view.term != term {
+                return Some(None);
+            }
+            let receipt = monitor.readers.executor.last.counts.receipt?;
+            let is_own = receipt.request_id == request_id && receipt.stamp.term.0 == view.term;
+            (is_own && view.commit_index >= receipt.stamp.index.0).then_some(Some(receipt))
+        });
+        let receipt = committed.flatten().ok_or_else(|| {
+            Problem::unconfirmed(
+                "The command is not committed: the disk is full or the primary has changed. It \
+                 may still take effect. Check the state at the primary.",
+            )
+        })?;
+        match receipt.result {
+            // The next status is to show the change.
+            SteeringResult::Done => self.venue().map(|_| receipt),
+            SteeringResult::NoRoom => Err(Problem::conflict(
+                "no_room",
+                "The table of accounts is full. Raise book.accounts_max and restart.",
+            )),
+            other => Err(Problem::invalid(format!("The engine refused it: {other:?}."))),
+        }
+    }
+}
+
+fn resolve(venue: &Venue, scope: &Scope) -> Result<Resolved, Problem> {
+    let (scope, target, is_killed, is_stopped, orders) = match scope {
+        Scope::Venue {} => {
+            let orders = venue.symbols.iter().map(|symbol| symbol.orders).sum();
+            (KillScope::Venue, 0, venue.killed, Some(venue.stopped), Some(orders))
+        }
+        Scope::Member { target } => {
+            let is_killed =
+                venue.members.iter().any(|each| each.account == target.get() && each.killed);
+            (KillScope::Account, target.get(), is_killed, None, None)
+        }
+        Scope::Session { target } => {
+            let found = venue.session(target)?;
+            (KillScope::Session, found.slot, found.killed, Some(found.stopped), Some(found.orders))
+        }
+        Scope::Symbol { target } => {
+            let found = venue.symbol(target)?;
+            (KillScope::Symbol, found.id, found.killed, None, Some(found.orders))
+        }
+    };
+    Ok(Resolved { scope, target, is_killed, is_stopped, orders: orders.map(u64::from) })
+}
+
+/// Whether the action changes a switch, and the state after it in words.
+fn describe(
+    action: OperatorAction,
+    scope: &Scope,
+    found: &Resolved,
+) -> Result<(bool, String), Problem> {
+    let is_stopped = found.is_stopped.ok_or_else(|| {
+        Problem::invalid(
+            "Order entry is stopped for the venue or a session. For a member or a symbol use a \
+             kill switch, or `gavel steer`.",
+        )
+    });
+    Ok(match action {
+        OperatorAction::Stop => {
+            (!is_stopped?, format!("Order entry is stopped for {scope}; cancels still work."))
+        }
+        OperatorAction::Start => {
+            let rest = if found.is_killed { ", but its kill switch is still active" } else { "" };
+            (is_stopped?, format!("Order entry is started for {scope}{rest}."))
+        }
+        OperatorAction::Kill => {
+            (!found.is_killed, format!("The kill switch is active for {scope}."))
+        }
+        OperatorAction::Release => {
+            let rest =
+                if is_stopped == Ok(true) { ", but order entry is still stopped" } else { "" };
+            (found.is_killed, format!("The kill switch is released for {scope}{rest}."))
+        }
+        OperatorAction::MassCancel => (false, format!("Mass cancel for {scope}.")),
+        OperatorAction::SetLimits => unreachable!("limits have a function of their own"),
+    })
+}
+
+fn parse_limits(limits: &Limits) -> Result<RiskLimits, Problem> {
+    let decimal = |name: &str, text: &Option<String>| {
+        let Some(text) = text else { return Ok(Price(0)) };
+        gavel_config::parse_decimal(text).ok_or_else(|| {
+            Problem::invalid(format!("{name} is {text:?}. Write a decimal up to 9223372036."))
+        })
+    };
+    if limits.rate_per_s > 0 && limits.rate_burst == 0 {
+        return Err(Problem::invalid("rate_per_s needs a rate_burst of at least 1."));
+    }
+    Ok(RiskLimits {
+        qty_max: Qty(limits.qty_max),
+        notional_max: decimal("notional_max", &limits.notional_max)?.0.unsigned_abs(),
+        position_max: Qty(limits.position_max),
+        collar: decimal("collar", &limits.collar)?,
+        orders_max: limits.orders_max,
+        rate_per_s: limits.rate_per_s,
+        rate_burst: limits.rate_burst,
+        duplicate_ms: limits.duplicate_ms,
+    })
+}

@@ -1,0 +1,157 @@
+//! Credentials, roles, TLS, and requests that other web sites make a browser send.
+
+use super::{Api, configure, eventually, start, url};
+use crate::support::{Config, Place, node};
+use gavel_admin::client::{Client, Credentials};
+use gavel_admin::tls::Identity;
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
+
+const TLS: &str = "[admin]\ntls_cert = 'DIR/node.pem'\ntls_key = 'DIR/node.key'\n";
+const USER: &str = "users = [{ name = 'ops', role = 'operator', token_file = 'DIR/token' }]\n";
+const TOKEN: &str = "0123456789abcdef";
+const KILL: (&str, &str) = ("POST /admin/kill_switch", r#"{"scope":"venue"}"#);
+
+fn write_token(place: &Place, text: &str, mode: u32) {
+    let path = place.path().join("token");
+    fs::write(&path, text).unwrap();
+    fs::set_permissions(path, fs::Permissions::from_mode(mode)).unwrap();
+}
+
+/// Makes FILE.pem and FILE.key: an authority's, or issued by one.
+fn certify(place: &Place, file: &str, name: &str, issuer: Option<&str>) -> Identity {
+    let mut line = format!(
+        "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 \
+         -subj /O=Venue/CN={name} -keyout {file}.key -out {file}.pem"
+    );
+    line.extend(issuer.map(|ca| {
+        format!(
+            " -CA {ca}.pem -CAkey {ca}.key -addext basicConstraints=CA:FALSE \
+         -addext subjectAltName=IP:127.0.0.2"
+        )
+    }));
+    let made = Command::new("openssl").current_dir(place.path()).args(line.split(' ')).output();
+    assert!(made.as_ref().is_ok_and(|made| made.status.success()), "openssl: {made:?}");
+    let read = |ending| fs::read_to_string(place.path().join(format!("{file}.{ending}"))).unwrap();
+    Identity { chain_pem: read("pem"), key_pem: read("key") }
+}
+
+#[test]
+fn a_wrong_admin_section_stops_the_start_with_its_cause() {
+    let place = Place::new(&Config::default());
+    certify(&place, "node", "node", None);
+    certify(&place, "other", "other", None);
+    let run = |more: &str, flag: &str| {
+        configure(&place, more);
+        let mut command = Command::new(env!("CARGO_BIN_EXE_gaveld"));
+        command.current_dir(place.path()).args([
+            "--config=gavel.toml",
+            "--listen=127.0.0.1:0",
+            flag,
+        ]);
+        node::run(command)
+    };
+    let refused = |more: &str, cause| run(more, "--check").assert(2, &[cause]);
+    let (open, user) = ("listen = '0.0.0.0:8080'", format!("[admin]\n{USER}"));
+    refused(&user, "no such file");
+    write_token(&place, TOKEN, 0o644);
+    refused(&user, "chmod 600");
+    write_token(&place, "short", 0o600);
+    refused(&user, "16 to 4096");
+    write_token(&place, TOKEN, 0o600);
+    for section in ["[admin]\n", TLS, &user] {
+        refused(&format!("{section}{open}"), "needs TLS and credentials");
+    }
+    run(&format!("{TLS}{USER}{open}"), "--check").assert(0, &[]);
+    refused(&user.replace("operator", "root"), "Choose viewer");
+    refused(&TLS.replace("node.key", "other.key"), "cannot be used together");
+    refused("[admin]\nusers = [{ name = 'a', role = 'admin' }]", "no way to authenticate");
+    let taken = std::net::TcpListener::bind("127.0.0.2:0").unwrap();
+    run("", &format!("--admin={}", taken.local_addr().unwrap()))
+        .assert(5, &["admin API cannot listen"]);
+}
+
+#[test]
+fn under_tls_every_route_needs_a_token_or_a_listed_certificate() {
+    let place = Place::new(&Config::default());
+    let ca = certify(&place, "ca", "ca", None).chain_pem;
+    certify(&place, "rogue", "ca", None);
+    certify(&place, "node", "node", Some("ca"));
+    write_token(&place, &format!("\u{feff}{TOKEN}\r\n"), 0o600);
+    let users = USER.replace("}]", "}, { name = 'alice', role = 'risk' }]");
+    configure(&place, &format!("{TLS}client_ca = 'DIR/ca.pem'\n{users}"));
+    let _node = place.start();
+    let client = |token: Option<&str>, identity| {
+        Api::with(
+            &place,
+            &Credentials { token: token.map(Into::into), ca_pem: Some(ca.clone()), identity },
+        )
+    };
+    let holder = |name, issuer| client(None, Some(certify(&place, name, name, Some(issuer))));
+    let (ops, alice) = (client(Some(TOKEN), None), holder("alice", "ca"));
+    let strangers = [client(None, None), client(Some("wrong"), None), holder("mallory", "ca")];
+    for (path, methods) in ops.ok("GET /openapi.json", "")["paths"].as_object().unwrap() {
+        for method in methods.as_object().unwrap().keys() {
+            let request = format!("{} {}", method.to_uppercase(), path.replace(['{', '}'], ""));
+            assert_eq!(
+                strangers.each_ref().map(|api| api.status(&request, "")),
+                [401; 3],
+                "{request}"
+            );
+        }
+    }
+    assert!(holder("alice", "rogue").0.send("GET /version", &[], "").is_err());
+    let plain = Client::new(&url(&place).replace("https", "http"), &Credentials::default());
+    assert!(plain.unwrap().send("GET /version", &[], "").is_err());
+
+    assert_eq!([&ops, &alice].map(|api| api.status(KILL.0, KILL.1)), [403, 200]);
+    assert_eq!([&ops, &alice].map(|api| api.status("GET /admin/config", "")), [200, 403]);
+    let records = ops.ok("GET /admin/audit", "")["records"].take();
+    assert_eq!([&records[0]["actor"], &records[1]["actor"]], ["ops", "alice"]);
+    let bundle = ops.ok("POST /admin/support_bundle", "").to_string();
+    assert!(bundle.contains("certificate_expiring") && !bundle.contains(TOKEN));
+}
+
+#[test]
+fn a_token_is_replaced_without_a_restart_and_open_probes_tell_nothing_more() {
+    let place = Place::new(&Config::default());
+    write_token(&place, TOKEN, 0o600);
+    configure(&place, &format!("[admin]\nopen_probes = true\n{USER}"));
+    let node = place.start();
+    let holder = |token: &str| {
+        Api::with(&place, &Credentials { token: Some(token.into()), ..Credentials::default() })
+    };
+    let (anonymous, old, new) = (Api::of(&place), holder(TOKEN), holder("fedcba9876543210"));
+    old.ok("POST /admin/maintenance", r#"{"enabled":true}"#);
+    let bare = serde_json::json!({ "ok": false, "reasons": [] });
+    assert_eq!(anonymous.send("GET /readyz", &[], ""), (503, bare));
+    assert_eq!(anonymous.status("GET /metrics", ""), 401);
+    let browser = [("authorization", "Basic OjAxMjM0NTY3ODlhYmNkZWY=")];
+    assert_eq!(anonymous.send("GET /", &browser, "").0, 200);
+    write_token(&place, "fedcba9876543210", 0o600);
+    node.signal("HUP");
+    eventually("the new token works", || new.status("GET /version", "") == 200);
+    assert_eq!(old.status("GET /version", ""), 401);
+    configure(&place, "");
+    assert_eq!(new.status("POST /admin/config/reload", ""), 409, "a reload never opens the API");
+}
+
+#[test]
+fn a_foreign_host_or_origin_is_refused_on_loopback() {
+    let (place, _node, api) = start("");
+    for headers in [
+        &[("origin", "http://other.example")][..],
+        &[("origin", "null")],
+        &[("origin", "http://127.0.0.2:1")],
+        &[("sec-fetch-site", "cross-site")],
+        &[("host", "127.0.0.1.other.example")],
+        &[("host", "other.example"), ("origin", "http://other.example")],
+    ] {
+        for request in ["POST /admin/stop_accepting_orders", "GET /admin/sessions"] {
+            assert_eq!(api.send(request, headers, "").0, 403, "{request} {headers:?}");
+        }
+    }
+    assert_eq!(api.send(KILL.0, &[("origin", &url(&place))], KILL.1).0, 200);
+    assert_eq!(api.send("GET /", &[("host", "localhost:9999")], "").0, 200, "through a tunnel");
+}

@@ -1,0 +1,113 @@
+//! Finding a node's admin API and calling it.
+
+use super::args::{ChangeArgs, Connection};
+use crate::pause::pause;
+use anyhow::{Context, Result, anyhow, ensure};
+use gavel_admin::client::{Client, Credentials, encode};
+use gavel_admin::tls::Identity;
+use gavel_admin::{Problem, URL_FILE};
+use serde_json::Value;
+use std::fs;
+use std::io::Read;
+use std::path::Path;
+use std::time::Duration;
+
+const DEFAULT_DIRECTORIES: [&str; 2] = ["gavel-data", "/var/lib/gavel"];
+const DEFAULT_ADDRESS: &str = "127.0.0.1:8080";
+/// Pause between two questions about a long operation.
+const POLL: Duration = Duration::from_millis(100);
+
+pub(super) struct Node {
+    pub(super) url: String,
+    pub(super) client: Client,
+}
+
+impl Node {
+    pub(super) fn find(args: &Connection) -> Result<Self> {
+        let url = match args.admin.clone().or_else(|| std::env::var("GAVEL_ADMIN").ok()) {
+            Some(place) if Path::new(&place).is_dir() => url_of(Path::new(&place))?,
+            Some(url) => url,
+            None => {
+                let found = DEFAULT_DIRECTORIES.iter().find_map(|dir| url_of(Path::new(dir)).ok());
+                found.unwrap_or_else(|| DEFAULT_ADDRESS.into())
+            }
+        };
+        let [token, ca_pem, chain, key] = [&args.token_file, &args.ca, &args.cert, &args.key]
+            .map(|path| path.as_deref().map(read_text).transpose());
+        let credentials = Credentials {
+            token: token?.map(|token| token.trim().into()),
+            ca_pem: ca_pem?,
+            identity: chain?.zip(key?).map(|(chain_pem, key_pem)| Identity { chain_pem, key_pem }),
+        };
+        let client = Client::new(&url, &credentials).map_err(|error| {
+            anyhow!("cannot use {url:?} as an admin URL or a data directory: {error}")
+        })?;
+        Ok(Self { url, client })
+    }
+
+    /// A refusal is an error of the type [`Problem`].
+    pub(super) fn call(
+        &self,
+        request: &str,
+        headers: &[(&str, &str)],
+        body: &str,
+    ) -> Result<Value> {
+        let response = self.client.send(request, headers, body).map_err(|error| {
+            anyhow!(
+                "no answer from {}: {error}. Check that the node runs, \
+                 --admin, and --ca if it uses TLS",
+                self.url
+            )
+        })?;
+        Ok(response.json()?)
+    }
+
+    pub(super) fn read(&self, path: &str) -> Result<Value> {
+        self.call(&format!("GET /admin/{path}"), &[], "")
+    }
+
+    /// Makes a change, and waits for its end if it is a long operation.
+    pub(super) fn change(
+        &self,
+        request: &str,
+        body: &Value,
+        args: &ChangeArgs,
+        version: Option<&str>,
+    ) -> Result<Value> {
+        let mut request = format!("{request}?dry_run={}", args.dry_run);
+        request.extend(args.reason.as_ref().map(|reason| format!("&reason={}", encode(reason))));
+        let key = args.idempotency_key.as_deref().map(|key| ("idempotency-key", key));
+        let headers: Vec<_> = key.into_iter().chain(version.map(|tag| ("if-match", tag))).collect();
+        let mut answer = self.call(&request, &headers, &body.to_string())?;
+        let Some(id) = answer["id"].as_u64() else { return Ok(answer) };
+        eprintln!("Operation {id} has started. It continues if this command is interrupted.");
+        while answer["state"] == "running" {
+            pause(POLL);
+            answer = self.read(&format!("ops/{id}"))?;
+        }
+        match serde_json::from_value::<Option<Problem>>(answer["error"].take())? {
+            Some(problem) => Err(problem.into()),
+            None => Ok(answer["result"].take()),
+        }
+    }
+}
+
+/// The admin URL of the node that runs on a data directory. The port of a stopped node may be
+/// another node's by now.
+fn url_of(data_dir: &Path) -> Result<String> {
+    let url =
+        read_text(&data_dir.join(URL_FILE)).context("no node with an admin API was found there")?;
+    let process: Option<u32> = read_text(&data_dir.join("LOCK"))?.trim().parse().ok();
+    let runs = process.is_some_and(|id| Path::new(&format!("/proc/{id}")).exists());
+    ensure!(runs, "no node runs on {}", data_dir.display());
+    Ok(url.trim().into())
+}
+
+pub(super) fn read_text(path: &Path) -> Result<String> {
+    let (name, mut bytes) = (path.display().to_string(), Vec::new());
+    let most = gavel_config::FILE_BYTES_MAX;
+    let read =
+        fs::File::open(path).and_then(|file| file.take(most as u64 + 1).read_to_end(&mut bytes));
+    ensure!(read.with_context(|| format!("{name} cannot be read"))? <= most, "{name} is too large");
+    Ok(gavel_config::decode(&name, &bytes)?)
+}

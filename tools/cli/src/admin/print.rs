@@ -1,0 +1,141 @@
+//! The API's answers as lines of text.
+//!
+//! Invariants: text from a node passes [`printable`], so it cannot move the cursor or start a line.
+
+use super::screen;
+use anyhow::Result;
+use gavel_admin::model::{
+    Applied, Audit, ConfigCheck, Configuration, Difference, Scope, Session, Status,
+};
+use gavel_node::events::printable;
+use serde::Deserialize;
+use serde_json::Value;
+
+type Lines = Result<Vec<String>>;
+
+pub(super) fn status(answer: &Value) -> Lines {
+    Ok(screen::summary(&Status::deserialize(answer)?)
+        .iter()
+        .map(|line| line.content().clone())
+        .collect())
+}
+
+pub(super) fn screen(answer: &Value) -> Lines {
+    Ok(screen::whole(&Status::deserialize(answer)?)
+        .iter()
+        .map(|line| line.content().clone())
+        .collect())
+}
+
+pub(super) fn applied(answer: &Value) -> Lines {
+    let applied = Applied::deserialize(answer)?;
+    let prefix = match (applied.dry_run, applied.changed) {
+        (true, _) => "Dry run, nothing was changed. The result would be: ",
+        (false, false) => "No change was needed. ",
+        (false, true) => "",
+    };
+    let summary = format!("{prefix}{}", applied.summary);
+    Ok(with_differences(&summary, &applied.differences.unwrap_or_default()))
+}
+
+pub(super) fn check(answer: &Value) -> Lines {
+    let check = ConfigCheck::deserialize(answer)?;
+    let summary = check.error.as_deref().unwrap_or("The configuration is valid.");
+    Ok(with_differences(summary, &check.differences))
+}
+
+fn with_differences(summary: &str, differences: &[Difference]) -> Vec<String> {
+    let lines = differences.iter().map(|Difference { key, old, new, needs_restart }| {
+        let note = if *needs_restart { " (needs a restart)" } else { "" };
+        printable(&format!("  {key}: {old} -> {new}{note}"))
+    });
+    std::iter::once(printable(summary)).chain(lines).collect()
+}
+
+pub(super) fn configuration(answer: &Value) -> Lines {
+    let keys = Configuration::deserialize(answer)?.keys.into_iter();
+    Ok(table("KEY ORIGIN VALUE", keys.map(|(key, set)| vec![key, set.origin, set.value])))
+}
+
+pub(super) fn sessions(answer: &Value) -> Lines {
+    let rows = Vec::<Session>::deserialize(&answer["sessions"])?.into_iter().map(|session| {
+        vec![
+            session.slot.to_string(),
+            session.id.clone(),
+            screen::session_state(&session).into(),
+            session.orders.to_string(),
+            session.messages_in.to_string(),
+            session.role,
+            session.name.unwrap_or("-".into()),
+        ]
+    });
+    Ok(table("SLOT ID STATE ORDERS MESSAGES ROLE NAME", rows))
+}
+
+pub(super) fn symbols(answer: &Value) -> Lines {
+    let fields = "id name phase orders levels killed";
+    let rows = answer["symbols"].as_array().into_iter().flatten();
+    Ok(table(&fields.to_uppercase(), rows.map(|symbol| cells(symbol, fields))))
+}
+
+pub(super) fn limits(answer: &Value) -> Lines {
+    let fields =
+        "qty_max notional_max position_max collar orders_max rate_per_s rate_burst duplicate_ms";
+    let rows = answer["members"].as_array().into_iter().flatten().map(|member| {
+        let row = [cells(member, "member"), cells(&member["limits"], fields)].concat();
+        row.into_iter().map(|cell| if cell == "0" { "-".into() } else { cell }).collect()
+    });
+    Ok(table(&format!("MEMBER {}", fields.to_uppercase()), rows))
+}
+
+pub(super) fn kill_switches(answer: &Value) -> Lines {
+    let active = Vec::<Scope>::deserialize(&answer["kill_switches"])?;
+    if active.is_empty() {
+        return Ok(vec!["No kill switch is active.".into()]);
+    }
+    Ok(active.iter().map(|scope| printable(&format!("Active for {scope}"))).collect())
+}
+
+pub(super) fn audit(answer: &Value) -> Lines {
+    let audit = Audit::deserialize(answer)?;
+    let rows = audit.records.into_iter().map(|mut record| {
+        record.result.extend(record.reason.map(|reason| format!(" Reason: {reason}")));
+        let time = std::time::UNIX_EPOCH + std::time::Duration::from_millis(record.time_ms);
+        let time = humantime::format_rfc3339_seconds(time).to_string();
+        vec![
+            record.seq.to_string(),
+            time,
+            record.actor,
+            record.request,
+            record.status.to_string(),
+            record.result,
+        ]
+    });
+    let mut lines = table("SEQ TIME USER REQUEST STATUS RESULT", rows);
+    lines.extend(audit.broken_at.map(|seq| format!("The hash chain is BROKEN at record {seq}.")));
+    Ok(lines)
+}
+
+fn cells(object: &Value, fields: &str) -> Vec<String> {
+    let cell = |field| match &object[field] {
+        Value::Null => "-".into(),
+        Value::String(text) => text.clone(),
+        other => other.to_string(),
+    };
+    fields.split(' ').map(cell).collect()
+}
+
+/// Aligned columns under the words of `head`.
+fn table(head: &str, rows: impl Iterator<Item = Vec<String>>) -> Vec<String> {
+    let mut all: Vec<Vec<String>> = vec![head.split(' ').map(String::from).collect()];
+    all.extend(rows.map(|row| row.iter().map(|cell| printable(cell)).collect()));
+    let width =
+        |column: usize| all.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
+    let widths: Vec<_> = (0..all[0].len()).map(width).collect();
+    let pad = |(cell, width): (&String, &usize)| {
+        format!("{cell}{}", " ".repeat(width + 2 - cell.chars().count()))
+    };
+    all.iter()
+        .map(|row| row.iter().zip(&widths).map(pad).collect::<String>().trim_end().into())
+        .collect()
+}

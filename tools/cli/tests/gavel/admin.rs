@@ -1,0 +1,142 @@
+//! The verbs that mirror the admin API, against a real cluster and a real node.
+
+use crate::{gavel, gavel_json, place};
+use gavel_admin::client::{Client, Credentials};
+use gavel_cli::cluster::{ClusterSetup, PrivateCluster};
+use gavel_cli::private_node::{PrivateNode, Setup};
+use serde_json::Value;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+const GAVEL: &str = env!("CARGO_BIN_EXE_gavel");
+
+struct Cluster {
+    nodes: PrivateCluster,
+    dir: tempfile::TempDir,
+}
+
+impl Cluster {
+    fn start() -> Self {
+        let dir = place();
+        let (nodes, config) = (Some(dir.path().into()), Some(dir.path().join("small.toml")));
+        let setup = ClusterSetup { nodes: 3, ack: "quorum".into(), dir: nodes, config };
+        Self { nodes: PrivateCluster::start_as(Path::new(GAVEL), &setup).unwrap(), dir }
+    }
+
+    fn run(&self, node: u8, line: &str) -> (i32, Value) {
+        let line = format!("{line} --admin node-{node}");
+        gavel_json(self.dir.path(), &line.split(' ').collect::<Vec<_>>())
+    }
+
+    /// On a loaded machine the primary can change at any time, so every step is repeated until a
+    /// node gives the expected answer.
+    #[track_caller]
+    fn until(&self, nodes: &[u8], line: &str, holds: impl Fn(u8, &Value) -> bool) -> (u8, Value) {
+        let began = Instant::now();
+        for &node in nodes.iter().cycle() {
+            let (_, answer) = self.run(node, line);
+            if holds(node, &answer) {
+                return (node, answer);
+            }
+            assert!(began.elapsed() < Duration::from_secs(90), "{line} at {node}: {answer}");
+            std::thread::park_timeout(Duration::from_millis(20));
+        }
+        unreachable!("no nodes")
+    }
+
+    #[track_caller]
+    fn change(&self, nodes: &[u8], line: &str) -> (u8, Value) {
+        self.until(nodes, line, |_, answer| answer["changed"].is_boolean())
+    }
+
+    fn probe(&self, node: u8, path: &str) -> Option<u16> {
+        let url = std::fs::read_to_string(self.dir.path().join(format!("node-{node}/admin.url")));
+        let client = Client::new(&url.unwrap(), &Credentials::default()).unwrap();
+        client.send(&format!("GET {path}"), &[], "").ok().map(|response| response.status)
+    }
+}
+
+fn finds(status: &Value, code: &str) -> bool {
+    status["findings"].as_array().is_some_and(|all| all.iter().any(|each| each["code"] == code))
+}
+
+#[test]
+fn a_planned_switchover_follows_the_runbook() {
+    let (cluster, all) = (Cluster::start(), &[1, 2, 3]);
+    let (old, _) = cluster.change(all, "stop-orders");
+    cluster.until(all, "stop-orders", |_, no| no["code"] == "not_primary" && no["leader"].is_u64());
+    let new = old % 3 + 1;
+    cluster.until(&[new], "promote", |_, answer| {
+        let probes = [new, old].map(|node| cluster.probe(node, "/primary"));
+        answer["summary"].to_string().contains("still stopped") && probes == [Some(200), Some(503)]
+    });
+    cluster.change(all, "start-orders");
+    cluster.until(&[old], "status", |_, status| status["venue"]["stopped"] == false);
+
+    cluster.until(&[new], "drain", |_, done| done["leader"].is_u64() && done["leader"] != new);
+    cluster.until(&[new], "promote", |_, refusal| refusal["code"] == "maintenance");
+    assert_ne!(cluster.probe(new, "/readyz"), Some(200));
+    cluster.change(&[new], "drain --undo");
+    assert_eq!(cluster.change(all, &format!("transfer --to {new}")).1["leader"], new);
+}
+
+#[test]
+fn after_a_crash_the_survivors_say_who_leads_and_what_is_wrong() {
+    let (mut cluster, all) = (Cluster::start(), &[1, 2, 3]);
+    cluster.change(all, "kill-switch on --member 7");
+    for node in all {
+        cluster.until(&[*node], "status", |_, status| finds(status, "kill_switch"));
+    }
+    let (dead, _) =
+        cluster.until(all, "status", |_, status| status["replication"]["primary"] == true);
+    let (_, orders, address, _) = cluster.nodes.nodes().nth(usize::from(dead) - 1).unwrap();
+    cluster.nodes.kill(orders).unwrap();
+    assert_eq!(cluster.run(dead, "status").0, 2);
+    let rest = &[dead % 3 + 1, (dead + 1) % 3 + 1];
+    cluster.change(rest, "mass-cancel --venue");
+    cluster.until(rest, "status", |_, status| {
+        ["peer_down", "quorum_at_risk", "kill_switch"].iter().all(|code| finds(status, code))
+            && status["replication"]["lag_seconds"].as_f64() > Some(0.0)
+    });
+    cluster.until(rest, "status", |_, status| status["totals"]["failovers"].as_u64() > Some(0));
+    cluster.until(rest, &format!("transfer --to {dead}"), |_, no| no["code"] == "no_successor");
+    let leave = format!("leave {} --dry-run", rest[0]);
+    cluster.until(rest, &leave, |_, no| no["detail"].to_string().contains("majority"));
+
+    cluster.change(rest, &format!("leave {dead}"));
+    cluster.until(rest, "status", |_, status| status["replication"]["voters"] == 2);
+    std::fs::remove_dir_all(cluster.nodes.data(orders).unwrap()).unwrap();
+    cluster.nodes.revive(orders).unwrap();
+    cluster.change(rest, &format!("join {dead} --address {address} --orders {orders}"));
+    cluster.until(&[dead], "status", |node, status| {
+        finds(status, "kill_switch") && cluster.probe(node, "/readyz") == Some(200)
+    });
+}
+
+#[test]
+fn limits_are_merged_and_names_cannot_steer_the_terminal() {
+    let dir = place();
+    let config = dir.path().join("small.toml");
+    let symbol = "[[symbol]]\nid = 1\nname = \"A\\u001b[2J\\nB\"\ntick = '1'\nlot = 1\n\
+                  price_min = '1'\nprice_max = '9'\nqty_max = 9";
+    std::fs::write(&config, std::fs::read_to_string(&config).unwrap() + symbol).unwrap();
+    let setup =
+        Setup { data: Some(dir.path().join("data")), config: Some(config), ..Setup::default() };
+    let _node = PrivateNode::start_as(GAVEL.into(), &setup).unwrap();
+    let run = |line: &str| {
+        let args: Vec<_> = line.split(' ').chain(["--admin=data"]).collect();
+        let output = gavel(dir.path(), &args);
+        (output.status.code().unwrap(), String::from_utf8(output.stdout).unwrap())
+    };
+    assert_eq!(run("kill-switch on").0, 2, "the scope has no default");
+    assert_eq!(run("kill-switch on --symbol 2").0, 1);
+    assert_eq!(run("kill-switch on --symbol 1 --reason A\u{1b}[2J\nB").0, 0);
+    for verb in ["status", "top", "symbols", "kill-switch list", "audit"] {
+        let (_, text) = run(verb);
+        assert!(text.contains(r"A\u001b[2J\nB") && !text.contains('\u{1b}'), "{verb}: {text}");
+    }
+    assert_eq!((run("limits 7 --qty-max 500").0, run("limits 7 --collar 1.5").0), (0, 0));
+    let (_, table) = run("limits");
+    let row: Vec<_> = table.lines().nth(1).unwrap().split_whitespace().take(5).collect();
+    assert_eq!(row, ["7", "500", "-", "-", "1.5"]);
+}
