@@ -365,6 +365,7 @@ fn wait_for_clients(signals: &Signals) {
 /// Opens the control socket of a cluster's member. The node serves without it, too.
 fn hear_operators(start: &Start, control: &Arc<control::Replicator>) {
     let data = &start.settings.data_dir;
+    member::changes::log_changes(data);
     if let Err(error) = control::serve(data, Arc::clone(control)) {
         say::event!(
             HostLimit,

@@ -134,6 +134,7 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
         match prepare(args, Vec::new()) {
             Ok(start) => {
                 say::notes(&start);
+                crate::member::setup::warn_of_key(&start);
                 let name = &start.topology.name;
                 print(&format!("configuration and topology \"{name}\" are valid\n"))
             }

@@ -38,6 +38,7 @@ pub(crate) struct Mode {
 
 /// How paths were understood, where they can be read in two ways.
 pub(crate) fn notes(start: &Start) {
+    crate::member::setup::warn_of_address(start);
     for note in &start.notes {
         event!(PathAmbiguous, "{note}");
     }

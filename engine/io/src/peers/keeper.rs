@@ -61,7 +61,8 @@ pub enum PeerFault {
     /// Another process listens there.
     #[error(
         "{address}, where the other nodes are to reach this one, is taken by another process (see \
-         `ss -lntup 'sport = :{}'`); stop it, or change cluster.listen", .address.port()
+         `ss -lntup 'sport = :{}'`); stop it, or check cluster.node and cluster.peers",
+        .address.port()
     )]
     Taken {
         /// What was asked for.
@@ -69,8 +70,8 @@ pub enum PeerFault {
     },
     /// It is no address of this host.
     #[error(
-        "{address} is no address of this host (see `ip address`): cluster.listen and this node's \
-         entry in cluster.peers name where this node is reached"
+        "{address} is no address of this host (see `ip address`): cluster.node must name this \
+         host's entry in cluster.peers"
     )]
     NotOurs {
         /// What was asked for.

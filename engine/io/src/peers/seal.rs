@@ -46,7 +46,10 @@ impl std::fmt::Debug for ClusterKey {
 #[derive(Debug, thiserror::Error)]
 pub enum KeyFault {
     /// It cannot be read.
-    #[error("the cluster's key file {path} cannot be read: {error}")]
+    #[error(
+        "the cluster's key file {path} cannot be read: {error}. Copy it from another node, and give \
+         it to the node's user; `gavel cluster key FILE` makes the first one"
+    )]
     Unreadable { path: String, error: std::io::Error },
     /// Somebody else can read it too.
     #[error("others can read the cluster's key file {path} (mode {mode:03o}): chmod 600 {path}")]
@@ -87,7 +90,7 @@ impl ClusterKey {
     }
 
     fn parse(text: &str) -> Option<Self> {
-        let lines = text.lines().map(str::trim);
+        let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim);
         let mut lines = lines.filter(|line| !line.is_empty() && !line.starts_with('#'));
         let digits = lines.next().filter(|digits| digits.len() == KEY_DIGITS)?;
         if lines.next().is_some() || !digits.is_ascii() {

@@ -5,8 +5,10 @@
 //! ends (SAFETY 13); a replicator that must stop ends the process.
 //! Not here: what a cluster does (replication); a single node (boot.rs).
 
+pub(crate) mod changes;
 mod orphans;
 pub(crate) mod roster;
+pub(crate) mod setup;
 mod votes;
 
 use crate::boot::{Failure, MakeBook, Node, NodePorts};
@@ -71,6 +73,7 @@ pub(crate) fn assemble(
     let (votes, vote) = votes::open(data).map_err(|fault| Failure::new(exit::DIRECTORY, fault))?;
     let roster = roster::open(data, cluster, vote.seq > 0)
         .map_err(|why| Failure::new(exit::DIRECTORY, why))?;
+    setup::check_directory(data, cluster).map_err(|what| Failure::new(exit::DIRECTORY, what))?;
     let archive = orphans::open(data).map_err(|error| Failure::new(exit::DIRECTORY, error))?;
     let codec = Zstd::new().map_err(|error| Failure::new(exit::USAGE, error))?;
     let files = DataFiles::new(data, 0);

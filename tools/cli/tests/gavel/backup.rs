@@ -94,6 +94,8 @@ fn a_whole_cluster_comes_back_from_one_members_backup() {
     }
     buy(&mut client, 3);
     cluster.stop().unwrap();
+    let generation = || venue.json(0, "replay-log nodes/node-3")["term"].as_u64().unwrap() >> 32;
+    let old_generation = generation();
     addrs.iter().for_each(|addr| fs::remove_dir_all(cluster.data(*addr).unwrap()).unwrap());
 
     venue.json(0, "restore backup nodes/node-3");
@@ -103,6 +105,7 @@ fn a_whole_cluster_comes_back_from_one_members_backup() {
     assert!(client.poll_until(WITHIN, &mut |_| {}, Client::is_established).unwrap());
     (4..=5).for_each(|id| buy(&mut client, id));
     (1..=3).for_each(|node| holds(node, 4));
+    assert!(generation() > old_generation, "no term of the old cluster is used again");
     wait("the logs are equal", || venue.attempt("journal diff nodes/node-1 nodes/node-3").0 == 0);
 }
 

@@ -138,6 +138,31 @@ fn a_member_restarts_itself_with_its_cpus_after_an_upgrade_removed_its_binary() 
 }
 
 #[test]
+fn mistakes_in_a_members_setup_are_named() {
+    let venue = Venue::new();
+    let mut cluster = venue.cluster(GAVEL.as_ref());
+    wait("it has joined", || recorded(&venue, "nodes/node-2", "leader") > 0);
+    trade(cluster.addrs()[0], "book");
+    cluster.stop().unwrap();
+    let config = fs::read_to_string(venue.path("nodes/node-2.toml")).unwrap();
+    let key = venue.path("nodes/cluster.key");
+    let text = fs::read_to_string(&key).unwrap();
+    fs::write(&key, format!("\u{feff}{}", text.replace('\n', "\r\n"))).unwrap();
+    let refused = "belongs to node 2 of cluster \"private\"";
+    for (config, flag, part) in [
+        (config.replace("node = 2", "node = 3"), "--data=nodes/node-2", refused),
+        (config.replace("\"private\"", "\"other\""), "--data=nodes/node-2", refused),
+        (config.replace("cluster.key", "none.key"), "--check", "Copy it from another node"),
+        (config.clone(), "--check", "correct orders.listen"),
+        (config, "--data=empty", "no leader is known"),
+    ] {
+        fs::write(venue.path("venue.toml"), config).unwrap();
+        let _node = Service::start(&venue, &[flag], &[]);
+        said(&venue, part);
+    }
+}
+
+#[test]
 fn bash_completes_verbs_and_is_left_to_quote_file_names_itself() {
     let venue = Venue::new();
     fs::write(venue.path("script"), gavel(&venue.path(""), &["completions", "bash"]).stdout)

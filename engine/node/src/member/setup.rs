@@ -1,0 +1,47 @@
+//! Mistakes in a member's set-up that show before it talks to any peer.
+
+use super::{VOTE, read_vouched};
+use crate::cli::Start;
+use crate::{say, written_under};
+use gavel_config::ClusterSettings;
+use gavel_io::peers::ClusterKey;
+use std::path::Path;
+
+/// Refuses a directory that has voted as another node, or in another cluster.
+pub(super) fn check_directory(data: &Path, cluster: &ClusterSettings) -> Result<(), String> {
+    let has_voted = read_vouched(data, VOTE)?.is_some_and(|vote| vote.term.0 > 0);
+    let Some(before) = written_under::cluster(data).filter(|_| has_voted) else { return Ok(()) };
+    if (&before.name, before.plan.node) == (&cluster.name, cluster.plan.node) {
+        return Ok(());
+    }
+    Err(format!(
+        "{} belongs to node {} of cluster {:?}, and the configuration says node {} of {:?}. Correct \
+         cluster.node and cluster.name, or give this node an empty data directory",
+        data.display(),
+        before.plan.node,
+        before.name,
+        cluster.plan.node,
+        cluster.name
+    ))
+}
+
+/// Warns if clients would be redirected to where this node does not listen. A proxy or NAT makes
+/// that right, so it is not refused.
+pub(crate) fn warn_of_address(start: &Start) {
+    let Some(cluster) = &start.settings.cluster else { return };
+    let (listen, announced) = (start.settings.listen, cluster.own().orders);
+    if listen != announced && !(listen.ip().is_unspecified() && listen.port() == announced.port()) {
+        say::event!(
+            ConfigSuspect,
+            "cluster.peers sends clients to {announced}, and this node listens on {listen}. Unless a \
+             proxy connects the two, correct orders.listen"
+        );
+    }
+}
+
+/// For `--check`, which may run on another host or as another user: a warning only.
+pub(crate) fn warn_of_key(start: &Start) {
+    if let Some(Err(why)) = start.settings.cluster.as_ref().map(|it| ClusterKey::read(&it.key)) {
+        say::event!(ConfigSuspect, "a start would be refused: {why}");
+    }
+}
