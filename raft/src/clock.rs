@@ -1,8 +1,8 @@
 //! Time as the core is told it, and what lasts how long.
 //!
 //! Inputs -> outputs: readings of two clocks -> elapsed time, from either side of a lease.
-//! Invariants: who holds a lease counts the greater of two elapsed times, who waits for its end the
-//! lesser (SAFETY 10); nothing here reads a clock.
+//! Invariants: a lease holder counts the greater of two elapsed times, a waiter the lesser
+//! (SAFETY 10); nothing here reads a clock.
 //! Limits: drift of up to [`Timing::drift_ppm`] between any clock and true time.
 //! Not here: whose lease it is (lease.rs).
 //! Source: thesis 6.4.1; SplitMix64 (Steele, Lea and Flood 2014) for the timeouts.
@@ -25,14 +25,14 @@ impl Now {
         Self { boot: now, raw: now }
     }
 
-    /// For whoever waits: at least so much time has passed since `then`.
+    /// Lower bound of the time since `then`, for waiting out a lease.
     #[must_use]
     #[inline]
     pub fn least_since(self, then: Self) -> u64 {
         self.boot.since(then.boot).min(self.raw.since(then.raw))
     }
 
-    /// For whoever holds: at most so much time has passed since `then`.
+    /// Upper bound of the time since `then`, for holding a lease.
     #[must_use]
     #[inline]
     pub fn most_since(self, then: Self) -> u64 {
@@ -100,7 +100,7 @@ impl Timing {
         (self.lease_ns - self.drift_part_ns()).saturating_sub(self.guard_ns)
     }
 
-    /// How long somebody else's lease must be waited for.
+    /// How long to wait for another node's lease to end.
     #[must_use]
     #[inline]
     pub fn waited_ns(&self) -> u64 {
@@ -160,7 +160,7 @@ mod tests {
         assert!(later.is_past(then.after(500)));
     }
 
-    // Thesis 6.4.1: a lease ends at its holder before it ends at whoever waits for it.
+    // Thesis 6.4.1: a lease ends at its holder before it ends at a waiter.
     #[test]
     fn a_holder_stops_before_a_waiter_starts() {
         for lease_ns in [1, 7, 999, 1_000_000, 123_456_789] {

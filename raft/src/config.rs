@@ -1,4 +1,4 @@
-//! Who belongs to a cluster, and what a majority of it is.
+//! Cluster membership and majorities.
 //!
 //! Inputs -> outputs: a configuration, a change -> the next configuration, or why not; values per
 //! node -> the greatest that a majority has reached.
@@ -13,8 +13,8 @@ use crate::message::Progress;
 use crate::set::NodeSet;
 use gavel_types::{Index, NodeId};
 
-/// Names a disk, or rather what was once written on it: drawn when a node's storage is made. A node
-/// that comes back with another one is not who it was (SAFETY 15).
+/// A random id, generated when a node's storage is created. A node that returns with another one is
+/// a different member (SAFETY 15).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DiskId(pub u32);
 
@@ -26,11 +26,11 @@ impl DiskId {
 /// Members, and what each of them is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Config {
-    /// Who votes; in a joint configuration, the new half.
+    /// The voters; in a joint configuration, the new half.
     pub voters: NodeSet,
-    /// The old half of a joint configuration; nobody outside one.
+    /// The old half of a joint configuration; otherwise empty.
     pub outgoing: NodeSet,
-    /// Who is sent the log and does not vote.
+    /// Members that receive the log and do not vote.
     pub learners: NodeSet,
     /// Voters of the old half that will be learners.
     pub learners_next: NodeSet,
@@ -84,7 +84,7 @@ pub struct Change {
 pub enum ChangeRefusal {
     /// One node is named twice.
     Ambiguous,
-    /// Nobody would be left that votes and holds a copy.
+    /// No voter with a copy of the log would be left.
     NoVoter,
     /// More than [`MEMBERS_MAX`] members, or an id that is not below [`crate::Options::nodes`].
     TooMany,
@@ -113,7 +113,7 @@ impl Config {
         config
     }
 
-    /// Everybody.
+    /// All voters and learners.
     #[must_use]
     #[inline]
     pub fn members(&self) -> NodeSet {

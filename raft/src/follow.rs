@@ -14,7 +14,7 @@ use crate::raft::{Raft, planted};
 use gavel_types::{Index, LogId, LogPosition, NodeId, TermRun};
 
 impl Raft {
-    /// Whoever speaks as leader of this node's term is its leader.
+    /// Accepts the sender of a leader's message in the current term as the leader.
     pub(crate) fn acknowledge_leader(
         &mut self,
         msg: &Message,
@@ -234,7 +234,8 @@ impl Raft {
         durable: Index,
         out: &mut Output,
     ) {
-        // SAFETY 15: whoever leads next will know whether this one's disk was put back.
+        // SAFETY 15: the next leader can then detect that this one's disk was restored from an old
+        // copy.
         self.holder.kept = self.holder.kept.max(commit.min(durable));
         self.advance_commit(commit);
         let (progress, last) = (self.progress(), self.log.last().index.max(self.unsure.index));

@@ -1,6 +1,6 @@
-//! What is done with a message before anybody looks at what it says.
+//! Checks a message's sender and term before its body is handled.
 //!
-//! Inputs -> outputs: a message -> dropped, with the reason; or handed to whoever knows what to do.
+//! Inputs -> outputs: a message -> dropped with a reason, or passed to its handler.
 //! Invariants: what comes from another cluster, an earlier life, another disk or an older term
 //! changes nothing; a newer term is taken over before anything else.
 //! Not here: what messages mean (election.rs, follow.rs, lead.rs and their neighbours).
@@ -25,7 +25,7 @@ impl Raft {
         };
     }
 
-    /// Whether the sender is somebody to listen to, on this subject (SAFETY 15).
+    /// Whether this sender may send this kind of message (SAFETY 15).
     fn admit(&mut self, msg: &Message, out: &mut Output) -> Result<(), Dropped> {
         let Message { from, to, .. } = *msg;
         let in_range = is_id(from) && usize::from(from.0) < self.options.nodes;
@@ -50,8 +50,8 @@ impl Raft {
             }
             return Ok(());
         }
-        // This node's configuration may be old: whoever was elected is to be followed, and whoever
-        // asks for a vote may have it (its log decides). Answers count from members only.
+        // This node's configuration may be stale, so it follows any elected leader and considers
+        // any candidate (the log decides). Answers count from members only.
         let may_ask = matches!(msg.body, Body::PreVote { .. } | Body::Vote { .. });
         if may_ask || msg.body.is_of_leader() || planted!(self, WipedDiskCounts) {
             return Ok(());
@@ -110,7 +110,7 @@ impl Raft {
             let binds = match msg.body {
                 Body::PreVote { .. } => false,
                 Body::PreVoteAnswer { granted, .. } => !granted,
-                // Thesis 4.2.3: who hears a leader does not take part in deposing it.
+                // Thesis 4.2.3: a node that hears a leader does not help to depose it.
                 Body::Vote { is_transfer, .. } if !is_transfer && self.is_promised() => {
                     return Err(Dropped::Role);
                 }
@@ -126,7 +126,7 @@ impl Raft {
             return Ok(());
         }
         match msg.body {
-            // Who is behind in terms may still say that it would vote: the question names its term.
+            // A node in an older term may grant a pre-vote: the request names the term.
             Body::PreVoteAnswer { granted: true, .. } => return Ok(()),
             Body::PreVote { next_term, .. } => {
                 self.say(msg.from, Body::PreVoteAnswer { next_term, granted: false }, out);

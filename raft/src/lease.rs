@@ -1,16 +1,16 @@
 //! The lease: until when a leader may speak, and when a new one may begin to.
 //!
 //! Inputs -> outputs: rounds of heartbeats and their answers, evidence of death -> a deadline.
-//! Invariants: a lease counts from when a round was *sent*; a new leader waits a whole lease since
-//! it won, by the slower of two clocks, or knows that nobody holds one any more.
+//! Invariants: a lease counts from when a round was *sent*; a new leader waits a whole lease after
+//! winning, by the slower of two clocks, unless it has proof that no lease is held.
 //! Not here: the last look at the deadline, before the system call: the rim takes it.
 //! Source: Thesis 6.4.1; SAFETY 10 to 13.
 //!
-//! Why waiting is enough: the last round that counted for the old leader was sent before a voter of
-//! the new leader's majority answered it, so before that voter voted, so before the new leader won.
-//! Why evidence is enough: a majority voted, each naming the newest term in which it may have
-//! answered a leader. If none is newer than the holder's, nobody after the holder has had a lease;
-//! the holder had waited for those before it (it said so); and the holder is gone.
+//! Why waiting is enough: the old leader's last counted round was sent before a voter of the new
+//! majority answered it, hence before that voter voted and the new leader won. Why evidence is
+//! enough: each voter of a majority names the newest term in which it may have answered a leader.
+//! If none is newer than the holder's, no later leader had a lease; the holder had announced the
+//! end of its own wait; and the holder is dead.
 
 use crate::clock::Now;
 use crate::limits::ROUNDS_MAX;
@@ -174,7 +174,8 @@ impl Raft {
         }
         // Thesis 6.4.1: from the time of sending, not from when the answers came in.
         let sent = self.lead.rounds[round as usize % ROUNDS_MAX];
-        // SAFETY 26: whoever waits for this lease to end cannot know how patient this node is.
+        // SAFETY 26: the lease is fixed, because a waiter does not know this node's adaptive
+        // timeout.
         let more_ns = match planted!(self, LeaseGrows) {
             true => self.election_timeout_ns() - self.options.timing.election_ns,
             false => 0,

@@ -6,14 +6,13 @@ pub const NODES_MAX: usize = 32;
 /// Most members of a configuration, old and new halves, learners and witnesses together.
 pub const MEMBERS_MAX: usize = 16;
 
-/// Runs of equal term that a log has room for from the start. There are as many as there were terms
-/// since the log begins: never more than entries, and a compaction forgets them. Whoever has more
-/// takes memory for them, at an election. None is forgotten before its entries are, because a
-/// follower may need them; none is refused, because that log could be the only one that can lead.
+/// Term runs preallocated in a log: one for each term since the last compaction. More are allocated
+/// during an election if needed. A run is kept as long as its entries, for followers, and is never
+/// refused, because this log may be the only electable one.
 pub const RUNS_MAX: usize = 256;
 
-/// No term and no index gets there, at a thousand million a second for a hundred years. Whoever
-/// names a higher one errs or lies, and arithmetic on it could not be trusted.
+/// Unreachable for a term or an index, even at 10^9 a second for a hundred years. Higher values are
+/// invalid, and arithmetic on them could overflow.
 pub const NUMBER_MAX: u64 = 1 << 62;
 
 /// Terms of one cluster generation: at a thousand elections a second it has as many for 49 days, at

@@ -131,7 +131,7 @@ pub struct Disk {
     pub base: Index,
     /// The newest snapshot.
     pub snapshot: Index,
-    /// The configuration that the cluster began with; nobody, for a node that joins.
+    /// The initial configuration; empty for a joining node.
     pub founding: Config,
     /// Up to here entries are known to be committed.
     pub commit: Index,
@@ -209,7 +209,7 @@ pub struct Host {
     pub refused: Option<Refusal>,
     /// Why the last message was dropped.
     pub dropped: Option<Dropped>,
-    /// A snapshot took the place of the log, until whoever owns the log takes note of it.
+    /// A snapshot that replaced the log, until the log's owner takes it.
     pub restored: Option<Restored>,
     hard_done: DurablePoint,
 }
@@ -441,7 +441,7 @@ impl Host {
         true
     }
 
-    /// The oldest write of entries is on the disk, but nobody was told.
+    /// Makes the oldest pending write of entries durable without telling the core.
     pub fn land_log(&mut self) -> Option<LogPosition> {
         let write = self.log_writes.pop_front()?;
         // A snapshot that was installed meanwhile holds all up to its mark: a write that is older

@@ -22,7 +22,6 @@ pub struct ClusterGeneration(pub u32);
 /// One message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Message {
-    /// Who says it.
     pub from: NodeId,
     pub to: NodeId,
     /// The sender's cluster generation.
@@ -70,7 +69,7 @@ pub enum ReadKind {
 /// What a message says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Body {
-    /// Would you vote for me in this term? Binds nobody (thesis 9.6).
+    /// Asks whether the receiver would vote for the sender in this term. Not binding (thesis 9.6).
     PreVote {
         /// The term of the election that would follow.
         next_term: Term,
@@ -122,7 +121,7 @@ pub enum Body {
         durable: Index,
         /// Whether the leader's hold-back is over, so that it may hold a lease (SAFETY 12).
         is_open: bool,
-        /// Who has no say (SAFETY 15), in the configuration that lies at this index.
+        /// The barred nodes (SAFETY 15), under the configuration at the given index.
         barred: NodeSet,
         /// Where the leader's configuration lies.
         config: Index,

@@ -48,7 +48,7 @@ pub enum Mutation {
     LeaseKeptOnTransfer,
     /// A snapshot is installed also if it is older than what is committed.
     OldSnapshotInstalled,
-    /// A node with another disk is taken for who it was.
+    /// A node with a new disk is treated as the old member.
     WipedDiskCounts,
     /// A follower takes the leader's commit index for entries that it did not get from it.
     CommitUnverified,

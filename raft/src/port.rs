@@ -136,9 +136,9 @@ pub enum Dropped {
     Role,
     /// Not well formed.
     Malformed,
-    /// It would truncate what is committed: somebody lies. The host must stop.
+    /// A protocol violation: the message would truncate committed entries. The host must stop.
     Contradiction,
-    /// A second leader of one term: somebody lies. The host must stop.
+    /// A protocol violation: two leaders in one term. The host must stop.
     TwoLeaders,
 }
 

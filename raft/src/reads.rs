@@ -17,7 +17,7 @@ use gavel_types::{Index, NodeId};
 /// A read that waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct PendingRead {
-    /// Who asked; this node for its own.
+    /// The requesting node, which may be this one.
     from: NodeId,
     /// The asker's name for it.
     context: u64,

@@ -1,8 +1,8 @@
 //! How far what a leader's log led to may be told, by rule.
 //!
 //! Inputs -> outputs: own disk, `held`, `commit` -> [`Released`].
-//! Invariants: nothing is released, under whatever rule, before an entry of the leader's own term
-//! is committed, nor by anybody else than a leader.
+//! Invariants: under every rule, only a leader releases, and only after an entry of its own term is
+//! committed.
 //! Not here: which rule an operator chose, and the bounds of the weakest, which the host
 //! keeps; the lease, without which nothing leaves either (lease.rs).
 //! Source: SAFETY 6; Raft 5.4.2, 8.

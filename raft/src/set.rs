@@ -86,7 +86,7 @@ impl NodeSet {
         Self(self.0 & !other.0)
     }
 
-    /// True if more than half of `self` is in `part`. Half of nobody is nobody's.
+    /// True if more than half of `self` is in `part`. An empty set has no majority.
     #[must_use]
     #[inline]
     pub fn has_majority(self, part: Self) -> bool {

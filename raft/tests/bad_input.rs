@@ -1,4 +1,4 @@
-//! Messages that nobody should have sent: none makes a core panic, and what is committed stays.
+//! Invalid messages: none makes a core panic or lose committed entries.
 
 use gavel_raft::limits::READS_MAX;
 use gavel_raft::memory::{Cargo, Cluster, Disk, Entry, Envelope, Payload};
@@ -83,7 +83,7 @@ fn each_reason_to_drop_has_its_name() {
         runs: Runs::one(TermRun { first_index: Index(8), term: Term(1) }),
         commit: Index(6),
     };
-    // SAFETY 15: whoever is not who it says, or was, changes nothing.
+    // SAFETY 15: a message with a wrong or outdated identity changes nothing.
     let earlier_life = Message { incarnation: Incarnation(0), ..message(2, 1, 1, ack) };
     let other_disk = Message { disk: DiskId(9), ..message(2, 1, 1, ack) };
     let table = [
@@ -113,7 +113,7 @@ fn each_reason_to_drop_has_its_name() {
     assert_eq!(cluster.violation, None);
 }
 
-// Raft 5.4: who would have what is committed truncated is not believed.
+// Raft 5.4: an append that would truncate committed entries is refused.
 #[test]
 fn what_is_committed_is_not_truncated_whoever_asks() {
     let mut cluster = cluster();
@@ -150,7 +150,6 @@ fn records_of_another_term_are_refused() {
     cluster.pass(1);
 }
 
-// An operator who misspells a node's number is refused, and nothing ends.
 #[test]
 fn a_node_has_so_many_reads_that_wait_and_refuses_more() {
     let mut cluster = cluster();

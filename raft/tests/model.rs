@@ -33,9 +33,9 @@ struct State {
     wire: BTreeMap<u64, Envelope>,
     step: u64,
     crashes: u8,
-    /// Who led in each term, so far.
+    /// The leader of each term so far.
     leaders: Vec<Option<NodeId>>,
-    /// What anybody knew to be committed, and the lowest term in which somebody did.
+    /// Each entry known to be committed, and the lowest term in which a node knew it.
     committed: Vec<(Entry, Term)>,
     broken: Option<&'static str>,
 }
@@ -306,7 +306,7 @@ fn a_small_cluster_is_safe_though_a_node_crashes() {
     assert_eq!(broken, None);
 }
 
-// Thesis 6.4.1, SAFETY 11: nobody speaks while another does.
+// Thesis 6.4.1, SAFETY 11: two nodes never hold a lease at the same time.
 #[test]
 fn leases_exclude_each_other_in_all_orders_of_events_that_are_tried() {
     let (_, broken) = check(LEASES, false);

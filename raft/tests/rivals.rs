@@ -36,7 +36,7 @@ fn both_ask() -> Cluster {
     cluster
 }
 
-/// No time passes: nobody waits for another timeout.
+/// No time passes, so no second timeout is needed.
 #[test]
 fn one_of_them_is_elected_in_whatever_order_messages_arrive() {
     for order in 0..4_096_usize {

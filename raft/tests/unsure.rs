@@ -61,7 +61,7 @@ fn what_an_unsure_node_helped_to_commit_is_not_voted_away() {
         assert!(cluster.stabilize(1_000));
         assert_eq!(cluster.leader(), None, "3 lacks what 1 and 2 have committed");
     }
-    // Who has all of it is elected, and 2 helps.
+    // The node with the complete log is elected, with the vote of node 2.
     cluster.start(ONE);
     cluster.cuts = vec![(THREE, ONE), (ONE, THREE), (THREE, TWO), (TWO, THREE)];
     cluster.pass(LONG_NS);

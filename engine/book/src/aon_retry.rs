@@ -59,7 +59,7 @@ impl Book {
         self.continue_with(Task::AonRetry(retry))
     }
 
-    /// Trading begins, and nobody looked at all-or-none orders meanwhile: bids try, then asks.
+    /// All-or-none orders were not retried while trading was off: retry bids, then asks.
     pub(crate) fn retry_all_aon(&mut self, book: BookIndex) -> Step {
         let bids = self.crossed(book, Side::Buy);
         self.continue_with(Task::AonRetry(AonRetry { then_others: true, ..bids }))

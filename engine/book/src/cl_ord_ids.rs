@@ -1,11 +1,10 @@
 //! ClOrdIDs of live orders: (session, ClOrdID) -> slot.
 //!
 //! Inputs -> outputs: a name in, the slot of the order out.
-//! Invariants: a name is there exactly while its order is live; a bucket counts the names that
-//! passed it because it was full, so a search ends at the first that nobody passed.
-//! Limits: `orders_max` names in at least two lanes for each of them. A lane is 6 bytes: 15
-//! bits of the name's hash and the slot. The name itself is in the order, which whoever asks for it
-//! wants next anyway.
+//! Invariants: a ClOrdID is in the table exactly while its order is live. A bucket counts the ids
+//! that overflowed past it, so a search ends at the first bucket with a count of zero.
+//! Limits: `orders_max` ids, with at least two lanes for each. A lane is 6 bytes: 15 bits of the
+//! hash, and the slot. The id itself is in the order, which the caller reads next anyway.
 //! Not here: a hash with a secret key. A client that picks its ClOrdIDs to collide slows the probes
 //! (its own and its neighbours'); it cannot change a report.
 //! Source: buckets of one cache line whose lanes are compared at one time, and whose passers-by are
@@ -18,8 +17,8 @@ use alloc::vec::Vec;
 use gavel_simd::prefetch;
 use gavel_types::{ClOrdId, SessionSlot};
 
-/// Most names that a bucket holds on average, if all orders are live. With eight, a quarter of the
-/// buckets would be full, and whoever comes to one of them goes the long way.
+/// Average ids per bucket when the book is full. With eight, a quarter of the buckets would
+/// overflow into the slow path.
 const IDS_PER_BUCKET: usize = 5;
 
 /// The lowest bit of a hash that tells a name's home.
@@ -184,8 +183,7 @@ impl ClOrdIds {
         }
     }
 
-    /// The same at the name's home, if that has room and nobody there looks like it: most often
-    /// it is so.
+    /// The common case: the id's home bucket has a free lane and no matching tag.
     #[inline(always)]
     pub(crate) fn vacancy_at_home(
         &self,

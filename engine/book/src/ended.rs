@@ -1,4 +1,4 @@
-//! Orders that ended, for whoever asks about them later.
+//! Recently ended orders, kept for OrderStatusRequest.
 //!
 //! Inputs -> outputs: how an order ended, as its last report said; a name or an OrderID in, the
 //! newest order that had it out, in a few steps.
@@ -233,7 +233,7 @@ impl Ended {
         list.is_some_and(|list| list.began_late || list.newest > ENDED_MAX as u64)
     }
 
-    /// Nobody knows what there was before.
+    /// Marks the session's earlier history as unknown.
     pub(crate) fn begin_late(&mut self, session: SessionSlot) {
         self.lists[session.0 as usize].began_late = true;
     }

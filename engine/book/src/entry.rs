@@ -199,7 +199,7 @@ impl Book {
         Ok(())
     }
 
-    /// True if an order of this price, which it has, meets somebody.
+    /// True if this limit order would trade on entry.
     #[inline]
     pub(crate) fn would_trade(&self, order: &Order) -> bool {
         let book = &self.books[order.book.index()];

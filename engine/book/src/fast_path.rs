@@ -104,7 +104,7 @@ impl Book {
         Some(self.enter_crossing(session, asked, (place, flags), at, emit))
     }
 
-    /// An order that meets nobody rests.
+    /// Rests an order that does not cross.
     #[inline(always)]
     fn rest_fast(
         &mut self,
@@ -146,7 +146,7 @@ impl Book {
         }
     }
 
-    /// An order that meets somebody, or does not rest.
+    /// Enters an order that crosses or cannot rest.
     #[inline(never)]
     fn enter_crossing(
         &mut self,
@@ -168,7 +168,7 @@ impl Book {
         self.cross(&mut incoming, emit)
     }
 
-    /// An order that meets somebody trades.
+    /// Matches a crossing order.
     fn cross(&mut self, incoming: &mut Incoming, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let book = incoming.order.book.index();
         let stp = match incoming.order.stp {

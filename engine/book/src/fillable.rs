@@ -56,7 +56,7 @@ impl Book {
     ) -> bool {
         let rules = &self.books[terms.book.index()].rules;
         let price = rules.price(self.levels.level(id).ticks);
-        // What is hidden displays anew behind those who are displayed now.
+        // Hidden quantity refills behind the orders displayed now.
         let mut hidden = 0;
         for slot in self.levels.queue(&self.orders, id) {
             let order = self.orders.order(slot);

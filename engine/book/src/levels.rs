@@ -194,8 +194,8 @@ impl Levels {
         (order, id, is_empty)
     }
 
-    /// The same of an order of which so much was counted, for whoever ends it or puts it elsewhere:
-    /// its links stay as they are.
+    /// Unlinks an order with the given counted quantity, leaving its own links stale. The caller
+    /// ends or requeues it.
     #[inline(always)]
     pub(crate) fn take_out(
         &mut self,

@@ -257,7 +257,7 @@ impl Book {
         self.publish_order(slot, EventKind::Add, self.orders.order(slot).leaves, emit);
     }
 
-    /// Tells everybody of an order, unless it is one that waits.
+    /// Publishes an order's market data event, unless it is an untriggered stop.
     #[inline]
     pub(crate) fn publish_order<O: Outbox>(
         &mut self,
@@ -272,7 +272,7 @@ impl Book {
         }
     }
 
-    /// Tells everybody that an order displays anew where it is.
+    /// Publishes an iceberg refill that keeps its queue position.
     pub(crate) fn publish_add_in_place<O: Outbox>(&mut self, slot: Slot, emit: &mut Emit<'_, O>) {
         if O::KEEPS_EVENTS {
             let order = self.orders.order(slot);
@@ -281,7 +281,7 @@ impl Book {
         }
     }
 
-    /// What everybody is told of an order, but for its symbol.
+    /// An order's market data event, without its symbol.
     #[inline]
     fn event_of(&self, slot: Slot, kind: EventKind, qty: Qty) -> Event {
         let order = self.orders.order(slot);
@@ -303,7 +303,7 @@ impl Book {
         }
     }
 
-    /// Tells everybody something of a symbol, whose best prices may have changed.
+    /// Publishes an event of a symbol, whose best prices may have changed.
     #[inline]
     pub(crate) fn publish_event<O: Outbox>(
         &mut self,
@@ -318,7 +318,7 @@ impl Book {
         self.touch(book, emit);
     }
 
-    /// What everybody was told of a symbol's best prices, or auction, may be true no more.
+    /// Marks the symbol's published best prices or auction state as possibly stale.
     #[inline]
     pub(crate) fn touch<O: Outbox>(&mut self, place: BookIndex, _emit: &Emit<'_, O>) {
         let book = &mut self.books[place.index()];

@@ -64,7 +64,7 @@ impl Book {
     #[inline]
     pub(crate) fn aggress(&mut self, slot: Slot, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let order = self.orders.order(slot);
-        // Most orders meet nobody, and their terms need not be known.
+        // Most orders do not cross, so their terms are not loaded.
         let is_regular = order.price != Price::NULL && !order.is(flag::ALL_OR_NONE);
         if is_regular && !self.would_trade(order) {
             if order.may_rest() {
@@ -221,7 +221,7 @@ impl Book {
         false
     }
 
-    /// Tells everybody of a match with an order that rests, or did until then.
+    /// Publishes a trade against a resting order.
     #[inline]
     pub(crate) fn publish_trade<O: Outbox>(
         &mut self,

@@ -116,7 +116,7 @@ pub(crate) struct Extra {
     pub(crate) expire_time: Nanos,
     /// Tag 2362; 0 if none.
     pub(crate) smp_id: u64,
-    /// Counts the entries of orders that expire: who expires at one time ends in this order.
+    /// Entry sequence number: orders with equal ExpireTime expire in this order.
     pub(crate) entry: u64,
     /// Place among those that expire, NIL if it does not.
     pub(crate) timer: TimerIndex,
@@ -240,7 +240,7 @@ impl Orders {
         slot
     }
 
-    /// Takes a slot, for whoever puts an order there at once.
+    /// Allocates a slot, which the caller must fill at once.
     ///
     /// # Panics
     /// If no slot is free: callers look first.
@@ -341,7 +341,7 @@ impl Orders {
         &self.extras[slot.index()]
     }
 
-    /// Whoever changes it sees to [`flag::EXTRA`].
+    /// The caller must keep [`flag::EXTRA`] in step.
     #[inline]
     pub(crate) fn extra_mut(&mut self, slot: Slot) -> &mut Extra {
         &mut self.extras[slot.index()]

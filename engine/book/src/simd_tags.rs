@@ -4,8 +4,7 @@
 //! Invariants: the kernel and its scalar twin answer the same.
 //! Not here: what the numbers are (cl_ord_ids.rs).
 //!
-//! Whoever looks at one number after another guesses at each whether to go on; this guesses
-//! nothing.
+//! A scalar scan has an unpredictable branch per tag; this comparison has none.
 
 use wide::{i8x16, i16x16};
 

@@ -218,7 +218,7 @@ impl LadderIndex {
 /// The ladder of orders of a side that rest.
 #[inline]
 pub(crate) const fn resting(side: Side) -> LadderIndex {
-    // Reckoned: whoever guesses a side is wrong every other time.
+    // Branch-free: a branch on the side would be mispredicted half the time.
     LadderIndex(BIDS.0 + (side.code() - Side::Buy.code()) as u32)
 }
 

@@ -1,8 +1,8 @@
 //! Live orders that expire, the next one at hand.
 //!
 //! Inputs -> outputs: slots with their times in; the one that is due first out.
-//! Invariants: who expires at one time ends in the order in which it was entered; each order knows
-//! its place (`Extra::timer`), so that it leaves in logarithmic time.
+//! Invariants: orders with equal ExpireTime expire in entry order; each order stores its heap
+//! position (`Extra::timer`), so removal takes logarithmic time.
 //! Limits: `orders_max` of them, memory taken at construction.
 //! Not here: what happens to an order whose time has come (expiry.rs).
 //! Source: a binary heap with places, Knuth 5.2.3 and exercise 16.

@@ -7,7 +7,7 @@ use gavel_types::Nanos;
 pub struct Now {
     /// Monotone time since an arbitrary origin: timeouts, keep-alive.
     pub mono: Nanos,
-    /// UTC since the Unix epoch: stamps. May step; whoever stamps keeps it monotone.
+    /// UTC since the Unix epoch, for timestamps. It may step; the sequencer keeps stamps monotonic.
     pub utc: Nanos,
 }
 

@@ -112,7 +112,7 @@ impl CopyRule {
     /// # Errors
     /// [`BadCopyRule::TooMany`].
     pub const fn check(self, voters: usize) -> Result<(), BadCopyRule> {
-        // Whoever has it on a disk has it in memory, so that `held` is the greater of the two.
+        // A durable copy also counts as held, so `held` is at least `durable`.
         let (durable, held) = (self.durable.among(voters), self.held.among(voters));
         let asked = if durable > held { durable } else { held };
         if asked > voters { Err(BadCopyRule::TooMany { asked, voters }) } else { Ok(()) }

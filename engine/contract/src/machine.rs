@@ -115,8 +115,8 @@ pub trait Machine {
     /// If nothing is paused.
     fn resume(&mut self, out: &mut impl Outbox) -> StepResult;
 
-    /// Applies one record whole, in as many turns as it takes. For whoever reads a log back: the
-    /// outbox always has room.
+    /// Applies one record completely, resuming as often as needed. For replay, where the outbox
+    /// always has room.
     fn apply_whole(&mut self, record: &LogRecord, out: &mut impl Outbox) {
         let mut progress = self.apply(record, out);
         while progress == StepResult::Paused {
@@ -124,8 +124,8 @@ pub trait Machine {
         }
     }
 
-    /// Looks at what records that come next will need, and changes nothing: whoever has several at
-    /// hand shows them first, so that what they need is fetched at one time.
+    /// Prefetches the memory that these upcoming records need, so that their cache misses overlap.
+    /// Changes no state.
     #[inline]
     fn prefetch(&self, records: &[LogRecord]) {
         let _ = records;
@@ -137,8 +137,8 @@ pub trait Machine {
         Nanos(u64::MAX)
     }
 
-    /// A session slot is somebody's from here on: whatever the machine knows of the one who had it
-    /// before is not his. It has no live order.
+    /// A new session takes this slot: forget the previous session's state. The slot has no live
+    /// order.
     fn begin_session(&mut self, session: SessionSlot) {
         let _ = session;
     }

@@ -121,8 +121,7 @@ impl BookPlan {
         }
     }
 
-    /// Sizes that follow from the number of orders, for whoever has no reason to choose others:
-    /// no symbol, the levels and pages that so many orders can need, few accounts.
+    /// Default sizes for this number of orders: no symbol, enough levels and pages, few accounts.
     #[must_use]
     pub fn for_orders(orders_max: u32) -> Self {
         Self {

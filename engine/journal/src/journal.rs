@@ -172,7 +172,8 @@ impl<S: LogStore> Journal<S> {
     /// A journal that goes on where `start` says.
     ///
     /// # Panics
-    /// If the plan, the store and the start do not fit together: whoever made the plan checked it.
+    /// If the plan, the store and the start do not fit together; the configuration has checked
+    /// that.
     #[must_use]
     pub fn new(plan: &JournalPlan, store: S, start: JournalStart, mut links: JournalLinks) -> Self {
         let block = plan.block_bytes_max;
@@ -258,8 +259,8 @@ impl<S: LogStore> Journal<S> {
         self.durable
     }
 
-    /// Tells others how far the log is durable as [`Journal::durable_mark`] does: the watermark's
-    /// index is the number of a block. For whoever reads a log that is truncated, and for the vote.
+    /// Publishes [`Journal::durable_mark`] as a watermark whose index is a block number. Readers of
+    /// a member's log and the vote file use it.
     pub fn tell_marks(&mut self, marks: WatermarkWriter) {
         self.marks = Some(marks);
         self.tell_mark();

@@ -34,11 +34,11 @@
 //! while running ends the process: its blocks are what the table finds. A clock that was set back
 //! changes nothing: stamps go on from the last record's.
 //!
-//! *What proves.* Every block says through which block the log was durable when it was issued. A
-//! block found behind the end, with a good header, of a process no older than the last block taken,
-//! that says so of the block expected, proves that it was whole once: this is corruption, and is
-//! never cut. (Marks by block include marks by index: who says that an index is durable says so of
-//! the block that holds it. They also cover seals, which hold none.)
+//! *Proof of corruption.* Every block records the last block that was durable when it was issued.
+//! Suppose a block beyond the end has a valid header, an incarnation no older than the last
+//! accepted block's, and a mark that covers the expected block. Then the expected block was once
+//! complete: this is corruption, and is never cut. Marks count blocks, not indexes, so that they
+//! also cover seals.
 //!
 //! *Blocks left behind by an earlier cut* are neither read as new nor taken for proof. A cut at
 //! block s happens only where s was not whole, so was not durable, so no process ever marked s or a
@@ -54,10 +54,10 @@
 //! blocks that were taken, as is every segment that a cut left blocks behind in. So whatever lies
 //! in a freed segment is part of the log below the point, with numbers below the point's.
 //!
-//! *A segment has its name only once it is whole*, pre-written and synced, so no crash leaves one
-//! of another length. Where the log goes up to such a one, records may have been in it. Where the
-//! log ends before, there were none. Likewise for a copy: no two segments ever begin with the same
-//! block, but where somebody copied one, and what stood there before is gone.
+//! *A segment is named only after it is pre-written and synced*, so no crash leaves one of a wrong
+//! length. If the log reaches such a segment, it may have held records; if the log ends earlier, it
+//! held none. Likewise, two segments begin with the same block only if one was copied over the
+//! other.
 //!
 //! *What clients wrote is not taken for a block.* No unit within a block begins as a header does
 //! (block.rs sees to it), and what a newer version wrote carries stamps that are not older than the
@@ -417,7 +417,7 @@ impl<'r, R: LogReader> Scan<'r, R> {
         let listed = self.window.reader().segments();
         let listed = listed.map_err(|fault| Refusal::Fault { segment: None, fault })?;
         for segment in listed.iter().map(|info| info.segment).filter(|at| *at != place.segment) {
-            // One below the point's may be unreadable: nobody needs it, not as a witness either.
+            // A segment before the starting point may be unreadable; recovery does not need it.
             let Ok(first) = self.window.view(segment, 0, UNIT_BYTES) else { continue };
             if first.len() < UNIT_BYTES {
                 continue;

@@ -7,17 +7,15 @@
 //!
 //! Inputs -> outputs: a [`LogReader`] of a log that grows, a point, `durable` -> the records of the
 //! next block, and the point behind it; or [`Refusal`].
-//! Invariants: a block is taken whole or not at all, checked as recovery checks it, and only if all
-//! of it is durable. A seal is taken when a record behind it is durable: until then nobody but the
-//! journal knows that the seal itself is, and a point behind a seal that a crash takes away would
-//! be a point that no later start finds. A block that should be durable and is not whole is
-//! corruption, never an end. What was read before it was durable is read again before it is judged.
-//! Limits: one block, [`READ_BYTES`] at a time; no allocation after construction but for a
-//! refusal's text. A member's log can be truncated: the same index may come again. [`Tail::step`]
-//! goes by the blocks that are durable and hands out truncations as well; whoever calls it knows
-//! what may still be taken back.
-//! Not here: waiting; what keeps the segment of the point from being recycled (whoever raises the
-//! journal's `floor` must not raise it above).
+//! Invariants: a block is accepted whole, with recovery's checks, and only when all of it is
+//! durable. A seal is accepted once a later record is durable: before that a crash could remove it,
+//! and a position after it would be invalid. An incomplete block that should be durable is
+//! corruption, never the end. Bytes read before they were durable are read again.
+//! Limits: one block, [`READ_BYTES`] at a time; no allocation after construction except for an
+//! error's text. In a member's log an index can recur after a truncation. [`Tail::step`] returns
+//! durable records and truncations; the caller tracks which records are committed.
+//! Not here: waiting; protecting the current segment from recycling (the caller keeps the journal's
+//! `floor` at or below it).
 
 #[cfg(test)]
 mod tests;

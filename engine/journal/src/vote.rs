@@ -10,18 +10,17 @@
 //!        0       8         10    16    24                           48            508   512
 //! ```
 //!
-//! Records are numbered from 1; each is written twice, side by side, in one write to the slot that
-//! does not hold the newest. A write that is torn leaves the one before, and whoever waits for it
-//! was told nothing. A copy that rots leaves the other one.
+//! Records are numbered from 1. Each is written twice, side by side, in one write to the slot that
+//! does not hold the newest. A torn write leaves the previous record, and was never reported
+//! durable. A corrupted copy leaves its twin.
 //!
 //! Inputs -> outputs: a record -> the bytes of a slot; the bytes of the file -> the newest record.
-//! Invariants: a record that was written is found, unless both of its copies are damaged: then the
-//! answer is [`VoteLost`], never an older record or none. Each says how far the log was durable
-//! when it was made (SAFETY 3): the log's scan takes that for proof. Whoever starts writes what it
-//! found anew before it acts on it: of a torn write one copy may be all there is.
+//! Invariants: a written record is found unless both copies are damaged; the result is then
+//! [`VoteLost`], never an older record or none. Each record holds the log's durable mark
+//! (SAFETY 3), which recovery uses as proof. A start rewrites the record that it found before
+//! acting on it, because a torn write may have left one copy only.
 //! Limits: [`VOTE_BODY_BYTES`].
-//! Not here: what a body means (whoever votes knows), files, and that a write is durable before
-//! anything depends on it (send after durable).
+//! Not here: the body's meaning (replication), files, sending only after a write is durable.
 
 #[cfg(test)]
 mod tests;
@@ -131,11 +130,10 @@ pub fn encode(record: &VoteRecord<'_>, into: &mut [u8]) {
 
 /// The newest record of a file; none if nothing was ever written to it.
 ///
-/// A record that anybody was told of was written twice. So where a slot has no copy that can be
-/// read, and neither of the two is blank, the newest record may have been there: the one in the
-/// other slot must not be taken for it, or a node could vote again in a term (Raft 5.2). Where one
-/// of the two is blank the slot's first write was torn, and nobody was told of it, nor will be:
-/// whoever starts writes what it found anew, to the other slot, before it acts on it.
+/// A record that was reported durable has two copies. If a slot has no readable copy and neither is
+/// blank, it may have held the newest record; using the other slot could make the node vote twice
+/// in a term (Raft 5.2). If one copy is blank, the slot's first write was torn and never acted on,
+/// because a start first rewrites what it found to the other slot.
 ///
 /// # Errors
 /// [`VoteLost`] if a newer record than all that can be read may have been written.

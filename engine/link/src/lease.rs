@@ -9,7 +9,7 @@ use gavel_types::Nanos;
 #[repr(align(128))]
 struct Line(AtomicU64);
 
-/// Makes a lease that nobody holds.
+/// Makes a lease that is not held.
 #[must_use]
 pub fn lease() -> (LeaseWriter, Lease) {
     let line = Arc::new(Line(AtomicU64::new(0)));
@@ -35,7 +35,7 @@ impl LeaseWriter {
         self.line.0.store(until.0, Ordering::Release);
     }
 
-    /// Nobody holds it from now on. Who has read it before may still act on what it read.
+    /// Revokes the lease. A reader may still act on a deadline that it read earlier.
     #[inline]
     pub fn void(&mut self) {
         self.hold_until(Nanos(0));
@@ -49,7 +49,7 @@ pub struct Lease {
 }
 
 impl Lease {
-    /// Until when the lease holds (monotone time); 0 if nobody holds it.
+    /// The lease's deadline (monotonic time); 0 if it is not held.
     #[must_use]
     #[inline]
     pub fn until(&self) -> Nanos {

@@ -1,8 +1,8 @@
-//! What everybody may know of a book, order by order: 64 bytes each, made with the reports.
+//! Public market data, order by order: events of 64 bytes, made together with the reports.
 //!
-//! Whoever applies a symbol's events in their order to an empty book has the symbol's displayed
-//! book: Add puts an order there; Execute, Reduce, Delete and Replace take from it. An order of
-//! which nothing is displayed any more is gone, until it is added again.
+//! Applying a symbol's events in order to an empty book gives its displayed book. Add inserts an
+//! order; Execute, Reduce, Delete and Replace take from it. An order with no displayed quantity is
+//! removed until it is added again.
 
 use crate::order::code;
 use crate::{OrderId, Price, Qty, Stamp, SymbolId};

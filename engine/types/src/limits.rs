@@ -21,11 +21,10 @@ pub const MD_PARTS_MAX: usize = (2 * MD_DEPTH_MAX).div_ceil(MD_LEVELS_PER_PART);
 /// refused.
 pub const GAP_MAX: u64 = 1 << 32;
 
-/// Places for sessions beyond `sessions_max`, which only those who may steer the venue are given.
+/// Session slots beyond `sessions_max`, reserved for operators.
 pub const OPERATORS_MAX: u32 = 8;
 
-/// Connections beyond `connections_max`, for those who may steer the venue: others are told that
-/// there is no room.
+/// Connections beyond `connections_max`, reserved for operators; other clients get NoRoom.
 pub const SPARE_CONNECTIONS: u32 = 64;
 
 /// Accounts that a kill switch may still name when as many have been named as may have limits.

@@ -73,8 +73,8 @@ number! {
     Term(u64)
 }
 number! {
-    /// A node of a cluster; the first is 1, 0 names none. An id is given once: what comes back
-    /// without its disk is somebody else (the configuration names disks too).
+    /// A node of a cluster, from 1; 0 means none. A node that returns without its disk is a
+    /// different member, because the configuration also names disks.
     NodeId(u8)
 }
 number! {
@@ -111,8 +111,8 @@ number! {
 pub struct SessionUuid(pub [u8; 16]);
 
 impl SessionUuid {
-    /// How the id of a session begins whose client steers the venue, where no keys tell who that
-    /// is. As a UUID: 6f706572-6174-8f72-...
+    /// Prefix of an operator's session id when no keys are configured. As a UUID:
+    /// 6f706572-6174-8f72-...
     pub const OPERATOR: [u8; 8] = *b"operat\x8fr";
 
     /// True if the client says that it steers the venue.

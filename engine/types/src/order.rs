@@ -186,7 +186,7 @@ code! {
 code! {
     /// Whom a kill switch is for.
     KillScope {
-        /// Everybody.
+        /// The whole venue.
         Venue = 0,
         /// One account.
         Account = 1,

@@ -102,7 +102,7 @@ impl RulesVersion {
     pub const FIRST: Self = Self(1);
     /// Idle sessions give way to new ones; a session that said good-bye is forgotten at once.
     pub const SESSIONS_GIVE_WAY: Self = Self(2);
-    /// Whoever may steer the venue finds a place when all others are taken.
+    /// Operators get a reserved session slot when all others are taken.
     pub const OPERATORS_FIND_ROOM: Self = Self(2);
     /// A kill switch finds room for an account when `accounts_max` have been named.
     pub const SWITCHES_FIND_ROOM: Self = Self(2);

@@ -68,9 +68,8 @@ code! {
 }
 
 code! {
-    /// What the holder of a key may do. Zero is the role of everybody where no keys are configured,
-    /// and what a log says that was written before there were any: whoever has it without a key
-    /// (key 0) may steer the venue as well, since there is nobody else who could.
+    /// The permissions of a key. Without configured keys, and in logs older than keys, every
+    /// session has role zero and key 0, and may also administer the venue.
     KeyRole {
         /// Everything that a trading session does.
         Trade = 0,
@@ -103,16 +102,15 @@ impl KeyRole {
 }
 
 impl Identity {
-    /// True if whoever opens this session may steer the venue: room is found for him when all
-    /// places are taken. Where no keys are configured everybody may, and the session's id says who
-    /// means to.
+    /// True if this session may use the slots reserved for operators. Without configured keys, the
+    /// session id's prefix decides.
     #[must_use]
     pub fn is_operator(&self, session: &SessionUuid) -> bool {
         self.role.may_steer() || self.key_id == 0 && session.says_operator()
     }
 }
 
-/// Who proved to be at the other end of a connection.
+/// A client's verified key and role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Identity {
     /// Names the key, not 0.

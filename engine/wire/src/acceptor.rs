@@ -15,10 +15,9 @@
 //! reports, keeps itself alive, and may say FinishedSending again if it missed the answer; an
 //! application message, or a number beyond its last one, ends the connection.
 //!
-//! A Negotiate of a session id that is known is refused as DuplicateId, whoever asks, also after a
-//! restart: FIXP negotiates an id once. A client that does not know whether its first Negotiate
-//! arrived takes DuplicateId for a yes and says Establish, and there its key is held against the
-//! one that negotiated.
+//! A Negotiate with a known session id is always refused as DuplicateId, also after a restart: FIXP
+//! negotiates an id once. A client unsure whether its first Negotiate arrived treats DuplicateId as
+//! success and sends Establish, where its key is compared with the negotiating key.
 //!
 //! A client that did not hear an answer in time may ask again on the same connection. What has been
 //! answered by then is refused as redundant (DuplicateId, AlreadyEstablished), whatever else the
@@ -80,7 +79,7 @@ pub struct Limits {
     pub needs_credentials: bool,
 }
 
-/// Who says to be at the other end, and what proves it.
+/// A client's claimed identity and its signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Claim {
     /// The session.
@@ -183,7 +182,7 @@ pub struct Acceptor {
     uuid: SessionUuid,
     /// Session that the log has bound, or is asked to bind, to this connection.
     bound: Option<SessionSlot>,
-    /// It is beyond the connections that everybody may have.
+    /// One of the spare connections reserved for operators.
     is_spare: bool,
     opened: Nanos,
     heard: Nanos,
@@ -221,8 +220,8 @@ impl Acceptor {
         }
     }
 
-    /// A connection beyond those that everybody may have: only whoever may steer the venue opens a
-    /// session on it. Others are told NoRoom, and so is who says nothing for [`SPARE_MS`].
+    /// A spare connection, on which only operators may open a session. Other clients get NoRoom, as
+    /// does one that is silent for [`SPARE_MS`].
     #[must_use]
     pub fn spare(conn: ConnId, limits: Limits, now: Nanos) -> Self {
         let establish_timeout_ms = limits.establish_timeout_ms.min(SPARE_MS);

@@ -5,8 +5,8 @@
 //! Invariants: bytes signed for one connection, session, moment or kind of message are those of no
 //! other, and of nothing that is not Gavel's.
 //! Limits: [`SIGNED_BYTES`].
-//! Not here: signing and verifying (clients and the rim do that), whose key it is, whether a nonce
-//! is good (it is, if nobody can guess or repeat it: see the authenticator in the pipeline).
+//! Not here: signing and verifying (clients, gavel-io), key lookup, making unpredictable and unique
+//! nonces (the pipeline's authenticator).
 //! Source: Ed25519 (RFC 8032).
 
 use crate::template::{self as wire, Template};
@@ -75,7 +75,7 @@ mod tests {
         }
     }
 
-    /// Written down from the schema's words, for those who sign elsewhere.
+    /// Built from the schema's description, as a third-party client would.
     #[test]
     fn the_layout_is_what_the_schema_says() {
         let mut expected = b"GAVEL-SESSION-01".to_vec();

@@ -1,8 +1,8 @@
 //! The numbers of codes on the wire, by version of the schema.
 //!
-//! From version 2 on a code is FIXP's or FIX's wherever one of them has it; what neither has is
-//! numbered from 100 on, which FIX leaves to those who agree on it. Versions 0 and 1 number some
-//! codes in another way, and clients that were generated from them go on reading those numbers.
+//! From version 2 on, a code is FIXP's or FIX's where either defines it. Other codes start at 100,
+//! the range that FIX reserves for bilateral use. Versions 0 and 1 number some codes differently,
+//! and their clients keep getting those numbers.
 //!
 //! Inputs -> outputs: a code of the vocabulary and [`Numbers`] in, a byte out; and back.
 //! Invariants: within one enumeration and version two codes never share a number. The vocabulary's

@@ -115,8 +115,7 @@ fn since(node: Node<'_, '_>) -> u16 {
     node.attribute("sinceVersion").map_or(0, |version| version.parse().unwrap())
 }
 
-/// Whoever generates from the schema learns from sinceVersion which blocks of older senders are
-/// shorter, and by what.
+/// Generated codecs rely on sinceVersion to decode the shorter blocks of older senders.
 #[test]
 fn messages_grow_at_their_end_and_say_when() {
     let doc = schema();

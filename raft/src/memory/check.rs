@@ -27,7 +27,7 @@ impl core::fmt::Display for Violation {
     }
 }
 
-/// A committed entry, and the lowest term in which somebody knew that it was.
+/// A committed entry, and the lowest term in which a node knew it to be committed.
 #[derive(Clone, Debug)]
 struct Committed {
     entry: Entry,
@@ -67,7 +67,7 @@ fn fail(rule: &'static str, what: String) -> Result<(), Violation> {
 }
 
 impl Checker {
-    /// The committed prefix, as far as anybody knows it.
+    /// The highest commit index of any node.
     #[must_use]
     pub fn committed(&self) -> Index {
         Index(self.committed.len() as u64)
@@ -117,7 +117,7 @@ impl Checker {
                 format!("node {node} reads at {index}, and {asked} was known before it asked"),
             ),
             Some(index) => {
-                // Whoever asks from now on must not see less.
+                // Later reads must see at least this index.
                 self.acknowledged = self.acknowledged.max(index);
                 Ok(())
             }

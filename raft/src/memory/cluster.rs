@@ -202,7 +202,7 @@ impl Cluster {
         Some(newest.raft.id())
     }
 
-    /// Who may speak at this instant of true time, by its own clocks.
+    /// The nodes that hold a lease at this instant, each by its own clocks.
     #[must_use]
     pub fn speakers(&self) -> NodeSet {
         let mut speakers = NodeSet::EMPTY;

@@ -64,11 +64,11 @@ impl Trace {
         NodeSet::from_word(self.draw.word() as u32)
     }
 
-    /// Elects a node by the votes of these, who hear nothing else; says whether it leads.
+    /// Holds an election among these voters only; true if the candidate wins.
     fn elect(&mut self, candidate: NodeId, voters: NodeSet) -> bool {
         let among = voters.or(NodeSet::one(candidate));
         for turn in 0..6 {
-            // Twice: who was away learns of the others' term first.
+            // Twice: a node that was away must learn the current term first.
             if turn % 3 == 0 && !self.leads(candidate) {
                 self.cluster.step(candidate, Input::Campaign);
             }
@@ -88,7 +88,7 @@ impl Trace {
         self.cluster.host(node).is_some_and(|host| host.raft.role() == Role::Leader)
     }
 
-    /// What a leader wants, and how far it gets with it: to one node, or nobody.
+    /// The leader makes a proposal that reaches at most one node.
     fn begin_something(&mut self, leader: NodeId) {
         for _ in 0..self.draw.below(3) {
             let value = self.draw.word();
@@ -117,7 +117,7 @@ impl Trace {
         }
     }
 
-    /// Everybody has waited long enough for the last leader; somebody leads, and is heard by few.
+    /// After the old lease has expired, a new leader is elected that few nodes hear.
     fn slow_reign(&mut self) {
         self.cluster.now.0 += PATIENCE_NS;
         let (candidate, voters) = (self.node(), self.some());
@@ -148,7 +148,7 @@ impl Trace {
         }
     }
 
-    /// The leader is cut off or dies, and somebody leads at once; some do not hear of it.
+    /// The leader is cut off or dies, and another is elected at once; some nodes do not hear of it.
     fn quick_reign(&mut self) {
         let old = self.cluster.leader();
         let candidate = self.node();
@@ -188,7 +188,7 @@ impl Trace {
         }
     }
 
-    /// The answers to a round of heartbeats are late: somebody else leads when they come.
+    /// The answers to a round of heartbeats arrive after another leader was elected.
     fn late_answers(&mut self) {
         let Some(old) = self.cluster.leader() else { return };
         self.cluster.wire.clear();
@@ -241,7 +241,7 @@ impl Trace {
         None
     }
 
-    /// Everybody but these, by chance in any order.
+    /// All other nodes, in random order.
     fn others(&mut self, without: NodeSet) -> Vec<NodeId> {
         let mut left: Vec<NodeId> = self.ids().into_iter().filter(|id| !without.has(*id)).collect();
         for place in (1..left.len()).rev() {
@@ -288,8 +288,7 @@ impl Trace {
         }
     }
 
-    /// One node dies; the next leads, and somebody hears nothing of it but knows that the first
-    /// died.
+    /// A leader dies, and one node knows that but never hears of the next leader.
     fn older_holder(&mut self) {
         let Some(first) = self.speaker() else { return };
         self.cluster.wire.clear();
@@ -412,8 +411,8 @@ impl Trace {
         });
     }
 
-    /// Raft 5.4.2, figure 8: a leader comes back and copies what it wrote in an older term to a
-    /// majority, and nothing of its own; then somebody with a newer entry leads.
+    /// Raft 5.4.2, figure 8: a leader returns and copies an entry of an older term to a majority,
+    /// but none of its own term; then a node with a newer entry leads.
     fn figure_eight(&mut self) {
         let Some(first) = self.speaker() else { return };
         let others = self.others(NodeSet::one(first));

@@ -305,7 +305,7 @@ impl Trace {
         }
     }
 
-    /// The leader is cut off or dies, the others notice at once, and somebody else leads.
+    /// The leader is cut off or dies; the others notice at once and elect another.
     fn coup(&mut self) {
         let Some(leader) = self.cluster.leader() else { return };
         if self.draw.one_in(2) {

@@ -22,7 +22,7 @@ const SELL: ClOrdId = ClOrdId(2);
 const QTY: Qty = Qty(10);
 /// 0.01, a price step that the instrument takes.
 const TICK: i64 = 10_000_000;
-/// 100.00, where nobody else has an order.
+/// 100.00, the price used if the book allows it.
 const USUAL: i64 = 100_000_000_000;
 const PATIENCE: Duration = Duration::from_secs(10);
 /// How long to look for a node (ms).
@@ -57,7 +57,7 @@ fn run(address: &str) -> Outcome<()> {
         Limit { cl_ord_id, symbol: SYMBOL, side, price, qty: QTY, time_in_force }.into()
     };
     println!("sending: buy {QTY} and sell {QTY} of instrument {SYMBOL}, both at {}", money(price));
-    // Both leave together, so that nobody else's order comes between them.
+    // Both are sent together, so that no other order comes between them.
     let both = [order(BUY, Side::Buy, TimeInForce::Day), order(SELL, Side::Sell, TimeInForce::Ioc)];
     send(&mut client, &mut seen, &both, address)?;
     if seen.filled[0] < QTY.0 && !seen.refused {
@@ -84,7 +84,7 @@ fn resolve(address: &str) -> Outcome<SocketAddr> {
 
 fn connect(addr: SocketAddr, address: &str) -> Outcome<Client> {
     let nanos = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_nanos());
-    // A session has a name that nobody used before: the time, and which process it is.
+    // A unique session id, from the time and the process id.
     let name = nanos << 32 | u128::from(std::process::id());
     let config = ClientConfig {
         give_up_after_ms: LOOK_FOR_MS,
@@ -162,7 +162,7 @@ fn best(book: &MarketDataSnapshot<'_>) -> (Option<Price>, Option<Price>) {
     (book.bids.iter().next().map(price), book.asks.iter().next().map(price))
 }
 
-/// A price at which the two orders meet each other and nobody else.
+/// A price inside the spread, so that the two orders trade only with each other.
 fn free_price(best: (Option<Price>, Option<Price>)) -> Outcome<Price> {
     let (above, below) = (best.0.map(|bid| bid.0 + TICK), best.1.map(|ask| ask.0 - TICK));
     let price = USUAL.max(above.unwrap_or(USUAL)).min(below.unwrap_or(i64::MAX));

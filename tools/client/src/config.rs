@@ -16,7 +16,8 @@ use std::net::SocketAddr;
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClientConfig {
-    /// Where the engine may be, all nodes of a cluster: tried in turn, unless one says who leads.
+    /// The engine's addresses, one for each node of a cluster. Tried in order unless a node
+    /// redirects.
     pub addrs: Vec<SocketAddr>,
     /// The session's name, of the client's own making and never used by another client.
     pub session: SessionUuid,
@@ -24,7 +25,7 @@ pub struct ClientConfig {
     pub keepalive_ms: u32,
     /// Where an earlier process of this client stopped; None for a client without memory.
     pub resume: Option<Checkpoint>,
-    /// Who the client is, where the engine asks for that.
+    /// The client's key, if the engine requires one.
     pub key: Option<Key>,
     /// When the engine cancels the session's live orders: 0 never, 1 when the connection is lost, 2
     /// when the client closes it, 3 either.

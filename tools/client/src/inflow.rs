@@ -119,17 +119,17 @@ impl Inflow {
         self.last = last;
     }
 
-    /// The newest term in which anybody led, as far as that was heard.
+    /// The newest term seen.
     pub(crate) fn term(&self) -> Term {
         self.term
     }
 
-    /// Somebody leads in this term: senders of older ones are deposed.
+    /// Records a leader's term; senders of older terms are deposed.
     pub(crate) fn hear_term(&mut self, term: Term) {
         self.term = self.term.max(term);
     }
 
-    /// Whoever leads now may be of an older term.
+    /// Forgets the term, so that a leader of an older one is accepted.
     pub(crate) fn forget_term(&mut self) {
         self.term = Term(0);
     }
@@ -229,7 +229,7 @@ impl Inflow {
         self.open.map(|open| open.since)
     }
 
-    /// Retransmission: what was asked for follows. False if nobody asked for that.
+    /// Handles a Retransmission message. False if it was not requested.
     #[must_use]
     pub(crate) fn on_granted(&mut self, now: Nanos, from: ReportNo, count: u64) -> bool {
         let Some(open) = &mut self.open else { return false };

@@ -1,4 +1,4 @@
-//! Who the client is: an Ed25519 key.
+//! The client's Ed25519 key.
 //!
 //! Inputs -> outputs: the text of a key file, as `gaveld --make-key` writes it -> signatures.
 //! Invariants: the secret is wiped from memory when the key goes, and never shown.

@@ -6,9 +6,9 @@
 //! ```
 //!
 //! Inputs -> outputs: how each connection ended in; an address and a pause out.
-//! Invariants: between two pauses no address is asked twice, whatever nodes say of each other; so
-//! neither a loop of Redirects nor a node that names a dead one keeps a client busy. Only who names
-//! itself, having just been elected, is asked once more.
+//! Invariants: between two pauses no address is tried twice, so neither a loop of Redirects nor a
+//! redirect to a dead node keeps a client busy. The exception is a newly elected node that names
+//! itself, which is tried once more.
 //! Limits: [`NODES_MAX`] addresses.
 //! Not here: sockets, clocks, sessions.
 
@@ -78,7 +78,7 @@ pub(crate) struct Route {
     beside: usize,
     /// Whom to ask instead.
     named: Option<usize>,
-    /// Who was asked last.
+    /// The address tried last.
     at: Option<usize>,
     backoff: Backoff,
 }
@@ -145,7 +145,7 @@ impl Route {
         self.at.map(|at| self.nodes[at].addr)
     }
 
-    /// How long the connection to it may take to be made: for ever, if there is nobody else.
+    /// The connect timeout; unlimited if there is no other address.
     pub(crate) fn patience(&self) -> Duration {
         match self.at {
             Some(at) if self.nodes.len() > 1 => self.nodes[at].patience,
@@ -177,7 +177,7 @@ impl Route {
             self.rest();
             self.backoff.next_ms = self.backoff.min_ms;
             self.nodes[at].patience = PATIENCE;
-            // Who was lost is asked last: the others may know more.
+            // Try the lost node last: the others may know the new leader.
             let says_who = matches!(reason, DisconnectReason::NewLeader(_));
             self.nodes[at].asked = u32::from(self.nodes.len() > 1 && !says_who);
         }

@@ -6,7 +6,7 @@
 //!
 //! Invariants: a pause is a part of the silence so far, so a long one costs few questions.
 //! Limits: [`PAUSE_MAX`] between two questions.
-//! Not here: who is asked (route.rs), and how (client/elsewhere.rs).
+//! Not here: choosing a node (route.rs), probing it (client/elsewhere.rs).
 
 use std::time::{Duration, Instant};
 

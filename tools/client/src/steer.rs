@@ -115,7 +115,7 @@ pub struct RiskLimits {
 /// Whom a kill switch is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KillParty {
-    /// Everybody.
+    /// The whole venue.
     Venue,
     /// One account, not 0.
     Account(Account),

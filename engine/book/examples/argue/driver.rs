@@ -1,5 +1,4 @@
-//! Both books under one flow: every report, every digest, what everybody is told, and the state
-//! that is saved must agree.
+//! Runs both books on one flow: reports, digests, market data events and saved state must agree.
 
 use super::dice::Dice;
 use super::flow::{Flow, plan};

@@ -1,4 +1,4 @@
-//! The displayed book as somebody outside has it, who sees nothing but events.
+//! The displayed book, rebuilt from market data events alone.
 
 use gavel_types::{
     Event, EventKind, OrdStatus, OrderRejectReason, Price, Qty, Report, ReportBody, Side, SymbolId,

@@ -1,4 +1,4 @@
-//! Commands that steer the venue, and those that take back what got in everybody's way.
+//! Administrative commands, including those that lift halts and limits again.
 
 use super::flow::{ACCOUNTS, Flow, SESSIONS};
 use gavel_types::{

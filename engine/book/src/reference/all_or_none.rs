@@ -16,7 +16,7 @@ struct Met {
     is_all_or_none: bool,
 }
 
-/// Who trades how much with the aggressor, in order.
+/// The aggressor's counterparties and quantities, in order.
 type Gifts = Vec<(OrderId, u64)>;
 
 /// "A row holds at most 256."

@@ -75,7 +75,7 @@ fn fuzz_books_agree() {
     let first = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
     let first = first.expect("it is later than 1970").as_nanos() as u64;
     for seed in first.. {
-        // The seed stands before what it leads to, for whoever reads a failure.
+        // Printed first, so that a failure shows its seed.
         println!("seed {seed}");
         driver::run(seed, 2_000, &mut met);
         if started.elapsed() >= time {

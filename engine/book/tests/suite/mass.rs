@@ -146,7 +146,7 @@ fn a_partly_filled_order_ends_with_what_has_filled<M: Subject>() {
     let order = canceled.order;
     assert_eq!((order.leaves_qty, order.cum_qty, order.qty), (Qty(0), Qty(4), Qty(10)));
     assert_eq!(order.ord_status, OrdStatus::Canceled);
-    // Nobody asked: the order's own name stands for the request's.
+    // Without a request, the report carries the order's own ClOrdID.
     assert_eq!(ended(&reports), [(0, 1, 1, CancelReason::CancelOnDisconnect)]);
     assert_eq!(venue.depth(1), (vec![], vec![]));
     assert_eq!(venue.end_session(0).len(), 0, "there is nothing left to say");

@@ -28,7 +28,7 @@ use gavel_types::*;
 const A: u32 = 0;
 const B: u32 = 1;
 const C: u32 = 2;
-/// Who steers.
+/// The administrator's session.
 const S: u32 = 9;
 
 const MS: u64 = 1_000_000;
@@ -164,7 +164,7 @@ impl<M: Subject> Desk<M> {
         self.run(Command::new_order(SessionSlot(session), SeqNo(1), &order))
     }
 
-    /// Enters orders that meet nobody.
+    /// Enters orders that do not cross.
     fn rest(&mut self, orders: &[(u32, NewOrder)]) {
         for (session, order) in orders {
             let lines = self.enter(*session, *order);

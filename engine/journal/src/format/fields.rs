@@ -110,8 +110,8 @@ impl BlockFields {
 }
 
 impl BlockHeader {
-    /// The values, if they hold together. (The CRC is good: if they do not, whoever wrote them was
-    /// wrong.)
+    /// The fields, if they are consistent. The CRC is already checked, so None means a faulty
+    /// writer.
     pub(crate) fn fields(&self) -> Option<BlockFields> {
         let kinds = [BlockKind::Data, BlockKind::Seal, BlockKind::Truncation];
         let kind = kinds.into_iter().find(|k| k.code() == self.kind)?;

@@ -20,8 +20,8 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 /// What a truncation says besides its header.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TruncationFields {
-    /// What the log held, as far as anybody may have been told, reached up to here at most; the
-    /// beginning if nothing of it was damaged. Until the log is as long again it is *unsure*.
+    /// Upper bound of the records that this node may have acknowledged before damage; the origin if
+    /// there was none. Until the log reaches it again, the log is *unsure*.
     pub floor: LogId,
     /// Records up to the one named are in a snapshot, and need not be in the log.
     pub behind_snapshot: bool,

@@ -6,7 +6,7 @@
 //! says nothing of what was cut off: from the truncation on it is of the new generation, and stays
 //! until the truncation itself is durable (SAFETY 1, 3).
 //! Limits: the ring's depth.
-//! Not here: who decides that a log is truncated.
+//! Not here: the decision to truncate (replication).
 
 use super::Journal;
 use crate::block::BlockFrame;

@@ -206,7 +206,7 @@ impl Disk {
         from.inspect(|from| self.forget_writes(*from));
     }
 
-    /// What a segment of that name was to hold is nobody's any more.
+    /// Discards the recorded writes to this segment.
     fn forget_writes(&mut self, segment: SegmentNo) {
         self.volatile.retain(|(write, _)| write.segment != segment);
     }

@@ -8,18 +8,17 @@
 //! | corrupt | the log ends before the block, and is *unsure* up to `floor` |
 //! | broken, refused | refused |
 //!
-//! An unsure node neither acknowledges what it does not have, nor votes for anybody whose log ends
-//! before `floor` (SAFETY 3): so a record that it helped to commit counts on as if it were there,
-//! until a leader has sent the log anew. The next block written is a truncation, in the place of
-//! the damaged one, and carries `floor`: so the next start is as unsure as this one. It has a
-//! higher incarnation, after which blocks left behind it prove nothing; if it is torn, they still
-//! do.
+//! An unsure node does not acknowledge records that it lacks, and does not vote for a log that ends
+//! before `floor` (SAFETY 3). A record that it helped to commit thus stays protected until a leader
+//! has resent it. The next block is a truncation that replaces the damaged block and carries
+//! `floor`, so the state survives a restart. Its higher incarnation voids the old blocks after it
+//! as evidence; if it is torn, they still count.
 //!
 //! Inputs -> outputs: a [`LogReader`], a point, the durable mark of the vote -> records and
 //! truncations, in order, and [`Recovered`], or [`Refusal`].
 //! Invariants: what was durable is handed out, or the log is unsure and `floor` is not before it.
 //! Limits: whole blocks behind the damaged one are not used: the leader sends them anew.
-//! Not here: who has a copy, and asking for it.
+//! Not here: fetching the lost records from another member.
 
 use super::{Corruption, LogPoint, Place, Recovered, Refusal, Scan, Step};
 use crate::format::{BlockName, DurableMark, LogId, Probe, UNIT_BYTES};

@@ -156,7 +156,7 @@ impl LogPoint {
         };
     }
 
-    /// True if the log held more than it has, as far as anybody may have been told.
+    /// True if the log lacks records that this node may have acknowledged.
     #[must_use]
     pub fn is_unsure(&self) -> bool {
         self.floor > LogId::from(self.last)
@@ -180,7 +180,7 @@ impl LogPoint {
     }
 }
 
-/// A [`LogPoint`] in a file. Whoever keeps it has a checksum over it.
+/// A [`LogPoint`] as stored in a file, which must checksum it.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned,
 )]

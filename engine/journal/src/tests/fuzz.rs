@@ -1,4 +1,4 @@
-//! Bytes that nobody wrote: decoders neither panic nor hand out an altered record.
+//! Random and corrupted bytes: decoders neither panic nor return an altered record.
 
 use super::{Image, plan, records_of, scan_all};
 use crate::block::{records, strip};

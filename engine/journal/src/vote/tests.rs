@@ -119,7 +119,7 @@ fn a_newest_vote_that_rotted_does_not_give_way_to_the_one_before() {
     }
 }
 
-// The other slot's second copy never came: nobody was told of what is there.
+// The other slot's second copy was never written, so its record was never acted on.
 #[test]
 fn a_torn_write_whose_one_copy_rotted_leaves_the_vote_before_it() {
     let mut file = written(1);

@@ -1,4 +1,4 @@
-//! The words with which order messages begin, for whoever looks at many of them in haste.
+//! The leading fields that order commands share, readable without branching on the kind.
 //!
 //! Inputs -> outputs: a command -> its kind's rough class and three words of its body, unchecked.
 //! Not here: what a message says (`Command::parse`).

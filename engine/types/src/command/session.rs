@@ -1,4 +1,4 @@
-//! What the session layer handles: connections, numbers, and who is there.
+//! Commands of the session layer: connections, sequence numbers and identity.
 
 use crate::limits::COMMAND_BODY_BYTES;
 use crate::{
@@ -43,7 +43,7 @@ body! {
         conn: ConnId,
         /// The client's timestamp (UTC), echoed.
         timestamp: Nanos,
-        /// Key that proved who asks, 0 if none was asked for.
+        /// Id of the client's verified key; 0 if authentication is off.
         key_id: u64,
         /// What that key may do.
         role: KeyRole,
@@ -78,7 +78,7 @@ body! {
         reserved: [u8; 2],
         /// Cancel-on-disconnect window (ms).
         cod_window_ms: u64,
-        /// Key that proved who asks, 0 if none was asked for.
+        /// Id of the client's verified key; 0 if authentication is off.
         key_id: u64,
     }
 }

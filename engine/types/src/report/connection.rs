@@ -16,7 +16,7 @@ body! {
         conn: ConnId,
         /// The client's timestamp, echoed.
         timestamp: Nanos,
-        /// The session's place: what an earlier session of that slot was sent is nobody's now.
+        /// The session's slot. Reports of an earlier session in that slot are discarded.
         slot: SessionSlot,
         /// Zero.
         reserved: [u8; 4],

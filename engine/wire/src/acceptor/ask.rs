@@ -12,10 +12,10 @@ use gavel_types::{
     NegotiateSession, NegotiationRejectCode, SeqNo, SessionSlot, SessionUuid,
 };
 
-/// Who asks where no keys are configured.
+/// The identity of every client when no keys are configured.
 const NOBODY: Identity = Identity { key_id: 0, role: KeyRole::Trade };
 
-/// What is asked of the log once it is known who asks.
+/// The command to log once the client is authenticated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Ask {
     Negotiate(NegotiateSession),
@@ -23,8 +23,8 @@ pub(super) enum Ask {
 }
 
 impl Acceptor {
-    /// The authenticator knows who asks, or that nobody whom it knows does. Nothing if the
-    /// connection is closing.
+    /// Takes the authenticator's result: an identity, or None if refused. Ignored if the connection
+    /// is closing.
     ///
     /// # Panics
     /// If no answer of it is awaited.

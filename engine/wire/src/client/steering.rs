@@ -1,5 +1,5 @@
-//! Requests that steer the venue, both ways: symbols, phases, bands, limits of risk, kill switches.
-//! Which values go together, and who may ask, the machine decides.
+//! Encodes and decodes administrative requests: symbols, phases, bands, risk limits, kill switches.
+//! The machine checks values and permissions.
 
 use super::Application;
 use super::decode::{Refusal, application_block, incorrect, name, price, quantity, stp, symbol};

@@ -345,7 +345,7 @@ fn put_with_runs<T: Template>(block: &T, runs: &[TermRun], out: &mut [u8]) -> us
     whole_bytes
 }
 
-/// Challenge: what whoever has a key signs on this connection.
+/// Challenge: the nonce that the client signs on this connection.
 pub fn challenge(nonce: &[u8; 32], out: &mut [u8]) -> usize {
     put(&wire::Challenge { nonce: *nonce }, out)
 }

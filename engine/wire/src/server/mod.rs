@@ -81,8 +81,7 @@ pub struct Stamps {
     pub sender_term: Term,
     /// Up to here its log is committed.
     pub commit: Index,
-    /// Up to here a majority has received it, and one node has it on its disk. None if the sender
-    /// is alone: then nobody else has anything.
+    /// The last index received by a majority and durable on one node. None on a single node.
     pub held: Option<Index>,
 }
 
@@ -101,7 +100,7 @@ impl Stamps {
     }
 }
 
-/// Who leads a cluster, as the sender knows it.
+/// The cluster's leader, as known to the sender.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Primary {
     /// Where clients reach it.

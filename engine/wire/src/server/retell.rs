@@ -1,7 +1,7 @@
 //! A frame of a server in the numbers of another version.
 //!
-//! What is kept for retransmission, in memory and on the disk, is kept as it was encoded; whoever
-//! reads it says in which numbers, and that may change from one connection to the next.
+//! Reports are stored for retransmission as they were encoded. They are converted when sent,
+//! because a session's schema version can change between connections.
 //!
 //! Inputs -> outputs: a whole frame of any version in, the same message in the numbers wanted out,
 //! in place.

@@ -199,7 +199,7 @@ impl Client {
         self.elsewhere.probes.asked += 1;
         self.elsewhere.input_used = 0;
         let mut stream = TcpStream::connect(addr).ok()?;
-        // Nobody reads tokens: whatever is ready is a reason to poll.
+        // Tokens are unused: any readiness triggers a poll.
         let interest = Interest::READABLE | Interest::WRITABLE;
         self.poll.registry().register(&mut stream, Token(1), interest).ok()?;
         Some(Visit { stream, addr, since: now, is_connected: false, inquiry: None })
@@ -215,7 +215,7 @@ impl Client {
                 _ => return Step::Over,
             }
             (visit.is_connected, visit.since) = (true, now);
-            // Who has a key is told first what to sign.
+            // A client with a key waits for the challenge first.
             if self.config.key.is_none() && !self.inquire(&[0; 32]) {
                 return Step::Over;
             }

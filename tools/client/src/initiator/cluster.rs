@@ -1,4 +1,4 @@
-//! Who leads, as a cluster's nodes say it: the word of those that were replaced counts for nothing.
+//! Tracks the cluster's leader, and ignores deposed ones.
 //!
 //! Inputs -> outputs: terms and generations as they are heard -> whom to believe.
 //! Invariants: the generation only rises (SAFETY 16); the term does, but for a rollback that the
@@ -16,11 +16,11 @@ use std::net::SocketAddr;
 pub struct Cluster {
     /// Which cluster under its name: a higher one has taken the place of all lower ones.
     pub generation: u32,
-    /// The newest term in which anybody led.
+    /// The newest term seen.
     pub term: Term,
     /// Nodes that sent the client to the one that leads.
     pub redirects: u64,
-    /// Nodes that ceased to lead, and said who does.
+    /// Times that a deposed node named its successor.
     pub new_leaders: u64,
     /// Nodes that spoke for a leader that was replaced, and were not believed.
     pub deposed: u64,
@@ -30,9 +30,9 @@ pub struct Cluster {
 #[derive(Debug, Default)]
 pub(super) struct Hearsay {
     heard: Cluster,
-    /// The newest term in the log of whoever answered an Establish last.
+    /// The newest term in the log of the node that last answered an Establish.
     pub(super) serves: Term,
-    /// Since when nobody but a deposed leader answers (monotone).
+    /// Since when only a deposed leader has answered (monotonic time).
     doubts_since: Option<Nanos>,
 }
 
@@ -80,9 +80,9 @@ impl Initiator {
         close(primary.address)
     }
 
-    /// Whether an answer to Establish is to be believed: it comes from a node whose log has its own
-    /// term. One that was deposed falls silent when its lease is over. Who is still there, and
-    /// alone, after a request's time leads a log of which an older copy was put back.
+    /// Checks that an answer to Establish comes from a current leader. A deposed leader falls
+    /// silent when its lease ends. If a node with an older term is still the only one answering
+    /// after a request timeout, its log was restored from an older copy.
     pub(super) fn check_leader(&mut self, now: Now, runs: TermRuns<'_>) -> Result<(), Close> {
         let Some(newest) = runs.iter().last() else { return Ok(()) };
         let known = self.cluster();

@@ -55,7 +55,7 @@ fn a_node_that_names_an_older_leader_is_not_followed() {
 #[test]
 fn a_leader_that_is_dead_is_named_in_vain() {
     let mut venue = Venue::new(3);
-    // The port of a connection of ours: nobody listens there.
+    // The local port of an open connection, which has no listener.
     let held = TcpStream::connect(venue.at(2)).unwrap();
     let dead = held.local_addr().unwrap();
     venue.nodes[0].role = Role::Sends { to: dead, term: 4 };
@@ -80,7 +80,7 @@ fn strangers_are_followed_only_if_that_is_wanted() {
     }
 }
 
-/// Every order is applied once, and every report delivered once, whoever leads.
+/// Every order is applied once, and every report delivered once, across leader changes.
 #[test]
 fn a_session_goes_on_at_the_next_leader() {
     let mut venue = Venue::new(3);

@@ -13,7 +13,7 @@ pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
 pub(crate) const UUID: SessionUuid = SessionUuid([6; 16]);
 const SLOT: SessionSlot = SessionSlot(0);
 
-/// What a node does with whoever connects.
+/// How a test node treats a new connection.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Role {
     /// Leads in this term, and answers no order beyond so many.
@@ -40,7 +40,7 @@ pub(crate) struct Node {
 
 /// Nodes with one log: the orders in it, each with its name and term.
 pub(crate) struct Venue {
-    /// Said to whoever connects, for credentials to sign.
+    /// The challenge sent to each new connection.
     pub(crate) nonce: Option<[u8; 32]>,
     pub(crate) nodes: Vec<Node>,
     pub(crate) orders: Vec<(ClOrdId, u64)>,

@@ -1,4 +1,4 @@
-//! Scripts of a cluster: who is believed when several nodes say who leads.
+//! Cluster scripts: nodes disagree about the leader.
 
 use crate::client_side::{ClientSide, SeenEvent, UUID, config, last, numbers, order};
 use crate::scripted::{ack_of, bytes, established, new, new_from, reestablish, refused_at};

@@ -33,7 +33,7 @@ pub(super) fn take(
         for row in rows {
             let order = order_of(book, row).map_err(|bad| bad.of(SLOT, row.slot.into()))?;
             *book.orders.order_mut(Slot(row.slot)) = order;
-            // No later than the state is, and of older states nobody knows more.
+            // Older formats have no entry time; the state's own time is an upper bound.
             let now = about(Nanos(head2.now));
             let is_said = head.version == super::VERSION;
             check(

@@ -100,7 +100,7 @@ fn the_surplus_may_decide_before_the_reference<M: Subject>() {
     let both = [buy(0, 10, 104), buy(0, 5, 101), sell(0, 10, 100), sell(0, 5, 103)];
     assert_eq!(price(&both, Some(100), 101), 100);
     assert_eq!(price(&both, Some(999), 103), 104);
-    // Nobody is left over: the reference alone.
+    // Without a surplus, the reference price decides.
     let none = [buy(0, 10, 104), sell(0, 10, 100)];
     assert_eq!(price(&none, Some(103), 103), 103);
     assert_eq!(price(&none, None, 100), 100);

@@ -145,7 +145,7 @@ fn a_position_counts_what_is_open_as_well<M: Subject>() {
 fn positions_are_counted_as_long_as_there_is_room<M: Subject>() {
     let mut desk = Desk::<M>::of(BookPlan { positions_max: 1, ..plan() });
     let own = |order, account| of_account(order, account);
-    // Nobody named account 7 yet: its trade is not counted.
+    // Account 7 has no limits yet, so its trade is not counted.
     desk.rest(&[(A, own(buy(1, 5, 100), 7)), (A, own(buy(2, 9, 90), 7))]);
     desk.enter(C, ioc(sell(1, 2, 100)));
     desk.kill(KillScope::Account, 7, KillAction::Reinstate);
@@ -154,7 +154,7 @@ fn positions_are_counted_as_long_as_there_is_room<M: Subject>() {
     desk.risk(SetRisk { position_max: Qty(15), ..account(7) });
     assert_eq!(desk.enter(A, own(buy(3, 4, 90), 7)), ["A rejected 3 RiskPosition"]);
     desk.rest(&[(A, own(buy(3, 3, 90), 7))]);
-    // There is no room for another: who has a limit there is refused.
+    // The position table is full: an account with a position limit is refused in a new symbol.
     let other = NewOrder { symbol: SymbolId(2), ..own(buy(4, 10, 100), 7) };
     assert_eq!(desk.enter(A, other), ["A rejected 4 RiskPosition"]);
     desk.risk(SetRisk { qty_max: Qty(15), ..account(8) });
@@ -259,7 +259,7 @@ fn a_position_is_counted_from_the_first_order_that_is_checked<M: Subject>() {
         desk.risk(refusal);
         desk.risk(SetRisk { position_max: Qty(500), ..account(8) });
         let order = |name, qty| of_account(buy(name, qty, 100), 7);
-        // An order of nobody's account, and one that is refused before the check of risk.
+        // An order without an account, and one that is refused before the risk check.
         desk.rest(&[(A, buy(1, 1, 100))]);
         assert_eq!(desk.enter(A, order(1, 20)), ["A rejected 1 DuplicateOrder"]);
         let lines = desk.enter(A, order(2, 20));
