@@ -2,8 +2,8 @@
 //! executor makes, and nothing else.
 //!
 //! Inputs -> outputs: a prepared workload -> thread-CPU time, and what came out of it.
-//! Invariants: operations are records before the clock starts; whatever reads what the machine
-//! wrote does so while the clock stands. What came out of each run is compared by whoever asked.
+//! Invariants: operations are converted to records before timing starts, and output is read outside
+//! the timed part. The caller compares the results of the runs.
 //! Limits: one symbol, one session.
 //! Not here: sessions, numbering of reports, wire, journal; gates.
 
@@ -54,7 +54,7 @@ pub struct How {
     pub checks: bool,
 }
 
-/// What came out of a workload: the same, whoever did the matching.
+/// The result of a workload, which must be equal for every implementation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ending {
     /// The trades.

@@ -37,9 +37,9 @@ impl OpenLoop {
         Self { flow, interval, waiting, due: Instant::now() }
     }
 
-    /// Sends on schedule while `go_on` says so, then waits for what is owed. `record` gets the
-    /// latency of each message (ns). The schedule begins anew with every call, so that a pause
-    /// between two calls counts for nobody.
+    /// Sends on schedule while `go_on` is true, then waits for the outstanding answers. `record`
+    /// gets each message's latency (ns). Every call restarts the schedule, so pauses between calls
+    /// are not measured.
     ///
     /// # Errors
     /// If the connection breaks or an answer does not come.

@@ -33,7 +33,7 @@ pub struct Bare {
 fn hear(stream: &mut TcpStream, message: &mut [u8; MESSAGE_BYTES]) -> Result<bool> {
     match stream.read_exact(message) {
         Ok(()) => Ok(true),
-        // Whoever left may not have read all.
+        // The peer may close with input unread.
         Err(error)
             if matches!(error.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset) =>
         {

@@ -1,4 +1,4 @@
-//! Time as the core is told it, and what lasts how long.
+//! The core's two clocks and its timing settings.
 //!
 //! Inputs -> outputs: readings of two clocks -> elapsed time, from either side of a lease.
 //! Invariants: a lease holder counts the greater of two elapsed times, a waiter the lesser

@@ -1,4 +1,4 @@
-//! Following: what a node takes from its leader.
+//! The follower: handles the leader's messages.
 //!
 //! Invariants: what is committed is never truncated; nothing is committed here that was not
 //! verified to be the leader's; an old message changes nothing.

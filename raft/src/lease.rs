@@ -1,4 +1,4 @@
-//! The lease: until when a leader may speak, and when a new one may begin to.
+//! The leader's lease, and a new leader's hold-back.
 //!
 //! Inputs -> outputs: rounds of heartbeats and their answers, evidence of death -> a deadline.
 //! Invariants: a lease counts from when a round was *sent*; a new leader waits a whole lease after

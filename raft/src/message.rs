@@ -1,4 +1,4 @@
-//! What nodes say to each other.
+//! The protocol's messages.
 //!
 //! Invariants: an acknowledgement names (term, index, incarnation), never a bare index (SAFETY 1):
 //! term and incarnation are every message's. No message holds memory of its own.

@@ -1,4 +1,4 @@
-//! Bugs that are planted to see whether they are found: each is what a careless edit could leave.
+//! Planted bugs, which test that the checkers find plausible mistakes.
 //!
 //! Inputs -> outputs: none; [`crate::Raft::plant`] plants one.
 //! Not here: the checkers.

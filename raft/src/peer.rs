@@ -1,8 +1,8 @@
-//! What a leader knows of one other member, and what it may send to it next.
+//! The leader's progress tracking and flow control for one peer.
 //!
 //! Inputs -> outputs: answers -> how far the member is, whether there is room in its window.
-//! Invariants: `durable` <= `received` < `next`; what was received dies with the member's life,
-//! what is durable does not (SAFETY 6).
+//! Invariants: `durable` <= `received` < `next`; a peer's restart loses `received`, but not
+//! `durable` (SAFETY 6).
 //! Limits: [`WINDOW_MAX`] appends in flight; fewer, and fewer bytes, by the host's choice.
 //! Not here: what is sent (lead.rs).
 //! Source: Raft 5.3; thesis 10.2.1 (pipelining).

@@ -1,4 +1,4 @@
-//! What goes into the core and what comes out of it.
+//! The core's inputs and outputs.
 //!
 //! Inputs -> outputs: an [`Input`] -> changes of an [`Output`], which the host acts on.
 //! Invariants: a message leaves only when what it names is durable: that is data here, not the

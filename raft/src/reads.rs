@@ -1,4 +1,4 @@
-//! Reads that see all that was acknowledged before they were asked for.
+//! Linearizable reads (ReadIndex).
 //!
 //! Invariants: a read index is confirmed by a round of heartbeats that began after the question;
 //! every question has a name of its own, never used again; nothing is answered before an entry of

@@ -1,4 +1,4 @@
-//! How far what a leader's log led to may be told, by rule.
+//! The last index whose reports may be sent, for each acknowledgement rule.
 //!
 //! Inputs -> outputs: own disk, `held`, `commit` -> [`Released`].
 //! Invariants: under every rule, only a leader releases, and only after an entry of its own term is
@@ -7,10 +7,10 @@
 //! keeps; the lease, without which nothing leaves either (lease.rs).
 //! Source: SAFETY 6; Raft 5.4.2, 8.
 //!
-//! Why a leader's own term: under [`Released::local`] one disk would do. Such a leader could answer
-//! and go, and another be elected whose log has what this one's lacked, so that a record that was
-//! missing when clients were told comes back between those that they were told of. Once an entry of
-//! its own term is committed, every later leader has this one's log up to there (Raft 5.4).
+//! Why an entry of the leader's own term must commit first: under [`Released::local`] a leader
+//! could otherwise answer from one disk and fail, and its successor could bring back older records
+//! that clients had seen missing. After that commit, every later leader has this log up to there
+//! (Raft 5.4).
 
 use crate::port::Role;
 use crate::raft::{Raft, planted};

@@ -55,7 +55,7 @@ pub enum Standing {
     Rebooted,
     /// The file is gone, and its setting with it.
     Gone,
-    /// Somebody else has put this there.
+    /// Another program has set this value.
     Foreign(String),
 }
 

@@ -1,7 +1,7 @@
 //! Everything back to what stood there before.
 //!
-//! Invariants: what somebody else has changed since is not written over, and nothing at all is
-//! written while there is such a value, unless it is to be left.
+//! Invariants: a value that another program has changed is never overwritten. If there is one,
+//! nothing is reverted, unless `leave_changed` is set.
 
 use crate::boot_line::DROP_IN;
 use crate::files::Files;
@@ -25,8 +25,8 @@ impl Reverted {
     }
 }
 
-/// Takes back what the record holds. With `leave_changed`, values that somebody else has set since
-/// are left, and forgotten.
+/// Restores the recorded values. With `leave_changed`, values changed since by another program are
+/// kept and dropped from the record.
 ///
 /// # Errors
 /// If there are such values otherwise; if a file does not take its old value. The record keeps what

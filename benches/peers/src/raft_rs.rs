@@ -45,7 +45,7 @@ impl Cluster {
         cluster
     }
 
-    /// Until nobody has anything to do.
+    /// Runs all nodes until they are idle.
     fn turn(&mut self) {
         loop {
             let mut is_quiet = true;

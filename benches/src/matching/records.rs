@@ -15,8 +15,8 @@ pub(super) struct Maker {
     /// The last record's.
     index: u64,
     by_handle: bool,
-    /// Each order has an account, that of one who only buys or only sells, and records are far
-    /// enough apart in time that nothing is a repetition.
+    /// Each order has an account that only buys or only sells, and records are far enough apart to
+    /// pass the duplicate check.
     checks: bool,
 }
 
@@ -179,8 +179,8 @@ pub(super) fn accounts(uid_max: u16) -> u32 {
     account(uid_max, Side::Sell).0
 }
 
-/// The account of one who only buys, or only sells: who owns two orders is asked at each match,
-/// and it is never one.
+/// An account that only buys or only sells, so the self-trade check runs at each match and never
+/// fires.
 fn account(uid: u16, side: Side) -> Account {
     Account(u32::from(uid) * 2 + 1 + u32::from(side == Side::Sell))
 }

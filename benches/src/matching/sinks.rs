@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 /// An outbox that can say what was traded.
 pub trait Sink: Outbox {
-    /// Shows what was written to whoever reads it. Timed, once a block.
+    /// Publishes the written reports to the reader. Timed, once a block.
     fn publish(&mut self) {}
 
     /// Makes room. Not timed.

@@ -35,7 +35,7 @@ impl Shape {
     /// Its name on the command line.
     pub const NAMES: &[&str] = &["w1", "sparse", "w2", "w3"];
 
-    /// Operations that it is made of if nobody says otherwise.
+    /// The default number of operations.
     #[must_use]
     pub const fn operations(self) -> usize {
         match self {

@@ -1,7 +1,7 @@
 //! All-or-none aggressors: find partners for the whole quantity first, then trade with all of them.
 //!
 //! Inputs -> outputs: an order that trades whole or not at all -> trades, or it comes to rest.
-//! Invariants: what begins to trade trades whole.
+//! Invariants: an order that starts to trade fills completely.
 //! Limits: [`ROW_MAX`] orders give before the one that closes the walk: trying whether they can is
 //! quadratic in it.
 //! Not here: all-or-none orders that rest and are met (matching.rs), second chances (aon_retry.rs).

@@ -1,8 +1,8 @@
-//! Second chances: what all-or-none orders wait for may be there now, and they try again.
+//! Retries resting all-or-none orders when new liquidity may fill them.
 //!
 //! Inputs -> outputs: an order that came to rest, one that wants less, or trading that begins ->
 //! trades of all-or-none orders for which there is enough now.
-//! Invariants: each is tried once, in the order that they had.
+//! Invariants: each is tried once, in priority order.
 //! Limits: [`RETRIES_MAX`] of them; orders on the way that are not all-or-none are walked past.
 //! Not here: how partners are found (aon_match.rs).
 

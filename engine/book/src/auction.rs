@@ -1,4 +1,4 @@
-//! Call auctions: the price at which most trades, and the trades at it.
+//! Call auctions: finds the price with the highest volume, and uncrosses at it.
 //!
 //! Inputs -> outputs: a symbol's book as it was collected -> the price, how much would trade and
 //! what would be left over; then trades, one by one.

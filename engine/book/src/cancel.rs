@@ -1,10 +1,9 @@
-//! OrderCancelRequest and OrderReduceRequest: which order is meant, and away with it, or with a
-//! part.
+//! OrderCancelRequest and OrderReduceRequest.
 //!
 //! Inputs -> outputs: [`CancelOrder`] -> Canceled or CancelReject; [`ReduceOrder`] -> Replaced,
 //! Canceled or CancelReject.
-//! Invariants: a refused request changes nothing; an order of another session looks like none; what
-//! is reduced keeps its place.
+//! Invariants: a refused request changes nothing; another session's order is reported as unknown; a
+//! reduced order keeps its priority.
 //! Not here: replaces (replace.rs), which name their order by the same rule.
 
 use crate::book::{Book, Step};

@@ -1,4 +1,4 @@
-//! What new orders and replaces tell risk of themselves.
+//! Builds the risk check's input for new orders and replaces.
 //!
 //! Inputs -> outputs: an order as it would be -> nothing, or the reason against it.
 //! Not here: limits and switches (risk.rs).

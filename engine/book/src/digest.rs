@@ -1,5 +1,4 @@
-//! The book digest: one number for everything live, the same for equal books however they came to
-//! be.
+//! The book digest: a hash of all live orders, equal for equal books whatever their history.
 //!
 //! Inputs -> outputs: live orders in canonical order -> XXH3-64 over 48 bytes an order,
 //! and 16 more of one that hides or waits.

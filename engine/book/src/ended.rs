@@ -6,10 +6,9 @@
 //! Limits: memory for that many of every session, taken at construction.
 //! Not here: what is answered (status.rs, cancel.rs).
 //!
-//! An entry is a cache line, written behind the session's last; it is chained to the one before it
-//! in the same bucket, by name and by OrderID, so that nothing has to be taken out when an entry is
-//! overwritten: a chain ends where it leads to an entry that is too old. A hash map was not chosen,
-//! since each order that ends would take another out of it.
+//! Each session has a ring of entries, one cache line each. Entries are chained per bucket, by
+//! ClOrdID and by OrderID. A chain ends at an overwritten entry, so nothing is ever unlinked. Not
+//! chosen: a hash map, which would need a removal for every order that ends.
 
 use crate::reports::OrderView;
 use alloc::vec;

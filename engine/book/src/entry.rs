@@ -1,8 +1,8 @@
-//! NewOrderSingle: is it legal, is there room, and in it goes.
+//! NewOrderSingle: validation, capacity checks and entry.
 //!
 //! Inputs -> outputs: [`NewOrder`] -> Rejected, or New and what follows.
-//! Invariants: a rejected order changes nothing but the ExecID counter, tokens of risk that it
-//! took, and the phase if its price left a band that halts.
+//! Invariants: a rejected order changes only the ExecID counter, the rate tokens that it took, and
+//! the phase if its price breached a halting band.
 //! Not here: what an order may ask for (order_kinds.rs), what happens then (matching.rs).
 //! The order of the checks is that of RULES.md, *A new order*.
 

@@ -1,4 +1,4 @@
-//! What ends by itself: orders whose ExpireTime has come.
+//! Expires orders at their ExpireTime.
 //!
 //! Inputs -> outputs: the time of a record -> a Canceled (Expired) for each order that is due.
 //! Invariants: each record ends what is due before it does anything else.

@@ -1,7 +1,7 @@
-//! What an order could trade now, and what that would cost: asked before it is accepted.
+//! Computes an order's immediately fillable quantity and its cost, before it is accepted.
 //!
 //! Inputs -> outputs: terms and a quantity -> how much of it is there, and at what cost.
-//! Invariants: nothing changes; what is promised here the sweep keeps.
+//! Invariants: no state changes; the sweep fills what is computed here.
 //! Limits: bounded by the orders on the way.
 
 use crate::book::Book;

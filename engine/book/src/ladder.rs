@@ -1,4 +1,4 @@
-//! One row of price levels of one symbol: bids, asks, or stops that wait; the first one at hand.
+//! One symbol's sorted price levels for bids, asks or untriggered stops, with the best one cached.
 //!
 //! Inputs -> outputs: a price in ticks in, its level out; the level that is first, the one after
 //! another.

@@ -1,4 +1,4 @@
-//! Which fields of an order go together.
+//! The valid combinations of an order's fields.
 //!
 //! Inputs -> outputs: [`NewOrder`] -> whether there is such an order.
 //! Not here: what depends on a symbol or on other orders (entry.rs).

@@ -1,9 +1,9 @@
-//! SecurityStatusRequest: a symbol moves to another phase, and what that brings with it.
+//! SecurityStatusRequest: changes a symbol's trading phase.
 //!
 //! Inputs -> outputs: [`SetPhase`] -> trades of the uncross, day orders that expire, one
 //! SteeringReport.
-//! Invariants: whatever leaves a phase that collects uncrosses first, so that trading is never
-//! continuous in a crossed book.
+//! Invariants: the book is uncrossed when it leaves a call phase, so continuous trading never
+//! starts on a crossed book.
 //! Limits: pauses when the outbox has no room; [`LOOKED_AT_MAX`] orders a step.
 //! Not here: the auction's price (auction.rs).
 

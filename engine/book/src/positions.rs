@@ -1,4 +1,4 @@
-//! What accounts hold and could come to hold: net, and what their live orders would add.
+//! Positions of accounts: the net traded quantity, and the open quantity of their live orders.
 //!
 //! Inputs -> outputs: trades and changes of live orders in; whether another order fits, out.
 //! Invariants: a position that is counted knows the sum of its account's live orders in the symbol.

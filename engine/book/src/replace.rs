@@ -1,8 +1,8 @@
 //! OrderCancelReplaceRequest: the same order under new terms.
 //!
 //! Inputs -> outputs: [`ReplaceOrder`] -> CancelReject, Canceled, or Replaced and what follows.
-//! Invariants: a refused replace changes nothing but tokens of risk that it took, and the phase if
-//! its price left a band that halts; OrderID, cum_qty and the place in the order of entry stay.
+//! Invariants: a refused replace changes only the rate tokens that it took, and the phase if its
+//! price breached a halting band. A replace keeps OrderID, cum_qty and the session's entry order.
 //! Not here: which order is meant (cancel.rs), the sweep (matching.rs).
 //! Source: FIX's total OrderQty, which mitigates what is in flight; CME's rule of priority. The
 //! order of the checks is that of RULES.md, *Cancel, reduce, replace*.

@@ -1,4 +1,4 @@
-//! Ten short numbers of a cache line, compared with one at a time.
+//! Compares a bucket's ten 16-bit tags with one value, using SIMD.
 //!
 //! Inputs -> outputs: ten numbers and one more -> a bit for each that equals it.
 //! Invariants: the kernel and its scalar twin answer the same.

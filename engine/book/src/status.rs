@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: [`OrderStatusQuery`] -> one Status, or a BusinessReject if the session's
 //! memory does not reach so far back.
-//! Invariants: nothing changes, no counter either; an order of another session looks like none.
+//! Invariants: no state or counter changes; another session's order is reported as unknown.
 //! Limits: those of ended.rs.
 
 use crate::ORDER_STATUS_REQUEST_TEMPLATE;

@@ -1,7 +1,7 @@
-//! On what terms an order trades: how far its price reaches, and with whom it must not trade.
+//! An aggressor's matching terms: its price limits and its self-trade prevention.
 //!
 //! Inputs -> outputs: an order and its symbol as it is when it begins to trade -> [`Terms`].
-//! Invariants: terms stay as they were at the beginning, whatever happens while it trades.
+//! Invariants: the terms are fixed when the sweep begins.
 //! Not here: the trading itself (matching.rs, aon_match.rs).
 
 use crate::book::Book;

@@ -1,4 +1,4 @@
-//! Live orders that expire, the next one at hand.
+//! A heap of live orders by ExpireTime.
 //!
 //! Inputs -> outputs: slots with their times in; the one that is due first out.
 //! Invariants: orders with equal ExpireTime expire in entry order; each order stores its heap

@@ -32,8 +32,8 @@ pub(crate) fn check(raw: &[Hours], symbols: &[Symbol]) -> Result<Vec<TradingHour
         let refuse = |key, what, fix| BadHours { nth, key, what, fix };
         let of_all = parse(nth, one)?;
         if one.symbols.is_empty() && others.replace(of_all).is_some() {
-            let what = "names no symbol, as another does".into();
-            return Err(refuse("ends", what, "Name the symbols of all but one in symbols = [...]"));
+            let what = "names no symbol, and neither does another [[hours]] section".into();
+            return Err(refuse("ends", what, "Only one section may leave out symbols = [...]"));
         }
         for &id in &one.symbols {
             let symbol = SymbolId(id);
@@ -61,13 +61,13 @@ fn parse(nth: usize, raw: &Hours) -> Result<TradingHours, BadHours> {
     let ends_s = time("ends", &raw.ends)?;
     let begins_s = raw.begins.as_ref().map_or(Ok(ends_s), |text| time("begins", text))?;
     let utc_offset_s = offset(&raw.utc_offset).ok_or_else(|| {
-        let fix = "Write local time less UTC as +HH:MM or -HH:MM, up to 14:00";
+        let fix = "Write the offset from UTC as +HH:MM or -HH:MM, up to 14:00";
         bad("utc_offset", &raw.utc_offset, fix)
     })?;
     let mut weekdays = 0;
     for name in &raw.weekdays {
         let day = WEEKDAYS.iter().position(|known| known == name);
-        let fix = "Choose of mon, tue, wed, thu, fri, sat and sun";
+        let fix = "Choose from mon, tue, wed, thu, fri, sat and sun";
         weekdays |= 1 << day.ok_or_else(|| bad("weekdays", name, fix))?;
     }
     if weekdays == 0 {
@@ -140,9 +140,9 @@ mod tests {
             ("[[hours]]\nends = '09:00'\nbegins = '09:60'", 3, "HH:MM"),
             ("[[hours]]\nends = '09:00'\nutc_offset = '01:00'", 3, "+HH:MM"),
             ("[[hours]]\nends = '09:00'\nutc_offset = '-14:01'", 3, "up to 14:00"),
-            ("[[hours]]\nends = '09:00'\nweekdays = ['monday']", 3, "Choose of mon"),
+            ("[[hours]]\nends = '09:00'\nweekdays = ['monday']", 3, "Choose from mon"),
             ("[[hours]]\nends = '09:00'\nweekdays = []", 3, "leave the [[hours]] out"),
-            ("[[hours]]\nends = '09:00'\n[[hours]]\nends = '10:00'", 4, "all but one"),
+            ("[[hours]]\nends = '09:00'\n[[hours]]\nends = '10:00'", 4, "Only one section"),
             ("[[hours]]\nends = '09:00'\nsymbols = [1, 1]", 3, "Name every symbol once"),
         ] {
             let error = parse(text).expect_err(text);

@@ -70,8 +70,8 @@ pub fn parse_keys(
         return Err(ConfigError {
             file: file.into(),
             line: None,
-            what: "there is no key, so nobody could open a session".into(),
-            fix: "Add a [[key]], or leave sessions.keys empty to let anybody in".into(),
+            what: "there is no key, so no client could open a session".into(),
+            fix: "Add a [[key]], or leave sessions.keys empty to turn authentication off".into(),
         });
     }
     Ok(keys)
@@ -94,7 +94,7 @@ fn one(
     refuse: impl Fn(&str, String, &str) -> ConfigError,
 ) -> Result<SessionKey, ConfigError> {
     if entry.id == 0 {
-        return Err(refuse("id", "is 0".into(), "Ids begin at 1: 0 is whoever has no key"));
+        return Err(refuse("id", "is 0".into(), "Ids begin at 1: 0 is reserved for clients without a key"));
     }
     if entry.name.trim().is_empty() {
         return Err(refuse("name", "is empty".into(), "Name it after its client"));
@@ -109,14 +109,14 @@ fn one(
     };
     let public_key = hex::<32>(&entry.public_key).filter(is_key).ok_or_else(|| {
         let fix = "Write the 64 hex digits that gaveld --make-key showed";
-        refuse("public_key", "is no Ed25519 public key".into(), fix)
+        refuse("public_key", "is not an Ed25519 public key".into(), fix)
     })?;
     let mut sessions = Vec::with_capacity(entry.sessions.len());
     for name in &entry.sessions {
         let uuid = hex::<16>(&name.replace('-', "")).map(SessionUuid);
         let uuid = uuid.filter(|uuid| *uuid != SessionUuid::default()).ok_or_else(|| {
             let fix = "Write 32 hex digits, with or without dashes, not all of them 0";
-            refuse("sessions", format!("has {name:?}, which is no session id"), fix)
+            refuse("sessions", format!("has {name:?}, which is not a session id"), fix)
         })?;
         sessions.push(uuid);
     }
@@ -194,10 +194,10 @@ mod tests {
             (format!("{good}{}", entry(2, "b", 'a', "")), Some(9), "is \"a\"'s already"),
             (entry(0, "a", 'a', ""), Some(2), "begin at 1"),
             (entry(1, " ", 'a', ""), Some(3), "is empty"),
-            (entry(1, "a", '0', ""), Some(4), "no Ed25519 public key"),
-            (entry(1, "a", 'g', ""), Some(4), "no Ed25519 public key"),
+            (entry(1, "a", '0', ""), Some(4), "not an Ed25519 public key"),
+            (entry(1, "a", 'g', ""), Some(4), "not an Ed25519 public key"),
             (entry(1, "a", 'a', "role = 'root'"), Some(5), "trade, read or admin"),
-            (entry(1, "a", 'a', "sessions = ['xyz']"), Some(5), "no session id"),
+            (entry(1, "a", 'a', "sessions = ['xyz']"), Some(5), "not a session id"),
             (entry(1, "a", 'a', "secret = 'x'"), Some(5), "unknown field `secret`"),
         ];
         for (text, line, part) in cases {

@@ -22,7 +22,7 @@ pub fn expand(written: &str, variable: impl Fn(&str) -> Option<String>) -> Resul
     }
     if written.contains(char::is_control) {
         let fix = "In \"quotes\" a \\ begins an escape: write the path in 'quotes' like these";
-        return Err((format!("is {written:?}, which has a letter that cannot be printed"), fix));
+        return Err((format!("is {written:?}, which has an unprintable character"), fix));
     }
     let value = |name: &str| {
         let found = variable(name).filter(|value| !value.is_empty());
@@ -108,7 +108,7 @@ mod tests {
             ("$NOWHERE/log", "$NOWHERE is not set"),
             ("${EMPTY}/log", "$EMPTY is not set"),
             ("$(pwd)/log", "only a shell"),
-            ("C:\new", "cannot be printed"),
+            ("C:\new", "unprintable"),
         ] {
             let (what, fix) = expand(written, variable).unwrap_err();
             assert!(what.contains(part) && !fix.is_empty(), "{written}: {what}");

@@ -45,7 +45,7 @@ pub fn decode(file: &str, bytes: &[u8]) -> Result<String, ConfigError> {
         },
     };
     let text = text.map_err(|before| {
-        let what = "this is UTF-16 up to here, and no text from here on";
+        let what = "the file is UTF-16 up to here, and invalid from here on";
         refuse(line_of_byte(before.as_bytes()), what, SAVE_AS_UTF_8)
     })?;
     if let Some(at) = text.find('\0') {
@@ -85,12 +85,12 @@ const DRESSED: [(&[char], &str, &str); 5] = [
     (&['‘', '’', '‚', '‛', '′'], "a typographic quotation mark", "Type a plain '"),
     (
         &['\u{A0}', '\u{202F}', '\u{2007}', '\u{2009}', '\u{3000}'],
-        "a space that does not break",
+        "a non-breaking space",
         "Type a plain space",
     ),
     (
         &['\u{200B}', '\u{200C}', '\u{200D}', '\u{2060}', '\u{FEFF}', '\u{AD}', '\u{2028}'],
-        "a letter that is not seen",
+        "an invisible character",
         "Delete the line and type it again",
     ),
     (&['−', '–', '—', '‐', '‑'], "a typographic dash", "Type a plain -"),

@@ -157,7 +157,7 @@ impl Check<'_> {
         let mut agents = Vec::new();
         for asked in raw.agents.get_ref() {
             let Some(agent) = AGENTS.into_iter().find(|known| known == asked) else {
-                let what = format!("tile {name:?} names the agent {asked:?}, which is none");
+                let what = format!("tile {name:?} names the unknown agent {asked:?}");
                 return Err(self.refuse(at, what, format!("Agents are: {}", AGENTS.join(", "))));
             };
             let other = before.iter().find(|tile| tile.agents.contains(&agent));
@@ -215,7 +215,7 @@ impl Check<'_> {
         }
         if self.host.fifo && spinning >= cpus {
             let what = format!("{spinning} tiles spin under SCHED_FIFO on all {cpus} CPUs");
-            let fix = "Leave one CPU to the kernel's own workers, or the disk never answers".into();
+            let fix = "Leave one CPU to the kernel's own workers, or disk writes never complete".into();
             return Err(self.refuse(last, what, fix));
         }
         Ok(())

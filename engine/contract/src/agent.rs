@@ -1,4 +1,4 @@
-//! What a tile runs.
+//! The `Agent` trait: one single-threaded stage of the pipeline.
 
 use gavel_types::Nanos;
 

@@ -9,8 +9,7 @@
 //!
 //! Inputs -> outputs: a rule's text, or its record in the log <-> [`CopyRule`]; a rule, how many
 //! vote -> which of the three promises it keeps, or why it can never be met.
-//! Invariants: a rule keeps the promise of the strongest of the three that asks for no more than it
-//! does (SAFETY 6).
+//! Invariants: a rule has the guarantees of the strongest named rule that it implies (SAFETY 6).
 //! Not here: how far each member is, and what is released (gavel-replication).
 
 use core::fmt::{Display, Formatter};
@@ -214,8 +213,8 @@ impl Display for BadCopyRule {
             ),
             Self::FewerHeld { durable, held } => write!(
                 f,
-                "held={held} is less than durable={durable}, and who has an order on its disk \
-                 holds it: write held={durable} at least"
+                "held={held} is less than durable={durable}, but a durable copy also counts as \
+                 held: write held={durable} at least"
             ),
             Self::TooMany { asked, voters } => write!(
                 f,

@@ -1,4 +1,4 @@
-//! The port for files beside the log (snapshots, stored reports), and the one that packs bytes.
+//! The ports for files beside the log (snapshots, stored reports) and for compression.
 //!
 //! Only housekeeping agents use this port, so calls may block. Every call is one step that can fail
 //! or be the last before a crash.

@@ -1,9 +1,8 @@
-//! The traits through which rooms meet: agents, machines, and the ports at the rim; and the Plan,
-//! which holds every limit of a node.
+//! The traits between the engine's crates (agents, machines, I/O ports), and the Plan, which holds
+//! every limit of a node.
 //!
 //! Inputs -> outputs: none; this crate says what others do.
-//! Invariants: no call in a hot port blocks; whatever can fail for a reason of the world's says so
-//! in a value.
+//! Invariants: no call in a hot port blocks; I/O failures are returned as values.
 //! Limits: all in [`Plan`].
 //! Not here: any implementation.
 #![no_std]

@@ -1,4 +1,4 @@
-//! What every implementation of a port must do: one suite, for the real and the simulated.
+//! The conformance suite that both the real and the simulated ports must pass.
 //!
 //! Inputs -> outputs: a way to make an empty store -> a panic that names the rule that was broken.
 //! Not here: crashes and faults, which are different for each (a real disk cannot be told to fail,

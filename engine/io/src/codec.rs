@@ -58,8 +58,8 @@ impl Codec for Zstd {
         let unpacked = self.unpack.decompress_to_buffer(packed, into);
         match unpacked {
             Ok(bytes) if bytes == raw_bytes => Ok(()),
-            Ok(_) => Err(BadState::new("packed bytes that hold more or less than they should")),
-            Err(_) => Err(BadState::new("bytes that are not packed as they should be")),
+            Ok(_) => Err(BadState::new("compressed data has the wrong length when decompressed")),
+            Err(_) => Err(BadState::new("compressed data is corrupt")),
         }
     }
 }

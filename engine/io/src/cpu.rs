@@ -155,7 +155,7 @@ pub fn step_back() -> Result<(), CpuFault> {
         return Ok(());
     }
     let why = io::Error::last_os_error().to_string();
-    Err(CpuFault::System { doing: "giving a thread the least share of a CPU".to_owned(), why })
+    Err(CpuFault::System { doing: "lowering a thread's priority".to_owned(), why })
 }
 
 /// The calling thread's scheduling policy.

@@ -1,10 +1,9 @@
-//! Ed25519: who signed, and keys to sign with.
+//! Ed25519 keys, challenges and signature verification.
 //!
 //! Inputs -> outputs: the system's randomness -> challenges and keys; signatures -> yes or no.
-//! Invariants: a challenge is a keyed digest of its connection, under a secret that this process
-//! made and that no other has, so it is not guessed and does not come again; weak keys and
-//! signatures that two verifiers could judge differently are refused (RFC 8032 leaves some to
-//! taste); secrets are wiped when they go.
+//! Invariants: a challenge is a keyed digest of its connection under a per-process secret, so it is
+//! unpredictable and never repeats. Verification is strict: weak keys and signatures on which RFC
+//! 8032 lets verifiers disagree are refused. Secrets are wiped on drop.
 //! Limits: none.
 //! Not here: whose key it is, what was to be signed (pipeline, wire).
 
@@ -125,7 +124,7 @@ mod tests {
         }
     }
 
-    /// Under a key of small order a signature can be made for anything by anybody.
+    /// Any message can be signed for a key of small order without knowing a secret.
     #[test]
     fn weak_keys_are_no_keys() {
         let mut identity = [0; 32];

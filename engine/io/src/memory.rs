@@ -47,7 +47,7 @@ pub fn lock_no_more() -> Result<(), MemoryFault> {
         return Ok(());
     }
     Err(MemoryFault {
-        doing: "locking the process into memory, as far as it goes by now",
+        doing: "locking the process's current pages into memory",
         error: io::Error::last_os_error(),
         advice: "raise LimitMEMLOCK (ulimit -l) to infinity, or accept page faults under pressure",
     })

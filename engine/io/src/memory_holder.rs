@@ -67,7 +67,7 @@ impl MemoryHolder {
                 libc::waitpid(process, std::ptr::null_mut(), libc::__WALL | libc::WNOHANG)
             };
             if ended != 0 {
-                return Err(io::Error::other("it cannot let go of this one's files"));
+                return Err(io::Error::other("it cannot close the node's file descriptors"));
             }
             std::thread::yield_now();
         }

@@ -161,6 +161,6 @@ fn no_process_holds_memory_that_cannot_let_go_of_files() {
         refuse(libc::SYS_close_range, 0, libc::EPERM);
         MemoryHolder::start().unwrap_err().to_string()
     });
-    assert!(refused.join().unwrap().contains("let go of this one's files"));
+    assert!(refused.join().unwrap().contains("close the node's file descriptors"));
     assert!(MemoryHolder::start().is_ok(), "elsewhere it does");
 }

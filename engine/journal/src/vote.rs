@@ -1,4 +1,4 @@
-//! What a member of a cluster must not forget beside its log: its vote, its term, and their like.
+//! The vote file's format: a member's durable term, vote and related state.
 //!
 //! ```text
 //! file   +-----------+-----------+-----------+-----------+

@@ -1,10 +1,10 @@
-//! Whether a node fits where it is started: said before it takes anything.
+//! Checks a node's resource needs against the process's limits before it allocates anything.
 //!
-//! Inputs -> outputs: what a node will take, what confines the process -> a refusal, or warnings.
-//! Invariants: refused is only what cannot go well; what may, or goes slowly, is told.
-//! Limits: memory is foreseen to a few per cent. Open files are seen to where connections are made
-//! (gavel-io), locked memory where it is locked.
-//! Not here: reading what confines it (gavel-io).
+//! Inputs -> outputs: planned resources, rlimits and cgroup limits -> a refusal, or warnings.
+//! Invariants: a start is refused only if it is certain to fail; risks are warnings.
+//! Limits: the memory estimate is accurate to a few per cent. Open files and locked memory are
+//! checked where they are used (gavel-io).
+//! Not here: reading the limits (gavel-io).
 
 use crate::cli::Start;
 use gavel_book::Book;
@@ -105,9 +105,9 @@ fn judge(needs: Needs, confines: &Confines) -> Verdict {
     {
         let busy = needs.busy.max(1);
         verdict.warnings.push(format!(
-            "{whose} gives this process {}.{:02} CPUs, and {busy} of its threads can be busy all the \
-             time: it is halted for a part of every period, and orders wait. Give the container at \
-             least {busy} CPUs, or no quota; the topology \"shared\" needs the least",
+            "{whose} gives this process {}.{:02} CPUs, and {busy} of its threads can be busy all \
+             the time: the kernel will throttle it, which delays orders. Give the container at \
+             least {busy} CPUs, or no quota; the topology \"shared\" needs the fewest",
             left / 1_000,
             left % 1_000 / 10
         ));
@@ -140,7 +140,7 @@ fn tight(needed: u64, bound: &MemoryBound) -> Option<String> {
     let (needs, has) = (mib(needed), mib(bound.bytes));
     let whose = &bound.whose;
     let what = if needed > bound.bytes && !bound.kills {
-        format!("{whose} holds it up beyond {has} MiB")
+        format!("{whose} throttles it beyond {has} MiB")
     } else if needed > bound.bytes {
         format!("{whose} has {has} MiB: the rest goes to the swap, and orders wait for the disk")
     } else if needed > bound.bytes.saturating_sub(bound.used_bytes) {
@@ -158,8 +158,8 @@ fn no_addresses(needed: u64, Bound { whose, left }: &Bound) -> Option<String> {
     let needed = needed + UNUSED_BYTES;
     (needed > *left).then(|| {
         format!(
-            "this node takes about {} MiB of addresses, and {whose} allows {}. Set it to unlimited, \
-             {LESS_MEMORY}",
+            "this node takes about {} MiB of address space, and {whose} allows {}. Set it to \
+             unlimited, {LESS_MEMORY}",
             mib(needed),
             mib(*left)
         )
@@ -225,7 +225,7 @@ mod tests {
         let none = Confines::default;
         for (confines, part) in [
             (memory(400, 0, 300, true), "goes to the swap"),
-            (memory(400, 0, 0, false), "holds it up beyond 400 MiB"),
+            (memory(400, 0, 0, false), "throttles it beyond 400 MiB"),
             (memory(1_000, 500, 0, true), "others use 500"),
             (Confines { cpu_thousandths: bound(1_500), ..none() }, "1.50 CPUs, and 5"),
             (Confines { cpu_s: bound(60), ..none() }, "after 60 s"),

@@ -48,13 +48,13 @@ enum Found {
 fn look(path: &Path) -> Result<Found, ConfigError> {
     let system = |error: std::io::Error| {
         let fix = "Name a file in a folder that this user may write";
-        refuse(path, &format!("cannot be looked at: {error}"), fix)
+        refuse(path, &format!("cannot be examined: {error}"), fix)
     };
     match std::fs::metadata(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Found::Nothing),
         Err(error) => return Err(system(error)),
         Ok(found) if !found.is_file() => {
-            return Err(refuse(path, "would take the place of what is no file", "Name another"));
+            return Err(refuse(path, "would replace something that is not a regular file", "Name another"));
         }
         Ok(_) => {}
     }
@@ -63,7 +63,7 @@ fn look(path: &Path) -> Result<Found, ConfigError> {
     let read = (&file).take(ADDRESS_BYTES_MAX).read_to_string(&mut text);
     let is_ours = read.is_ok() && (text.is_empty() || text.trim().parse::<SocketAddr>().is_ok());
     if !is_ours {
-        let what = "would take the place of a file that holds something else than an address";
+        let what = "would replace a file that does not hold an address";
         return Err(refuse(path, what, "That file is left as it is: name another"));
     }
     // On a file system without locks, the file counts as not held.
@@ -101,7 +101,7 @@ impl ReadyFile {
         let is_taken = |at| look(at).map(|found| matches!(found, Found::Held));
         if is_taken(path)? || is_taken(&half)? {
             let fix = "Name another with --ready-file, or stop that node";
-            return Err(refuse(path, "is that of another node, which runs", fix));
+            return Err(refuse(path, "belongs to another node that is running", fix));
         }
         let how = OpenOptions::new().write(true).create(true).truncate(true).open(&half);
         let file = how.map_err(|error| {

@@ -1,4 +1,4 @@
-//! What a node says on its terminal: what it is doing, and what to type next.
+//! The node's terminal messages.
 
 use crate::cli::Start;
 use crate::events::{self, Kind};
@@ -109,7 +109,7 @@ pub(crate) fn recovered(handles: &Handles) {
 /// Most symbols that are named.
 const SYMBOLS_NAMED_MAX: usize = 8;
 
-/// Day orders that outlived their day: even a quiet node says so, since somebody must end them.
+/// Warns of Day orders from earlier days, even with --quiet: an operator must end them.
 fn day_orders(left: &[(SymbolId, u64)]) {
     let Some((first, _)) = left.first() else { return };
     let orders: u64 = left.iter().map(|(_, orders)| orders).sum();
@@ -131,7 +131,7 @@ fn day_orders(left: &[(SymbolId, u64)]) {
 pub(crate) fn memory(lines: &[MemoryLine], locked: &Result<(), MemoryFault>) {
     let mib = |bytes: usize| bytes as f64 / f64::from(1 << 20);
     let total: usize = lines.iter().map(|line| line.bytes).sum();
-    tell!("  memory      {:.1} MiB, what is hot of it taken now", mib(total));
+    tell!("  memory      {:.1} MiB; the hot path's share is allocated now", mib(total));
     for line in lines {
         tell!("    {:>9.1} MiB  {}", mib(line.bytes), line.what);
     }
@@ -170,8 +170,8 @@ pub(crate) fn serving(
     }
     let ms = |nanos: Nanos| nanos.0 as f64 / 1e6;
     tell!(
-        "  serving in  {:.0} ms: {:.0} opening files, {:.0} taking memory, {:.0} reading the \
-         snapshot, {:.0} making its state, {:.0} the log behind it, {:.0} locking memory",
+        "  serving in  {:.0} ms: {:.0} opening files, {:.0} allocating memory, {:.0} reading the \
+         snapshot, {:.0} restoring its state, {:.0} replaying the log, {:.0} locking memory",
         times.whole.as_secs_f64() * 1e3,
         times.opening.as_secs_f64() * 1e3,
         ms(stages.memory),
@@ -187,7 +187,7 @@ pub(crate) fn serving(
     match mode.keeps {
         _ if start.settings.cluster.is_some() => {
             let data = start.settings.data_dir.display();
-            tell!("  acknowledges by its cluster's rule: `gavel cluster status {data}` says it");
+            tell!("  acknowledges by its cluster's rule: see `gavel cluster status {data}`");
         }
         Keeps::All => tell!("  acknowledges when durable here (rule: local)"),
         _ => {

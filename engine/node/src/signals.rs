@@ -1,9 +1,8 @@
-//! What a node hears from shells, terminals and supervisors.
+//! Signal handling.
 //!
-//! Inputs -> outputs: signals -> what they ask for, to the main thread.
-//! Invariants: no signal that can be caught ends a node that serves on the spot. One that is to
-//! stop before it serves ends at once: nobody needs to be told, and a start is as safe to break off
-//! as it is to kill.
+//! Inputs -> outputs: signals -> requests to the main thread.
+//! Invariants: a catchable signal never ends a serving node abruptly. Before the node serves, a
+//! stop signal ends it at once: there are no clients yet, and recovery is crash-safe.
 //! Limits: SIGKILL and SIGSTOP cannot be caught.
 //! Not here: what is done about them (boot.rs).
 //! Source: signal(7); tty_ioctl(4), TOSTOP.

@@ -44,9 +44,9 @@ impl Watch {
             self.why = match what {
                 NoRoom::Segment(text) => text,
                 NoRoom::Write(write) => format!(
-                    "no space left for {} bytes at {} of segment {}. The segment is there, but the \
-                     file system writes it elsewhere than before, or shares it with a copy; a quota \
-                     does the same",
+                    "no space left for {} bytes at {} of segment {}. The segment is \
+                     preallocated, but overwriting it needs new blocks (copy-on-write, or blocks \
+                     shared with a copy), or a quota is reached",
                     write.len_bytes, write.offset_bytes, write.segment.0
                 ),
             };

@@ -259,19 +259,19 @@ impl core::fmt::Display for Difference {
         match self {
             Self::Configuration { logged, given } => write!(
                 f,
-                "was written with other instruments or conventions ({logged:016x}) than this start \
-                 was given ({given:016x}): replayed with these, orders could end differently from \
-                 what clients were told. Start with the [[symbol]] list and the [conventions] \
-                 section of before, or with an empty data directory; gavel steer changes symbols, \
-                 and adds them, while the node runs"
+                "was written with other instruments or conventions ({logged:016x}) than this \
+                 start was given ({given:016x}): a replay could contradict reports that clients \
+                 already have. Start with the previous [[symbol]] list and [conventions] \
+                 section, or with an empty data directory; gavel steer adds and changes symbols \
+                 while the node runs"
             ),
             Self::Unnamed { logged, given } => write!(
                 f,
-                "was written with other instruments, conventions or limits ({logged:016x}) than this \
-                 start was given ({given:016x}), by the first release, which did not write down \
-                 which. Start with the configuration of before. If it is limits that were raised \
-                 ([book], sessions.sessions_max): start once with those of before, ask for a \
-                 snapshot (SIGUSR1), stop, and raise them then"
+                "was written with other instruments, conventions or limits ({logged:016x}) than \
+                 this start was given ({given:016x}), by the first release, which did not record \
+                 them. Start with the previous configuration. To raise limits ([book], \
+                 sessions.sessions_max): start once with the previous ones, ask for a snapshot \
+                 (SIGUSR1), stop, then raise them"
             ),
             Self::Smaller { logged, given } => {
                 let keys = smaller(logged, given);

@@ -268,7 +268,7 @@ impl core::fmt::Display for StartRefusal {
                  of it was damaged: another member has the rest. Start that one alone, or this one \
                  in its cluster"
             ),
-            Self::Files(fault) => write!(f, "its snapshots cannot be looked for: {fault}"),
+            Self::Files(fault) => write!(f, "its snapshots cannot be listed: {fault}"),
             Self::Snapshot(PassedOver { index, why }) => {
                 write!(f, "the snapshot of record {index} cannot be used: {why}")
             }
@@ -285,8 +285,8 @@ impl core::fmt::Display for StartRefusal {
             Self::Limits { why } => write!(
                 f,
                 "the limits cannot be raised so far: {why}. Raise book.orders_max by less, or \
-                 start with the limits of before and give the symbol a smaller qty_max \
-                 (gavel steer define-symbol)"
+                 start with the previous limits and give the symbol a smaller qty_max (gavel \
+                 steer define-symbol)"
             ),
         }
     }

@@ -1,4 +1,4 @@
-//! Numbers that must not be taken for one another.
+//! Newtypes for ids, prices, quantities and times.
 
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
 

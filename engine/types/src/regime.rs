@@ -1,4 +1,4 @@
-//! What records of the log are answered under: the venue's limits, and the version of the rules.
+//! The regime under which records are applied: the venue's limits and the version of the rules.
 //!
 //! Inputs -> outputs: none; AdminStart carries them, so that a replay answers every record as it
 //! was answered first.

@@ -25,10 +25,10 @@
 //!
 //! Inputs -> outputs: decoded messages, the answers of machine and authenticator and monotone time
 //! in; a [`Verdict`] for each message, and [`Close`] when time is up, out.
-//! Invariants: nothing is logged for a connection that is closing; every application message of an
-//! established session that is not finished is logged, under the number that its place in the flow
-//! gives it; what is a duplicate the machine alone decides; while others decide, the connection is
-//! not read; where keys are configured nothing is logged that no key has signed for.
+//! Invariants: nothing is logged for a closing connection. Every application message of an
+//! established, unfinished session is logged under its implicit sequence number; the machine
+//! detects duplicates. The connection is not read while a verification or a session command is
+//! pending. With keys configured, nothing is logged before a signature is verified.
 //! Limits: [`REFUSALS_MAX`] refused answers a connection, redundant messages aside; [`SEQ_MAX`];
 //! those in [`Limits`].
 //! Not here: bytes, buffers, clocks; what sessions exist (the machine knows); whose key is good

@@ -1,9 +1,9 @@
-//! What a client with a key signs.
+//! The bytes that a client signs.
 //!
 //! Inputs -> outputs: the engine's challenge and the message that answers it in, the signed bytes
 //! out.
-//! Invariants: bytes signed for one connection, session, moment or kind of message are those of no
-//! other, and of nothing that is not Gavel's.
+//! Invariants: a signature is valid for one connection, session, timestamp and message kind, and
+//! for Gavel only.
 //! Limits: [`SIGNED_BYTES`].
 //! Not here: signing and verifying (clients, gavel-io), key lookup, making unpredictable and unique
 //! nonces (the pipeline's authenticator).

@@ -1,4 +1,4 @@
-//! Where every field lies, as the structs have it: what the schema is checked against.
+//! The field offsets of the wire structs, which tests compare with the schema.
 //!
 //! Inputs -> outputs: none; constants made from the structs by the compiler.
 //! Invariants: one entry for each template; fields in the order of their offsets, without gaps.

@@ -1,7 +1,7 @@
-//! What must hold of a cluster, whatever happens to it.
+//! Checks Raft's safety properties on an in-memory cluster.
 //!
 //! Inputs -> outputs: hosts after each event -> the first rule that does not hold.
-//! Invariants: believes entries, disks and true time, never what a core says of itself.
+//! Invariants: it trusts entries, disks and true time, never a core's own claims.
 //! Not here: progress; scripts and tests say what they expect.
 //! Source: Raft figure 3; SAFETY 11.
 

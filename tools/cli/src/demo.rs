@@ -147,10 +147,10 @@ pub(crate) fn run(args: &DemoArgs) -> Result<Outcome> {
 
 fn print_story(report: &DemoReport) {
     let DemoReport { answered, accepted, trades, rate, .. } = report;
-    println!("A node of our own, one process on real TCP, its log on a real disk.");
+    println!("A private node: one process, real TCP, its log on a real disk.");
     println!();
     println!("  flow       {answered} messages at {rate} /s: {accepted} orders, {trades} trades");
-    println!("  latency    from when a message was due to its answer, which is durable then:");
+    println!("  latency    from a message's scheduled time to its durable answer:");
     for (when, latency) in
         [("before", &report.before), ("after", &report.after), ("delayed", &report.delayed)]
     {
@@ -175,7 +175,7 @@ fn print_story(report: &DemoReport) {
     println!("  wrong      {}", report.faults);
     println!("  reports    sha256 {}", report.reports_digest);
     println!("  book       {} in the node's log", report.book_digest);
-    println!("             {} in a run that nobody interrupted", report.expected_digest);
+    println!("             {} in an uninterrupted run", report.expected_digest);
     println!();
     let verdict =
         if report.agrees() { "Every order once, every report once." } else { "It does not agree." };

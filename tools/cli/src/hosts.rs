@@ -89,7 +89,7 @@ pub(crate) fn move_in() -> Result<()> {
              run it as root, or try --kill host"
         );
     };
-    let own = std::env::current_exe().context("the own binary has no path")?;
+    let own = std::env::current_exe().context("cannot find the path of this executable")?;
     let mut command = Command::new("unshare");
     command.args(*way).arg("--").arg(own).args(std::env::args_os().skip(1)).env(INSIDE, "yes");
     Err(command.exec()).context("`unshare` cannot be run")

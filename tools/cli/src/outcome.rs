@@ -44,10 +44,11 @@ fn in_the_way(reason: &DisconnectReason) -> Option<&'static str> {
         }
         DisconnectReason::NegotiationRejected(NegotiationRejectCode::Credentials)
         | DisconnectReason::EstablishmentRejected(EstablishmentRejectCode::Credentials) => {
-            Some("the node asks for a key that it knows (sessions.keys)")
+            Some("the node requires an authorised key (sessions.keys)")
         }
         DisconnectReason::EstablishmentRejected(EstablishmentRejectCode::KeepaliveInterval) => {
-            Some("the node wants another keep-alive (sessions.keepalive_min_ms, keepalive_max_ms)")
+            Some("the node refuses this keep-alive interval (sessions.keepalive_min_ms, \
+                 keepalive_max_ms)")
         }
         _ => None,
     }

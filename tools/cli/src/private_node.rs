@@ -86,7 +86,7 @@ impl PrivateNode {
     /// # Errors
     /// If it does not start, with what it said on standard error left there.
     pub fn start(setup: &Setup) -> Result<Self> {
-        Self::start_as(std::env::current_exe().context("the own binary has no path")?, setup)
+        Self::start_as(std::env::current_exe().context("cannot find the path of this executable")?, setup)
     }
 
     /// As [`PrivateNode::start`], with `binary` for the own binary: tests are not `gavel`.
@@ -198,7 +198,7 @@ impl PrivateNode {
         let tasks = format!("/proc/{}/task", self.process().context("the node does not run")?);
         let until = Instant::now() + STILL_MAX;
         while !stands_still(Path::new(&tasks)).with_context(|| format!("{tasks} is not there"))? {
-            ensure!(Instant::now() < until, "the node works on after SIGSTOP");
+            ensure!(Instant::now() < until, "the node is still running after SIGSTOP");
             pause(Duration::from_micros(50));
         }
         Ok(())
@@ -231,7 +231,7 @@ impl PrivateNode {
     /// If the system does not say.
     pub fn ended(&mut self) -> Result<Option<ExitStatus>> {
         match &mut self.child {
-            Some(child) => child.try_wait().context("the private node cannot be looked at"),
+            Some(child) => child.try_wait().context("cannot read the private node's process status"),
             None => Ok(None),
         }
     }

@@ -49,7 +49,7 @@ pub(crate) fn read_key(path: &Path) -> Result<Key> {
     let text = std::fs::read_to_string(path)
         .with_context(|| format!("the key {} cannot be read", path.display()))?;
     Key::from_text(&text).with_context(|| {
-        format!("{} is no key as gaveld --make-key writes it (64 hex digits)", path.display())
+        format!("{} is not a key file from gaveld --make-key (64 hex digits)", path.display())
     })
 }
 

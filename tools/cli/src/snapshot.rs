@@ -264,7 +264,7 @@ fn print(one: &Inspected) {
         let what = if one.state_good.is_some() {
             "a start can use it: checksums, state, digest and log agree"
         } else {
-            "every checksum is right (verify also makes the state)"
+            "every checksum is right (verify also restores the state)"
         };
         println!("  good        {what}");
     }

@@ -304,7 +304,7 @@ impl Storm {
         while self.traces.first_segment <= 1 {
             anyhow::ensure!(
                 began.elapsed() < HEAD_WITHIN,
-                "the log's head was not given up within {HEAD_WITHIN:?}: are there snapshots?"
+                "no log segment was recycled within {HEAD_WITHIN:?}: are snapshots enabled?"
             );
             self.spell(spell_ms)?;
             self.lull(spell_ms)?;

@@ -78,7 +78,7 @@ fn run(address: &str) -> Outcome<()> {
 fn resolve(address: &str) -> Outcome<SocketAddr> {
     let found = address.to_socket_addrs().ok().and_then(|mut found| found.next());
     found.ok_or_else(|| {
-        format!("{address} is no address: give host and port, such as 127.0.0.1:9010")
+        format!("{address} is not an address: give host and port, such as 127.0.0.1:9010")
     })
 }
 
@@ -92,7 +92,7 @@ fn connect(addr: SocketAddr, address: &str) -> Outcome<Client> {
     };
     // Any node of a cluster says which one leads.
     let mut client = Client::connect_following(config, Follow::Any)
-        .map_err(|error| format!("no client can be made: {error}"))?;
+        .map_err(|error| format!("cannot create a client: {error}"))?;
     let ready = client.poll_until(PATIENCE, &mut |_| {}, Client::is_established);
     match ready {
         Ok(true) => Ok(client),
@@ -150,7 +150,7 @@ impl Seen {
             }
             SequencedBody::BusinessReject(reject) => {
                 self.refused = true;
-                println!("  the engine does not do it: {:?}", reject.reason);
+                println!("  the engine rejects the request: {:?}", reject.reason);
             }
             _ => {}
         }
@@ -192,14 +192,14 @@ fn explain(error: &ClientError, address: &str) -> String {
             last: DisconnectReason::Io(ErrorKind::ConnectionRefused), ..
         } => {
             return format!(
-                "nobody listens on {address}. Start a node with `cargo run --release` in another \
-                 terminal, or give the address that yours prints when it starts"
+                "no node listens on {address}. Start a node with `cargo run --release` in \
+                 another terminal, or give the address that yours prints when it starts"
             );
         }
         ClientError::Fatal(DisconnectReason::NegotiationRejected(_)) => {
-            "The node may ask for keys ([sessions] in its configuration), which this example has not"
+            "The node may require a key (sessions.keys); this example has none"
         }
-        _ => "Is it a node of Gavel, and does it run?",
+        _ => "Is a Gavel node running there?",
     };
     format!("{address}: {error}. {advice}")
 }

@@ -99,7 +99,7 @@ pub enum DisconnectReason {
     #[error("the node does not lead any more: clients are sent to {0}")]
     NewLeader(SocketAddr),
     /// The node speaks for a leader, or a cluster, that another one has replaced.
-    #[error("the node speaks for a leader that was replaced")]
+    #[error("the node's messages come from a deposed leader")]
     Deposed,
     /// The engine was silent for too long.
     #[error("the engine was silent for longer than the keep-alive allows")]
@@ -121,18 +121,18 @@ pub enum DisconnectReason {
     /// its time was over, or a new session needed its place. What was sent and not answered may
     /// have been applied before that. Fatal: begin a session under another name.
     #[error(
-        "the engine has forgotten the session: it was away and had no live order, and its time was \
-         over or another session needed its place"
+        "the engine has forgotten the session: it was disconnected with no live order, and it \
+         expired or another session needed its slot"
     )]
     SessionExpired,
     /// The engine's log does not contain what this client has.
     #[error("the engine's log lacks a report that this client has")]
     RolledBack,
     /// Bytes that are no frame.
-    #[error("the engine sent what is no frame: {0}")]
+    #[error("the engine sent an invalid frame: {0}")]
     Frame(FrameFault),
     /// A frame that makes no sense.
-    #[error("the engine sent what makes no sense: {0}")]
+    #[error("the engine sent an invalid message: {0}")]
     Decode(DecodeFault),
     /// A request for retransmission was refused, though what it asked for should be there.
     #[error("the engine refused to retransmit")]

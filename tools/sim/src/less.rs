@@ -33,7 +33,7 @@ pub struct Less {
     /// Only so many clients.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub clients: Option<u64>,
-    /// Nobody asks for more commands than these.
+    /// Upper limit on submitted commands.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub commands: Option<u64>,
     /// A cluster of so many nodes, if it would have more.

@@ -56,7 +56,7 @@ pub enum Mutation {
     ShadowAheadOfDurable,
     /// A snapshot names the record after the one that its state holds.
     SnapshotIndexOffByOne,
-    /// A snapshot holds the sessions as if nobody had sent anything.
+    /// A snapshot saves the sessions as if no message had been received.
     SessionsNotSaved,
     /// The directory is not synced after a snapshot got its name.
     SnapshotNameNotSynced,
@@ -156,7 +156,7 @@ impl Mutation {
         match self {
             // What one client alone asked for says what the book must be.
             Self::SdkAlters => "single",
-            // No crash may hide that somebody waits for ever.
+            // A crash would hide the hang.
             Self::CompletionLost => "calm",
             // Elsewhere no call to files fails.
             Self::FileSyncRetried => "tight",

@@ -110,7 +110,7 @@ fn name(slot: usize, generation: u32) -> ConnId {
 }
 
 impl Net {
-    /// A network on which nobody listens.
+    /// A network without a listener.
     #[must_use]
     pub fn new(limits: NetLimits, random: Random) -> Self {
         let connection = |_| Connection {
@@ -154,7 +154,7 @@ impl Net {
         }
     }
 
-    /// Connects a client. None if nobody listens or there is no room.
+    /// Connects a client. None if there is no listener or no room.
     #[must_use]
     pub fn connect(&self) -> Option<Socket> {
         let state = &mut *self.0.borrow_mut();

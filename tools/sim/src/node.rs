@@ -1,8 +1,8 @@
 //! One process of the node: made by `assemble()`, as in production.
 //!
 //! Inputs -> outputs: a disk and a network -> agents to be given turns.
-//! Invariants: recovery agrees with the oracle before the first turn; what the shadow says is
-//! checked before anybody acts on it.
+//! Invariants: recovery agrees with the oracle before the first cycle; the shadow's output is
+//! checked before another agent acts on it.
 //! Not here: when a process dies.
 
 use crate::check::{Oracle, Shared, Snapshots, Verdict, Violation};
@@ -59,7 +59,6 @@ pub struct Start<'a> {
     pub incarnation: u64,
     /// When it starts.
     pub now: Now,
-    /// Who watches.
     pub checkers: &'a Shared,
     /// Which call of storage fails.
     pub countdown: &'a Countdown,
@@ -194,8 +193,7 @@ impl Node {
         }
     }
 
-    /// Looks at what the shadow says, before anybody else does: snapshots that are announced, and
-    /// the log that is given up.
+    /// Checks the shadow's announced snapshots and its floor before other agents see them.
     ///
     /// # Errors
     /// [`Violation`].
@@ -322,7 +320,7 @@ impl Node {
     }
 }
 
-/// What a start was is noted, for whoever reads the run.
+/// Records a start in the timeline.
 fn note_start(handles: &Handles, incarnation: u64, checkers: &Shared) {
     let last = handles.recovered.last.index;
     let cut = handles.recovered.cut.map_or(String::new(), |cut| cut.to_string());

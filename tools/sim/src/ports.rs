@@ -26,7 +26,6 @@ pub struct Rim {
     pub crash: CrashPoint,
     /// Which call of storage fails.
     pub countdown: Countdown,
-    /// Who watches.
     pub checkers: Shared,
     /// What errs.
     pub mutation: Option<Mutation>,
@@ -285,7 +284,7 @@ pub struct SimReader {
 }
 
 impl SimReader {
-    /// For whoever follows the log while it is written.
+    /// A reader for a log that is being written.
     #[must_use]
     pub fn tailing(disk: &MemoryDisk, rim: &Rim) -> Self {
         let (inner, countdown) = (disk.reader(), rim.countdown.clone());

@@ -36,9 +36,9 @@ pub struct Profile {
     pub fault_one_in_steps: u64,
     /// How often each fault is the one.
     pub faults: &'static [(Fault, u32)],
-    /// Longest time in which nobody submits anything (ns).
+    /// Longest period without submissions (ns).
     pub quiet_ns: u64,
-    /// Longest jump of time while nobody has anything to do then (ns).
+    /// Longest jump of time while all actors are idle (ns).
     pub jump_ns: u64,
     /// How its clients live.
     pub habits: Habits,

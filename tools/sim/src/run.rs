@@ -160,7 +160,7 @@ impl Outcome {
 pub struct Found {
     /// Seeds run, the one that found it included.
     pub seeds: u64,
-    /// Who found it.
+    /// The checker that found it.
     pub checker: &'static str,
     /// What it said.
     pub what: String,

@@ -77,7 +77,7 @@ pub enum Happened {
     },
     /// The shadow has something to say.
     Shadow { what: String },
-    /// The world did something to somebody.
+    /// An injected fault.
     Fault { what: String },
     /// A process started and recovered.
     Started {

@@ -49,7 +49,7 @@ impl World {
         Nanos(self.time.0 + 1 + self.random.below(bound))
     }
 
-    /// False if there is nobody whom it could befall.
+    /// Injects the fault; false if it has no target.
     fn befall(&mut self, fault: Fault) -> bool {
         let client = self.random.place(self.clients.len());
         match fault {

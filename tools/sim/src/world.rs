@@ -1,9 +1,9 @@
 //! A world: one node, its disk, its network, its clients, and the one seed that drives them.
 //!
-//! One thread and virtual time. Every step the seed picks who has a turn: an agent (any, in any
-//! order, some oftener than others), the disk, a client, or the weather. Time passes a little with
-//! every step, and jumps when nobody has anything to do. Busy stretches, in which clients submit,
-//! take turns with quiet ones, in which logs are sealed and sessions kept alive.
+//! One thread and virtual time. At every step the seed picks an actor: an agent (with changing
+//! weights), the disk, a client, or the fault injector. Time advances a little with each step, and
+//! jumps when all are idle. Busy periods, in which clients submit, alternate with quiet ones, in
+//! which logs are sealed and sessions kept alive.
 //!
 //! Inputs -> outputs: a seed and a profile -> a world that can be stepped, and in the end judged.
 //! Invariants: the same seed, profile and mutation give the same events, bit for bit.
@@ -32,7 +32,7 @@ use gavel_types::Nanos;
 pub const STEPS_MAX: u64 = 60_000_000;
 /// Most steps of the calm after it.
 pub const CALM_STEPS_MAX: u64 = 8_000_000;
-/// Virtual time after the last fault in which everybody must have been answered (ns).
+/// Virtual time after the last fault within which every client must be answered (ns).
 pub const CALM_NS: u64 = 30_000_000_000;
 /// Virtual time that a step takes, at most (ns).
 const STEP_NS: u64 = 1_500;
@@ -48,7 +48,7 @@ const BUSY_NS: u64 = 12_000_000;
 const DOWN_NS: u64 = 400_000_000;
 /// An operator asks for a snapshot once in so many steps, on average.
 const ASK_ONE_IN_STEPS: u64 = 60_000;
-/// Steps between two draws of who is favoured.
+/// Steps between two draws of the scheduling weights.
 const FAVOUR_STEPS: u64 = 4_096;
 
 /// A world.
@@ -83,9 +83,8 @@ pub struct World {
     incarnation: u64,
     steps: u64,
     idle: u32,
-    /// The agents that had a turn since anybody last worked, a bit each: who is favoured little may
-    /// have none in [`IDLE_STEPS`], and so have work that it has not seen. (Work that time alone
-    /// brings is not meant: it comes as long as time goes on.)
+    /// One bit for each agent that ran since the last work was done. An agent with a low weight may
+    /// not run for [`IDLE_STEPS`] and still have work. Timer-driven work does not count.
     looked: u8,
     favours: [u32; AGENTS],
     is_in_order: bool,
@@ -184,7 +183,7 @@ impl World {
         self.judge()
     }
 
-    /// One turn of somebody.
+    /// Runs one actor once.
     ///
     /// # Errors
     /// The first [`Violation`], if it has shown by then.
@@ -213,7 +212,7 @@ impl World {
         }
     }
 
-    /// Nobody submits more.
+    /// Upper limit on submitted commands.
     fn commands_max(&self) -> u64 {
         self.less.commands.unwrap_or(u64::MAX)
     }
@@ -338,7 +337,7 @@ impl World {
         moved
     }
 
-    /// Time jumps if nobody has anything to do.
+    /// Advances time if all actors are idle.
     fn jump(&mut self) {
         if self.idle >= IDLE_STEPS {
             self.idle = 0;
@@ -402,7 +401,7 @@ impl World {
         self.checkers.borrow_mut().timeline.note(Happened::Fault { what });
     }
 
-    /// Everybody was answered, was told everything, and the log is idle.
+    /// True if every client has all its answers and reports, and the log is idle.
     fn is_at_rest(&self) -> bool {
         let Some(node) = &self.node else { return false };
         let (applied, durable) = node.progress();

@@ -48,7 +48,7 @@ const SYSTEM_RUNS: &[SystemRun] = &[
     // build of most crates.
     always("build-sim", "cargo build --release --locked -p gavel-sim"),
     always("build-gavel", "cargo build --release --locked -p gavel-cli -p gavel-node"),
-    // Seeds that nobody has seen: the first is printed, and a failure prints how to play it again.
+    // Fresh seeds: the first is printed, and a failure prints how to replay it.
     always("sim-fresh", "cargo xtask sim --profile node-all --from fresh --minutes 0.5"),
     always("sim-clusters", "cargo xtask sim --profile cluster-all --from fresh --minutes 0.5"),
     with_data("day", day!("")),
@@ -61,8 +61,8 @@ const SYSTEM_RUNS: &[SystemRun] = &[
     always("demo", "cargo xtask demo --orders 20000"),
 ];
 
-/// How system runs are built: as for release, but for what makes a build long and a program faster.
-/// Whoever runs a step alone gets the build that is shipped.
+/// System runs use the release profile without its slowest optimisations. A step run on its own
+/// gets the shipped build.
 const BUILT: &[(&str, &str)] = &[
     ("CARGO_PROFILE_RELEASE_LTO", "false"),
     ("CARGO_PROFILE_RELEASE_CODEGEN_UNITS", "16"),

@@ -2,8 +2,7 @@
 //!
 //! Inputs -> outputs: a CPU, how long, what counts as a gap -> the gaps, and what happened
 //! meanwhile.
-//! Invariants: the thread does nothing but read the clock; whatever lies between two readings
-//! beyond the threshold was somebody else's.
+//! Invariants: the thread only reads the clock, so any gap above the threshold is an interruption.
 //! Limits: a gap is seen to the cost of one reading, some tens of nanoseconds.
 //! Source: the idea is that of sysjitter and of the kernel's osnoise tracer.
 

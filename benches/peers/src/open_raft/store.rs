@@ -27,7 +27,7 @@ struct Kept {
     entries: VecDeque<Entry<Types>>,
 }
 
-/// A log, shared by those who write and read it.
+/// A log, shared by its writer and its readers.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Log(Rc<RefCell<Kept>>);
 
@@ -119,7 +119,7 @@ impl RaftLogStorage<Types> for Log {
     }
 }
 
-/// A machine that knows how far it is, and who is a member.
+/// A machine that stores only its applied index and the membership.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Machine {
     applied: Option<LogId<u64>>,

@@ -1,6 +1,6 @@
 //! All-or-none orders as aggressors: partners are found before anything trades.
 //!
-//! Invariants: its trades make exactly what it wants, or there are none.
+//! Invariants: the order fills completely or not at all.
 //! Source: RULES.md, "An all-or-none aggressor" and "Second chance".
 
 use super::ReferenceBook;

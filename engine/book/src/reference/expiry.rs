@@ -1,4 +1,4 @@
-//! Orders whose time has come.
+//! Expires orders at their ExpireTime.
 //!
 //! Source: RULES.md, "Records" and "Phases".
 

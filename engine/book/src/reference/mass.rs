@@ -1,4 +1,4 @@
-//! Orders that end by session, and how an order stands, naively.
+//! Mass cancels and order status, naively.
 //!
 //! Inputs -> outputs: those of the fast book's mass.rs and status.rs.
 //! Limits: everything ends in one step; the reports wait for room.

@@ -1,6 +1,6 @@
-//! What is remembered of orders that are live no more, or not under that name.
+//! The history of ended orders and replaced ClOrdIDs.
 //!
-//! Source: RULES.md, "What is remembered".
+//! Source: RULES.md, "Order history".
 
 use super::ReferenceBook;
 use super::order::Order;

@@ -1,4 +1,4 @@
-//! What an order could trade now, and within which prices it may.
+//! An order's fillable quantity and price limits.
 //!
 //! Source: RULES.md, "Reach" and "The aggressor".
 

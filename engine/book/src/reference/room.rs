@@ -1,4 +1,4 @@
-//! Room for another level: so many levels a ladder, so many pages in all.
+//! Capacity checks for a new price level: levels per ladder, and pages in total.
 //!
 //! Source: RULES.md, "Room for a level".
 

@@ -1,4 +1,4 @@
-//! Commands that steer the venue: definitions, bands, limits of risk, kill switches.
+//! Administrative commands: symbol definitions, bands, risk limits, kill switches.
 //!
 //! Inputs -> outputs: a command -> one SteeringReport; a kill switch may cancel orders before it.
 //! Invariants: what is refused changes nothing.

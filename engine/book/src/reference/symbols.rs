@@ -1,4 +1,4 @@
-//! A symbol: what was defined, and how it stands.
+//! A symbol's definition and trading state.
 
 use gavel_contract::SymbolSpec;
 use gavel_types::{BandAction, DefineSymbol, Price, StpInstruction, TradingPhase};

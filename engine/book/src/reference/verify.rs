@@ -1,4 +1,4 @@
-//! The naive state held against itself, for tests.
+//! Consistency checks of the naive state, for tests.
 
 use super::ReferenceBook;
 use super::order::Order;

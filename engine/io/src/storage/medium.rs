@@ -64,7 +64,7 @@ impl Medium {
         // Some build tools are run under it, and so is what is started from them.
         if std::env::var_os("LD_PRELOAD").is_some_and(|l| l.to_string_lossy().contains("eatmydata"))
         {
-            let why = "LD_PRELOAD names libeatmydata, which has syncs do nothing";
+            let why = "LD_PRELOAD names libeatmydata, which disables syncs";
             keeps = keeps.max(Keeps::UntilCrash(why.into()));
         }
         Self { keeps, remark: host.mount_of(directory).and_then(Mount::remark) }
@@ -202,8 +202,8 @@ impl Mount {
             None => "the lock may hold on this host only".to_owned(),
         };
         Some(format!(
-            "{point} is {kind}, served by {source}: durable is what that server says is durable, and \
-             {lock}. Let no other host start a node on this directory"
+            "{point} is {kind}, served by {source}: durability depends on that server, and \
+             {lock}. Do not start a node on this directory from another host"
         ))
     }
 }

@@ -106,7 +106,7 @@ impl Preparer {
         });
         let (directory, segment_bytes) = (site.directory.clone(), site.segment_bytes);
         let zeros = Buffers::new(1, CHUNK_BYTES)
-            .map_err(|e| fault("taking memory to pre-write segments of", &directory, &e))?;
+            .map_err(|e| fault("allocating memory to pre-write segments of", &directory, &e))?;
         let theirs = Arc::clone(&desk);
         let thread = std::thread::Builder::new()
             .name("gavel-prepare".to_owned())
@@ -281,7 +281,7 @@ fn pre_write(site: &Site, aside: &Path, zeros: &[u8], desk: &Desk) -> Result<(),
     let mut at = 0;
     while at < site.segment_bytes {
         if desk.stop.load(Ordering::Relaxed) {
-            let facts = format!("pre-writing {}: given up, the store closes", aside.display());
+            let facts = format!("pre-writing {}: cancelled because the store is closing", aside.display());
             return Err(refusal(StoreFaultKind::Io, facts));
         }
         let bytes = zeros.len().min(usize::try_from(site.segment_bytes - at).unwrap_or(usize::MAX));

@@ -63,7 +63,7 @@ fn obstacle(file: &File, path: &Path, is_new: bool) -> Option<String> {
         return Some(why);
     }
     if room::is_copied_on_write(file) {
-        return Some("btrfs writes it elsewhere than before (chattr +C is refused)".to_owned());
+        return Some("btrfs uses copy-on-write for it (chattr +C is refused)".to_owned());
     }
     // A system that does not say what it asks for is tried, behind the first unit.
     let mut unit = Buffers::new(1, ALIGNMENT_BYTES).ok()?;

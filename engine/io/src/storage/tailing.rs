@@ -40,7 +40,7 @@ impl TailingReader {
     /// [`StoreFault`] if there is no memory for its buffer.
     pub fn new(directory: &Path) -> Result<Self, StoreFault> {
         let piece = Buffers::new(1, CHUNK_BYTES)
-            .map_err(|e| fault("taking memory to read", directory, &e))?;
+            .map_err(|e| fault("allocating a buffer to read", directory, &e))?;
         Ok(Self { directory: directory.to_owned(), direct: true, open: None, piece })
     }
 

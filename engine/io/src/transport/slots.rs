@@ -13,25 +13,25 @@ use std::os::fd::RawFd;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, AtomicU64, Ordering};
 
-const NOBODY: u64 = 0;
+const NO_CONN: u64 = 0;
 
 struct Slot {
-    /// The connection that is open here, or [`NOBODY`].
+    /// The connection that is open here, or [`NO_CONN`].
     open: AtomicU64,
     fd: AtomicI32,
 }
 
 struct Table {
     slots: Box<[Slot]>,
-    /// The connection that the writing half uses at this moment, or [`NOBODY`].
+    /// The connection that the writing half uses at this moment, or [`NO_CONN`].
     in_use: AtomicU64,
 }
 
 /// Makes a table; one owner, one user.
 pub(super) fn slots(count: u32) -> (SlotOwner, SlotUser) {
-    let slot = || Slot { open: AtomicU64::new(NOBODY), fd: AtomicI32::new(-1) };
+    let slot = || Slot { open: AtomicU64::new(NO_CONN), fd: AtomicI32::new(-1) };
     let slots = (0..count).map(|_| slot()).collect();
-    let table = Arc::new(Table { slots, in_use: AtomicU64::new(NOBODY) });
+    let table = Arc::new(Table { slots, in_use: AtomicU64::new(NO_CONN) });
     // The lowest slots are used first.
     let free = (0..count).rev().collect();
     let owner = SlotOwner { table: Arc::clone(&table), free, used: vec![0; count as usize].into() };
@@ -56,7 +56,7 @@ impl SlotOwner {
         !self.free.is_empty()
     }
 
-    /// Names a connection. The first generation is 1, so no name is [`NOBODY`].
+    /// Names a connection. The first generation is 1, so no name is [`NO_CONN`].
     pub(super) fn open(&mut self, fd: RawFd) -> ConnId {
         let slot = self.free.pop().expect("whoever accepts looks for a free slot first");
         let used = &mut self.used[slot as usize];
@@ -73,7 +73,7 @@ impl SlotOwner {
     pub(super) fn close(&mut self, conn: ConnId) {
         // SeqCst with the pair in `with`: either the writing half sees the slot closed, or this
         // half sees it at work.
-        let was = self.table.slots[slot_of(conn)].open.swap(NOBODY, Ordering::SeqCst);
+        let was = self.table.slots[slot_of(conn)].open.swap(NO_CONN, Ordering::SeqCst);
         assert_eq!(was, conn.0, "a connection is closed once");
     }
 
@@ -103,13 +103,13 @@ impl SlotUser {
     /// connection is no more. Costs one locked instruction (6 ns) beside a call of 200 and more.
     pub(super) fn with<T>(&mut self, conn: ConnId, act: impl FnOnce(RawFd) -> T) -> Option<T> {
         let slot = self.table.slots.get(slot_of(conn))?;
-        if conn.0 == NOBODY {
+        if conn.0 == NO_CONN {
             return None;
         }
         self.table.in_use.store(conn.0, Ordering::SeqCst);
         let open = slot.open.load(Ordering::SeqCst) == conn.0;
         let done = open.then(|| act(slot.fd.load(Ordering::Relaxed)));
-        self.table.in_use.store(NOBODY, Ordering::Release);
+        self.table.in_use.store(NO_CONN, Ordering::Release);
         done
     }
 }
@@ -169,9 +169,9 @@ mod tests {
     fn no_descriptor_is_used_after_it_was_closed_or_for_another() {
         const ROUNDS: i32 = 30_000;
         let (mut owner, mut user) = slots(1);
-        let newest = AtomicU64::new(NOBODY);
+        let newest = AtomicU64::new(NO_CONN);
         let closed: Vec<AtomicBool> = (0..=ROUNDS).map(|_| AtomicBool::new(false)).collect();
-        let whose: Vec<AtomicU64> = (0..=ROUNDS).map(|_| AtomicU64::new(NOBODY)).collect();
+        let whose: Vec<AtomicU64> = (0..=ROUNDS).map(|_| AtomicU64::new(NO_CONN)).collect();
         let done = AtomicBool::new(false);
         std::thread::scope(|scope| {
             scope.spawn(|| {
@@ -184,7 +184,7 @@ mod tests {
                                 "used after close"
                             );
                             let owner = whose[fd as usize].load(Ordering::SeqCst);
-                            assert!(owner == NOBODY || owner == conn.0, "another's descriptor");
+                            assert!(owner == NO_CONN || owner == conn.0, "another's descriptor");
                             std::hint::spin_loop();
                         }
                     });

@@ -1,7 +1,7 @@
-//! A block's header as values, and its way to bytes and back.
+//! Encodes and decodes block headers.
 //!
 //! Inputs -> outputs: [`BlockFields`] <-> [`BlockHeader`].
-//! Invariants: only headers that hold together become fields; fields always do.
+//! Invariants: only a consistent header decodes.
 //! Not here: where the header lies (format.rs).
 
 use super::{

@@ -1,14 +1,13 @@
-//! A truncation: the log goes on from another place than its end.
+//! The truncation block, which moves the logical end of the log.
 //!
 //! ```text
 //! blocks ... 90 | 91..100 | truncation to 80 | 81..85 | ...      the log: ... 80, 81..85
 //! blocks ... 90 | truncation to 500, behind a snapshot | 501 ... the log: the snapshot, 501 ...
 //! ```
 //!
-//! A member of a cluster cuts off what its leader contradicts, goes on behind a snapshot that it
-//! was sent, and goes on before a block that was damaged. Each is a block without records, of
-//! which the header names the record that is the last one now and raises the generation
-//! (SAFETY 1, 3).
+//! A member truncates its log to drop records that its leader contradicts, to continue after a
+//! received snapshot, or to drop a damaged block. The block has no records; its header names the
+//! new last record and raises the generation (SAFETY 1, 3).
 //!
 //! Inputs -> outputs: [`TruncationFields`] <-> the bytes that a truncation's block holds.
 //! Not here: when a log is truncated; what is durable then (journal.rs).

@@ -1,8 +1,7 @@
-//! Blocks that the disk had no room for when they were written.
+//! Retries block writes that failed on a full disk.
 //!
-//! A segment is written in full before it is used, and yet a write of it can need room: where the
-//! file system writes elsewhere than before (btrfs), or the segment shares its blocks with a copy
-//! (XFS after `cp`), or a quota was lowered.
+//! A write into a pre-written segment can still need space: on a copy-on-write file system (btrfs),
+//! when blocks are shared with a copy (XFS after `cp`), or after a quota was lowered.
 //!
 //! Inputs -> outputs: refusals of the store -> the same writes again, every `full_retry_ms`.
 //! Invariants: a block keeps its place, its buffer and its bytes until it is written. While one

@@ -1,10 +1,10 @@
-//! Where a member's log goes on from another place than its end.
+//! Writes the truncations of a member's log.
 //!
 //! Inputs -> outputs: truncations from a ring, in order with the records -> the truncation that is
 //! due; what a block may say of what is durable.
-//! Invariants: a truncation takes effect between the two records that it was put between. A mark
-//! says nothing of what was cut off: from the truncation on it is of the new generation, and stays
-//! until the truncation itself is durable (SAFETY 1, 3).
+//! Invariants: a truncation takes effect exactly between the records around it. From then on the
+//! durable mark is of the new generation, covers no truncated record, and does not advance until
+//! the truncation itself is durable (SAFETY 1, 3).
 //! Limits: the ring's depth.
 //! Not here: the decision to truncate (replication).
 

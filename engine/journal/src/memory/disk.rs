@@ -1,4 +1,4 @@
-//! What lies on the disk, what is on its way there, and what goes wrong.
+//! The simulated disk: durable bytes, writes in flight, and faults.
 //!
 //! Inputs -> outputs: operations -> completions and bytes.
 //! Invariants: bytes reach `segments` only when they are durable. A segment that is taken for a new

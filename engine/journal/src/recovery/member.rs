@@ -1,5 +1,4 @@
-//! Reads the log of a cluster's member: what is damaged does not end the matter, for others have
-//! copies.
+//! Recovers a cluster member's log. Damage is not fatal, because other members have copies.
 //!
 //! | what recovery's table says | what a member does |
 //! |----------------------------|--------------------|
@@ -16,7 +15,8 @@
 //!
 //! Inputs -> outputs: a [`LogReader`], a point, the durable mark of the vote -> records and
 //! truncations, in order, and [`Recovered`], or [`Refusal`].
-//! Invariants: what was durable is handed out, or the log is unsure and `floor` is not before it.
+//! Invariants: every durable record is returned, or the log is unsure and `floor` covers the
+//! record.
 //! Limits: whole blocks behind the damaged one are not used: the leader sends them anew.
 //! Not here: fetching the lost records from another member.
 

@@ -1,4 +1,4 @@
-//! A point of a log: where reading can go on, and what the next block must continue.
+//! A position between two blocks, from which reading can resume.
 //!
 //! Inputs -> outputs: a point and the block behind it -> the point after that block, its records on
 //! the way; a point <-> bytes of fixed form, for snapshots.
@@ -167,16 +167,16 @@ impl LogPoint {
         let Self { end, last, marked, .. } = self;
         let whole_units = end.offset_bytes.is_multiple_of(UNIT_BYTES as u64);
         if end.segment.0 < 1 || end.block_seq < 1 || !whole_units {
-            return Some("a point of the log that is not between two blocks");
+            return Some("the log position is not at a block boundary");
         }
         if last.index >= LogPosition::INDEX_MAX || end.index != last.index.next() {
-            return Some("a point of the log whose next record does not follow its last");
+            return Some("the log position's next record does not follow its last");
         }
         if marked.index > last.index {
-            return Some("a point of the log at which more is durable than there is");
+            return Some("the log position's durable mark is beyond its end");
         }
         (end.block_seq == 1 && *self != Self::ORIGIN)
-            .then_some("a point of the log before its first block that is not its beginning")
+            .then_some("the log position is before the first block but not at the origin")
     }
 }
 
@@ -249,7 +249,7 @@ impl TryFrom<&LogPointBytes> for LogPoint {
             commit: Index(bytes.commit_index.get()),
             floor: LogId::ORIGIN,
         };
-        let reserved = "a point of the log with bytes set that mean nothing";
+        let reserved = "the log position has reserved bytes set";
         let flaw = point.flaw().or((bytes.reserved != [0; 4]).then_some(reserved));
         flaw.map_or(Ok(point), |what| Err(BadState::new(what)))
     }

@@ -1,4 +1,4 @@
-//! Why a log is not served.
+//! The reasons for which recovery refuses a log.
 //!
 //! Inputs -> outputs: facts -> a sentence that says what, where, why, and what to do.
 //! Invariants: a refusal changes nothing on disk.
@@ -302,7 +302,7 @@ impl Display for Breach {
                 f.write_str("it truncates the log, as only the log of a cluster's member does")
             }
             Self::Length { bytes } => write!(f, "its {bytes} bytes reach beyond the segment"),
-            Self::Record { index } => write!(f, "the bytes at index {index} make no record"),
+            Self::Record { index } => write!(f, "the record at index {index} cannot be decoded"),
         }
     }
 }

@@ -1,5 +1,4 @@
-//! Every tear and every turned bit of a block, one by one: what is decided, and that no record is
-//! ever altered or lost in silence.
+//! Tests every tear and every bit flip of a block: no record is ever altered or lost silently.
 //!
 //! Devices tear between sectors. A tear within one is beyond what the format assumes, and is tried
 //! here all the same: it is cut, or refused, and never taken.

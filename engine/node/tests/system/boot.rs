@@ -88,7 +88,7 @@ fn a_node_that_does_not_fit_its_limits_is_refused_by_their_names() {
     let place = Place::new(&Config::default());
     place.configure("");
     for (limit, parts) in [
-        ("-v 400000", ["MiB of addresses", "ulimit -v", "allows 390"]),
+        ("-v 400000", ["MiB of address space", "ulimit -v", "allows 390"]),
         ("-f 2000", ["a segment of the log has 65536 KiB", "ulimit -f", "unlimited"]),
     ] {
         let mut command = Command::new("sh");

@@ -93,12 +93,12 @@ fn what_is_no_ready_file_is_left_as_it_is() {
     let document = place.path().join("ready");
     for text in ["4711\n", "Dear Sir", "127.0.0.1:9010 and more"] {
         std::fs::write(&document, text).unwrap();
-        place.run(&[]).assert(2, &["ready", "something else than an address"]);
+        place.run(&[]).assert(2, &["ready", "does not hold an address"]);
         assert_eq!(std::fs::read_to_string(&document).unwrap(), text);
     }
     std::fs::remove_file(&document).unwrap();
     std::fs::create_dir(&document).unwrap();
-    place.run(&[]).assert(2, &["ready", "is no file"]);
+    place.run(&[]).assert(2, &["ready", "not a regular file"]);
     assert!(!place.data().exists());
 }
 

@@ -22,7 +22,7 @@ impl<M: Machine> Sessioned<M> {
     pub(super) fn take_regime(&mut self, regime: &Regime) -> Result<(), BadState> {
         let has_room = !regime.has_limits() || regime.places() <= self.places;
         if !has_room {
-            return Err(BadState::new("there are more places for sessions than memory for them"));
+            return Err(BadState::new("the state has more session slots than were allocated"));
         }
         self.machine.govern(regime)?;
         self.regime.rules = regime.rules;

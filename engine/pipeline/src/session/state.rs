@@ -132,10 +132,10 @@ impl SavedSession {
 
     fn session(&self) -> Result<Session, BadState> {
         let uuid = SessionUuid(self.uuid);
-        need(self.is_finished <= 1, "a session is finished or not")?;
+        need(self.is_finished <= 1, "a session's finished flag is neither 0 nor 1")?;
         need(self.cod_type <= COD_TYPE_MAX, "a cancel-on-disconnect type is unknown")?;
-        need(self.reserved == [0; 5], "a session has bytes that mean nothing")?;
-        need(self.expected_seq > 0 && self.next_number > 0, "numbers begin at 1")?;
+        need(self.reserved == [0; 5], "a session has reserved bytes set")?;
+        need(self.expected_seq > 0 && self.next_number > 0, "a session's sequence number is 0")?;
         let session = Session {
             uuid,
             key: if uuid == SessionUuid::default() { 0 } else { xxh3_64(&uuid.0) },
@@ -153,9 +153,9 @@ impl SavedSession {
             is_awaited: false,
         };
         let is_nobodys = !session.is_negotiated();
-        need(!is_nobodys || session == Session::NOBODYS, "a slot that is nobody's is not empty")?;
+        need(!is_nobodys || session == Session::NOBODYS, "a free session slot is not empty")?;
         let is_idle = session.conn.is_none() || session.due() == NEVER;
-        need(is_idle, "a session that is connected has no timer")?;
+        need(is_idle, "a connected session has a disconnect timer")?;
         Ok(session)
     }
 }
@@ -200,9 +200,9 @@ impl<M: Machine> Sessioned<M> {
     pub(super) fn restore_sessions(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
         assert!(self.applied == Index(0), "only a machine that was just made is restored");
         let head: Head = take(from)?;
-        need(matches!(head.magic, MAGIC | MAGIC_2 | MAGIC_1), "not the sessions of this version")?;
-        need(head.sessions <= self.places, "more sessions than the Plan has room for")?;
-        need(head.term_runs as usize <= TERM_RUNS_MAX, "more terms than there may be")?;
+        need(matches!(head.magic, MAGIC | MAGIC_2 | MAGIC_1), "the session state has an unknown format")?;
+        need(head.sessions <= self.places, "the state has more sessions than sessions_max allows")?;
+        need(head.term_runs as usize <= TERM_RUNS_MAX, "the term history is too long")?;
         self.applied = Index(head.applied);
         self.idle_expiry_ns = head.idle_expiry_ns;
         for slot in (0..head.sessions).map(SessionSlot) {
@@ -217,7 +217,7 @@ impl<M: Machine> Sessioned<M> {
         self.free.reverse();
         self.by_uuid.sort_unstable();
         let is_twice = self.by_uuid.windows(2).any(|pair| pair[0].0 == pair[1].0);
-        need(!is_twice, "two sessions have one name")?;
+        need(!is_twice, "two sessions have the same id")?;
         self.deadlines.rebuild(&self.sessions);
         self.restore_terms(head.term_runs, from)?;
         if head.magic == MAGIC_1 {
@@ -227,14 +227,14 @@ impl<M: Machine> Sessioned<M> {
         if head.magic == MAGIC {
             return self.restore_ack(from);
         }
-        need(self.regime.rules > RulesVersion::FIRST, "rules of a state that does not say any")
+        need(self.regime.rules > RulesVersion::FIRST, "the rules version does not match the state's format")
     }
 
     fn restore_ack(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
         let SavedAck { index, durable, held, reserved } = take(from)?;
         let index = Index(index);
-        need(reserved == [0; 6], "a rule of acknowledgement has bytes that mean nothing")?;
-        need(index > Index(0) && index <= self.applied, "a rule begins beyond the log")?;
+        need(reserved == [0; 6], "the acknowledgement rule has reserved bytes set")?;
+        need(index > Index(0) && index <= self.applied, "the acknowledgement rule begins beyond the end of the log")?;
         let rule = CopyRule::from(SetAck { durable, held, reserved });
         self.ack = Some(CopyRuleAt { index, rule });
         Ok(())
@@ -245,15 +245,15 @@ impl<M: Machine> Sessioned<M> {
         from.take(&mut bytes)?;
         let regime = Regime::try_read_from_bytes(&bytes).map_err(|_| bad("no regime"))?;
         let is_known = (RulesVersion::FIRST..=RulesVersion::CURRENT).contains(&regime.rules);
-        need(is_known, "rules that this build does not have")?;
+        need(is_known, "this build does not have the state's rules version")?;
         // Set first, so that the caller can name the limit that does not fit.
         self.regime = regime;
         self.take_regime(&regime)?;
         for session in &mut self.sessions {
             let SavedAbsence { away_since, is_awaited } = take(from)?;
-            need(is_awaited <= 1, "a session is awaited or not")?;
+            need(is_awaited <= 1, "a session's awaited flag is neither 0 nor 1")?;
             let is_away = session.is_negotiated() && session.conn.is_none();
-            need(is_away || away_since == 0 && is_awaited == 0, "nobody is away from there")?;
+            need(is_away || away_since == 0 && is_awaited == 0, "a connected session or a free slot is marked as disconnected")?;
             (session.away_since, session.is_awaited) = (Nanos(away_since), is_awaited == 1);
         }
         Ok(())

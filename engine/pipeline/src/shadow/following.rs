@@ -183,8 +183,9 @@ impl<M: Machine, R: LogReader> Following<M, R> {
                 Ok(false) => break,
                 Err(refusal) => {
                     return Err(format!(
-                        "the log is damaged while it is in use: {refusal} Snapshots end here. What \
-                         is in memory is good: copy the data directory, then plan a stop"
+                        "the log is damaged while it is in use: {refusal} No more snapshots are \
+                         written. The state in memory is intact: copy the data directory, then \
+                         plan a stop"
                     ));
                 }
             }

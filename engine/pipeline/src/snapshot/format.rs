@@ -154,7 +154,7 @@ impl HeaderBytes {
             || header.is_received > 1
             || header.reserved != [0; 6]
         {
-            return damaged("the header says what none of this version says");
+            return damaged("the header has values that are invalid in this version");
         }
         let point = LogPoint::try_from(&header.point).map_err(BadSnapshot::State)?;
         Ok(Header {

@@ -66,7 +66,7 @@ impl core::fmt::Display for BadSnapshot {
             Self::State(bad) => write!(f, "its checksums are good, but {bad}"),
             Self::Digest { named, found } => write!(
                 f,
-                "it says that its state has the digest {named:016x}, and what came of it has \
+                "the header gives the state digest {named:016x}, but the restored state has \
                  {found:016x}"
             ),
             Self::Format { version } => write!(
@@ -131,7 +131,7 @@ pub(super) fn header_of(
     let there = files.read(name, 0, &mut bytes).map_err(BadSnapshot::Fault)?;
     let header = HeaderBytes::read(&bytes[..there])?;
     if header.index() != index {
-        let what = "the header is another snapshot's than the name";
+        let what = "the header's index does not match the file name";
         return Err(BadSnapshot::Damaged { what, offset_bytes: 0 });
     }
     Ok(header)
@@ -191,7 +191,7 @@ pub fn restore<M: Machine, F: FileStore, C: Codec>(
     let reading = source.reading;
     let contents = source.finish()?;
     if machine.applied() != index {
-        let what = "a state that is not the one after the snapshot's record";
+        let what = "the state's last record does not match the header";
         return Err(BadSnapshot::State(BadState::new(what)));
     }
     let found = machine.node_digest();
@@ -280,7 +280,7 @@ impl<'a, F: FileStore, C: Codec> Source<'a, F, C> {
         match Mark::read(&bytes[..there]) {
             Some(mark) => Ok(mark),
             None if there < MARK_BYTES => self.damaged("the file ends before its end mark"),
-            None => self.damaged("what stands before a chunk is damaged"),
+            None => self.damaged("a chunk header is damaged"),
         }
     }
 
@@ -296,7 +296,7 @@ impl<'a, F: FileStore, C: Codec> Source<'a, F, C> {
         // Every chunk but the last is full.
         let follows = self.raw_bytes.is_multiple_of(CHUNK_BYTES as u64);
         if !bounded || !follows || mark.chunk.get() != self.chunks {
-            return self.damaged("a chunk is not the one that should follow");
+            return self.damaged("a chunk is out of sequence");
         }
         let body = &mut self.packed[..packed];
         let read = self.files.read(self.name, self.at_bytes + MARK_BYTES as u64, body);
@@ -331,12 +331,12 @@ impl<'a, F: FileStore, C: Codec> Source<'a, F, C> {
             && end.raw_bytes.get() == self.raw_bytes
             && end.packed_bytes.get() == self.packed_bytes;
         if !right {
-            return self.damaged("the end mark does not sum up the chunks");
+            return self.damaged("the end mark's totals do not match the chunks");
         }
         self.at_bytes += MARK_BYTES as u64;
         let behind = self.files.read(self.name, self.at_bytes, &mut [0]);
         if behind.map_err(BadSnapshot::Fault)? > 0 {
-            return self.damaged("there is something behind the end mark");
+            return self.damaged("there is data after the end mark");
         }
         Ok(Contents {
             header: self.header,

@@ -1,4 +1,4 @@
-//! What steers the venue: symbols, phases, bands, limits of risk, kill switches.
+//! Administrative commands: symbols, phases, bands, risk limits, kill switches.
 
 use crate::limits::COMMAND_BODY_BYTES;
 use crate::{

@@ -1,13 +1,13 @@
-//! A frame of a server in the numbers of another version.
+//! Converts a server frame to another schema version's code numbers.
 //!
 //! Reports are stored for retransmission as they were encoded. They are converted when sent,
 //! because a session's schema version can change between connections.
 //!
 //! Inputs -> outputs: a whole frame of any version in, the same message in the numbers wanted out,
 //! in place.
-//! Invariants: there and back again gives the same bytes, but for the rule of acknowledgement,
-//! which the first versions have one of; a frame that has the numbers wanted is left as it is
-//! otherwise.
+//! Invariants: a round trip gives the same bytes, except for the acknowledgement rule, which has
+//! one value in versions 0 and 1. A frame that already has the wanted numbers is otherwise
+//! unchanged.
 //! Limits: [`RETOLD_GROWTH_MAX`].
 //! Not here: which numbers those are (`numbers.rs`), whose they are (egress knows its clients).
 

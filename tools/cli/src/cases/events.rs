@@ -21,7 +21,7 @@ impl Adapter {
             let body = match report.parse() {
                 Ok(body) => body,
                 Err(bad) => {
-                    events.push(format!("a report without meaning: {bad:?}"));
+                    events.push(format!("an invalid report: {bad:?}"));
                     continue;
                 }
             };
@@ -39,7 +39,7 @@ impl Adapter {
             }
         }
         if let Some(id) = aggressor {
-            events.push(format!("a trade of {id} with nobody"));
+            events.push(format!("a trade of {id} without a counterparty"));
         }
         events
     }
@@ -54,7 +54,7 @@ impl Adapter {
                         self.live.insert(id, order);
                         None
                     }
-                    None => Some(format!("a new order {id} that nobody asked for")),
+                    None => Some(format!("an unrequested new order {id}")),
                 }
             }
             ReportBody::Canceled(canceled) => Some(self.canceled(&canceled.order)),

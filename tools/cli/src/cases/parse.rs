@@ -157,7 +157,7 @@ fn take_line(cases: &mut Vec<Case>, line: usize, text: &str) -> Result<()> {
         },
         "<" => match case.steps.last_mut() {
             Some(Step::Do { events: Some(events), .. }) => events.push(rest),
-            _ => bail!("an event that no command comes before"),
+            _ => bail!("an event before the first command"),
         },
         "=" => case.steps.push(Step::Book { line, levels: rest }),
         other => bail!("a line begins with {other:?}"),

@@ -44,7 +44,7 @@ pub(super) fn run(args: &AloneArgs) -> Result<Outcome> {
         return Ok(Outcome::Agrees);
     }
     println!(
-        "This node is no member of {:?} any more. Start gaveld on {} without the [cluster] section.",
+        "This node has left the cluster {:?}. Start gaveld on {} without the [cluster] section.",
         asked.cluster,
         args.dir.display()
     );
@@ -61,6 +61,6 @@ fn ask(asked: &Question) -> Result<String> {
     eprint!("Type the cluster's name if every one of them is stopped for good: ");
     std::io::stderr().flush()?;
     let mut typed = String::new();
-    std::io::stdin().read_line(&mut typed).context("nothing can be typed here: give --name")?;
+    std::io::stdin().read_line(&mut typed).context("cannot read a confirmation: give --name")?;
     Ok(typed)
 }

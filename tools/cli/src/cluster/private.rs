@@ -62,7 +62,7 @@ impl PrivateCluster {
     /// # Errors
     /// If one does not start, with what it said on standard error left there.
     pub fn start(setup: &ClusterSetup) -> Result<Self> {
-        Self::start_as(&std::env::current_exe().context("the own binary has no path")?, setup)
+        Self::start_as(&std::env::current_exe().context("cannot find the path of this executable")?, setup)
     }
 
     /// As [`PrivateCluster::start`], with `binary` for the own binary: tests are not `gavel`.
@@ -79,7 +79,7 @@ impl PrivateCluster {
     /// # Errors
     /// As for [`PrivateCluster::start`].
     pub(crate) fn start_on(setup: &ClusterSetup, hosts: Option<Hosts>, keys: &str) -> Result<Self> {
-        let binary = std::env::current_exe().context("the own binary has no path")?;
+        let binary = std::env::current_exe().context("cannot find the path of this executable")?;
         Self::start_with(&binary, setup, hosts, keys)
     }
 
@@ -301,7 +301,7 @@ impl PrivateCluster {
 pub(super) fn make_key(path: &Path) -> Result<()> {
     let mut bytes = [0; 32];
     std::io::Read::read_exact(&mut fs::File::open("/dev/urandom")?, &mut bytes)
-        .context("the system gives no randomness")?;
+        .context("cannot read random bytes from the system")?;
     let mut options = OpenOptions::new();
     let file = options.write(true).create_new(true).mode(0o600).open(path);
     let mut file = file.with_context(|| format!("{} cannot be made", path.display()))?;

@@ -53,7 +53,7 @@ pub(super) fn run(args: &RuleArgs) -> Result<Outcome> {
         Answer::Proposed => {}
         Answer::Refused(why) => bail!("{why}"),
         Answer::Status(_) | Answer::Transferring(_) => {
-            bail!("the node answers something else: it is of another version")
+            bail!("unexpected answer: the node runs another version")
         }
     }
     let now = wait(leader, &before)?;
@@ -100,15 +100,15 @@ fn weaker(before: &Status, now: &Status) -> Option<String> {
     }
     Some(match now.promise.as_str() {
         "local" => format!(
-            "if another node takes over, orders that clients were told of may be lost: at most the \
-             newest {}, and those of {} ms",
+            "if another node takes over, acknowledged orders may be lost: at most the newest {}, \
+             and those of {} ms",
             now.local_records_max, now.local_ms_max
         ),
         "held" => {
             format!("orders are lost if {} of {voters} nodes fail at the same time", voters / 2 + 1)
         }
         _ => format!(
-            "orders are lost if the disks of {} of {voters} nodes are",
+            "orders are lost if the disks of {} of {voters} nodes are lost",
             new.durable.among(voters)
         ),
     })

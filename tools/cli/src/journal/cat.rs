@@ -20,7 +20,7 @@ use std::io::{BufWriter, ErrorKind, StdoutLock, Write};
 /// If there is no log, or it cannot be read.
 pub(super) fn run(args: &CatArgs) -> Result<Outcome> {
     let CatArgs { from, to, session, .. } = args;
-    ensure!(from <= to, "--from {from} lies behind --to {to}: no record is between them");
+    ensure!(from <= to, "--from {from} is greater than --to {to}: the range is empty");
     let survey = Survey::of(&args.which)?;
     let ways = survey.ways();
     let end = ways[0].end.as_ref();
@@ -56,7 +56,7 @@ pub(super) fn run(args: &CatArgs) -> Result<Outcome> {
     if printed == 0 {
         let of = session.map_or(String::new(), |slot| format!(" of session {slot}"));
         let last = next.map_or("nothing".to_owned(), |next| format!("record {}", next - 1));
-        eprintln!("gavel: no record{of} is in what was asked for; the log ends with {last}");
+        eprintln!("gavel: no record{of} is in the requested range; the log ends with {last}");
     }
     Ok(Outcome::Agrees)
 }

@@ -103,7 +103,7 @@ fn empty(settings: &Settings) -> Sessioned<Book> {
 /// If there is none, a node is using it, or recovery refuses it.
 pub fn digest(dir: &Path, settings: &Settings) -> Result<LogDigest> {
     // Opening a directory that is not there would make one.
-    ensure!(dir.join("meta").is_file(), "{} is no node's data directory", dir.display());
+    ensure!(dir.join("meta").is_file(), "{} is not a node's data directory", dir.display());
     let directory = LogDirectory::open(dir)?;
     let mut machine = empty(settings);
     let mut files = DataFiles::new(dir, 0);
@@ -149,8 +149,8 @@ pub fn digest(dir: &Path, settings: &Settings) -> Result<LogDigest> {
     let (recovered, undecided) = match read {
         Ok(read) => read,
         Err(Refusal::Broken { breach: Breach::Truncated, .. }) => bail!(
-            "{}: the log goes on behind a snapshot that another node sent, and that this one has not \
-             taken over yet: start it once",
+            "{}: the log continues after a snapshot from another node that is not installed yet: \
+             start this node once",
             dir.display()
         ),
         Err(refusal) => bail!("{}: {refusal}", dir.display()),

@@ -65,7 +65,7 @@ impl Survey {
     pub(super) fn of(which: &Which) -> Result<Self> {
         let dir = which.dir.clone();
         let is_other = dir.exists() && !dir.is_dir();
-        ensure!(!is_other, "{} is no directory: name a node's, or a copy of it", dir.display());
+        ensure!(!is_other, "{} is not a directory: name a node's data directory, or a copy of it", dir.display());
         let mut segments = SegmentReader::new(&dir).segments()?;
         segments.sort_unstable_by_key(|info| info.segment);
         let name = dir.display();
@@ -73,8 +73,8 @@ impl Survey {
         let segment_bytes = which.segment_bytes.or_else(|| usual_bytes(&segments)).unwrap_or(0);
         ensure!(
             segment_bytes > 0 && segment_bytes.is_multiple_of(4_096),
-            "{name}: {segment_bytes} bytes are no segment's length, which is a multiple of 4,096; \
-             name the one that the node is configured with: --segment-bytes"
+            "{name}: {segment_bytes} bytes is not a valid segment size (a multiple of 4,096); \
+             give the node's configured size with --segment-bytes"
         );
         let mut files = DataFiles::new(&dir, 0);
         let snapshots = snapshot::list(&mut files)?.into_iter().map(|index| {

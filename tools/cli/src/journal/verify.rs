@@ -104,7 +104,7 @@ fn look(survey: &Survey, ways: &[Way]) -> Result<(Blocks, Vec<Damaged>)> {
                 blocks.whole += 1;
                 return;
             }
-            (None, Some(index)) => format!("the bytes of record {index} make no record"),
+            (None, Some(index)) => format!("record {index} cannot be decoded"),
             (Some(Damage::Torn { sectors }), _) => {
                 format!("{sectors} of its sectors are another block's, or were never written")
             }

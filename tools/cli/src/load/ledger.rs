@@ -293,7 +293,7 @@ impl Ledger {
             | SequencedBody::Triggered(_)
             | SequencedBody::Restated(_)
             | SequencedBody::Steering(_) => {
-                self.fault("an answer to what was never asked".into());
+                self.fault("an answer without a request".into());
                 None
             }
             SequencedBody::NotApplied(burnt) => {

@@ -307,7 +307,7 @@ impl Judge {
                 if is_gone || reject.reason == CancelRejectReason::UnknownOrder {
                     self.tally.unknown_ids += 1;
                     let id = self.current.as_ref().map_or(0, |current| current.waiting.id);
-                    self.note(|| format!("order {id} is no live order of the engine's"));
+                    self.note(|| format!("order {id} is not live in the engine"));
                 } else {
                     self.refused(reject.reason);
                 }
@@ -323,7 +323,7 @@ impl Judge {
             | SequencedBody::Triggered(_)
             | SequencedBody::Restated(_)
             | SequencedBody::Steering(_) => {
-                self.note(|| "an answer to what was never asked".into());
+                self.note(|| "an answer without a request".into());
             }
             SequencedBody::NotApplied(burnt) => {
                 self.tally.rejects += burnt.count;
@@ -389,7 +389,7 @@ impl Judge {
                 Some(current) => current.broken = true,
                 None => self.tally.fills_bad += 1,
             }
-            self.note(|| format!("a fill that nobody asked for: {exec:?}"));
+            self.note(|| format!("an unexpected fill: {exec:?}"));
         }
     }
 

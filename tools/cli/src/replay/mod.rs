@@ -281,7 +281,7 @@ impl<'a> Run<'a> {
             key: args.key.as_deref().map(session::read_key).transpose()?,
             ..ClientConfig::new(first, session::new_uuid())
         };
-        Client::connect(config).context("no client can be made")
+        Client::connect(config).context("cannot create a client")
     }
 
     fn establish(&mut self) -> Result<()> {

@@ -21,7 +21,7 @@ pub(super) fn explained(reason: &str) -> &'static str {
             ": the node takes fewer messages a second (sessions.throttle_per_s)"
         }
         "NotAuthorized" => ": the node wants a key with the role trade (--key)",
-        _ if reason.starts_with("Risk") => ": limits of risk are set; see gavel steer risk",
+        _ if reason.starts_with("Risk") => ": risk limits are set; see gavel steer risk",
         _ => "",
     }
 }

@@ -136,7 +136,7 @@ fn parse(row: &Row<'_>) -> Result<Line> {
         "C" => (Line::Cancel { id: number(1, "id")? }, 3),
         "B" => (Line::Book { row: number(1, "row")? }, 2),
         other => bail!(
-            "{} is no kind of line, which are N, X, M, R, C and B: {row}{}",
+            "{} is not a line type (N, X, M, R, C or B): {row}{}",
             shown(other),
             hint(row)
         ),
@@ -344,7 +344,7 @@ mod tests {
     fn broken_lines_are_refused_not_guessed() {
         let good = "N,1,B,5,1,t\n";
         for (text, said) in [
-            ("Q,1", "no kind of line"),
+            ("Q,1", "not a line type"),
             ("N,1,B,5", "qty is missing"),
             ("N,1,Z,5,1,t", "neither B nor S"),
             ("X,1,B,5,1,t", "FILLS is missing"),
@@ -352,7 +352,7 @@ mod tests {
             ("R,1", "qty is missing"),
             ("C,-1,t", "out of range"),
             ("B,x", "\"x\" is no number"),
-            ("N,1,B,5,1.5,t", "no whole number"),
+            ("N,1,B,5,1.5,t", "not a whole number"),
             ("N,1,B,1,000,100,50,t", "wants quotes"),
             ("0,N,1,B,5,1,t", "column of row numbers"),
             ("kind,id,side", "looks like titles"),

@@ -253,7 +253,7 @@ fn price(text: &str) -> Result<Price, String> {
 
 fn symbol(text: &str) -> Result<SymbolId, String> {
     let number = text.parse().ok().filter(|number| *number != u32::MAX);
-    number.map(SymbolId).ok_or_else(|| "write the number that the symbol has".into())
+    number.map(SymbolId).ok_or_else(|| "write the symbol's numeric id".into())
 }
 
 fn stp_parser() -> impl TypedValueParser<Value = StpInstruction> {
@@ -501,7 +501,7 @@ mod tests {
             ("risk --qty-max 1", "required"),
             ("risk --account 1 --collar 0.1234567891", "nine decimals"),
             ("risk --account 1 --collar 1,000", "may mean 1000 or 1.000"),
-            ("risk --account 1 --qty-max 1.5", "no whole number"),
+            ("risk --account 1 --qty-max 1.5", "not a whole number"),
             ("risk --account 1 --rate-per-s 5", "--rate-burst"),
             ("risk --session 1 --position-max 5", "cannot be used with"),
             ("bands --symbol 7 --action halt", "--low"),

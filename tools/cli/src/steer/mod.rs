@@ -22,8 +22,8 @@ use std::time::Duration;
 const FAREWELL: Duration = Duration::from_millis(500);
 
 /// What limits of an account do not do.
-const NOT_HELD: &str = "note: it holds for orders that name the account. One that names none (Account \
-                        0) is held by the limits of its session alone: --session";
+const NOT_HELD: &str = "note: this applies to orders that name the account. Orders without one (Account 0) are \
+     subject to their session's limits only: --session";
 
 /// What the node answered.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -123,7 +123,7 @@ fn connect(args: &SteerArgs) -> Result<Client> {
         answer_timeout_ms: args.timeout_ms,
         ..ClientConfig::new(addrs[0], session::new_operator_uuid())
     };
-    Client::connect(ClientConfig { addrs, ..config }).context("no client can be made")
+    Client::connect(ClientConfig { addrs, ..config }).context("cannot create a client")
 }
 
 fn exchange(client: &mut Client, args: &SteerArgs, message: &Application) -> Result<Answer> {
@@ -147,8 +147,8 @@ fn exchange(client: &mut Client, args: &SteerArgs, message: &Application) -> Res
         Some(answer) => Ok(answer),
         None if answered => bail!("the node says that the request never reached it; ask again"),
         None => bail!(
-            "no answer within {} ms. It may be done or not: gavel journal cat shows whether the \
-             request is in the log",
+            "no answer within {} ms. The request may have been applied: gavel journal cat shows \
+             whether it is in the log",
             args.timeout_ms
         ),
     }

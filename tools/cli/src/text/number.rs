@@ -32,7 +32,7 @@ pub(crate) enum Marks {
 /// If it is none, or not one of that type.
 pub(crate) fn whole<N: FromStr>(text: &str, marks: Marks) -> Result<N> {
     let plain = read(text, marks, true)?;
-    ensure!(!plain.contains('.'), "{text:?} is no whole number");
+    ensure!(!plain.contains('.'), "{text:?} is not a whole number");
     plain.parse().map_err(|_| anyhow!("{text:?} is out of range"))
 }
 

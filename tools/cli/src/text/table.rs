@@ -74,7 +74,7 @@ impl Table {
             let wrong = match result {
                 ReadRecordResult::Record => None,
                 ReadRecordResult::OutputEndsFull => Some("has too many fields"),
-                _ => Some("has a quote without an end"),
+                _ => Some("has an unclosed quote"),
             };
             if let Some(wrong) = wrong {
                 let said = format!("the line {wrong}: {}", shown(&line));
@@ -186,7 +186,7 @@ mod tests {
     #[test]
     fn a_row_that_cannot_be_divided_is_named() {
         for (text, said) in [
-            ("N,1\nN,\"1,2\n", "day.csv:2: the line has a quote without an end"),
+            ("N,1\nN,\"1,2\n", "day.csv:2: the line has an unclosed quote"),
             (&",1".repeat(FIELDS_MAX + 1), "day.csv:1: the line has too many fields"),
         ] {
             let error = rows(text).unwrap_err().to_string();

@@ -61,7 +61,7 @@ fn a_range_without_records_is_told() {
     }
     let (status, answer) = gavel_json(dir.path(), &["journal", "ls", "small.toml"]);
     assert_eq!(status, 2);
-    assert!(answer["error"].as_str().unwrap().contains("is no directory"), "{answer}");
+    assert!(answer["error"].as_str().unwrap().contains("is not a directory"), "{answer}");
 }
 
 fn indexes(records: &[Value]) -> Vec<u64> {

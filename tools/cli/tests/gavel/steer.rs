@@ -101,7 +101,7 @@ fn only_a_key_with_the_role_admin_steers() {
     assert!(said["error"].as_str().unwrap().contains("--key"), "{said}");
     let (status, said) = node.steer(&dir, &[&kill[..], &["--key", "keys.toml"]].concat());
     assert_eq!(status, 2);
-    assert!(said["error"].as_str().unwrap().contains("is no key"), "{said}");
+    assert!(said["error"].as_str().unwrap().contains("is not a key"), "{said}");
 }
 
 #[test]

@@ -35,7 +35,7 @@ impl Initiator {
                 if self.inflow.on_granted(now.mono, *next, *count) {
                     Ok(())
                 } else {
-                    Err(Close::Protocol("a retransmission that nobody asked for"))
+                    Err(Close::Protocol("an unrequested retransmission"))
                 }
             }
             ServerMessage::RetransmitReject { uuid, timestamp, oldest, code } => {
@@ -68,7 +68,7 @@ impl Initiator {
                 });
                 Ok(())
             }
-            _ => Err(Close::Protocol("an answer to nothing that was asked")),
+            _ => Err(Close::Protocol("an answer without a request")),
         }
     }
 

@@ -1,5 +1,5 @@
-//! Sessions that are away: their orders are cancelled when they asked for that, not before, not
-//! without a Tick, and none is left; and only who is away, and has nothing live, is forgotten.
+//! Checks disconnected sessions. Cancel-on-disconnect fires on a Tick, never early, and cancels
+//! every order. Only a disconnected session without live orders expires.
 //!
 //! A naive twin of the session rules, of what times do alone: it knows connections, types, windows
 //! and live orders from records and reports, and nothing of the machine's deadlines.
@@ -150,7 +150,7 @@ impl Absence {
         }
     }
 
-    /// After a Tick: who may be forgotten from now on.
+    /// After a Tick: marks the sessions that may now expire.
     fn forget(&mut self) {
         let idle_ns = if self.idle_expiry_ns == 0 { u64::MAX } else { self.idle_expiry_ns };
         let live: BTreeSet<u32> = self.live.values().copied().collect();
@@ -178,7 +178,7 @@ impl Absence {
         self.violation.take().map_or(Ok(()), Err)
     }
 
-    /// In the end, at this time of the log: nobody is overdue by much.
+    /// Final check at this log time: no session timer is long overdue.
     pub fn finish(&self, now: Nanos) -> Verdict {
         let late =
             |known: &Known| known.due.is_some_and(|due| due.0.saturating_add(LATE_NS) < now.0);

@@ -11,7 +11,7 @@
 //! | oracle | the log that survives says what the node's state must be |
 //! | snapshots | a snapshot is the state that the log gives, and what it needs is kept |
 //!
-//! (That everybody is answered in the end, and that recovery never refuses, the world itself says.)
+//! The world itself checks that every client is answered and that recovery never refuses.
 //!
 //! Inputs -> outputs: what ports and clients saw; the first [`Violation`].
 //! Invariants: a checker believes the disk and the wire, never the node.
@@ -103,7 +103,7 @@ impl Sights {
     }
 }
 
-/// The checkers, as everybody holds them.
+/// A shared handle to the checkers.
 pub type Shared = Rc<RefCell<Checkers>>;
 
 impl Checkers {

@@ -254,7 +254,7 @@ impl Oracle {
         self.history.told.hashes.get(&uuid(session)).map_or(0, |hashes| hashes.len() as u64)
     }
 
-    /// In the end: nobody who is away is overdue.
+    /// Final check: no timer of a disconnected session is overdue.
     ///
     /// # Errors
     /// [`Violation`].

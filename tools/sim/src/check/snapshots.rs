@@ -27,7 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const CHECKER: &str = "snapshot";
 
-/// Who measures nothing.
+/// A stopped clock.
 struct NoClock;
 
 impl Clock for NoClock {

@@ -29,7 +29,7 @@ impl Agenda {
         }
     }
 
-    /// How many there are; none if nobody said.
+    /// The number of worlds, if one was given.
     pub(super) fn count(&self) -> Option<u64> {
         match self {
             Self::Seeds { most: u64::MAX, .. } => None,

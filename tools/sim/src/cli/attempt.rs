@@ -47,7 +47,7 @@ fn line(child: &mut Child, limit: Duration) -> Option<String> {
     std::thread::spawn(move || {
         let mut text = String::new();
         let is_read = output.read_to_string(&mut text).is_ok();
-        // Nobody listens any more if it was out of time.
+        // After a timeout the receiver is gone.
         let _ = sender.send(is_read.then_some(text));
     });
     receiver.recv_timeout(limit).ok()?

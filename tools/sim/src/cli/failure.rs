@@ -109,8 +109,8 @@ fn commit() -> String {
     if is_changed { format!("{commit}+changes") } else { commit }
 }
 
-/// Who reads our standard output may stop before its end, as `head` does, and `println!` panics
-/// then. Nothing went wrong.
+/// True for the panic of `println!` when a reader such as `head` closes standard output, which is
+/// not a failure.
 fn is_closed_pipe(panic: &PanicHookInfo<'_>) -> bool {
     let said = panic.payload_as_str().unwrap_or_default();
     said.starts_with("failed printing to stdout") && said.contains("Broken pipe")

@@ -6,8 +6,8 @@
 //! ```
 //!
 //! Inputs -> outputs: the weather's draw -> the steps above; what the checkers must forget.
-//! Invariants: the statement is true: whoever is not the one is stopped, and never comes back with
-//! what it had; what the one's log holds is what the cluster holds from there on (SAFETY 16).
+//! Invariants: the operator's statement is true: all other nodes are stopped and never return with
+//! their data; the survivor's log becomes the cluster's (SAFETY 16).
 //! Limits: of a false statement, at the end of worlds beyond the model, only one thing is promised:
 //! neither nodes nor clients go back a generation. Two clusters under one name are there then.
 //!
@@ -34,7 +34,7 @@ const ALONE_NS: (u64, u64) = (1_500 * MS, 3_000 * MS);
 /// How long two clusters are watched (ns).
 const TORN_NS: u64 = 4_000 * MS;
 
-/// Who is stopped, and who is to come back next.
+/// The stopped nodes, and the next one to rejoin.
 #[derive(Debug, Default)]
 pub(super) struct Anew {
     pub(super) stopped: BTreeSet<NodeId>,
@@ -75,8 +75,8 @@ impl World {
         Ok(true)
     }
 
-    /// An answer is lost with its record, and the command is not if the log holds an earlier copy
-    /// of it: that has its effect from now on, and nobody is told what it was.
+    /// If an answer's record is lost but the log holds an earlier copy of the command, that copy
+    /// takes effect, and no client sees its result.
     fn calls_again(&mut self, lost: &[OpId], log: &[Entry]) {
         let copies = log.iter().filter_map(|entry| match entry.payload {
             Payload::Value(command) => Some(self.commands[command as usize].op),
@@ -128,7 +128,7 @@ impl World {
         self.checks.wiped(id, Index(0));
     }
 
-    /// The next one comes back, if there is one and nobody else is on the way.
+    /// Lets the next stopped node rejoin, unless another is joining.
     pub(super) fn joins(&mut self) {
         if self.away.is_some() {
             return;
@@ -158,7 +158,7 @@ impl World {
         Ok(())
     }
 
-    /// Nobody is stopped any more.
+    /// True if no node is stopped.
     pub(super) fn is_together(&self) -> bool {
         self.anew.stopped.is_empty()
     }

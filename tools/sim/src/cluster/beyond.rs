@@ -31,7 +31,7 @@ const STOP_NS: (u64, u64) = (50 * MS, 1_200 * MS);
 /// Least of a jump (ns).
 const JUMP_NS_MIN: u64 = 20 * MS;
 
-/// What must hold even where all else is lost: nobody goes back a generation.
+/// The checks that hold even beyond the fault model: no node goes back a generation.
 const STRICT: &[&str] = &["reign", "generation", ASSERTION];
 
 /// For worlds in which everything but that may be flagged.

@@ -21,9 +21,9 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug)]
 struct Committed {
     entry: Entry,
-    /// The lowest term in which somebody knew.
+    /// The lowest term in which a node knew it to be committed.
     in_term: Term,
-    /// Of the state after it, once somebody applied it.
+    /// Digest of the state after it, once a node has applied it.
     digest: Option<u64>,
 }
 
@@ -186,7 +186,7 @@ impl Checks {
         for node in nodes {
             let was_lost = self.lost.get(&node.id).is_some_and(|until| index <= *until);
             let Some(disk) = node.disk() else { continue };
-            // SAFETY 15: a disk that is not the member's is nobody's.
+            // SAFETY 15: a disk with another id than the member's does not count.
             let is_members = disk.id == config.disk_of(node.id);
             if was_lost || (is_members && disk.entries.get(place) == entry) {
                 copies.insert(node.id);
@@ -289,7 +289,7 @@ impl Checks {
     /// # Errors
     /// If two may.
     pub fn one_speaker(&self, nodes: &[Node], now: Nanos) -> Verdict {
-        // Nobody else may speak: leases are looked at only where there are two.
+        // Leases can overlap only if there are two leaders.
         let leaders = || nodes.iter().filter(|node| node.leads());
         if leaders().nth(1).is_none() {
             return Ok(());

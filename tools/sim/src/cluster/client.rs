@@ -1,4 +1,4 @@
-//! A client: one session, one operation at a time, tried again until somebody answers.
+//! A client: one session, one operation at a time, retried until it is answered.
 //!
 //! Inputs -> outputs: replies and timeouts -> requests; calls and answers of the history.
 //! Invariants: a command that is tried again keeps its number; what was never answered stays open.
@@ -106,7 +106,7 @@ impl Client {
         request
     }
 
-    /// Nobody answered, or somebody else will: ask again.
+    /// Retries after a timeout or a redirect.
     pub fn retry(&mut self, hint: Option<NodeId>) -> Option<Request> {
         self.target = hint.unwrap_or_else(|| self.anyone());
         self.attempt += 1;

@@ -123,7 +123,7 @@ impl World {
         }
     }
 
-    /// What was under way is on the disk, and nobody was told.
+    /// Makes pending writes durable without reporting their completion.
     fn land(&mut self, id: NodeId, is_log: bool) {
         let node = &mut self.nodes[usize::from(id.0) - 1];
         let (Some(host), Some(storage)) = (&mut node.host, &mut node.storage) else { return };
@@ -205,8 +205,8 @@ impl World {
         found
     }
 
-    /// A log is damaged only where somebody damaged it, and until it was found whole again: what a
-    /// process itself left behind is no damage. It must have written what it was told is durable.
+    /// A log may be unsure only after injected damage, until it is repaired; a crash alone never
+    /// damages it. It must hold everything that was reported durable.
     fn explains(&mut self, id: NodeId, is_unsure: bool, is_damaged: bool) -> Verdict {
         if is_damaged {
             self.scarred.insert(id);

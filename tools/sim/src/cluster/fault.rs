@@ -67,7 +67,7 @@ pub enum Fault {
     TransferCut,
     /// A node is said to be dead, and is not.
     FalseSuspicion,
-    /// The same of a leader, and whoever is elected in its place dies at once.
+    /// The same for a leader, and its successor dies at once.
     Usurp,
     /// A voter is made a learner, and a voter again.
     Demote,

@@ -139,7 +139,7 @@ impl Machine {
         self.registers.insert(key, value);
     }
 
-    /// A planted bug: a value changes that nobody wrote.
+    /// A planted bug: a value changes without a write.
     pub fn drift(&mut self) {
         let Some((&key, &value)) = self.registers.last_key_value() else { return };
         self.put(key, Some(value), value ^ 1);

@@ -1,6 +1,6 @@
 //! Planted bugs of a cluster: of the core, and of what is around it.
 //!
-//! Inputs -> outputs: a name -> who planted, and how.
+//! Inputs -> outputs: a name -> the bug, and the component that has it.
 //! Invariants: a run without a mutation is a run of the product as it is.
 //! Not here: the core's bugs themselves (gavel-raft behind its feature `mutate`); a node that takes
 //! messages of whatever generation: terms of a lower generation are lower, so that nothing comes of
@@ -50,8 +50,8 @@ pub enum Mutation {
     /// A deposed primary goes on with the machine that executed its tail.
     OrphanApplied,
     /// A new leader releases before an entry of its own term is committed: the core allows it, and
-    /// the host establishes sessions as early. With the core's part alone nobody is told anything
-    /// in time: sessions wait for that entry, too. (The core's own traces find it.)
+    /// the host establishes sessions as early. The core's part alone would not show here, because
+    /// sessions wait for that entry too; the core's own traces find it.
     ReleaseBeforeOwnTerm,
     /// A client takes answers of whatever term.
     ClientIgnoresTerm,

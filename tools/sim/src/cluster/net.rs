@@ -4,7 +4,7 @@
 //! Inputs -> outputs: a message that leaves -> when it arrives: never, once or twice.
 //! Invariants: what is cut when a message arrives does not arrive; frames arrive whole; a narrow
 //! link carries one frame after the other, and no more bytes than it has room for.
-//! Not here: who cuts (weather.rs); frames of another cluster or life on purpose.
+//! Not here: choosing faults (weather.rs); injected frames of another cluster or incarnation.
 
 use super::fault::{Fault, FaultCounts};
 use super::profile::Profile;

@@ -113,7 +113,7 @@ pub struct Node {
     pub life: u64,
     /// Answers that wait.
     pub unsent: Vec<Unsent>,
-    /// Who asked for each command in this life.
+    /// The request behind each command proposed in this incarnation.
     pub askers: BTreeMap<usize, Request>,
     /// The operator's rule.
     pub policy: Policy,
@@ -274,7 +274,7 @@ impl Node {
         while storage.drive(host, self.machine.applied(), now, |host| {
             host.complete_log(clocks.read(now), &mut self.out);
         }) {}
-        // SAFETY 14: who cannot write does not lead.
+        // SAFETY 14: a node that cannot write must not lead.
         if let Some(is_open) = storage.intake_changed() {
             host.step(clocks.read(now), Input::Fit(is_open), &mut self.out);
         }

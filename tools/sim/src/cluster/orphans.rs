@@ -9,9 +9,9 @@
 //! Inputs -> outputs: messages before they are taken -> archives.
 //! Invariants: an archive is durable before what it holds is cut off; a record is in at
 //! most one; an archive is never replayed.
-//! Limits: only what this node itself appended as leader: nobody was told of the rest by it.
-//! Not here: how a file comes to its name (shelf.rs); which of the records anybody was told of, and
-//! whether all of that is there (promise.rs).
+//! Limits: only records that this node appended as leader; it acknowledged no others.
+//! Not here: naming files (shelf.rs); checking that all acknowledged records are archived
+//! (promise.rs).
 //!
 //! That the message is dropped costs a heartbeat: its sender sends it again.
 

@@ -25,7 +25,7 @@ use gavel_raft::memory::Envelope;
 use gavel_types::{Nanos, NodeId};
 use std::collections::BTreeSet;
 
-/// How long the one that hears nobody may wait for the others to have a leader (ns).
+/// How long the isolated node waits for the others to elect a leader (ns).
 const WAITS_NS: u64 = 2_500 * MS;
 
 /// How long the leader between is left in its doubtful state (ns).
@@ -36,7 +36,7 @@ const FLAPS: (u64, u64) = (3, 7);
 const LIFE_NS: (u64, u64) = (60 * MS, 400 * MS);
 const BLINK_NS: (u64, u64) = (2 * MS, 15 * MS);
 
-/// Who hears nobody, and whom the others have for a leader meanwhile.
+/// The isolated node, and the others' leader.
 #[derive(Clone, Copy, Debug)]
 struct Pretender {
     node: NodeId,
@@ -115,7 +115,7 @@ impl World {
             self.plan(after_ns, Event::Death { dead: leader, incarnation, to });
         }
         if ids.len() == 3 {
-            // The two that are left reach nobody: who died is needed for an election.
+            // The two remaining nodes are cut off, so an election needs the node that died.
             let after_ns = self.random.between(BLINK_NS.0, BLINK_NS.1);
             self.plan(after_ns, Event::Starts(leader));
         }

@@ -22,7 +22,7 @@ use gavel_raft::{ClusterGeneration, Config, DiskId, LogId, NodeSet};
 use gavel_types::{Index, Nanos, NodeId, Term};
 use std::collections::BTreeMap;
 
-/// A record that somebody was told of before it was committed.
+/// A record that was acknowledged before it was committed.
 #[derive(Clone, Copy, Debug)]
 struct Acknowledged {
     by: NodeId,
@@ -59,7 +59,7 @@ pub struct Promises {
     taken: BTreeMap<OpId, (Reign, LogId)>,
     /// By read: the newest record that was told and not committed when it was called.
     reads: BTreeMap<OpId, LogId>,
-    /// Those under whom somebody answered, and when the first did.
+    /// The leaderships under which clients were answered, with the time of the first answer.
     reigns: Vec<(Reign, Moment)>,
     /// The newest generation.
     generation: ClusterGeneration,
@@ -211,7 +211,7 @@ impl Promises {
         }
     }
 
-    /// A client takes an answer: from under nobody older than those that it has taken any from.
+    /// A client accepts an answer, which must not come from an older leader than any before.
     ///
     /// # Errors
     /// If it did.
@@ -236,8 +236,8 @@ impl Promises {
         self.generation
     }
 
-    /// A new generation begins with this log: what it lacks is lost, and who was told of it.
-    /// Returns the operations whose answers are lost.
+    /// A new generation begins with this log, and records that it lacks are lost. Returns the
+    /// operations whose answers are lost.
     pub(super) fn begins_anew(&mut self, entries: &[Entry], at: Moment) -> Vec<OpId> {
         let generation = ClusterGeneration(self.generation.0 + 1);
         self.generation = generation;
@@ -334,7 +334,7 @@ impl Promises {
     pub fn fail_overs(&self, log: &[Entry]) -> FailOvers {
         let mut fail_overs = FailOvers::default();
         for (next, at) in &self.reigns {
-            // The first who spoke after the primary that had it.
+            // The first leader to answer clients after the one that had the record.
             let by_it = self.taken.iter().filter(|(_, (reign, record))| {
                 reign < next && self.is_lost(*reign, *record, *next, log)
             });
@@ -349,7 +349,7 @@ impl Promises {
             return false;
         }
         if reign.generation == next.generation {
-            // An older one ended with a log that nobody has any more: what it lost, it lost then.
+            // An older generation's log is gone; its losses were counted when it ended.
             let is_newest = next.generation == self.generation;
             return is_newest && term_at(log, record.index) != Some(record.term);
         }
@@ -374,7 +374,7 @@ fn fate(record: LogId, checks: &Checks) -> Fate {
     }
 }
 
-/// Who has this record, in memory or on disk.
+/// The nodes that have this record, in memory or on disk.
 fn holders(record: LogId, nodes: &[Node]) -> NodeSet {
     let mut holders = NodeSet::EMPTY;
     for node in nodes {

@@ -4,7 +4,7 @@
 //! Invariants: of the log only blocks are damaged of which a later one says that they were durable:
 //! before that, damage cannot be told from a tear (recovery's table says so). Of the newest vote
 //! one copy of two.
-//! Limits: a write that goes astray does so after the fact: nobody reads in between.
+//! Limits: a misdirected write is applied afterwards, with no read in between.
 //! Not here: whose disk it is, and when (weather.rs keeps the budget).
 
 use super::storage::{SEGMENT_BYTES, Storage};

@@ -19,13 +19,13 @@ use gavel_types::Term;
 /// The operator's choice.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Policy {
-    /// The weakest rule under which anybody is answered.
+    /// The weakest rule of any session.
     pub rule: AckRule,
     /// The bounds of `local`.
     pub bounds: AckBounds,
 }
 
-/// What a client goes by: it takes nothing from whoever is behind it (SAFETY 8, 16).
+/// Orders leaders for a client, which ignores answers from older ones (SAFETY 8, 16).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Reign {
     /// The cluster's generation.
@@ -37,7 +37,7 @@ pub struct Reign {
 /// What is stamped on an answer when it leaves.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Stamp {
-    /// Who says it.
+    /// The sender's generation and term.
     pub reign: Reign,
     /// The rule that was met.
     pub rule: AckRule,

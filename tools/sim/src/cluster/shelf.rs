@@ -342,7 +342,7 @@ mod tests {
         }
     }
 
-    // What a start would put over a tail that nobody archived waits for its leader.
+    // A start must not install a snapshot over an unarchived tail; it waits for the leader.
     #[test]
     fn a_leader_s_snapshot_that_nobody_was_told_of_is_used_only_if_the_log_holds_it() {
         let shelf = Shelf {

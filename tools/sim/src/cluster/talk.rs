@@ -2,8 +2,8 @@
 //!
 //! Inputs -> outputs: answers that may leave, requests that are due -> messages, calls and answers
 //! of the history.
-//! Invariants: what leaves is judged before it leaves; a client takes nothing from whoever is
-//! behind the newest sender that it took anything from.
+//! Invariants: every answer is checked before it is sent; a client ignores senders older than the
+//! newest that it has accepted.
 //! Not here: what a client wants (client.rs), what a node says (node.rs).
 
 use super::mutation::Mutation;

@@ -71,7 +71,7 @@ impl Trace {
         self.told.borrow().lines()
     }
 
-    /// The lines, for somebody who asks when the world cannot be asked.
+    /// A handle to the lines that stays usable without the world.
     #[must_use]
     pub fn told(&self) -> SharedTrace {
         Rc::clone(&self.told)

@@ -1,4 +1,4 @@
-//! Weather: what goes wrong with a cluster, and the operator who puts lost disks right.
+//! Fault injection for a cluster, and a simulated operator that replaces lost disks.
 //!
 //! Inputs -> outputs: a profile and the seed's numbers -> faults, and their ends.
 //! Invariants: every fault ends; a second disk is not lost, or damaged, before the first node votes
@@ -198,7 +198,7 @@ impl World {
                 self.net.cut(*other, id);
             }),
             Fault::OneWay if self.random.one_in(2) => {
-                // It hears nobody, or nobody hears it.
+                // Cut either its input or its output.
                 let hears = self.random.one_in(2);
                 others.iter().for_each(|other| match hears {
                     true => self.net.cut(id, *other),
@@ -407,8 +407,8 @@ impl World {
         true
     }
 
-    /// Without this node's copy the others can still commit: with a witness among three voters,
-    /// nobody else's copy can be spared for long.
+    /// True if the others can commit without this node's copy. With a witness among three voters
+    /// they cannot.
     fn can_spare(&self, id: NodeId) -> bool {
         let config = self.nodes.iter().find_map(|node| Some(*node.host.as_ref()?.raft.config()));
         config.is_some_and(|config| {

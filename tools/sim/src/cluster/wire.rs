@@ -78,8 +78,9 @@ impl Checks {
         }
     }
 
-    /// Who has a leader's entry in memory, and who on disk. Who has begun a life that the leader
-    /// does not know of, or follows another one, is among both: it may have had it.
+    /// The nodes that have a leader's entry in memory, and those that have it on disk. A node that
+    /// restarted unknown to the leader, or follows another one, counts for both: it may have had
+    /// it.
     pub(super) fn copies(leader: &Node, index: Index, nodes: &[Node]) -> (NodeSet, NodeSet) {
         let Some(host) = &leader.host else { return (NodeSet::EMPTY, NodeSet::EMPTY) };
         let place = index.0 as usize - 1;
@@ -135,7 +136,7 @@ impl Checks {
         Ok(())
     }
 
-    /// A client calls a read: what was told to anybody by now, it must see.
+    /// A client begins a read, which must see everything acknowledged so far.
     pub fn asks_to_read(&mut self, op: usize) {
         self.reads.insert(op, self.acknowledged);
     }

@@ -99,7 +99,7 @@ pub struct World {
     pub(super) phase: Phase,
     /// A node that lost its disk or its vote, until it votes again.
     pub(super) away: Option<NodeId>,
-    /// Until then, whoever is elected dies at once.
+    /// Until then, each new leader dies at once.
     pub(super) doomed_until: Nanos,
     /// When the operator looks next.
     pub(super) operator_next: Nanos,
@@ -116,7 +116,7 @@ pub struct World {
     pub(super) damaged: Option<(NodeId, Index)>,
     /// Nodes whose disks were damaged and not found whole since.
     pub(super) scarred: BTreeSet<NodeId>,
-    /// A rule that did not hold where nobody could say so.
+    /// A violation found where it could not be returned.
     pub(super) failed: Option<Violation>,
     pub(super) next_disk: u32,
     pub(super) next_session: u64,

@@ -41,7 +41,7 @@ pub const OPERATIONS_MAX: usize = 1 << 20;
 /// 250 bytes.
 pub const CONFIGURATIONS_MAX: Configurations = Configurations(1 << 19);
 
-/// Who called.
+/// The caller of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Client(pub u64);
 

@@ -16,9 +16,8 @@
 //! lost is no suffix; and so is an operation that was lost and not named. Tails nest: what one
 //! fail-over kept, a later one may lose.
 //!
-//! An operation that had no answer when the fail-over came may have been in the tail and, if its
-//! client sent it again, happen once more in the new log. The tail may hold a copy of it, which is
-//! answered to nobody.
+//! An operation unanswered at the failover may have been in the lost tail and, if resent, happen
+//! again in the new log. The tail's copy has no answer.
 //!
 //! [`Local`] is a log as a state: what it holds now, and what it goes back to at each fail-over.
 //! Splits and fail-overs are members of a key's sequence like the operations themselves. With no
@@ -116,8 +115,8 @@ pub(super) struct Held<S> {
     now: S,
     /// Fail-overs that are past.
     past: usize,
-    /// For each tail that has begun, outermost first: who will lose it, and what the log held
-    /// before it. An inner one is lost earlier.
+    /// For each open tail, outermost first: the failover that loses it, and the state before it. An
+    /// inner one is lost earlier.
     tails: Vec<(usize, S)>,
 }
 

@@ -13,11 +13,11 @@
 //! - A read that gives its answer here is taken at once, and nothing else is tried in its place:
 //!   what could come before it can come after it. (Not so a write of what is there already: later
 //!   it would be worth more.)
-//! - Of configurations that took the same answered operations and have the same state, whoever has
-//!   used fewer open ones can do whatever the others can. So one is given up if another was met
-//!   that used a part of what it used.
-//! - Whoever returns first is tried first, so that the others are left for when somebody observes
-//!   them; and open ones come last, so that they are used only where they must have happened.
+//! - Among configurations with the same answered operations and the same state, one that used fewer
+//!   open operations can do all that the others can. A configuration is pruned if an earlier one
+//!   used a subset of its open operations.
+//! - Operations are tried in the order of their return, which leaves the others until they are
+//!   observed. Open ones come last, so they are used only where they must have happened.
 //!
 //! Inputs -> outputs: a sequence and a state -> an order, or that there is none, or that it would
 //! take too long to say.

@@ -54,8 +54,7 @@ impl Bits {
     }
 }
 
-/// Words into one: nobody chooses histories so that they collide, and what has equal hashes is
-/// compared.
+/// A cheap hash. Histories are not adversarial, and equal hashes are confirmed by comparison.
 #[derive(Debug, Default)]
 struct Mixer(u64);
 

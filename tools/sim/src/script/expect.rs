@@ -12,7 +12,7 @@ fn disagree<T>(what: impl Into<String>) -> Result<T, Stop> {
     Err(Stop::Disagrees(what.into()))
 }
 
-/// What may be expected of a cluster, for those who misspelled it.
+/// The valid expectations of a cluster, for error messages.
 const OF_CLUSTER: &str = "there are leader, speakers, committed, wire, aside, messages, entries and the \
                           kinds of messages; of a node, write expect 1 role=leader";
 

@@ -1,4 +1,4 @@
-//! Messages that nobody sent: a story puts them on the wire, as a liar or an old network might.
+//! Forged or stale messages that a script puts on the wire.
 //!
 //! Inputs -> outputs: the words of a message -> the message, at the back of the wire.
 //! Invariants: what is not said is as if the node that it is from had sent it now.

@@ -1,4 +1,4 @@
-//! Names that stand for nodes, so that a story need not know who wins an election.
+//! Symbolic node names, so that a script need not know an election's winner.
 
 use super::command::Stop;
 use super::world::World;
@@ -8,8 +8,7 @@ use std::borrow::Cow;
 /// Options whose values are nodes.
 const OF_NODES: &[&str] = &["from", "to", "add", "learner", "witness", "remove"];
 
-/// Puts numbers in the place of `leader`, who leads in the highest term, of `others`, the rest, and
-/// of `everybody`.
+/// Replaces `leader` (of the highest term), `others` (the rest) and `everybody` with node numbers.
 ///
 /// Where these words are something else (`role=leader`, `expect leader=1`) they stay.
 pub(super) fn resolve<'a>(world: &World, command: &'a str) -> Result<Cow<'a, str>, Stop> {

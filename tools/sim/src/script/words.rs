@@ -54,7 +54,7 @@ pub(super) fn node(word: &str) -> Result<NodeId, Stop> {
     }
 }
 
-/// Nodes with commas between them; `none` for nobody.
+/// Comma-separated nodes; `none` is the empty set.
 pub(super) fn nodes(word: &str) -> Result<NodeSet, Stop> {
     let mut set = NodeSet::EMPTY;
     for part in word.split(',').filter(|part| *part != "none") {

@@ -17,7 +17,7 @@ const RUN_STEP_NS: u64 = 1_000_000;
 #[derive(Debug)]
 pub struct World {
     pub(super) cluster: Cluster,
-    /// Reads by the script's name for them: who was asked, and the number it got.
+    /// Reads by their name in the script: the node asked, and the read's number.
     pub(super) reads: BTreeMap<String, (NodeId, u64)>,
     pub(super) backups: BTreeMap<NodeId, Disk>,
     /// What happens to messages while time runs; nothing, if there is none.
@@ -195,7 +195,7 @@ impl World {
         Ok(())
     }
 
-    /// Nobody runs time any more: what is still under way is on the wire again, in its order.
+    /// Stops the clock, and puts messages in flight back on the wire in order.
     pub(super) fn come_to_rest(&mut self) {
         self.flying.sort_by_key(|(due_ns, _)| *due_ns);
         let flying = std::mem::take(&mut self.flying);

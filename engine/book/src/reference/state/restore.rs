@@ -1,4 +1,4 @@
-//! Words back to a naive book: whatever they are, a sound one or none.
+//! Restores a naive book from untrusted words.
 //!
 //! Invariants: each part is checked against itself and the plan when it is read, and all of them
 //! against each other at the end.
@@ -136,10 +136,10 @@ impl ReferenceBook {
             let (account, symbol) = (Account(small(from)?), SymbolId(small(from)?));
             let is_known =
                 self.accounts.contains_key(&account) && self.symbols.contains_key(&symbol);
-            check(is_known, "a position is nobody's")?;
+            check(is_known, "a position's account or symbol is unknown")?;
             let (low, high) = (word(from)?, word(from)? as i64);
             let net = i128::from(high) << 64 | i128::from(low);
-            check(net.unsigned_abs() < 1 << 120, "a position is beyond use")?;
+            check(net.unsigned_abs() < 1 << 120, "a position's net quantity is out of range")?;
             let was_there = self.positions.insert((account, symbol), net).is_some();
             check(!was_there, "a position is there twice")?;
         }
@@ -154,7 +154,7 @@ impl ReferenceBook {
             check(session.0 < self.plan.sessions_max, "a session is unknown")?;
             let mut memory = Memory { has_forgotten: flag(from)?, ..Memory::default() };
             let rows = word(from)?;
-            check(rows <= ENDED_MAX as u64, "more is remembered than can be")?;
+            check(rows <= ENDED_MAX as u64, "a session has more ended orders than are kept")?;
             for _ in 0..rows {
                 memory.rows.push_back(take_remembered(from)?);
             }
@@ -193,12 +193,12 @@ impl ReferenceBook {
         let unknown = BadState::new("an order's symbol is unknown");
         let symbol = self.symbols.get(&order.symbol).ok_or(unknown)?;
         check(order.is_stop() || order.may_rest(), "an order may neither wait nor rest")?;
-        check(kinds::fields_go_together(&order), "an order is of no kind")?;
+        check(kinds::fields_go_together(&order), "an order's terms contradict each other")?;
         check(symbol.is_legal_if_any(order.price), "an order's price is wrong")?;
         check(symbol.is_legal_if_any(order.stop_px), "an order's stop price is wrong")?;
         check(are_quantities_sound(&order, symbol), "an order's OrderQty or LeavesQty is invalid")?;
         check(order.session.0 < self.made_for.sessions_max, "an order's session is unknown")?;
-        check(order.entered <= self.entries, "an order was entered that never was")?;
+        check(order.entered <= self.entries, "an order's time of entry is later than the state")?;
         check(order.expire_time.is_none_or(|time| time > self.now), "an order is overdue")?;
         let is_same = |other: &Order| {
             other.entered == order.entered
@@ -217,7 +217,7 @@ impl ReferenceBook {
         let mut take = |slot: u32, generation: u64| -> Result<(), BadState> {
             let known = self.generations.get(slot as usize).copied().map(u64::from);
             let is_usable = known == Some(generation) && generation < u64::from(u32::MAX);
-            check(is_usable && !taken[slot as usize], "a slot is not to be had")?;
+            check(is_usable && !taken[slot as usize], "an order's slot is out of range or used twice")?;
             taken[slot as usize] = true;
             Ok(())
         };
@@ -300,10 +300,10 @@ fn take_party(from: &mut impl StateSource) -> Result<Party, BadState> {
         duplicate_ms: small(from)?,
     };
     let has_burst = limits.rate_per_s == 0 || limits.rate_burst > 0;
-    check(has_burst && limits.collar >= 0, "limits of risk are wrong")?;
+    check(has_burst && limits.collar >= 0, "risk limits are invalid")?;
     let killed = flag(from)?;
     let (units, filled_at) = (word(from)?, Nanos(word(from)?));
-    check(u128::from(units) <= limits.bucket(), "a bucket runs over")?;
+    check(u128::from(units) <= limits.bucket(), "a rate limiter holds more tokens than its burst")?;
     let [symbol, side, price, stop_px, qty, at] =
         [word(from)?, word(from)?, word(from)?, word(from)?, word(from)?, word(from)?];
     let mut party = Party { limits, killed, units, filled_at, last_order: None };
@@ -319,7 +319,7 @@ fn take_party(from: &mut impl StateSource) -> Result<Party, BadState> {
         party.last_order = Some((likeness, Nanos(at)));
     } else {
         let is_nothing = [symbol, side, price, stop_px, at] == [0; 5];
-        check(is_nothing, "a last order is nothing")?;
+        check(is_nothing, "the order kept for the duplicate check is invalid")?;
     }
     Ok(party)
 }

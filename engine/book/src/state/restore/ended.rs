@@ -1,4 +1,4 @@
-//! What is remembered of orders that ended, from bytes.
+//! Restores the history of ended orders.
 
 use super::super::{Head2, Section, check, take_rows};
 use crate::book::Book;

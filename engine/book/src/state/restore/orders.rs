@@ -1,4 +1,4 @@
-//! Live orders from bytes: their rows, what few of them have, the order in which they were entered.
+//! Restores live orders: their rows, their rare fields, and their entry order.
 
 use super::super::{CHUNK_ROWS, ExtraRow, Head, Head2, OrderRow, Section, check, take_rows};
 use crate::book::Book;

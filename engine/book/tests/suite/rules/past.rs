@@ -1,4 +1,4 @@
-//! "What is remembered".
+//! "Order history".
 
 use super::*;
 

@@ -55,7 +55,7 @@ impl ReportStore {
         let resent = fetch.flow == Flow::Resend;
         let encoding = Encoding { stamps: fetch.stamps, resent, numbers: fetch.numbers };
         if !page.cut(fetch.from, fetch.until, &encoding, &mut self.packed) {
-            return self.lose_up_to(slot, 0, "stored reports are no frames".into());
+            return self.lose_up_to(slot, 0, "stored reports are not valid frames".into());
         }
         Found::Filled
     }

@@ -136,7 +136,7 @@ impl FromStr for Command {
             "REPLACE" => {
                 let id = words.number("an id")?;
                 let (qty, price) = words.qty_at_price()?;
-                let price = price.context("a replace is at a price")?;
+                let price = price.context("a replace needs a price")?;
                 Self::Replace { id, qty, price, account: words.option("acct")? }
             }
             "TIME" => Self::Time(words.number("a time")?),
@@ -192,7 +192,7 @@ fn new_order(words: &mut Words<'_>) -> Result<NewCase> {
 }
 
 fn time_in_force(tif: &mut Option<CaseTif>, word: &str) -> Result<()> {
-    let said = CaseTif::of(word).with_context(|| format!("an order is not {word:?}"))?;
+    let said = CaseTif::of(word).with_context(|| format!("unknown order attribute {word:?}"))?;
     let before = tif.replace(said);
     ensure!(before.is_none(), "a second time in force, {word:?}");
     Ok(())

@@ -136,7 +136,7 @@ fn symbol(words: &mut Words<'_>) -> Result<SymbolCase> {
         most: words.option("most")?,
         protection: words.option("protection")?,
     };
-    ensure!(symbol != SymbolCase::default(), "nothing of the symbol is said");
+    ensure!(symbol != SymbolCase::default(), "no attribute of the symbol is given");
     Ok(symbol)
 }
 
@@ -164,7 +164,7 @@ fn limits(words: &mut Words<'_>) -> Result<Limits> {
 fn party(words: &mut Words<'_>) -> Result<Option<Party>> {
     let account: Option<u32> = words.option("acct")?;
     let is_session = words.takes("SESSION");
-    ensure!(account.is_some() || !is_session, "SESSION is of an account");
+    ensure!(account.is_some() || !is_session, "SESSION needs an account");
     let party = if is_session { Party::SessionOf } else { Party::Account };
     Ok(account.map(party))
 }

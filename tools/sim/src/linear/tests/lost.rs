@@ -51,7 +51,7 @@ fn an_orphan_is_not_observed_by_what_is_kept() {
          --",
     );
     assert!(refutation.lines[0].ends_with("(lost by fail-over 0)"), "{refutation}");
-    // Not even an orphan whose answer nobody saw.
+    // Not even an orphan whose answer was never seen.
     rejects(
         "1>! put 7 2
          2> get 7
