@@ -27,7 +27,7 @@ fn is_top(first: &str) -> bool {
 }
 
 /// A link's target as a path from the repository's root: links count from the page's own folder.
-fn resolved(page: &str, target: &str) -> String {
+pub(super) fn resolved(page: &str, target: &str) -> String {
     let folder = page.rsplit_once('/').map_or("", |(folder, _)| folder);
     let mut parts: Vec<&str> = folder.split('/').filter(|part| !part.is_empty()).collect();
     for part in target.split('/') {
@@ -76,7 +76,7 @@ fn check_clippy(tree: &Tree, findings: &mut Vec<Finding>) {
 }
 
 /// What stands between backticks, with its line.
-fn spans(file: &File) -> Vec<(usize, &str)> {
+pub(super) fn spans(file: &File) -> Vec<(usize, &str)> {
     let mut is_fenced = false;
     let mut spans = Vec::new();
     for (number, line) in file.lines() {
@@ -89,14 +89,14 @@ fn spans(file: &File) -> Vec<(usize, &str)> {
     spans
 }
 
-/// Lines of fenced blocks, with their numbers.
-fn fenced(file: &File) -> Vec<(usize, &str)> {
+/// Lines of fenced and indented code blocks, with their numbers.
+pub(super) fn block_lines(file: &File) -> Vec<(usize, &str)> {
     let mut is_fenced = false;
     let mut lines = Vec::new();
     for (number, line) in file.lines() {
         if line.trim_start().starts_with("```") {
             is_fenced = !is_fenced;
-        } else if is_fenced {
+        } else if is_fenced || line.starts_with("    ") {
             lines.push((number, line.trim()));
         }
     }
@@ -139,7 +139,7 @@ fn check_commands(
     subcommands: &[String],
     findings: &mut Vec<Finding>,
 ) {
-    for (number, text) in spans(file).into_iter().chain(fenced(file)) {
+    for (number, text) in spans(file).into_iter().chain(block_lines(file)) {
         let command = text.split(" #").next().unwrap_or(text);
         let words: Vec<_> = command.trim_start_matches("$ ").split_whitespace().collect();
         let wrong = match words.as_slice() {

@@ -14,6 +14,7 @@ mod layers;
 mod licence;
 mod manual;
 mod places;
+mod references;
 mod roots;
 mod sizes;
 mod tree;
@@ -75,6 +76,7 @@ pub(crate) fn run(workspace: &Workspace) -> Result<bool> {
     findings.extend(places::check(&tree, &places::of_this_machine(&workspace.root)));
     findings.extend(documents::check(&tree, &packages, &crate::cli::subcommands()));
     findings.extend(manual::check(&tree));
+    findings.extend(references::check(&tree));
     findings.extend(dependencies::check(&tree, || workspace.full_metadata())?);
     findings.sort();
     for finding in &findings {

@@ -8,12 +8,8 @@ use crate::source::Source;
 use crate::workspace::{Package, RootKind};
 
 /// Folders that may contain unsafe code, and what for.
-const UNSAFE_ROOMS: &[(&str, &str)] = &[
-    ("engine/link", "atomics and rings"),
-    ("engine/io", "system calls"),
-    ("engine/simd", "intrinsics"),
-    ("tuning", "system calls"),
-];
+const UNSAFE_ROOMS: &[(&str, &str)] =
+    &[("engine/io", "system calls"), ("engine/simd", "intrinsics"), ("tuning", "system calls")];
 
 /// Fewest lines of a library's head.
 const HEAD_LINES_MIN: usize = 4;
