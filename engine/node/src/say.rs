@@ -197,12 +197,11 @@ pub(crate) fn serving(
     if events::is_json() {
         return tell!(Serving, "Serving orders on {address}.");
     }
+    // Last and set apart, so that it stays on the screen below the details.
+    tell!("");
     tell!(Serving, "Serving orders on {address}. Ctrl-C stops.");
-    tell!("Next, from another terminal:");
-    tell!(
-        "  cargo xtask demo                                     a flow of orders, a crash, a report"
-    );
-    tell!("  cargo run --release -p gavel-cli --bin gavel -- help  replay a day, storm, inspect");
+    tell!("Next, see a trade from another terminal:");
+    tell!("  cargo run --release -p gavel-client --example trade -- {address}");
 }
 
 /// What the shadow has to say. What may ask for an operator's hand is said even by a quiet node.
@@ -216,7 +215,7 @@ pub(crate) fn shadow(news: &ShadowNews) {
             mib(*file_bytes)
         ),
         ShadowNews::AlreadyThere { index } => {
-            event!(Snapshot, "the newest snapshot, of record {index}, is as new as can be");
+            event!(Snapshot, "the newest snapshot, of record {index}, is already up to date");
         }
         ShadowNews::GaveUp { index, why, retry_ms } => event!(
             SnapshotFailed,
@@ -225,8 +224,8 @@ pub(crate) fn shadow(news: &ShadowNews) {
         ),
         ShadowNews::ReportsLost { sessions, why } => event!(
             ReportsLost,
-            "stored reports of {sessions} sessions are lost: {why}. Clients that ask for \
-             them are told the oldest that there are; orders go on"
+            "stored reports of {sessions} sessions are lost: {why}. A client that asks for them \
+             gets the number of the oldest available report. Trading continues"
         ),
         ShadowNews::Litter { what } => event!(CleanupFailed, "beside the log: {what}"),
         ShadowNews::Stopped { why } => event!(
@@ -280,14 +279,15 @@ pub(crate) fn begins_anew(cause: Option<&Watermark>) {
     if cause.is_some_and(|cause| cause.read().index.0 == RestartCause::Snapshot as u64) {
         tell!(
             SnapshotReceived,
-            "The other nodes have given up records that this one lacks: it goes on from a snapshot."
+            "The other nodes no longer keep the records that this one lacks: it goes on from a \
+             snapshot."
         );
         return;
     }
     event!(
         RolledBack,
-        "another node leads, and its log lacks records that this one had executed: they are \
-         kept in `orphans`, and this node starts anew to follow"
+        "another node leads, and its log lacks records that this one had executed: they are kept \
+         in `orphans`, and this node restarts as a standby"
     );
 }
 
