@@ -94,7 +94,11 @@ fn one(
     refuse: impl Fn(&str, String, &str) -> ConfigError,
 ) -> Result<SessionKey, ConfigError> {
     if entry.id == 0 {
-        return Err(refuse("id", "is 0".into(), "Ids begin at 1: 0 is reserved for clients without a key"));
+        return Err(refuse(
+            "id",
+            "is 0".into(),
+            "Ids begin at 1: 0 is reserved for clients without a key",
+        ));
     }
     if entry.name.trim().is_empty() {
         return Err(refuse("name", "is empty".into(), "Name it after its client"));

@@ -215,7 +215,8 @@ impl Check<'_> {
         }
         if self.host.fifo && spinning >= cpus {
             let what = format!("{spinning} tiles spin under SCHED_FIFO on all {cpus} CPUs");
-            let fix = "Leave one CPU to the kernel's own workers, or disk writes never complete".into();
+            let fix =
+                "Leave one CPU to the kernel's own workers, or disk writes never complete".into();
             return Err(self.refuse(last, what, fix));
         }
         Ok(())

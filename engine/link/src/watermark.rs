@@ -113,7 +113,7 @@ mod tests {
         assert_eq!(reader.read(), at(u32::MAX, LogPosition::INDEX_MAX.0));
     }
 
-    // A log that was truncated more than 4,095 times once ended its process.
+    // A log can be truncated more than 4,095 times.
     #[test]
     fn generations_go_on_beyond_what_the_word_holds() {
         let (mut writer, reader) = watermark(at(0, 7));

@@ -54,7 +54,11 @@ fn look(path: &Path) -> Result<Found, ConfigError> {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Found::Nothing),
         Err(error) => return Err(system(error)),
         Ok(found) if !found.is_file() => {
-            return Err(refuse(path, "would replace something that is not a regular file", "Name another"));
+            return Err(refuse(
+                path,
+                "would replace something that is not a regular file",
+                "Name another",
+            ));
         }
         Ok(_) => {}
     }

@@ -47,8 +47,10 @@ fn in_the_way(reason: &DisconnectReason) -> Option<&'static str> {
             Some("the node requires an authorised key (sessions.keys)")
         }
         DisconnectReason::EstablishmentRejected(EstablishmentRejectCode::KeepaliveInterval) => {
-            Some("the node refuses this keep-alive interval (sessions.keepalive_min_ms, \
-                 keepalive_max_ms)")
+            Some(
+                "the node refuses this keep-alive interval (sessions.keepalive_min_ms, \
+                 keepalive_max_ms)",
+            )
         }
         _ => None,
     }

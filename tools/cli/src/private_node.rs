@@ -86,7 +86,10 @@ impl PrivateNode {
     /// # Errors
     /// If it does not start, with what it said on standard error left there.
     pub fn start(setup: &Setup) -> Result<Self> {
-        Self::start_as(std::env::current_exe().context("cannot find the path of this executable")?, setup)
+        Self::start_as(
+            std::env::current_exe().context("cannot find the path of this executable")?,
+            setup,
+        )
     }
 
     /// As [`PrivateNode::start`], with `binary` for the own binary: tests are not `gavel`.
@@ -231,7 +234,9 @@ impl PrivateNode {
     /// If the system does not say.
     pub fn ended(&mut self) -> Result<Option<ExitStatus>> {
         match &mut self.child {
-            Some(child) => child.try_wait().context("cannot read the private node's process status"),
+            Some(child) => {
+                child.try_wait().context("cannot read the private node's process status")
+            }
             None => Ok(None),
         }
     }

@@ -19,10 +19,10 @@ struct Met {
 /// The aggressor's counterparties and quantities, in order.
 type Gifts = Vec<(OrderId, u64)>;
 
-/// "A row holds at most 256."
+/// A row holds at most 256.
 const ROW_MAX: usize = 256;
 
-/// "At most the first 64 of them."
+/// At most the first 64 of them.
 const CHANCES_MAX: usize = 64;
 
 impl ReferenceBook {
@@ -120,8 +120,8 @@ fn closes(row: &[Met], met: &Met, wanted: u64) -> Option<Gifts> {
     is_closed.then_some(gifts)
 }
 
-/// "In order, each gives the smaller of what it has and what is still needed, an all-or-none order
-/// all or nothing."
+/// In order, each gives the smaller of what it has and what is still needed, an all-or-none order
+/// all or nothing.
 fn give(row: &[Met], needed: u64) -> Gifts {
     let mut left = needed;
     let mut gifts = Gifts::new();

@@ -37,14 +37,14 @@ impl ReferenceBook {
         });
         let chosen: Vec<_> = chosen.collect();
         let (Reverse(volume), left, _, _) = *chosen.iter().min()?;
-        // "As much trades and as little is left over": bids if the third is true.
+        // As much trades and as little is left over: bids if the third is true.
         let tied = chosen.iter().filter(|of| (of.0, of.1) == (Reverse(volume), left));
         let tied: Vec<(bool, Price)> = tied.map(|of| (of.2, of.3)).collect();
         let bids = || tied.iter().filter(|of| of.0).map(|of| of.1);
         let asks = || tied.iter().filter(|of| !of.0).map(|of| of.1);
         let decides = self.plan.conventions.surplus_before_reference && left > 0;
         let price = if decides {
-            // "The highest if only bids are, the lowest if only asks are", else one of these two.
+            // The highest if only bids are, the lowest if only asks are, else one of these two.
             nearest(bids().max().into_iter().chain(asks().min()), anchor)
         } else {
             nearest(bids().chain(asks()), anchor)
@@ -62,7 +62,7 @@ impl ReferenceBook {
         Some((first(Side::Buy)?, first(Side::Sell)?))
     }
 
-    /// "These two trade the smaller of what they have left, displayed and hidden."
+    /// These two trade the smaller of what they have left, displayed and hidden.
     fn match_pair(&mut self, bid: usize, ask: usize, price: Price) {
         let qty = self.live[bid].open().min(self.live[ask].open());
         self.matches += 1;
@@ -71,7 +71,7 @@ impl ReferenceBook {
             order.cum += qty;
             order.displayed = order.open() - qty;
             order.hidden = 0;
-            // "What remains of an iceberg displays anew in its place."
+            // What remains of an iceberg displays anew in its place.
             order.display_anew();
             order.clone()
         });
@@ -96,7 +96,7 @@ fn nearest(prices: impl Iterator<Item = Price>, anchor: Option<Price>) -> Option
     })
 }
 
-/// "All orders but all-or-none ones"; stop orders are in no book.
+/// All orders but all-or-none ones; stop orders are in no book.
 fn takes_part(order: &Order, symbol: SymbolId) -> bool {
     order.symbol == symbol && !order.is_stop() && !order.is_all_or_none()
 }

@@ -81,7 +81,7 @@ impl ReferenceBook {
         Some(at)
     }
 
-    /// "A request that names no live order."
+    /// A request that names no live order.
     fn refuse_past(&mut self, session: SessionSlot, request: &Request) {
         let Request { order_id: id, orig_cl_ord_id: name, symbol, side, .. } = *request;
         let past = self.past_of(session, &Meant { id, name, symbol, side });

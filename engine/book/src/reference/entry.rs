@@ -31,7 +31,7 @@ impl ReferenceBook {
         }
     }
 
-    /// "If the phase collects, comes to rest; else trades as an aggressor."
+    /// If the phase collects, comes to rest; else trades as an aggressor.
     pub(super) fn go_in(&mut self, order: Order) {
         if self.symbol(order.symbol).phase.is_collecting() {
             self.rest(order);

@@ -8,8 +8,8 @@ use alloc::vec::Vec;
 use gavel_types::{CancelReason, Nanos, Side, SymbolId, TimeInForce};
 
 impl ReferenceBook {
-    /// "Each live order with an ExpireTime no later than that, by ExpireTime, then in the order in
-    /// which they were entered."
+    /// Each live order with an ExpireTime no later than that, by ExpireTime, then in the order in
+    /// which they were entered.
     pub(super) fn expire(&mut self) {
         let is_due = |o: &&Order| o.expire_time.is_some_and(|time| time <= self.now);
         let mut due: Vec<Order> = self.live.iter().filter(is_due).cloned().collect();

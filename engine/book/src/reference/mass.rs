@@ -93,7 +93,7 @@ impl ReferenceBook {
         self.pending.push_back(Report::exec_status(self.stamp, session, &ExecStatus { order }));
     }
 
-    /// "A BusinessReject (Other) that names the field by which the order was asked for."
+    /// A BusinessReject (Other) that names the field by which the order was asked for.
     fn refuse_status(&mut self, session: SessionSlot, ref_seq: SeqNo, asked: &OrderStatusQuery) {
         let body = BusinessReject {
             ref_seq,
@@ -107,7 +107,7 @@ impl ReferenceBook {
     }
 }
 
-/// "The names asked for, without a price (UnknownOrder)."
+/// The names asked for, without a price (UnknownOrder).
 fn unknown(asked: &OrderStatusQuery) -> OrderState {
     OrderState {
         order_id: asked.order_id,

@@ -84,7 +84,7 @@ impl ReferenceBook {
     }
 
     /// What is left of a resting order that lost some of what it displayed. If that was all, it
-    /// displays anew, "at the end of the queue of its level (`iceberg_keeps_place`: at its head)".
+    /// refills, "at the end of the queue of its level (`iceberg_keeps_place`: in its place)".
     pub(super) fn put_back(&mut self, at: usize, mut resting: Order) {
         if resting.displayed > 0 {
             self.live[at] = resting;

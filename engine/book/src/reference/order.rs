@@ -96,7 +96,7 @@ impl Order {
         matches!(self.ord_type, OrdType::Stop | OrdType::StopLimit)
     }
 
-    /// "It may rest (its time in force, and it has a price)": a stop order, once it is triggered.
+    /// It may rest (its time in force, and it has a price): a stop order, once it is triggered.
     pub(super) fn may_rest(&self) -> bool {
         matches!(self.ord_type, OrdType::Limit | OrdType::StopLimit)
             && matches!(self.time_in_force, TimeInForce::Day | TimeInForce::Gtc | TimeInForce::Gtd)

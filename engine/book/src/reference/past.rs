@@ -12,7 +12,7 @@ use gavel_types::{
 };
 use zerocopy::IntoBytes;
 
-/// "How each of its orders ended, and each name that an order gave up."
+/// How each of its orders ended, and each name that an order gave up.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Remembered {
     pub(super) id: OrderId,
@@ -71,7 +71,7 @@ impl Remembered {
 }
 
 impl ReferenceBook {
-    /// "The newest [`ENDED_MAX`] of each session", from version 2 of the rules on.
+    /// The newest [`ENDED_MAX`] of each session, from version 2 of the rules on.
     pub(super) fn remember(&mut self, order: &Order, end: Option<OrdStatus>) {
         if self.rules < RulesVersion::TRADING_DAYS {
             return;
@@ -94,7 +94,7 @@ impl ReferenceBook {
         }
     }
 
-    /// "What ended under rules that knew no trading days is forgotten."
+    /// What ended under rules that knew no trading days is forgotten.
     pub(super) fn take_rules(&mut self, rules: RulesVersion) {
         let days = RulesVersion::TRADING_DAYS;
         if self.rules < days && rules >= days {

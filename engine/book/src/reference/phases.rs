@@ -34,7 +34,7 @@ impl ReferenceBook {
         let (rules, before) = (self.rules, self.symbol(asked.symbol).phase);
         let is_closing = asked.phase == TradingPhase::Closed;
         let by_hours = session == SessionSlot::NONE;
-        // "They open what is closed, and leave what is halted as it is."
+        // They open what is closed, and leave what is halted as it is.
         if by_hours && !is_closing && before != TradingPhase::Closed {
             return 0;
         }

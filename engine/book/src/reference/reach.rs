@@ -86,8 +86,8 @@ impl ReferenceBook {
         found
     }
 
-    /// "Its displayed quantity counts, and what the level's orders hide once the walk is through
-    /// with the level (`iceberg_keeps_place`: with the order)." False if the walk ends in this
+    /// Its displayed quantity counts, and what the level's orders hide once the walk is through
+    /// with the level (`iceberg_keeps_place`: with the order). False if the walk ends in this
     /// level.
     fn reach_level(&self, order: &Order, level: &[usize], price: Price, found: &mut Reach) -> bool {
         let mut hidden = 0;

@@ -1,7 +1,7 @@
 //! Reports: made from orders, counted, and put where they wait for room.
 //!
 //! Invariants: ExecID counts execution reports from 1.
-//! Source: RULES.md, "Names".
+//! Source: RULES.md, "Identifiers".
 
 use super::ReferenceBook;
 use super::order::Order;

@@ -43,7 +43,7 @@ impl Bands {
 }
 
 impl Symbol {
-    /// "BookPlan.symbols": trading from the start.
+    /// BookPlan.symbols: trading from the start.
     pub(super) fn planned(spec: &SymbolSpec) -> Self {
         let terms = Terms {
             tick: spec.tick.0,
@@ -101,7 +101,7 @@ impl Symbol {
         }
     }
 
-    /// "Its last trade's price becomes the reference, and there is no last trade any more."
+    /// Its last trade's price becomes the reference, and there is no last trade any more.
     pub(super) fn end_day(&mut self) {
         self.reference = self.last.or(self.reference);
         self.last = None;

@@ -246,7 +246,8 @@ fn found(directory: &Path) -> Result<Identity, StoreFault> {
         );
         return Err(refusal(StoreFaultKind::Missing, facts));
     }
-    let node_id = identity::random_id().map_err(|e| fault("generating a node id for", directory, &e))?;
+    let node_id =
+        identity::random_id().map_err(|e| fault("generating a node id for", directory, &e))?;
     let identity = Identity { node_id, incarnation: 0 };
     identity::save(directory, identity)?;
     sync_levels(directory)?;

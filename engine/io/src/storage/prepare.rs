@@ -281,7 +281,8 @@ fn pre_write(site: &Site, aside: &Path, zeros: &[u8], desk: &Desk) -> Result<(),
     let mut at = 0;
     while at < site.segment_bytes {
         if desk.stop.load(Ordering::Relaxed) {
-            let facts = format!("pre-writing {}: cancelled because the store is closing", aside.display());
+            let facts =
+                format!("pre-writing {}: cancelled because the store is closing", aside.display());
             return Err(refusal(StoreFaultKind::Io, facts));
         }
         let bytes = zeros.len().min(usize::try_from(site.segment_bytes - at).unwrap_or(usize::MAX));

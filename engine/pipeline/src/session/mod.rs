@@ -108,7 +108,7 @@ pub struct Session {
 }
 
 impl Session {
-    const NOBODYS: Self = Self {
+    const FREE: Self = Self {
         uuid: SessionUuid([0; 16]),
         key: 0,
         conn: None,
@@ -286,7 +286,7 @@ impl<M: Machine> Sessioned<M> {
     fn insert(&mut self, uuid: SessionUuid, at: usize) -> SessionSlot {
         let slot = self.free.pop().unwrap_or(SessionSlot(self.sessions.len() as u32));
         let key = xxh3_64(&uuid.0);
-        let session = Session { uuid, key, is_finished: false, ..Session::NOBODYS };
+        let session = Session { uuid, key, is_finished: false, ..Session::FREE };
         match self.sessions.get_mut(slot.0 as usize) {
             Some(place) => *place = session,
             None => self.sessions.push(session),
@@ -298,7 +298,7 @@ impl<M: Machine> Sessioned<M> {
 
     /// Removes the session and frees its slot.
     fn forget(&mut self, slot: SessionSlot) {
-        let session = core::mem::replace(&mut self.sessions[slot.0 as usize], Session::NOBODYS);
+        let session = core::mem::replace(&mut self.sessions[slot.0 as usize], Session::FREE);
         assert!(session.conn.is_none(), "a session that is connected is not forgotten");
         self.deadlines.change(slot, session.due(), NEVER);
         let at = self.by_uuid.binary_search_by_key(&session.uuid, |(uuid, _)| *uuid);

@@ -152,8 +152,8 @@ impl SavedSession {
             away_since: Nanos(0),
             is_awaited: false,
         };
-        let is_nobodys = !session.is_negotiated();
-        need(!is_nobodys || session == Session::NOBODYS, "a free session slot is not empty")?;
+        let is_free = !session.is_negotiated();
+        need(!is_free || session == Session::FREE, "a free session slot is not empty")?;
         let is_idle = session.conn.is_none() || session.due() == NEVER;
         need(is_idle, "a connected session has a disconnect timer")?;
         Ok(session)
@@ -200,7 +200,10 @@ impl<M: Machine> Sessioned<M> {
     pub(super) fn restore_sessions(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
         assert!(self.applied == Index(0), "only a machine that was just made is restored");
         let head: Head = take(from)?;
-        need(matches!(head.magic, MAGIC | MAGIC_2 | MAGIC_1), "the session state has an unknown format")?;
+        need(
+            matches!(head.magic, MAGIC | MAGIC_2 | MAGIC_1),
+            "the session state has an unknown format",
+        )?;
         need(head.sessions <= self.places, "the state has more sessions than sessions_max allows")?;
         need(head.term_runs as usize <= TERM_RUNS_MAX, "the term history is too long")?;
         self.applied = Index(head.applied);
@@ -227,14 +230,20 @@ impl<M: Machine> Sessioned<M> {
         if head.magic == MAGIC {
             return self.restore_ack(from);
         }
-        need(self.regime.rules > RulesVersion::FIRST, "the rules version does not match the state's format")
+        need(
+            self.regime.rules > RulesVersion::FIRST,
+            "the rules version does not match the state's format",
+        )
     }
 
     fn restore_ack(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
         let SavedAck { index, durable, held, reserved } = take(from)?;
         let index = Index(index);
         need(reserved == [0; 6], "the acknowledgement rule has reserved bytes set")?;
-        need(index > Index(0) && index <= self.applied, "the acknowledgement rule begins beyond the end of the log")?;
+        need(
+            index > Index(0) && index <= self.applied,
+            "the acknowledgement rule begins beyond the end of the log",
+        )?;
         let rule = CopyRule::from(SetAck { durable, held, reserved });
         self.ack = Some(CopyRuleAt { index, rule });
         Ok(())
@@ -253,7 +262,10 @@ impl<M: Machine> Sessioned<M> {
             let SavedAbsence { away_since, is_awaited } = take(from)?;
             need(is_awaited <= 1, "a session's awaited flag is neither 0 nor 1")?;
             let is_away = session.is_negotiated() && session.conn.is_none();
-            need(is_away || away_since == 0 && is_awaited == 0, "a connected session or a free slot is marked as disconnected")?;
+            need(
+                is_away || away_since == 0 && is_awaited == 0,
+                "a connected session or a free slot is marked as disconnected",
+            )?;
             (session.away_since, session.is_awaited) = (Nanos(away_since), is_awaited == 1);
         }
         Ok(())
@@ -278,9 +290,9 @@ impl<M: Machine> Sessioned<M> {
     /// Orders belong to sessions.
     pub(super) fn check_machine(&self) -> Result<(), BadState> {
         let slots = (0..self.places).map(SessionSlot);
-        let mut nobodys = slots
+        let mut free_slots = slots
             .filter(|slot| !self.sessions.get(slot.0 as usize).is_some_and(Session::is_negotiated));
-        let is_sound = nobodys.all(|slot| self.machine.live_orders(slot) == 0);
+        let is_sound = free_slots.all(|slot| self.machine.live_orders(slot) == 0);
         need(is_sound, "an order belongs to no session")
     }
 }

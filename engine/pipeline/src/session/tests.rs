@@ -49,7 +49,7 @@ struct Who {
     role: KeyRole,
 }
 
-const NOBODY: Who = Who { key_id: 0, role: KeyRole::Trade };
+const ANONYMOUS: Who = Who { key_id: 0, role: KeyRole::Trade };
 const MS: u64 = 1_000_000;
 
 fn plan(sessions_max: u32) -> SessionPlan {
@@ -142,7 +142,7 @@ impl Bench {
     }
 
     fn negotiate(&mut self, uuid: u8) -> Vec<Report> {
-        self.apply(negotiate(uuid, NOBODY))
+        self.apply(negotiate(uuid, ANONYMOUS))
     }
 
     fn ask(&mut self, ask: EstablishSession) -> Vec<Report> {

@@ -13,7 +13,7 @@ use gavel_types::{
 };
 
 /// The identity of every client when no keys are configured.
-const NOBODY: Identity = Identity { key_id: 0, role: KeyRole::Trade };
+const ANONYMOUS: Identity = Identity { key_id: 0, role: KeyRole::Trade };
 
 /// The command to log once the client is authenticated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,7 +73,7 @@ impl Acceptor {
         }
         self.uuid = uuid;
         let (conn, reserved) = (self.conn, [0; 7]);
-        let (key_id, role) = (NOBODY.key_id, NOBODY.role);
+        let (key_id, role) = (ANONYMOUS.key_id, ANONYMOUS.role);
         let body = NegotiateSession { uuid, conn, timestamp, key_id, role, reserved };
         let claim = Claim { uuid, timestamp, message: Signed::Negotiate, credentials };
         self.claim(Ask::Negotiate(body), claim)
@@ -94,7 +94,7 @@ impl Acceptor {
     fn claim(&mut self, ask: Ask, claim: Claim) -> Verdict {
         let negotiated = self.state == State::Negotiated;
         if !self.limits.needs_credentials {
-            return self.ask(negotiated, ask, NOBODY);
+            return self.ask(negotiated, ask, ANONYMOUS);
         }
         self.state = State::Verifying { negotiated, ask };
         Verdict::Verify(claim)
@@ -158,10 +158,10 @@ impl Acceptor {
             last_number: message.last.number,
             keepalive_ms: message.keepalive_ms,
             cod_type: message.cod_type,
-            role: NOBODY.role,
+            role: ANONYMOUS.role,
             reserved: [0; 2],
             cod_window_ms: message.cod_window_ms,
-            key_id: NOBODY.key_id,
+            key_id: ANONYMOUS.key_id,
         };
         let credentials = message.credentials;
         let claim = Claim { uuid, timestamp, message: Signed::Establish, credentials };

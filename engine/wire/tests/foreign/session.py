@@ -5,7 +5,7 @@
 Negotiate, Establish, two NewOrderSingle that trade with each other, MarketDataRequest, an order
 whose status is asked for and that OrderMassActionRequest ends, one that is rejected, one that
 expires, one that self-trade prevention makes smaller, SecurityStatusRequest (a node without keys
-lets everybody steer), a second session that loses its connection and its order and resumes,
+lets any client steer), a second session that loses its connection and its order and resumes,
 FinishedSending, Terminate. What the schema in use does not have is left out.
 Prints one JSON line for everything received; exit status 0 if every answer came and says what it
 should, 1 if not. The book should hold nothing that trades at the price.
@@ -264,7 +264,7 @@ def restate(node, options):
 
 
 def is_in_book(node, options):
-    """Whether anybody buys at the price."""
+    """Whether there is a bid at the price."""
     node.send("MarketDataRequest", MDReqID=8, SecurityID=options.security_id, MarketDepth=5)
     book = node.expect("MarketDataSnapshotFullRefresh")
     return options.price in [level["MDEntryPx"] for level in book["Bids"]]

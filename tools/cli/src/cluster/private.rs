@@ -62,7 +62,10 @@ impl PrivateCluster {
     /// # Errors
     /// If one does not start, with what it said on standard error left there.
     pub fn start(setup: &ClusterSetup) -> Result<Self> {
-        Self::start_as(&std::env::current_exe().context("cannot find the path of this executable")?, setup)
+        Self::start_as(
+            &std::env::current_exe().context("cannot find the path of this executable")?,
+            setup,
+        )
     }
 
     /// As [`PrivateCluster::start`], with `binary` for the own binary: tests are not `gavel`.

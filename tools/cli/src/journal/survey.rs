@@ -65,7 +65,11 @@ impl Survey {
     pub(super) fn of(which: &Which) -> Result<Self> {
         let dir = which.dir.clone();
         let is_other = dir.exists() && !dir.is_dir();
-        ensure!(!is_other, "{} is not a directory: name a node's data directory, or a copy of it", dir.display());
+        ensure!(
+            !is_other,
+            "{} is not a directory: name a node's data directory, or a copy of it",
+            dir.display()
+        );
         let mut segments = SegmentReader::new(&dir).segments()?;
         segments.sort_unstable_by_key(|info| info.segment);
         let name = dir.display();

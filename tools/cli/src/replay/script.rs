@@ -135,11 +135,9 @@ fn parse(row: &Row<'_>) -> Result<Line> {
         "R" => (Line::Reduce { id: number(1, "id")?, by: number(2, "qty")? }, 4),
         "C" => (Line::Cancel { id: number(1, "id")? }, 3),
         "B" => (Line::Book { row: number(1, "row")? }, 2),
-        other => bail!(
-            "{} is not a line type (N, X, M, R, C or B): {row}{}",
-            shown(other),
-            hint(row)
-        ),
+        other => {
+            bail!("{} is not a line type (N, X, M, R, C or B): {row}{}", shown(other), hint(row))
+        }
     };
     ensure!(
         row.len() <= fields_max,

@@ -28,7 +28,7 @@ use gavel_journal::recovery::{Corruption, Damaged, Recovered, Step, scan_member}
 use gavel_journal::vote::{self, VOTE_FILE_BYTES, VOTE_SLOT_BYTES, VoteRecord};
 use gavel_journal::{Journal, JournalLinks, LogPoint, LogTruncation};
 use gavel_link::{
-    CounterWriter, Flag, LogPosition, Watermark, WatermarkWriter, Writer, counter, flag, ring,
+    CounterWriter, Flag, LogPosition, Watermark, WatermarkWriter, Writer, counter, flag,
     watermark,
 };
 use gavel_raft::HardState;
@@ -158,7 +158,7 @@ impl Storage {
         let start = start.map_err(|refusal| refusal.to_string())?;
         self.crash = CrashPoint::default();
         self.disk.set_lying(self.mutation == Some(Mutation::LyingDisk));
-        let (ring, records) = ring(RING_SLOTS);
+        let (ring, records) = gavel_link::ring(RING_SLOTS);
         let (truncations, truncations_out) = gavel_link::ring(TRUNCATION_SLOTS);
         let at_start = LogPosition { index: start.commit, ..LogPosition::default() };
         let (commit, commit_out) = watermark(at_start);
@@ -342,12 +342,12 @@ impl Storage {
         let vouched = newest.map_or(DurableMark::default(), |record| record.mark);
         self.vote_seq = newest.map_or(0, |record| record.seq);
         let mut log: Vec<Entry> = told.entries[..self.base.last.index.0 as usize].to_vec();
-        let forgets_truncations = self.mutation == Some(Mutation::TruncationForgotten);
+        let forgets = self.mutation == Some(Mutation::TruncationForgotten);
         let mut step = |step: Step<'_>| match step {
             Step::Record(record)
-                if forgets_truncations && record.stamp.index.0 <= log.len() as u64 => {}
+                if forgets && record.stamp.index.0 <= log.len() as u64 => {}
             Step::Record(record) => log.push(entry(record)),
-            Step::Truncation { .. } if forgets_truncations => {}
+            Step::Truncation { .. } if forgets => {}
             Step::Truncation { last, behind_snapshot: true } => {
                 let held = &told.entries[..told.snapshot.0.min(last.index.0) as usize];
                 log = held.to_vec();
@@ -465,8 +465,8 @@ impl Running {
         while let Some(item) = self.waiting.front() {
             match item {
                 Item::Record(record) if self.ring.has_room(1) => self.ring.push(*record),
-                Item::Truncation(truncation) if self.truncations.has_room(1) => {
-                    self.truncations.push(*truncation)
+                Item::Truncation(cut) if self.truncations.has_room(1) => {
+                    self.truncations.push(*cut)
                 }
                 _ => return,
             }

@@ -217,7 +217,10 @@ impl ReferenceBook {
         let mut take = |slot: u32, generation: u64| -> Result<(), BadState> {
             let known = self.generations.get(slot as usize).copied().map(u64::from);
             let is_usable = known == Some(generation) && generation < u64::from(u32::MAX);
-            check(is_usable && !taken[slot as usize], "an order's slot is out of range or used twice")?;
+            check(
+                is_usable && !taken[slot as usize],
+                "an order's slot is out of range or used twice",
+            )?;
             taken[slot as usize] = true;
             Ok(())
         };

@@ -78,7 +78,7 @@ fn handled_here() -> Vec<(&'static str, Command, usize)> {
     vec![
         ("Tick", Command::tick(), 0),
         ("AdminStart", start(0), 0),
-        ("Negotiate", negotiate(9, NOBODY), 1),
+        ("Negotiate", negotiate(9, ANONYMOUS), 1),
         ("Establish", Command::establish(SessionSlot::NONE, SeqNo(0), &establish), 1),
         ("Disconnect", disconnect(1, DisconnectCause::PeerClosed), 1),
         ("Finish", finish(0, 1, 0), 1),
