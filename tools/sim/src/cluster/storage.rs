@@ -28,8 +28,7 @@ use gavel_journal::recovery::{Corruption, Damaged, Recovered, Step, scan_member}
 use gavel_journal::vote::{self, VOTE_FILE_BYTES, VOTE_SLOT_BYTES, VoteRecord};
 use gavel_journal::{Journal, JournalLinks, LogPoint, LogTruncation};
 use gavel_link::{
-    CounterWriter, Flag, LogPosition, Watermark, WatermarkWriter, Writer, counter, flag,
-    watermark,
+    CounterWriter, Flag, LogPosition, Watermark, WatermarkWriter, Writer, counter, flag, watermark,
 };
 use gavel_raft::HardState;
 use gavel_raft::memory::{Disk, Entry, Host};
@@ -344,8 +343,7 @@ impl Storage {
         let mut log: Vec<Entry> = told.entries[..self.base.last.index.0 as usize].to_vec();
         let forgets = self.mutation == Some(Mutation::TruncationForgotten);
         let mut step = |step: Step<'_>| match step {
-            Step::Record(record)
-                if forgets && record.stamp.index.0 <= log.len() as u64 => {}
+            Step::Record(record) if forgets && record.stamp.index.0 <= log.len() as u64 => {}
             Step::Record(record) => log.push(entry(record)),
             Step::Truncation { .. } if forgets => {}
             Step::Truncation { last, behind_snapshot: true } => {
