@@ -1,7 +1,7 @@
-//! Elections: when one is held, who gets a vote, who wins.
+//! Elections: timeouts, granting votes and counting them.
 //!
-//! Invariants: one vote a term, durable before it is said or counted; nobody is elected whose log
-//! is behind a majority's; a voter that hears a leader keeps to it.
+//! Invariants: one vote a term, durable before it is sent or counted; a node whose log is behind a
+//! majority's is never elected; a voter that hears a leader does not help to depose it.
 //! Not here: what a leader does first (lead.rs); the lease (lease.rs).
 //! Source: Raft 5.2, 5.4.1; Thesis 4.2.3, 9.6.
 
@@ -13,8 +13,8 @@ use crate::raft::{Raft, planted};
 use crate::set::NodeSet;
 use gavel_types::{LogId, NodeId, Term};
 
-/// Whoever lost its leader asks again after so many steps between voters, then after twice as many,
-/// and so on up to a timeout: others may not have missed the leader when they were asked first.
+/// A node that lost its leader repeats its request after this many stagger steps, doubling up to a
+/// timeout: the others may not have noticed the loss the first time.
 const ASK_AGAIN_STEPS: u64 = 8;
 
 /// With [`crate::Options::ticks_often`], followers miss their leader within this part of a timeout
@@ -115,7 +115,7 @@ impl Raft {
         }
     }
 
-    /// A sign that a node died: if it led, whoever follows asks for votes at once.
+    /// A node is suspected dead. If it was the leader, campaign without waiting for the timeout.
     pub(crate) fn on_suspect(&mut self, node: NodeId, out: &mut Output) {
         if self.role == Role::Follower && self.leader == Some(node) {
             self.lose(node, 0);
@@ -123,9 +123,8 @@ impl Raft {
         }
     }
 
-    /// The leader is lost, or may be: nothing binds to it (Thesis 4.2.3), and whoever follows it
-    /// campaigns after so long, one after the other so that they do not split the votes, those who
-    /// are preferred before the others.
+    /// The leader may be lost: stickiness ends (Thesis 4.2.3), and followers campaign after
+    /// `after_ns`. They are staggered, preferred nodes first, so that they do not split the vote.
     pub(crate) fn lose(&mut self, leader: NodeId, after_ns: u64) {
         self.heard = None;
         if self.role != Role::Follower || self.leader != Some(leader) {
@@ -253,8 +252,8 @@ impl Raft {
             && !self.is_promised()
             && !self.is_barred()
             && self.is_up_to_date(last);
-        // Two that ask at one time would both be told yes, and split the votes: one steps back. Who
-        // was told no does.
+        // Two simultaneous pre-candidates would both succeed and split the vote, so one yields. A
+        // node that was already refused yields.
         let asks_too = self.role == Role::PreCandidate;
         let goes_first = self.options.id < from && !self.denied.has(from);
         let granted = may && !(asks_too && goes_first && self.log.last() == last);

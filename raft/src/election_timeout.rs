@@ -1,4 +1,4 @@
-//! How long silence is borne: an election timeout that follows the gaps between heartbeats.
+//! An election timeout that adapts to the gaps between heartbeats.
 //!
 //! Inputs -> outputs: when the other side was heard -> how long its next silence may last. A
 //! follower hears its leader's heartbeats, a leader the answers of a majority.
@@ -32,8 +32,8 @@ pub(crate) struct ElectionTimeout {
 }
 
 impl ElectionTimeout {
-    /// The other side is heard. By the slower of two clocks: time that this host itself stood still
-    /// is nobody's gap.
+    /// Records a message from the other side. Gaps use the slower clock, so a suspend of this host
+    /// does not count.
     pub(crate) fn hear(&mut self, now: Now, timing: &Timing) {
         if let Some(heard) = self.heard {
             // What asks for more than the longest timeout says no more than that.
@@ -46,7 +46,7 @@ impl ElectionTimeout {
         self.heard = Some(now);
     }
 
-    /// Somebody else is listened to from now on: the silence between them is no gap.
+    /// Switches to another peer; the silence in between does not count as a gap.
     pub(crate) fn turn(&mut self, now: Option<Now>) {
         self.heard = now;
     }

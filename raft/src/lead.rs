@@ -1,4 +1,4 @@
-//! Leading: what is sent to whom, what is committed.
+//! The leader: replication and the commit index.
 //!
 //! Invariants: a leader never truncates its own log; what is committed is durable on a majority and
 //! reaches an entry of the leader's own term; nothing waits for the leader's own disk but its own
@@ -174,7 +174,7 @@ impl Raft {
     #[inline]
     pub(crate) fn send_to(&mut self, node: NodeId, out: &mut Output) {
         let last = self.log.last().index;
-        // Who has been sent everything is who most calls are for.
+        // The common case: the peer has been sent everything.
         if self.has_all(node, last) || !self.is_replica(node) {
             return;
         }
@@ -285,8 +285,7 @@ impl Raft {
         Ok(())
     }
 
-    /// True if a member could be so far: nobody has more than its leader, nor more on disk than at
-    /// all.
+    /// True if the progress is possible: durable <= received <= the leader's last index.
     #[inline]
     pub(crate) fn is_sound(&self, progress: Progress) -> bool {
         progress.durable <= progress.received && progress.received <= self.log.last().index
@@ -393,8 +392,8 @@ impl Raft {
         }
     }
 
-    /// True if nobody else has anything that is not decided yet, so that this node's own disk,
-    /// which is mostly there first, decides nothing either: cheaper than how far a majority is.
+    /// True if no peer has an uncommitted entry, so that a local write cannot advance the commit
+    /// index. Cheaper than computing the majority.
     #[inline]
     pub(crate) fn is_ahead_of_others(&self) -> bool {
         let decided = self.commit.min(self.lead.held);

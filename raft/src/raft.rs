@@ -159,7 +159,7 @@ pub struct Raft {
     pub(crate) denied: NodeSet,
     /// The candidate's own vote counts once this is durable.
     pub(crate) own_vote: DurablePoint,
-    /// The newest term in which a lease may have been given, as far as those know who granted.
+    /// The newest term in which a lease may have been granted, according to this election's voters.
     pub(crate) lease_seen: Term,
 
     /// Up to here the log is known to be the leader's.
@@ -437,8 +437,8 @@ impl Raft {
         self.commit
     }
 
-    /// True if it lacks part of what it may have acknowledged in an earlier life: it does not lead,
-    /// and votes for nobody whose log ends before that (SAFETY 3).
+    /// True if it may have lost entries that it acknowledged. It then does not lead, and does not
+    /// vote for a log that ends before them (SAFETY 3).
     #[must_use]
     pub fn is_unsure(&self) -> bool {
         self.unsure > LogId::default()

@@ -1,4 +1,4 @@
-//! Who is dead, and how that is known.
+//! Proof that a peer's process has ended: a refused connection to its port.
 //!
 //! ```text
 //! a stream broke             -> a sign: whoever follows that node asks for votes at once
@@ -6,20 +6,19 @@
 //! another life of it speaks  -> the same
 //! ```
 //!
-//! Why it is proof: a process binds its port before it says anything, holds it as long as it lives,
-//! and two of one node never run at one time. So at the moment at which nobody holds the port all
-//! lives are over that had begun before; the one that was known when the probe was sent is among
-//! them. The one that is known when the answer comes in need not be: it may have begun since.
+//! A process binds its port before it sends anything and holds it until it ends, and two processes
+//! of one node never run together. A refusal therefore proves that every earlier incarnation has
+//! ended, including the one known when the probe was sent. It proves nothing about an incarnation
+//! learned since.
 //!
-//! What breaks it: something that answers for a host that lives, as a firewall that rejects instead
-//! of dropping, an address that moved to another host, or a proxy; a port that a process gives up
-//! before it ends, or shares. Where such things are, `trusts_refusal` is to be false: then a new
-//! leader waits a whole lease.
+//! The proof fails if something else refuses for a live host (a rejecting firewall, a moved
+//! address, a proxy), or if the port is shared or closed early. Set `trusts_refusal` to false
+//! there; a new leader then waits a whole lease.
 //!
 //! Inputs -> outputs: events of the port -> what the core is told.
 //! Invariants: the port reports a refusal only of the newest probe.
-//! Not here: what proof is good for: the core looks whether the holder had announced that its own
-//! hold-back was over, and whether no voter knows of a later one (SAFETY 12).
+//! Not here: using the proof. The core checks that the lease holder had finished its own hold-back
+//! and that no voter knows a later one (SAFETY 12).
 //! Source: SAFETY 11 to 13.
 
 use crate::replicator::Replicator;

@@ -1,4 +1,4 @@
-//! What goes to the other nodes, and on which lane.
+//! Sends messages to peers, and chooses the lane for each.
 //!
 //! | lane | messages |
 //! |---|---|

@@ -1,13 +1,12 @@
-//! What records that come next will need, fetched at one time.
+//! Prefetches the memory that upcoming records need.
 //!
 //! Inputs -> outputs: records -> nothing; memory that they will touch is on its way to the cache.
-//! Invariants: nothing changes; what is fetched need not be what is needed in the end.
+//! Invariants: no state changes; a wrong prediction only costs time.
 //! Limits: [`AHEAD`] records are looked at.
 //! Not here: the rules.
 //!
-//! A record leads from place to place: its name to an order, that to its neighbours. Each pass
-//! below goes one step with all records, and asks for what the next step reads; so the waiting of
-//! one record is that of all.
+//! A record follows a chain of pointers: ClOrdID to order, order to its neighbours. Each pass below
+//! advances all records by one step and prefetches the next, so their cache misses overlap.
 
 use crate::book::Book;
 use crate::cl_ord_ids::Key;

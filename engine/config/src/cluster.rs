@@ -1,10 +1,11 @@
-//! `[cluster]`: who the nodes of a cluster are, and what an acknowledgement means there.
+//! The `[cluster]` section: peers, timings and the acknowledgement rule.
 //!
 //! Inputs -> outputs: the section as it is written -> [`ClusterSettings`]; nothing for a single
 //! node.
 //! Invariants: every node of a cluster reads the same list of peers, and finds itself in it.
 //! Limits: [`PEERS_MAX`] nodes.
-//! Not here: the key's file (the rim reads it), whether an address is ours (binding it tells).
+//! Not here: reading the key file (gavel-io); checking that an address is local (bind fails if
+//! not).
 
 use crate::ConfigError;
 use crate::file::{Cluster, File, Peer};
@@ -73,8 +74,8 @@ impl ClusterSettings {
         let (nodes, ack) = (self.peers.len(), self.plan.ack);
         if nodes.is_multiple_of(2) {
             return Some(format!(
-                "{nodes} nodes vote: the cluster survives no more failures than with {}, and any \
-                 half of it stops. Take an odd number",
+                "{nodes} nodes vote: the cluster survives no more failures than with {}, and \
+                 stops when half of them are down. Use an odd number",
                 nodes - 1
             ));
         }
@@ -100,7 +101,7 @@ impl Check<'_> {
                 false => refuse(
                     "name",
                     "is empty, and there are peers".into(),
-                    "Name the cluster, the same at all its nodes; or take the peers out",
+                    "Set the same cluster name on every node, or remove the peers",
                 ),
             };
         }
@@ -161,8 +162,10 @@ impl Check<'_> {
             let parse = |key: &str, text: &String| {
                 let parsed = text.parse::<SocketAddr>().ok();
                 parsed.filter(|at| at.port() != 0 && !at.ip().is_unspecified()).ok_or_else(|| {
-                    let what =
-                        format!("has {key} = {text:?} for node {id}, which nobody can reach");
+                    let what = format!(
+                        "has {key} = {text:?} for node {id}, which is not a reachable \
+                             address"
+                    );
                     refuse(what, "Write the IP address and port of that host, e.g. 10.0.0.1:9020")
                 })
             };
@@ -263,15 +266,15 @@ mod tests {
     fn what_is_wrong_is_named_with_its_line_and_a_way_out() {
         let head = "[cluster]\nname = 'venue'\nnode = 1\n";
         let cases = [
-            (format!("[cluster]\n{PEERS}"), "Name the cluster"),
+            (format!("[cluster]\n{PEERS}"), "same cluster name"),
             (head.to_owned(), "List every node"),
             (format!("{head}{}", PEERS.replace("id = 3", "id = 2")), "node 2 twice"),
             (format!("{head}{}", PEERS.replace("id = 3", "id = 32")), "between 1 and 31"),
             (
                 format!("{head}{}", PEERS.replace("'10.0.0.3:9020'", "'db3:9020'")),
-                "nobody can reach",
+                "not a reachable",
             ),
-            (format!("{head}{}", PEERS.replace("10.0.0.3", "0.0.0.0")), "nobody can reach"),
+            (format!("{head}{}", PEERS.replace("10.0.0.3", "0.0.0.0")), "not a reachable"),
             (format!("{head}{}", PEERS.replace("10.0.0.3", "10.0.0.2")), "is node 2's too"),
             (
                 format!("{head}{}", PEERS.replace("10.0.0.3:9020", "10.0.0.3:9010")),

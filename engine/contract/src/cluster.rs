@@ -1,5 +1,5 @@
-//! What a member of a cluster is told at its start: who is in it, what lasts how long, when an
-//! order counts as acknowledged. Made by gavel-config; plain data.
+//! A cluster member's settings: members, timings and acknowledgement rule. Plain data, made by
+//! gavel-config.
 
 use crate::CopyRule;
 use alloc::vec::Vec;
@@ -23,8 +23,8 @@ pub enum MemberRole {
 pub struct MemberPlan {
     /// Its id, from 1 to 31.
     pub node: NodeId,
-    /// The name of its storage, not 0: drawn, or given, when that was made. With another one it is
-    /// somebody else (SAFETY 15).
+    /// The id of its storage, never 0, assigned when that was created. With another id the node is
+    /// a different member (SAFETY 15).
     pub disk: u32,
     pub role: MemberRole,
 }

@@ -1,8 +1,8 @@
 //! The ports of a cluster's member: frames to and from the other nodes, two clocks for leases, and
 //! the file of the vote.
 //!
-//! Frames come from nodes that proved that they know the cluster's key, in this life of theirs;
-//! everything else is dropped and counted behind the port (SAFETY 15).
+//! Frames come only from peers whose current process has proved that it knows the cluster's key;
+//! the port drops and counts all others (SAFETY 15).
 
 use crate::StoreFault;
 use gavel_types::{LogRecord, Nanos, NodeId};

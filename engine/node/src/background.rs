@@ -1,7 +1,7 @@
 //! A thread for an agent that is not hot: it may block, allocate, and wait for a CPU.
 //!
 //! Inputs -> outputs: an agent and a clock -> its duty cycles.
-//! Invariants: it runs where housekeeping does, and steps back for whoever else wants the CPU.
+//! Invariants: it runs on the housekeeping CPUs, at low priority.
 //! Limits: [`REST`] is the longest that it sleeps when there is nothing to do.
 //! Not here: hot agents (tiles).
 
@@ -19,8 +19,8 @@ pub(crate) const REST: Duration = Duration::from_millis(1);
 /// How long the shadow leaves the disk alone once it has caught up with the log (ns).
 pub(crate) const SHADOW_READ_PAUSE_NS: u64 = 10_000_000;
 
-/// Starts the thread. It inherits where the calling thread may run. Nobody needs to wait for its
-/// end: whatever it leaves half-done, the next start clears away.
+/// Starts the thread, with the caller's CPU affinity. It need not be joined: the next start removes
+/// its unfinished files.
 ///
 /// # Errors
 /// If the system refuses a thread.

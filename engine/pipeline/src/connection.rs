@@ -1,5 +1,5 @@
-//! What gateway, egress and authenticator tell each other about connections. Everything else that
-//! they share goes through the log.
+//! Messages about connections between gateway, egress and authenticator. All other shared state
+//! goes through the log.
 
 use gavel_types::{
     AckRule, Command, CommandKind, ConnId, EstablishmentRejectCode, Identity, Nanos,
@@ -72,15 +72,15 @@ pub enum ToEgress {
         /// What to say.
         code: TerminationCode,
     },
-    /// Say who leads, or Terminate, and let go: this node does not lead. The log is not told, and
-    /// what is still on its way to the connection is for whoever leads to say.
+    /// This node does not lead: send a redirect or Terminate, and release the connection. Nothing
+    /// is logged, and pending reports are left for the leader to send.
     Dismiss {
         conn: ConnId,
         /// The session that it named, all zero if none.
         uuid: SessionUuid,
         /// What to say where no leader can be named.
         code: TerminationCode,
-        /// Who leads in which term, if the client is to be told.
+        /// The leader and its term, if the client is to be redirected.
         leader: Option<(NodeId, Term)>,
         /// The newest reign of this node that is over; 0 if there was none.
         past: Term,
@@ -94,7 +94,7 @@ pub enum ToEgress {
 pub enum ToAuthenticator {
     /// What is the client on this connection to sign?
     Challenge { conn: ConnId },
-    /// Who is this?
+    /// Verify a client's signed claim.
     Verify {
         conn: ConnId,
         /// What the client says.
@@ -110,7 +110,7 @@ pub enum FromAuthenticator {
         /// What is to be signed.
         nonce: [u8; 32],
     },
-    /// Who it is, if it is anybody.
+    /// The client's identity, if its signature is valid.
     Verified {
         conn: ConnId,
         /// The key's name and what it may do.

@@ -70,12 +70,12 @@
             <type name="w6" primitiveType="uint64"/>
             <type name="w7" primitiveType="uint64"/>
         </composite>
-        <type name="SeqNum" primitiveType="uint64" description="place in a flow, from 1"/>
-        <type name="Term" primitiveType="uint64" description="of the log, from 1"/>
+        <type name="SeqNum" primitiveType="uint64" description="sequence number, from 1"/>
+        <type name="Term" primitiveType="uint64" description="leader's term, from 1"/>
         <type name="Index" primitiveType="uint64" description="place in the log, from 1"/>
         <type name="Count" primitiveType="uint64"/>
         <type name="OrderCount" primitiveType="uint32"/>
-        <type name="ID" primitiveType="uint64" description="a name, not 0"/>
+        <type name="ID" primitiveType="uint64" description="an identifier, not 0"/>
         <type name="Qty" primitiveType="uint64" description="smallest units of the instrument"/>
         <type name="SecurityID" primitiveType="uint32" description="the instrument"/>
         <type name="Account" primitiveType="uint32"/>
@@ -90,9 +90,9 @@
         <type name="Target" primitiveType="uint32" sinceVersion="1"
               description="an account, a session's slot or an instrument"/>
         <type name="Rate" primitiveType="uint32" sinceVersion="1"/>
-        <type name="Port" primitiveType="uint16" sinceVersion="2" description="of TCP"/>
+        <type name="Port" primitiveType="uint16" sinceVersion="2" description="TCP port"/>
         <type name="Generation" primitiveType="uint32" sinceVersion="2"
-              description="which cluster under one name, from 0"/>
+              description="from 0; rises when a cluster is founded again"/>
         <type name="Millis" primitiveType="uint32" description="ms"/>
         <type name="LongMillis" primitiveType="uint64" description="ms"/>
         <type name="UTCNanos" primitiveType="uint64" description="since the Unix epoch"/>
@@ -354,23 +354,23 @@
          endian), the template id of the message that carries the signature (uint16, little endian).
          An engine without one says no Challenge, and wants both fields zero.
 
-         An operator's session. A venue whose places for sessions or connections are all taken has a
-         few more for whoever may steer it: a key with the role admin; or, where there are no keys, a
+         An operator's session. A venue whose session slots or connections are all taken has a
+         few more reserved for operators: a key with the role admin; or, where there are no keys, a
          client whose SessionID begins with the bytes 6f 70 65 72 61 74 8f 72.
 
-         Numbers used before. An application message under a number of its flow that was applied
-         already, or skipped, does nothing and is not answered: what it came to was reported when it
-         was first applied, and can be asked for by RetransmitRequest or OrderStatusRequest.
+         Duplicates. An application message whose sequence number was already applied or skipped is
+         ignored and not answered. Its original result is available by RetransmitRequest or
+         OrderStatusRequest.
 
          The end of a session. FinishedSending says that no application message follows; numbers up
          to LastSeqNo that never came are answered by NotApplied. FinishedReceiving says that the log
          holds that, and how many reports came before it. An application message after it ends the
-         connection; the session may be established again to fetch reports. A finished session that
-         has nothing live is forgotten a while after its last connection, and gives its place to a new
-         one sooner if all are taken; so does, after those, the session that has been away longest
-         and has nothing live. Establish is answered Unnegotiated then. -->
+         connection; the session may be established again to fetch reports. A finished session
+         without live orders expires a while after its last connection. If all slots are taken, a new
+         session evicts one without live orders: a finished one first, then the one disconnected
+         longest. Establish for an expired or evicted session is answered Unnegotiated. -->
     <sbe:message name="Negotiate" id="1" blockLength="121"
-            description="makes a session id known; once for each">
+            description="registers a session id; once per session">
         <field name="SessionID" id="20010" type="UUID" offset="0"
                description="the client's name for the session"/>
         <field name="Timestamp" id="20011" type="UTCNanos" offset="16"
@@ -411,7 +411,7 @@
         <field name="CancelOnDisconnectType" id="20019" type="CancelOnDisconnectType" offset="36"
                description="when the session's live orders are cancelled"/>
         <field name="CODTimeoutWindow" id="20020" type="LongMillis" offset="37"
-               description="ms from the loss until they are; a session that is back spares them"/>
+               description="ms from disconnect to cancel; reconnecting in time keeps the orders"/>
         <field name="LastTerm" id="20021" type="Term" offset="45"
                description="LogTerm of the last report that the client has; 0 if none"/>
         <field name="LastIndex" id="20022" type="Index" offset="53"
@@ -476,7 +476,7 @@
         <field name="Count" id="20033" type="Count" offset="32" description="how many numbers"/>
     </sbe:message>
     <sbe:message name="Retransmission" id="12" blockLength="40"
-            description="what was asked for follows">
+            description="the requested reports follow">
         <field name="SessionID" id="20010" type="UUID" offset="0"
                description="the client's name for the session"/>
         <field name="RequestTimestamp" id="20012" type="UTCNanos" offset="16"
@@ -486,7 +486,7 @@
         <field name="Count" id="20033" type="Count" offset="32" description="how many numbers"/>
     </sbe:message>
     <sbe:message name="RetransmitReject" id="13" blockLength="33"
-            description="what was asked for is not there">
+            description="the requested reports are not available">
         <field name="SessionID" id="20010" type="UUID" offset="0"
                description="the client's name for the session"/>
         <field name="RequestTimestamp" id="20012" type="UTCNanos" offset="16"
@@ -515,7 +515,7 @@
                description="reports below this number were made before the end"/>
     </sbe:message>
     <sbe:message name="NotApplied" id="18" blockLength="66"
-            description="numbers of the client's flow that are burnt">
+            description="skipped client sequence numbers, which cannot be used again">
         <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
                description="number in the session's server flow"/>
         <field name="LogIndex" id="20001" type="Index" offset="8"
@@ -554,7 +554,7 @@
         <field name="PrimaryPort" id="20062" type="Port" offset="32"/>
         <field name="PrimaryTerm" id="20063" type="Term" offset="34" description="its term"/>
         <field name="Generation" id="20064" type="Generation" offset="42"
-               description="of the cluster; ignore whoever names a lower one than was heard"/>
+               description="the cluster's generation; ignore a node that names an older one"/>
     </sbe:message>
     <sbe:message name="NewLeaderEvent" id="24" blockLength="46" sinceVersion="2"
             description="this node does not lead any more; last on a connection">
@@ -565,7 +565,7 @@
         <field name="PrimaryPort" id="20062" type="Port" offset="32"/>
         <field name="PrimaryTerm" id="20063" type="Term" offset="34" description="its term"/>
         <field name="Generation" id="20064" type="Generation" offset="42"
-               description="of the cluster; ignore whoever names a lower one than was heard"/>
+               description="the cluster's generation; ignore a node that names an older one"/>
         <group name="TermRuns" id="20025" dimensionType="groupSizeEncoding" blockLength="16">
             <field name="RunTerm" id="20026" type="Term" offset="0" description="a term"/>
             <field name="FirstIndex" id="20027" type="Index" offset="8"
@@ -587,7 +587,7 @@
         <field name="OrdType" id="40" type="OrdType" offset="13"/>
         <field name="TimeInForce" id="59" type="TimeInForce" offset="14"/>
         <field name="ExecInst" id="18" type="Bits" offset="15"
-               description="bit set: 1 never trades on entry; 2 never, its price slides; 4 all or none"/>
+               description="bit set: 1 post-only; 2 post-only with a sliding price; 4 all or none"/>
         <field name="Price" id="44" type="OptionalPrice" offset="16" presence="optional"
                description="null in a Market or Stop order"/>
         <field name="OrderQty" id="38" type="Qty" offset="24"/>
@@ -600,9 +600,9 @@
         <field name="ExpireTime" id="126" type="OptionalTime" offset="56" presence="optional"
                description="of Gtd orders, else null"/>
         <field name="SMPID" id="2362" type="OptionalID" offset="64" presence="optional"
-               description="whose order it is; null: the account's, else the session's"/>
+               description="owner for self-trade prevention; null: the account, else the session"/>
         <field name="Account" id="1" type="Account" offset="72"
-               description="by the venue's numbers; 0: none, and no account's limits hold"/>
+               description="venue-wide account number; 0: none, so no account limits apply"/>
         <field name="SMPInstruction" id="2964" type="SMPInstruction" offset="76"/>
         <field name="TransactTime" id="60" type="OptionalTime" offset="77" presence="optional"
                description="the client's note; the engine does not read it"/>
@@ -623,25 +623,25 @@
     </sbe:message>
     <sbe:message name="OrderCancelReplaceRequest" id="102" blockLength="55" semanticType="G">
         <field name="ClOrdID" id="11" type="ID" offset="0"
-               description="the order's name from here on, not 0"/>
+               description="the order's new ClOrdID, not 0"/>
         <field name="OrigClOrdID" id="41" type="OptionalID" offset="8" presence="optional"
                description="the order, if OrderID is null"/>
         <field name="OrderID" id="37" type="OptionalID" offset="16" presence="optional"
                description="the order, if not null"/>
         <field name="Price" id="44" type="OptionalPrice" offset="24" presence="optional"
-               description="null if the order is a Stop that waits"/>
+               description="null for an untriggered Stop"/>
         <field name="OrderQty" id="38" type="Qty" offset="32"
-               description="FIX's total: what has filled is included"/>
+               description="total quantity, including the filled quantity"/>
         <field name="SecurityID" id="48" type="SecurityID" offset="40"/>
         <field name="Side" id="54" type="Side" offset="44"/>
         <field name="TimeInForce" id="59" type="TimeInForce" offset="45"/>
         <field name="ExecInst" id="18" type="Bits" offset="46" sinceVersion="1"
                description="bit set: 8 goes to the end of its queue in any case"/>
         <field name="StopPx" id="99" type="OptionalPrice" offset="47" presence="optional"
-               sinceVersion="1" description="of an order that waits; null leaves it as it is"/>
+               sinceVersion="1" description="for an untriggered stop order; null: unchanged"/>
     </sbe:message>
     <sbe:message name="OrderMassActionRequest" id="103" blockLength="19" semanticType="CA"
-            description="ends the session's own live orders, as many as match">
+            description="cancels the session's live orders that match">
         <field name="ClOrdID" id="11" type="ID" offset="0"
                description="name of this request, not 0"/>
         <field name="MassActionType" id="1373" type="MassActionType" offset="8"/>
@@ -667,7 +667,7 @@
                description="levels a side, 1 to 64"/>
     </sbe:message>
     <sbe:message name="OrderReduceRequest" id="106" blockLength="37" sinceVersion="1"
-            description="takes from what is open of an order, which keeps its place">
+            description="reduces an order's open quantity, keeping its priority">
         <field name="ClOrdID" id="11" type="ID" offset="0"
                description="name of this request, not 0"/>
         <field name="OrigClOrdID" id="41" type="OptionalID" offset="8" presence="optional"
@@ -675,7 +675,7 @@
         <field name="OrderID" id="37" type="OptionalID" offset="16" presence="optional"
                description="the order, if not null"/>
         <field name="ReduceQty" id="20041" type="Qty" offset="24"
-               description="by how much; all that is open or more cancels it"/>
+               description="the reduction; LeavesQty or more cancels the order"/>
         <field name="SecurityID" id="48" type="SecurityID" offset="32"/>
         <field name="Side" id="54" type="Side" offset="36"/>
     </sbe:message>
@@ -768,7 +768,7 @@
         <field name="OrderID" id="37" type="ID" offset="50"
                description="the engine's name for the order"/>
         <field name="ClOrdID" id="11" type="ID" offset="58"
-               description="the request's, or the order's own if nobody asked"/>
+               description="the request's, or the order's own if the cancel is unsolicited"/>
         <field name="ExecID" id="17" type="ID" offset="66"/>
         <field name="Price" id="44" type="OptionalPrice" offset="74" presence="optional"
                description="null in a Market or Stop order"/>
@@ -802,7 +802,7 @@
         <field name="OrderID" id="37" type="ID" offset="50"
                description="the engine's name for the order"/>
         <field name="ClOrdID" id="11" type="ID" offset="58"
-               description="the order's name from here on"/>
+               description="the order's new ClOrdID"/>
         <field name="ExecID" id="17" type="ID" offset="66"/>
         <field name="Price" id="44" type="OptionalPrice" offset="74" presence="optional"
                description="null in a Market or Stop order"/>
@@ -814,7 +814,7 @@
         <field name="OrdStatus" id="39" type="OrdStatus" offset="111"/>
         <field name="ExecType" id="150" type="ExecType" offset="112"/>
         <field name="OrigClOrdID" id="41" type="ID" offset="113"
-               description="the order's name until now"/>
+               description="the order's previous ClOrdID"/>
     </sbe:message>
     <sbe:message name="ExecutionReportRejected" id="114" blockLength="114" semanticType="8">
         <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
@@ -834,7 +834,7 @@
         <field name="PossResend" id="97" type="Flag" offset="49"
                description="envelope: it was sent before"/>
         <field name="OrderID" id="37" type="OptionalID" offset="50" presence="optional"
-               description="null: it never was an order"/>
+               description="null: a rejected order has no id"/>
         <field name="ClOrdID" id="11" type="ID" offset="58"/>
         <field name="ExecID" id="17" type="ID" offset="66"/>
         <field name="Price" id="44" type="OptionalPrice" offset="74" presence="optional"
@@ -873,7 +873,7 @@
         <field name="CxlRejResponseTo" id="434" type="CxlRejResponseTo" offset="76"/>
     </sbe:message>
     <sbe:message name="OrderMassActionReport" id="118" blockLength="83" semanticType="BZ"
-            description="follows the ExecutionReportCanceled of what it ended">
+            description="follows the ExecutionReportCanceled of each order">
         <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
                description="number in the session's server flow"/>
         <field name="LogIndex" id="20001" type="Index" offset="8"
@@ -989,7 +989,7 @@
         <field name="SecurityID" id="48" type="SecurityID" offset="106"/>
         <field name="Side" id="54" type="Side" offset="110"/>
         <field name="OrdStatus" id="39" type="OrdStatus" offset="111"
-               description="Rejected if there is no live order of that name"/>
+               description="Rejected if the order is unknown"/>
         <field name="ExecType" id="150" type="ExecType" offset="112"/>
         <field name="OrdRejReason" id="103" type="StatusRejReason" offset="113"/>
     </sbe:message>
@@ -1026,7 +1026,7 @@
         <field name="ExecType" id="150" type="ExecType" offset="112"/>
     </sbe:message>
     <sbe:message name="ExecutionReportRestated" id="123" blockLength="114" semanticType="8"
-            sinceVersion="1" description="less is left: it would have traded with one of its own">
+            sinceVersion="1" description="self-trade prevention reduced the order's quantity">
         <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
                description="number in the session's server flow"/>
         <field name="LogIndex" id="20001" type="Index" offset="8"
@@ -1060,7 +1060,7 @@
                sinceVersion="2" description="PartialDecline"/>
     </sbe:message>
     <sbe:message name="SteeringReport" id="124" blockLength="69" sinceVersion="1"
-            description="answers each request that steers the venue">
+            description="answers each administrative request">
         <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
                description="number in the session's server flow"/>
         <field name="LogIndex" id="20001" type="Index" offset="8"
@@ -1079,7 +1079,7 @@
                description="envelope: it was sent before"/>
         <field name="RequestID" id="20059" type="ID" offset="50" description="the request's"/>
         <field name="TotalAffectedOrders" id="533" type="Count" offset="58"
-               description="orders that ended by it"/>
+               description="orders that the request cancelled"/>
         <field name="RefMsgType" id="372" type="TemplateID" offset="66"
                description="template id of the request"/>
         <field name="SteeringResult" id="20060" type="SteeringResult" offset="68"/>
@@ -1132,7 +1132,7 @@
         <field name="BandAction" id="20046" type="BandAction" offset="36"/>
     </sbe:message>
     <sbe:message name="PartyRiskLimitsRequest" id="133" blockLength="61" semanticType="CL"
-            sinceVersion="1" description="limits from here on, instead of those before; 0: none">
+            sinceVersion="1" description="replaces the party's risk limits; 0: no limit">
         <field name="RiskLimitRequestID" id="1666" type="ID" offset="0"
                description="name of this request, not 0"/>
         <field name="RiskScope" id="20047" type="RiskScope" offset="8"/>
@@ -1143,7 +1143,7 @@
         <field name="NotionalMax" id="20050" type="Amount" offset="21"
                description="largest price times quantity of one order"/>
         <field name="PositionMax" id="20051" type="Qty" offset="29"
-               description="largest position, if everything live traded; accounts only"/>
+               description="largest position, counting live orders as filled; accounts only"/>
         <field name="PriceCollar" id="20052" type="Price" offset="37"
                description="furthest price from the last trade"/>
         <field name="OpenOrdersMax" id="20053" type="OrderCount" offset="45"

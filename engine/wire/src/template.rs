@@ -96,14 +96,14 @@ macro_rules! templates {
 }
 
 block! {
-    /// Proof of who opens a session. All zero: none is offered.
+    /// A client's proof of identity. All zero if none is offered.
     WireCredentials(96) {
         public_key: [u8; 32],
         signature: [u8; 64],
     }
 }
 block! {
-    /// Who leads a cluster. An IPv4 address is written as the IPv6 address that stands for it.
+    /// A cluster's leader. An IPv4 address is written in its IPv4-mapped IPv6 form.
     WirePrimary(30) {
         primary_address: [u8; 16],
         primary_port: U16,

@@ -378,7 +378,7 @@ impl Initiator {
                 self.on_flow(now, message, frame, sink)
             }
             // Reports may only come on a connection that carries the session.
-            _ => Err(Close::Protocol("an answer to nothing that was asked")),
+            _ => Err(Close::Protocol("an answer without a request")),
         }
     }
 

@@ -3,7 +3,7 @@
 //! Inputs -> outputs: frames -> bytes of a stream, and back.
 //! Invariants: a frame is queued whole or not at all; what is handed out had a good tag.
 //! Limits: [`OUT_BYTES`] that wait; one longest frame that is being read, and what came behind it.
-//! Not here: who is at the other end (seal.rs).
+//! Not here: authentication (seal.rs).
 
 use super::compression::{Compressor, decompress};
 use super::seal::{DATAGRAM_HEAD_BYTES, DatagramHead, FRAME_HEAD_BYTES, FrameHead, Session};

@@ -1,4 +1,4 @@
-//! Who knows the cluster's key, and which frames are theirs.
+//! Authenticates peers and frames with the cluster's key.
 //!
 //! ```text
 //! dialler  -> Hello: versions, cluster, from, to, configuration, nonce
@@ -51,7 +51,7 @@ pub enum KeyFault {
          it to the node's user; `gavel cluster key FILE` makes the first one"
     )]
     Unreadable { path: String, error: std::io::Error },
-    /// Somebody else can read it too.
+    /// Other users can read the file.
     #[error("others can read the cluster's key file {path} (mode {mode:03o}): chmod 600 {path}")]
     Exposed {
         path: String,

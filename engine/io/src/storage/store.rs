@@ -152,7 +152,7 @@ impl FileLogStore {
             "a segment is a multiple of 4,096 bytes"
         );
         let buffers = Buffers::new(options.buffers, options.buffer_bytes)
-            .map_err(|e| fault("taking memory for the write buffers of", directory, &e))?;
+            .map_err(|e| fault("allocating the write buffers of", directory, &e))?;
         let mut notes = Vec::new();
         secure_newest(directory, options.segment_bytes, &mut notes)?;
         let direct = probe::direct(directory, &mut notes)?;

@@ -87,8 +87,8 @@ impl Uring {
             && let Err(e) = ring.submitter().register_iowq_aff(&cpu::set_of(&worker_cpus))
         {
             notes.push(format!(
-                "io_uring's workers run on any CPU that the log's thread may use: the kernel does \
-                 not take others for them ({e}; Linux 5.14 does)"
+                "io_uring's workers run on any CPU that the log's thread may use: the kernel \
+                 cannot set their affinity ({e}; Linux 5.14 does)"
             ));
             worker_cpus.clear();
         }

@@ -106,7 +106,7 @@ fn settle(habits: &Habits) -> Option<String> {
     if !habits.cpus.is_empty() {
         refused = cpu::confine_current(&habits.cpus).err().or(refused);
     }
-    refused.map(|fault| format!("the log's writer thread runs as it is: {fault}"))
+    refused.map(|fault| format!("the log's writer thread keeps its default scheduling: {fault}"))
 }
 
 fn work(

@@ -1,10 +1,9 @@
-//! The vote file: what a member must not forget beside its log, written by a thread of its own.
+//! The vote file: a member's durable consensus state, written by its own thread.
 //!
 //! Inputs -> outputs: bodies with rising numbers -> the file `vote` in the data directory, in the
 //! journal's format of a vote; the newest body at the next start.
-//! Invariants: a number is told as durable when its slot is synced, and never before.
-//! Limits: one write under way; a newer body that comes meanwhile takes the place of one that
-//! waits.
+//! Invariants: a number is reported durable only after its slot is synced.
+//! Limits: one write in flight; a newer body replaces a waiting one.
 //! Not here: what a body means (replication).
 
 use gavel_contract::{StoreFault, StoreFaultKind, VoteStore};

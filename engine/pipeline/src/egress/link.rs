@@ -36,7 +36,7 @@ const SENDS_PER_TURN: usize = 4;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LinkState {
-    /// Nobody's.
+    /// No connection uses this slot.
     Free,
     /// Carries frames.
     Open,
@@ -155,7 +155,7 @@ impl Link {
         control_sent: 0,
     };
 
-    /// Nobody's from here on. What queues it stands in, and its last name, stay.
+    /// Frees the slot. Its queue memberships and its last connection id are kept.
     pub(super) fn let_go(&mut self) {
         let Self { conn, is_dirty, is_waiting, .. } = *self;
         *self = Self { conn, is_dirty, is_waiting, ..Self::FREE };

@@ -1,6 +1,6 @@
-//! What a frame says, in the words of the version that its sender speaks.
+//! Decodes a frame according to its sender's schema version.
 //!
-//! Not here: what becomes of it (the acceptor).
+//! Not here: session rules (the acceptor).
 
 use super::{Conn, Gateway};
 use crate::connection::ToEgress;

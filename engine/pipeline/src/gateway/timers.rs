@@ -1,5 +1,4 @@
-//! What happens to connections although nobody says anything: silence, a node that ends, a full
-//! disk.
+//! Connection handling that no input triggers: keep-alive timeouts, shutdown, a full disk.
 //!
 //! Not here: how long a client may be silent (the acceptor knows).
 
@@ -31,7 +30,7 @@ impl<P: Ingress> Gateway<P> {
                 let code = TerminationCode::ShuttingDown;
                 self.lose(id, Close::of(code, DisconnectCause::ShuttingDown));
             } else if self.intake_stopped {
-                // Nobody is heard, so nobody is silent.
+                // Intake is stopped and clients are not read, so keep-alive timers do not run.
             } else if let Some(close) = conn.acceptor.on_timer(now) {
                 let id = conn.acceptor.conn();
                 self.lose(id, close);
@@ -48,7 +47,7 @@ impl<P: Ingress> Gateway<P> {
         self.intake_stopped = stopped;
         self.links.requests.push(ToEgress::Intake { stopped });
         for conn in self.conns.iter_mut().flatten() {
-            // Nobody was heard meanwhile, and that was not theirs.
+            // The time without reads does not count against the client's keep-alive.
             conn.acceptor.on_not_read(now);
         }
     }

@@ -96,8 +96,7 @@ pub struct ShadowCounts {
 pub struct TruncationLinks {
     /// How far the log is durable, by blocks.
     pub marks: Watermark,
-    /// To whoever reads the log for peers: the end of each segment that was read. One for which
-    /// there is no room is left out.
+    /// To the supplier: the end of each segment read. Dropped if the ring is full.
     pub points: Writer<LogPoint>,
 }
 
@@ -122,7 +121,7 @@ pub struct ShadowLinks {
     pub shadowed: WatermarkWriter,
     /// Index of the newest snapshot whose name is durable.
     pub snapshot: WatermarkWriter,
-    /// To whoever talks to the operator.
+    /// To the thread that prints messages for the operator.
     pub news: Writer<ShadowNews>,
 }
 
@@ -369,7 +368,7 @@ where
     }
 }
 
-/// Time does not pass for whoever has no need of it.
+/// A stopped clock, for calls whose timings are not needed.
 pub(crate) struct NoTime;
 
 impl Clock for NoTime {

@@ -259,7 +259,7 @@ fn cancel(frame: &Frame<'_>) -> Result<CancelOrder, Refusal> {
 fn replace(frame: &Frame<'_>) -> Result<ReplaceOrder, Refusal> {
     let block: wire::OrderCancelReplaceRequest = frame.view_grown().map_err(size_refusal)?;
     let (orig_cl_ord_id, order_id) = target(block.orig_cl_ord_id.get(), block.order_id.get())?;
-    // In the command 0 stands for none, so nobody can ask for it.
+    // 0 means none in the command, so it is not a valid value on the wire.
     let stop_px = Price(block.stop_px.get());
     absent(stop_px == Price(0), 99)?;
     Ok(ReplaceOrder {

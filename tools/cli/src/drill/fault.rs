@@ -42,12 +42,11 @@ pub enum Kill {
     Crash,
     /// It falls silent as if its host had died (SIGSTOP), and is started again after the trial.
     Host,
-    /// Its network is cut without a sign, and mended after the trial. Each node gets a network
-    /// namespace.
+    /// Its packets are dropped until the trial ends. Each node gets a network namespace.
     Partition,
-    /// Its process stands still for a second (SIGSTOP).
+    /// Its process is paused for a second (SIGSTOP).
     Pause,
-    /// It is asked to let another node lead.
+    /// It transfers leadership as planned.
     Transfer,
 }
 

@@ -1,6 +1,6 @@
 //! Orders at a fixed rate, and how long they went without an answer.
 //!
-//! Invariants: orders are due at fixed times whether anybody answers or not.
+//! Invariants: open loop: orders are sent on schedule, with or without answers.
 //! Not here: the sessions and what they check (load).
 
 use crate::load::{Fleet, REST};

@@ -27,7 +27,7 @@ fn clients_of_a_host_that_falls_silent_find_the_next_primary() {
     assert!(max("detect_ms") < max("outage_ms"), "it was noticed: {report}");
 }
 
-/// SAFETY 18: each acknowledged order that is lost is named to whoever sent it.
+/// SAFETY 18: each acknowledged order that is lost is named to its client.
 #[test]
 fn what_a_primary_acknowledged_alone_is_rolled_back_by_name() {
     let dir = place();

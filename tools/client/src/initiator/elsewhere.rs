@@ -1,7 +1,7 @@
 //! What another node is asked while the one that serves the session is silent, and what it answers.
 //!
-//! It is told Establish, as after a loss. Only a node that leads accepts that; the others say who
-//! does.
+//! The probe is an Establish, as after a lost connection. Only the leader accepts it; other nodes
+//! redirect.
 //!
 //! Inputs -> outputs: the session as it stands -> an [`Inquiry`]; a node's answer -> a [`Finding`].
 //! Invariants: only a newer term than that of the silent node counts; an answer counts only while

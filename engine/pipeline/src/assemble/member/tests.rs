@@ -228,7 +228,7 @@ fn who_loses_the_lead_dismisses_its_clients_and_says_nothing_of_the_log() {
     }
     assert_eq!(rig.node.gateway.connections(), 0);
     assert_eq!(rig.applied(), 5, "what was stamped before is in the log, what was not is not");
-    // Whoever comes now is sent on, once it has said who it is.
+    // A new client is redirected after its first message.
     let next = rig.net.connect(0);
     rig.settle();
     assert_eq!(rig.net.heard(next), []);
