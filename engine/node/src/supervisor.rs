@@ -123,7 +123,7 @@ mod tests {
         let (release, stuck) = mpsc::channel();
         let tile = Tile { name: "hot".into(), agents: vec![], cpu: TileCpu::Any, idle: Idle::Park };
         let (clock, stop) = (SystemClock::new(), Arc::new(AtomicBool::new(true)));
-        let tile = crate::tile::start(&tile, vec![Box::new(Stuck(stuck))], clock, stop, drop);
+        let tile = crate::tile::start(&tile, vec![Box::new(Stuck(stuck))], clock, stop, None, drop);
         let tiles = [tile.unwrap()];
         let mut supervisor =
             Supervisor { interval: Some(Duration::ZERO), ..Supervisor::start().unwrap() };
