@@ -147,7 +147,7 @@ mod tests {
         assert!(!four.has_majority(NodeSet::of(&[1, 2])));
         assert!(four.has_majority(NodeSet::of(&[1, 2, 4])));
         assert!(!four.has_majority(NodeSet::of(&[1, 2, 9])), "strangers do not count");
-        assert!(!NodeSet::EMPTY.has_majority(four), "nobody has no majority");
+        assert!(!NodeSet::EMPTY.has_majority(four), "an empty set has no majority");
     }
 
     #[test]

@@ -47,7 +47,7 @@ fn one_of_them_is_elected_in_whatever_order_messages_arrive() {
             left /= count;
         }
         assert_eq!(cluster.violation, None, "order {order}");
-        assert!(cluster.leader().is_some(), "order {order}: nobody is elected");
+        assert!(cluster.leader().is_some(), "order {order}: no node is elected");
     }
 }
 
@@ -67,6 +67,6 @@ fn who_noticed_first_does_not_wait_for_a_timeout() {
             assert!(cluster.stabilize(1_000));
         }
         assert_eq!(cluster.violation, None);
-        assert!(cluster.leader().is_some(), "{first:?} asked first, and nobody is elected");
+        assert!(cluster.leader().is_some(), "{first:?} asked first, and no node is elected");
     }
 }

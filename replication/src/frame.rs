@@ -45,7 +45,7 @@ const _: () = assert!(size_of::<Fixed>() == 24);
 const _: () = assert!(HEAD_BYTES_MAX <= DATAGRAM_BYTES_MAX);
 const _: () = assert!(HEAD_BYTES_MAX + RECORDS_PER_APPEND * RECORD_BYTES <= PEER_FRAME_BYTES_MAX);
 
-/// What every head begins with.
+/// The fields that every frame header begins with.
 #[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable, KnownLayout)]
 #[repr(C)]
 struct Fixed {

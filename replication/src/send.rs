@@ -17,7 +17,7 @@ use gavel_contract::{CopyRule, Lane, Peers, TailArchive, VoteStore};
 use gavel_raft::{Append, Body, Message, Role};
 use gavel_types::{LogRecord, NodeId};
 
-/// What came of an attempt to send an append.
+/// The result of trying to send an append.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Shipped {
     Sent,

@@ -30,7 +30,7 @@ pub const VOTE_BYTES: usize = MEMBER_BYTES + MEMBERSHIP_BYTES;
 
 const _: () = assert!(CONFIG_HEAD_BYTES + 4 * MEMBERS_MAX <= COMMAND_BODY_BYTES);
 
-/// What this node is to its cluster.
+/// This node's storage id and its cluster's configuration.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Membership {
     /// The name of its storage.
@@ -64,7 +64,7 @@ fn long(bytes: &[u8], at: usize) -> u64 {
     u64::from(word(bytes, at)) | u64::from(word(bytes, at + 4)) << 32
 }
 
-/// What must not be forgotten, as bytes.
+/// Encodes the hard state.
 #[must_use]
 pub fn hard_bytes(hard: &HardState) -> [u8; HARD_BYTES] {
     let mut bytes = [0; HARD_BYTES];
@@ -122,7 +122,7 @@ pub fn member_state(bytes: &[u8]) -> Option<(HardState, ExposedTerms)> {
     Some((hard_state(bytes)?, told))
 }
 
-/// What a node is to its cluster, as bytes.
+/// Encodes the membership.
 #[must_use]
 pub fn membership_bytes(membership: &Membership) -> [u8; MEMBERSHIP_BYTES] {
     let mut bytes = [0; MEMBERSHIP_BYTES];

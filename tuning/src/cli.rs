@@ -70,13 +70,13 @@ enum Verb {
     Apply,
     /// Put back what stood there before `apply`, also after a restart of the host.
     Revert {
-        /// Leave what somebody else has changed since, and take back the rest.
+        /// Keep values that were changed since by another program, and revert the rest.
         #[arg(long)]
         leave_changed: bool,
     },
     /// Say everything: CPUs, every knob, what was changed.
     Report,
-    /// Say why a knob matters, who says so, what it costs, and when it takes effect.
+    /// Explain a knob: why it matters, the source, its cost, and when it takes effect.
     Explain {
         /// Its name; without one all are listed.
         knob: Option<String>,
@@ -110,7 +110,7 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
         Ok(cli) => cli,
         Err(error) => {
             let code = if error.use_stderr() { exit::ERROR } else { exit::IN_ORDER };
-            // Printing to a closed pipe is nobody's loss.
+            // A closed pipe is not an error.
             let _ = error.print();
             return ExitCode::from(code);
         }

@@ -40,7 +40,7 @@ pub struct Knob {
     pub probe: Option<Probe>,
     /// What it does for latency.
     pub why: String,
-    /// Who says so.
+    /// The document that recommends it.
     pub source: String,
     /// How much can go wrong.
     pub risk: Risk,

@@ -2,8 +2,8 @@
 //!
 //! Inputs -> outputs: the list of knobs, a node's configuration, a host's /sys, /proc and /etc ->
 //! findings, changes, and a record of what stood there before.
-//! Invariants: nothing is written before its prior value is on the disk; what somebody else has
-//! changed since is not written over by a revert.
+//! Invariants: nothing is written before its prior value is on disk; a revert never overwrites a
+//! value that another program has changed since.
 //! Limits: Linux; boot parameters by way of GRUB.
 //! Not here: firmware, flow steering, services. They are the operator's.
 //! Source: `knobs.toml` names one for each knob.

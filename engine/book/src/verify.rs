@@ -46,7 +46,7 @@ impl Book {
         self.verify_owners();
         self.verify_accounts();
         self.verify_free(levels);
-        assert!(self.touched.is_empty(), "everybody was told everything");
+        assert!(self.touched.is_empty(), "every event was published");
     }
 
     /// What is kept up for a whole symbol is what its orders say.

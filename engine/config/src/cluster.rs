@@ -68,7 +68,7 @@ impl ClusterSettings {
         self.peers.iter().map(address).collect()
     }
 
-    /// What works, and is rarely meant.
+    /// A warning for settings that are valid but probably unintended.
     #[must_use]
     pub fn warning(&self) -> Option<String> {
         let (nodes, ack) = (self.peers.len(), self.plan.ack);

@@ -52,7 +52,7 @@ pub(crate) fn from_toml(
     ConfigError { file: file.into(), line, what, fix }
 }
 
-/// What to type, where the parser's words do not say it; empty where they do.
+/// Advice for a parse error; empty if the parser's message is enough.
 fn hint(line: &str, said: &str) -> &'static str {
     let value = line.split_once('=').map_or("", |(_, value)| value.trim());
     let is_quoted = value.starts_with(['"', '\'']);

@@ -96,8 +96,8 @@ const DRESSED: [(&[char], &str, &str); 5] = [
     (&['−', '–', '—', '‐', '‑'], "a typographic dash", "Type a plain -"),
 ];
 
-/// What of `line` is no TOML although it looks so: what it is, and what to type. Comments and
-/// whatever stands within plain quotes may hold any letter.
+/// Finds a character in `line` that only looks like TOML syntax, and returns its name and its
+/// replacement. Comments and quoted strings are skipped.
 pub(crate) fn dressed(line: &str) -> Option<(String, &'static str)> {
     let mut quote = None;
     let mut within = None;

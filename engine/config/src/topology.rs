@@ -8,7 +8,7 @@ use toml::Spanned;
 /// Every agent that a topology places, in the order of an order's walk.
 pub const AGENTS: [&str; 5] = ["gateway", "sequencer", "journal", "executor", "egress"];
 
-/// What the host offers; the rim reads it.
+/// The host's CPUs and NUMA nodes, as gavel-io reads them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Host {
     /// CPUs that this process may run on, ascending.

@@ -293,7 +293,7 @@ fn the_last_bytes_arrive_although_the_client_goes_on_sending() {
     });
     let since = Instant::now();
     while !reader.is_finished() {
-        assert_eq!(server.ingress.poll(server.clock.now()), None, "it is nobody's any more");
+        assert_eq!(server.ingress.poll(server.clock.now()), None, "it has been released");
         assert!(since.elapsed() < PATIENCE, "the connection never ends");
         std::thread::yield_now();
     }

@@ -68,7 +68,7 @@ pub(crate) fn opening(start: &Start) {
     tell!("  symbols     {}", settings.plan.book.symbols.len());
 }
 
-/// What of the host is not tuned, a line each.
+/// Prints a line for each host setting that is not tuned.
 pub(crate) fn not_tuned(wrong: &[String]) {
     for what in wrong {
         tell!("  not tuned   {what}");
@@ -204,7 +204,7 @@ pub(crate) fn serving(
     tell!("  cargo run --release -p gavel-client --example trade -- {address}");
 }
 
-/// What the shadow has to say. What may ask for an operator's hand is said even by a quiet node.
+/// Prints the shadow's news. Failures are printed even with --quiet.
 pub(crate) fn shadow(news: &ShadowNews) {
     let mib = |bytes: u64| bytes as f64 / f64::from(1 << 20);
     match news {

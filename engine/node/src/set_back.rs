@@ -14,7 +14,7 @@ use std::time::Duration;
 /// Least distance that is told (ns).
 const LEAST_NS: u64 = 1_000_000_000;
 
-/// What changed.
+/// The clock fell behind the log, or caught up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ClockWarning {
     /// The clock is behind the log's time, by so much.

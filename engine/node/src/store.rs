@@ -17,7 +17,7 @@ use gavel_link::{Reader, Writer, ring};
 /// Most texts that wait to be taken.
 const TEXTS_MAX: usize = 64;
 
-/// What there is no room for.
+/// The operation that failed on a full disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum NoRoom {
     /// Another segment: what the system says.

@@ -30,7 +30,7 @@ pub(crate) fn cluster(directory: &Path) -> Option<ClusterSettings> {
     Settings::parse(NAME, &kept).ok()?.cluster
 }
 
-/// What was changed since, as the end of a sentence; empty if nothing is known.
+/// The changed keys, as the end of a sentence; empty if unknown.
 pub(crate) fn changed(directory: &Path, given: &BookPlan) -> String {
     let kept = std::fs::read_to_string(directory.join(NAME));
     let kept = kept.ok().and_then(|text| Settings::parse(NAME, &text).ok());

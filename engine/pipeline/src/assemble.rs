@@ -84,7 +84,7 @@ where
 /// What a start comes to.
 pub type Assembled<M, S, I, E, R, F, C, N> = Result<Assembly<M, S, I, E, R, F, C, N>, StartRefusal>;
 
-/// What the outside of the pipeline holds of it.
+/// The links and facts that the process uses to monitor and control the pipeline.
 #[derive(Debug)]
 pub struct Handles {
     /// The node's own commands.
@@ -296,7 +296,7 @@ pub(crate) fn midnight(time: Nanos) -> Nanos {
     Nanos(time.0 - time.0 % DAY_NS)
 }
 
-/// What egress says of a node that leads alone, from the first record on.
+/// The initial state of egress on a single node.
 fn single_node() -> EgressStart {
     let first = TermRun { term: SINGLE_NODE_TERM, first_index: Index(1) };
     EgressStart { sender_term: SINGLE_NODE_TERM, term_runs: vec![first] }

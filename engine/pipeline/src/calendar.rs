@@ -45,7 +45,7 @@ fn days_near(hours: &TradingHours, at: Nanos) -> impl Iterator<Item = TradingDay
         })
 }
 
-/// What is due of a symbol after one time, up to another: its day's end, the beginning of one.
+/// Whether a trading day ends, and whether one begins, in `(after, at]`.
 fn due(hours: &TradingHours, after: Nanos, at: Nanos) -> [bool; 2] {
     let is_new = |moment: Nanos| after < moment && moment <= at;
     let ended = days_near(hours, at).any(|day| is_new(day.ends));

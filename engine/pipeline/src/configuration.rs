@@ -42,12 +42,12 @@ pub fn configuration(plan: &Plan) -> u64 {
     given.digest(&first(given.limits))
 }
 
-/// What a log is answered under that does not say, if these are its limits.
+/// The regime of a first-release log with these limits.
 fn first(limits: VenueLimits) -> Regime {
     Regime { limits, rules: RulesVersion::FIRST }
 }
 
-/// What a start was given, as far as the machine's answers depend on it.
+/// The part of the configuration that affects the machine's reports.
 #[derive(Clone, Debug)]
 pub struct Given {
     limits: VenueLimits,
@@ -97,7 +97,6 @@ fn later(into: &mut Vec<u8>, place: u8, symbol: SymbolId, number: u64, usual: u6
 }
 
 impl Given {
-    /// What this plan says.
     #[must_use]
     pub fn of(plan: &Plan) -> Self {
         let (mut early, mut late) = (Vec::new(), Vec::new());
@@ -128,7 +127,7 @@ impl Given {
         self.limits
     }
 
-    /// What new records are answered under.
+    /// The regime for new records.
     #[must_use]
     pub fn regime(&self) -> Regime {
         Regime { limits: self.limits, rules: RulesVersion::CURRENT }

@@ -59,7 +59,7 @@ pub struct StartTimes {
     pub replaying: Nanos,
 }
 
-/// What a start began with.
+/// The snapshot that recovery used, those that it skipped, and its timings.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Restart {
     /// The record of the snapshot that was used.
@@ -147,7 +147,7 @@ impl<M: Machine> Loaded<M> {
 }
 
 impl Restart {
-    /// What the log refuses, seen with the snapshots that there were.
+    /// Converts the log's refusal, taking the skipped snapshots into account.
     fn refusal_of(&self, refusal: Refusal) -> StartRefusal {
         match refusal {
             Refusal::Broken { breach: Breach::Truncated, .. } => StartRefusal::Member,

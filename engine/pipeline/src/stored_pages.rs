@@ -88,7 +88,7 @@ pub struct Fetched {
     pub(crate) answer: Answer,
 }
 
-/// What became of a [`Fetch`].
+/// The answer to a [`Fetch`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Answer {
     /// The page begins with the number wanted.

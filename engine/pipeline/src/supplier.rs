@@ -54,7 +54,7 @@ pub struct Supplier<R, F, C> {
     snapshots: Snapshots<F, C>,
 }
 
-/// What a supplier has for snapshots.
+/// The supplier's ports for snapshot files.
 pub(crate) struct SnapshotRim<F, C> {
     pub(crate) ports: (F, C),
     pub(crate) links: SnapshotEnds,

@@ -175,7 +175,7 @@ impl World {
             self.turn(12)?;
         }
         let speaks = |id: &usize| self.nodes[id - 1].holds_lease(&self.net);
-        (1..=3).find(speaks).ok_or_else(|| "whoever answered had no lease".to_owned())
+        (1..=3).find(speaks).ok_or_else(|| "a node answered without a lease".to_owned())
     }
 
     /// An operator asks the leader for another rule.

@@ -1,7 +1,7 @@
 //! A reader such as `head` may close standard output early. That is not an error.
 //!
 //! Inputs -> outputs: a failed print -> the end of the process, quietly.
-//! Invariants: every other panic is told of as before.
+//! Invariants: every other panic is reported as usual.
 //! Limits: a verb's children are not ended; a signal would not end them either.
 //! Not here: verbs that write beside `println!` (journal/cat.rs looks at its errors itself).
 

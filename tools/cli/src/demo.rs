@@ -1,4 +1,4 @@
-//! `gavel demo`: a trading day of a few seconds, with a death in the middle.
+//! `gavel demo`: a few seconds of trading, with a crash in the middle.
 //!
 //! Inputs -> outputs: a number of orders and a rate -> what clients saw: latency, the outage, and
 //! whether anything was lost.

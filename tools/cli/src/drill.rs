@@ -7,8 +7,7 @@
 //! ```
 //!
 //! Inputs -> outputs: a kind of failure and a number of trials -> what clients saw.
-//! Invariants: open loop: orders are due at fixed times whether anybody answers or not; at the end
-//! the books are what the sessions' own reports add up to.
+//! Invariants: the load is open-loop; at the end the books equal the sum of the sessions' reports.
 //! Limits: memory for the messages of the run.
 //! Not here: one failure (drill/fault.rs), what is judged (load).
 
@@ -36,10 +35,10 @@ use std::time::Duration;
 /// Sessions that trade.
 const SESSIONS: usize = 2;
 
-/// What to try.
+/// Subcommands of `gavel drill`.
 #[derive(Clone, Debug, clap::Subcommand)]
 pub enum DrillVerb {
-    /// Take the primary away from a cluster under load, again and again.
+    /// Fail the primary of a loaded cluster repeatedly, and measure each outage.
     Failover(DrillArgs),
     /// Overcommit the CPUs of a cluster under load, and count false failovers.
     Steady(SteadyArgs),
@@ -47,7 +46,7 @@ pub enum DrillVerb {
     Watch(watch::WatchArgs),
 }
 
-/// What `gavel drill failover` is told.
+/// Arguments of `gavel drill failover`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct DrillArgs {
     #[command(flatten)]
@@ -55,7 +54,7 @@ pub struct DrillArgs {
     /// How the primary fails.
     #[arg(long, value_enum, default_value = "crash")]
     pub kill: Kill,
-    /// How often.
+    /// Number of failures.
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub trials: u32,
     /// Print one line of JSON.
@@ -66,15 +65,15 @@ pub struct DrillArgs {
 /// The private cluster of a drill, and its load.
 #[derive(Clone, Debug, clap::Args)]
 struct ClusterArgs {
-    /// How many nodes.
+    /// Number of nodes.
     #[arg(long, default_value_t = 3,
           value_parser = clap::value_parser!(u8).range(3..=*NODES.end() as i64))]
     nodes: u8,
-    /// When an order counts as acknowledged.
+    /// Acknowledgement rule.
     #[arg(long, default_value = "quorum", value_name = "RULE",
           value_parser = ["local", "held", "quorum"])]
     ack: String,
-    /// Orders due in a second.
+    /// Orders per second.
     #[arg(long, default_value_t = 1_000,
           value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     rate: u64,

@@ -1,4 +1,4 @@
-//! gavel: what a person does with a Gavel. Everything is in the library.
+//! The `gavel` binary. Everything is in the library.
 #![forbid(unsafe_code)]
 
 use gavel_io::hot_alloc::HotGuard;

@@ -1,8 +1,7 @@
-//! What was acknowledged lately: what a rollback can be held against.
+//! Recent acknowledgements, kept to name the orders that a rollback loses.
 //!
 //! Inputs -> outputs: answers as they are delivered; on a rollback, those that the log lost.
-//! Invariants: ascending by record; what the log lost is the end of the row (SAFETY 19: terms and
-//! indexes rise along it).
+//! Invariants: sorted by record, so the lost ones are a suffix (SAFETY 19).
 //! Limits: `acknowledged_max`, the newest; older ones are forgotten, and a rollback that reaches
 //! beyond them says that it is not complete.
 //! Not here: what is done about it.

@@ -15,10 +15,9 @@
 //! | whatever steers the venue | SteeringReport |
 //! | any | BusinessMessageReject, which names its number; NotApplied, which names a range |
 //!
-//! What else a session is sent (Trade, Triggered, Restated, and Canceled that no cancel asked for)
-//! answers nothing. So
-//! the n-th answer belongs to the n-th message, and its name must be that message's; a client for
-//! which it is not has lost the engine, or the engine its mind.
+//! Other reports (Trade, Triggered, Restated, unsolicited Canceled) answer no message. The n-th
+//! answer therefore belongs to the n-th message and must carry its id. If it does not, the client
+//! ends the session with a protocol error.
 //!
 //! Inputs -> outputs: a message or a report in, what identifies it out.
 //! Not here: the queue of what waits (pending.rs).

@@ -1,4 +1,4 @@
-//! An [`Initiator`] on a TCP connection that comes back when it breaks, to the node that leads.
+//! An [`Initiator`] on a TCP connection that reconnects and follows the leader.
 //!
 //! Inputs -> outputs: a non-blocking socket and the process's clocks on one side, the application's
 //! calls on the other.

@@ -1,4 +1,4 @@
-//! What a client is told before it starts, and what it can be told of an earlier life.
+//! A client's configuration, and the checkpoint from which it resumes after a restart.
 
 use crate::key::Key;
 use gavel_types::{Index, ReportNo, SeqNo, SessionUuid, Term};

@@ -1,4 +1,4 @@
-//! What a client tells its application.
+//! The events and errors that a client delivers to its application.
 
 use crate::acknowledged::Acknowledged;
 use gavel_types::{

@@ -1,4 +1,4 @@
-//! Orders of every kind: begun as one of four types, and then told what else they are.
+//! A builder for orders of every kind.
 //!
 //! Inputs -> outputs: what matters -> a NewOrderSingle with the other fields at rest.
 //! Not here: which of these go together (the engine says, by the reason of a Rejected).

@@ -1,4 +1,4 @@
-//! Messages with the fields that matter, and the others at rest.
+//! Shorthand requests that fill in the unused fields.
 
 use crate::order::Order;
 use gavel_types::{

@@ -1,10 +1,10 @@
-//! When another node is asked, while the one that the client is connected to owes an answer.
+//! Schedules probes of other nodes while an answer is overdue.
 //!
 //! ```text
 //! owes an answer |<-- QUIET -->| ask | pause | ask |  pause  | ask |   pause   | ...
 //! ```
 //!
-//! Invariants: a pause is a part of the silence so far, so a long one costs few questions.
+//! Invariants: the pause between probes grows with the silence, so a long silence costs few probes.
 //! Limits: [`PAUSE_MAX`] between two questions.
 //! Not here: choosing a node (route.rs), probing it (client/elsewhere.rs).
 

@@ -1,6 +1,6 @@
-//! Requests that steer the venue: its symbols, their phases and bands, limits of risk, kill
-//! switches. Each is answered by [`SequencedBody::Steering`](crate::SequencedBody::Steering), or by
-//! a BusinessMessageReject if the session's key has not the role admin.
+//! Administrative requests: symbols, phases, bands, risk limits, kill switches. Each is answered by
+//! [`SequencedBody::Steering`](crate::SequencedBody::Steering), or by a BusinessMessageReject if
+//! the session's key lacks the role admin.
 //!
 //! Inputs -> outputs: what matters -> a message.
 //! Not here: whether the values go together (the engine says, by the report's result).

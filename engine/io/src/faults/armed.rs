@@ -162,7 +162,11 @@ mod tests {
         let failed = Failed { step: Step::Write, path: "/nowhere/a/x".into() };
         assert_eq!(points.failed(), Some(failed));
         drop(points);
-        assert_eq!(step("/nowhere/a/x", &mut effects), Ok(()), "nobody watches any more");
+        assert_eq!(
+            step("/nowhere/a/x", &mut effects),
+            Ok(()),
+            "the directory is no longer watched"
+        );
     }
 
     #[test]

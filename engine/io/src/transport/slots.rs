@@ -58,7 +58,7 @@ impl SlotOwner {
 
     /// Names a connection. The first generation is 1, so no name is [`NO_CONN`].
     pub(super) fn open(&mut self, fd: RawFd) -> ConnId {
-        let slot = self.free.pop().expect("whoever accepts looks for a free slot first");
+        let slot = self.free.pop().expect("a free slot is checked before accept");
         let used = &mut self.used[slot as usize];
         *used += 1;
         let conn = ConnId(u64::from(*used) << 32 | u64::from(slot));

@@ -259,7 +259,7 @@ fn a_torn_case_is_torn_and_a_recycled_one_holds_old_blocks() {
 #[test]
 fn write_fixtures() {
     if std::env::var_os("GAVEL_WRITE_FIXTURES").is_none() {
-        println!("SKIPPED: nobody asked for the fixtures of a new case (GAVEL_WRITE_FIXTURES)");
+        println!("SKIPPED: GAVEL_WRITE_FIXTURES is not set");
         return;
     }
     for case in cases() {

@@ -110,7 +110,7 @@ pub(super) struct Link {
     control_sent: usize,
 }
 
-/// What became of a turn.
+/// The result of one round of sending on a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Pumped {
     /// Nothing is left to send.

@@ -185,7 +185,7 @@ impl<P: Port> Egress<P> {
         }
     }
 
-    /// What was to be fetched is gone.
+    /// Handles a fetch of reports that are no longer stored.
     fn miss(&mut self, at: u32, flow: Flow, stored: gavel_types::ReportNo) {
         let link = &mut self.conns[at as usize];
         let asked = link.resend.and_then(|resend| resend.announce);

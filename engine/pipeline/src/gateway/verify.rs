@@ -46,7 +46,7 @@ impl<P: Ingress> Gateway<P> {
 
     fn carry_out_verified(&mut self, id: ConnId, verdict: Verdict) {
         let at = id.0 as u32 as usize;
-        let mut conn = self.conns[at].take().expect("whoever is answered is there");
+        let mut conn = self.conns[at].take().expect("an answered connection exists");
         // No message of the flow, so its throttle is not asked what time it is.
         self.carry_out(&mut conn, Nanos(0), verdict);
         self.conns[at] = Some(conn);

@@ -27,7 +27,7 @@ use gavel_raft::ConfigAt;
 use gavel_replication::state::config_of;
 use gavel_types::{Index, LogRecord, Nanos, Stamp, Term};
 
-/// What the node's newest vote says.
+/// The facts about the log that the newest vote records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Vouched {
     /// How far the log was durable.

@@ -51,7 +51,7 @@ impl<M: Machine> Sessioned<M> {
         let is_said = start.regime.rules != RulesVersion::default();
         let rules = if is_said { start.regime.rules } else { RulesVersion::FIRST };
         let governed = self.take_regime(&Regime { rules, ..start.regime });
-        governed.expect("whoever reads a log back has room for what it says");
+        governed.expect("the outbox of a replay always has room");
         let is_kept = self.gives_way();
         for at in 0..self.sessions.len() {
             let session = self.sessions[at];
@@ -266,7 +266,7 @@ impl<M: Machine> Sessioned<M> {
         out: &mut impl Outbox,
     ) {
         let session = &self.sessions[slot.0 as usize];
-        let conn = session.conn.expect("whoever finishes is connected");
+        let conn = session.conn.expect("a finishing session is connected");
         let next_number = session.next_number;
         out.push(Report::flow_finished(stamp, slot, &FlowFinished { conn, uuid, next_number }));
     }

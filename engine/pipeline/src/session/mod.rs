@@ -74,7 +74,7 @@ pub const AWAITED_NS: u64 = 10_000_000_000;
 /// A time that does not come.
 pub const NEVER: Nanos = Nanos(u64::MAX);
 
-/// What the machine knows of one session.
+/// The replicated state of one session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Session {
     /// The client's session id; all zero in a free slot.
@@ -217,7 +217,7 @@ impl<M: Machine> Sessioned<M> {
         self.applied
     }
 
-    /// What the log says that records are answered under now. Limits are all 0 if it says none.
+    /// The regime in force. Its limits are all 0 if the log names none.
     #[must_use]
     pub fn regime(&self) -> &Regime {
         &self.regime

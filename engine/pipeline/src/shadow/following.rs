@@ -248,7 +248,7 @@ impl<M: Machine, R: LogReader> Following<M, R> {
         self.tell_faults(rim);
     }
 
-    /// What is stored goes first, so that a snapshot that stands has its reports.
+    /// Stored reports are synced first, so that every durable snapshot has its reports.
     fn snapshot<F: FileStore, C: Codec>(
         &mut self,
         rim: &mut Rim<F, C>,

@@ -25,7 +25,7 @@ pub(super) struct KeptList {
 }
 
 impl KeptList {
-    /// Of those found, newest first, the newest `keep`.
+    /// Keeps the first `keep` of `found`, which is sorted newest first.
     pub(super) fn new(keep: u32, mut found: Vec<Kept>) -> Self {
         let keep = keep as usize;
         assert!(found.is_sorted_by(|a, b| a.index > b.index), "snapshots come newest first");

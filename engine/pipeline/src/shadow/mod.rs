@@ -45,7 +45,7 @@ pub const FETCHES_PER_CYCLE: usize = 16;
 /// News that wait to be told, most; newer ones are dropped then.
 pub const NEWS_MAX: usize = 64;
 
-/// What the operator may want to hear.
+/// Events that the shadow reports to the operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ShadowNews {
     /// A snapshot is durable.
@@ -78,7 +78,7 @@ pub enum ShadowNews {
     Stopped { why: String },
 }
 
-/// What has happened so far.
+/// The shadow's counters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ShadowCounts {
     /// Snapshots written.
@@ -91,7 +91,7 @@ pub struct ShadowCounts {
     pub pages: u64,
 }
 
-/// What a shadow needs beside the others to follow a log that is truncated.
+/// The additional links for following a member's log, which can be truncated.
 #[derive(Debug)]
 pub struct TruncationLinks {
     /// How far the log is durable, by blocks.
@@ -176,7 +176,6 @@ impl<F, C> Rim<F, C> {
     }
 }
 
-/// What it is doing.
 enum State<M, R> {
     /// Its first duty cycle makes the machine and restores it, so that a restart does not wait.
     Fresh(Origin<R>),
@@ -266,7 +265,6 @@ where
         Self { read_pause_ns, ..self }
     }
 
-    /// What has happened so far.
     #[must_use]
     pub fn counts(&self) -> ShadowCounts {
         self.rim.counts

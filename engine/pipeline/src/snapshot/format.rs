@@ -28,7 +28,7 @@ const MAGIC: [u8; 8] = *b"GVLSNAP\n";
 pub(super) const CHUNK_TAG: [u8; 4] = *b"CHNK";
 pub(super) const END_TAG: [u8; 4] = *b"DONE";
 
-/// What stands at the head of a snapshot.
+/// A snapshot's header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Header {
     /// Version of the machine whose state it is.

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use gavel_contract::{Codec, FileName, FileStore, StateSink, StoreFault};
 use zerocopy::IntoBytes;
 
-/// What a snapshot came to.
+/// The size of a written snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Written {
     pub(crate) raw_bytes: u64,

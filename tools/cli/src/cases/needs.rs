@@ -1,4 +1,4 @@
-//! What a case may need of an engine.
+//! The engine features that a case can require.
 //!
 //! Inputs -> outputs: a token -> whether Gavel has it.
 //! Not here: what becomes of a case that needs something else (run.rs).

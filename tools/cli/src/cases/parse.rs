@@ -1,7 +1,7 @@
 //! Files of cases as they are written: lines to commands and expectations.
 //!
 //! Inputs -> outputs: text -> cases, or what is wrong with which line.
-//! Invariants: what is not understood is refused, never passed over.
+//! Invariants: unknown input is an error, never skipped.
 //! Not here: what a command means to the machine (adapter.rs).
 //! Source: the README of the shared cases; where that says less, their interpreter (check.py).
 

@@ -1,4 +1,4 @@
-//! What a run of cases came to, and how it is printed.
+//! The result of a run of cases, and its table.
 //!
 //! Inputs -> outputs: verdicts -> counts, failures, a table.
 //! Invariants: every case is counted once.

@@ -1,8 +1,8 @@
-//! One case, run.
+//! Runs one case.
 //!
 //! Inputs -> outputs: a case -> whether it agrees, and under which conventions.
-//! Invariants: the fast machine and its naive twin see the same records, say the same, hold the
-//! same orders and have the same digest after each; what one of them alone says is a failure.
+//! Invariants: the fast and the reference book get the same records; after each, their reports,
+//! live orders and digests must be equal.
 //! Limits: as many live orders as the case enters.
 //! Not here: what records and events are (adapter.rs, events.rs).
 

@@ -1,9 +1,9 @@
-//! `gavel cluster alone`: a member goes on without the others, which are lost for good.
+//! `gavel cluster alone`: turns a member into a single node after the others are permanently lost.
 //!
 //! Inputs -> outputs: a data directory, and the cluster's name as the operator types it -> a single
 //! node's directory.
-//! Invariants: the name is a statement that every other node was stopped (SAFETY 16); it is never
-//! filled in.
+//! Invariants: typing the name confirms that every other node is stopped (SAFETY 16), so it has no
+//! default.
 //! Not here: what is kept of the decision (gavel-node, `alone`).
 
 use crate::outcome::Outcome;

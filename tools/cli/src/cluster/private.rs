@@ -1,5 +1,4 @@
-//! A cluster of our own: several private nodes that know each other, on loopback or each on a host
-//! of its own.
+//! A private cluster: child nodes on loopback, or each in its own network namespace.
 //!
 //! Inputs -> outputs: how many, under which rule, where -> processes, and the addresses of clients.
 //! Invariants: no process outlives its [`PrivateCluster`]; a node that comes back keeps its

@@ -1,4 +1,4 @@
-//! `gavel cluster rule`: another rule of acknowledgement, while the cluster runs.
+//! `gavel cluster rule`: changes the acknowledgement rule of a running cluster.
 //!
 //! Inputs -> outputs: a data directory and a rule -> a record of the cluster's log, and a word on
 //! what may be lost from then on.

@@ -1,4 +1,4 @@
-//! What a drill came to.
+//! The result of a drill.
 //!
 //! Inputs -> outputs: times and counts -> one line of JSON, or a table.
 

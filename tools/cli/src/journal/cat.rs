@@ -1,9 +1,9 @@
 //! `gavel journal cat`: records, one a line.
 //!
 //! Inputs -> outputs: a directory, a range -> lines, by index.
-//! Invariants: a record is printed once, from a block that is whole, in order. What a start would
-//! serve is printed and nothing behind it; where no start is possible, all that can be read is,
-//! with a word on standard error where something is missing.
+//! Invariants: records are printed once, in order, from complete blocks, up to where recovery would
+//! stop. If recovery would refuse the log, every readable record is printed and gaps are reported
+//! on standard error.
 //! Not here: whether what is there is right (verify).
 
 use super::survey::{Survey, is_behind};

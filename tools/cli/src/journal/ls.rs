@@ -1,8 +1,8 @@
 //! `gavel journal ls`: the segments, and whether they are needed.
 //!
 //! Inputs -> outputs: a directory -> a line for each segment.
-//! Invariants: what a segment holds is said of what is read in it; what it is for, of what a start
-//! would decide. Exit status 0 whatever is found.
+//! Invariants: a segment's contents come from reading it, its state from recovery's decision. Exit
+//! status 0 whatever is found.
 //! Not here: whether what is there is right (verify).
 
 use super::survey::{Survey, Way};

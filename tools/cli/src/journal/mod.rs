@@ -1,4 +1,4 @@
-//! `gavel journal`: what a log says, of a node that is stopped, or a copy, whole or damaged.
+//! `gavel journal`: inspects the log of a stopped node or a copy, even if it is damaged.
 //!
 //! Inputs -> outputs: a directory -> its segments, records, figures, and what a start would decide.
 //! Invariants: nothing is locked, and nothing is changed, but by `digest`, which locks as a node

@@ -1,5 +1,4 @@
-//! What there is in a directory, before its blocks are read: segments, snapshots, and the ways
-//! that a start could go.
+//! Lists a directory's segments, snapshots and possible recovery points.
 //!
 //! Inputs -> outputs: a directory -> a [`Survey`].
 //! Invariants: nothing is locked or changed; what is missing or damaged is a value, not an error.

@@ -1,4 +1,4 @@
-//! `gavel journal verify`: what a start would decide, and the state of every block.
+//! `gavel journal verify`: recovery's decision, and the state of every block.
 //!
 //! Inputs -> outputs: a directory -> the decision of recovery from each snapshot that is kept, in
 //! the words that an operator would be told; what is damaged, with its place.

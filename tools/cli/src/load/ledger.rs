@@ -1,4 +1,4 @@
-//! What one session knows from the reports it received, and whether they can all be true.
+//! Tracks one session's orders from its reports, and detects contradictions.
 //!
 //! Inputs -> outputs: messages as submitted, reports as received -> live orders, a digest of the
 //! report stream, the messages in the order in which the engine answered them, and faults in words.

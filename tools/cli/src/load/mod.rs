@@ -1,4 +1,4 @@
-//! Sessions that trade with each other through a node that may die, and what they found.
+//! A load generator: sessions trade with each other through crashes, and check their reports.
 //!
 //! Inputs -> outputs: a node's address and a seed -> messages, verdicts, latencies.
 //! Invariants: a run's messages are a function of the seed and of what was received when.
@@ -106,7 +106,7 @@ impl Fleet {
             };
             desks.push(Desk {
                 uuid,
-                client: Client::connect(config).context("no client can be made")?,
+                client: Client::connect(config).context("cannot create a client")?,
                 trader: Trader::new(seeds.next()),
                 ledger: Ledger::new(lots.iter().copied().collect()),
             });

@@ -1,8 +1,8 @@
-//! Order flow of our own making: a mid price that wanders, and orders around it.
+//! Synthetic order flow around a random-walk mid price.
 //!
 //! Inputs -> outputs: a seed and what is live -> the next message of a session.
-//! Invariants: every message is legal for the symbols given, so that any reject is news; names are
-//! never used twice.
+//! Invariants: every message is valid for the given symbols, so a reject is a finding; ClOrdIDs are
+//! never reused.
 //! Limits: [`LIVE_MAX`] live orders a session.
 //! Not here: sending, judging.
 

@@ -1,4 +1,4 @@
-//! What in a venue keeps a recorded day from being replayed.
+//! Advice for rejects during a replay: the venue setting that caused each.
 
 /// What to do about a refusal, by the name of its reason.
 pub(super) fn explained(reason: &str) -> &'static str {

@@ -1,4 +1,4 @@
-//! What `gavel steer` is told, and the request that it comes to.
+//! The arguments of `gavel steer`, and their conversion to a request.
 //!
 //! Names of values are those of the configuration where it has them.
 

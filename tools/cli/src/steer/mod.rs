@@ -1,4 +1,4 @@
-//! `gavel steer`: one request that steers the venue, and its answer.
+//! `gavel steer`: sends one administrative request and prints the answer.
 //!
 //! Inputs -> outputs: a command line and a node -> what the node answered, and an exit status.
 //! Invariants: a session of its own, which is finished when the answer is there, so that the node

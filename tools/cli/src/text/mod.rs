@@ -2,9 +2,8 @@
 //!
 //! Inputs -> outputs: a path (a file, a pipe, `-` for standard input) -> lines, rows of fields,
 //! numbers.
-//! Invariants: how a text was saved changes nothing of what is read from it: packed or not, in
-//! which encoding, with which line ends, separators and spellings of numbers. What has two meanings
-//! is refused with file, line and cause, never guessed.
+//! Invariants: compression, encoding, line ends, separators and number formats do not change the
+//! result. Ambiguous input is refused with file, line and cause.
 //! Limits: [`LINE_BYTES_MAX`], [`TEXT_BYTES_MAX`], [`PIPE_BYTES_MAX`]; memory for one line.
 //! Not here: what the text means.
 

@@ -1,8 +1,8 @@
 //! Numbers as people type them and spreadsheets write them.
 //!
 //! Inputs -> outputs: `1,000,100`, `1 000 100`, `1.0001E+06`, `1000100.00` -> `1000100`.
-//! Invariants: exact, digit by digit: no float is between. What has two meanings is refused, and so
-//! is what a spreadsheet has rounded.
+//! Invariants: parsing is exact, without floating point. Ambiguous numbers, and those that a
+//! spreadsheet has rounded, are refused.
 //! Limits: [`EXPONENT_MAX`].
 
 use anyhow::{Context, Result, anyhow, bail, ensure};

@@ -1,8 +1,8 @@
-//! Where a text comes from, and how it is packed.
+//! Opens files and pipes, and decompresses them.
 //!
 //! Inputs -> outputs: a path -> its text from the beginning, as often as it is asked for.
-//! Invariants: what a file is follows from its first bytes, never from its name. What comes through
-//! a pipe, which has no beginning to return to, is kept in a temporary file without a name.
+//! Invariants: the format is detected from the first bytes, never from the name. A pipe cannot be
+//! rewound, so it is copied to an unnamed temporary file.
 //! Limits: [`PIPE_BYTES_MAX`]; one reader at a time.
 
 use super::{Lines, PIPE_BYTES_MAX};

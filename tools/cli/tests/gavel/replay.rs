@@ -101,7 +101,7 @@ fn every_disagreement_is_found() {
             [1, 2, 0],
         ),
         ("a book that was never there", ("B,1\n", "B,2\n"), [0, 1, 0]),
-        ("a cancel of nobody", ("C,6,h", "C,77,h"), [0, 1, 1]),
+        ("a cancel of an unknown order", ("C,6,h", "C,77,h"), [0, 1, 1]),
     ] {
         let dir = place();
         let script = ROUND.replace(lie.0, lie.1);

@@ -1,5 +1,5 @@
-//! A second connection while the node that serves the session is silent: its host may be cut off,
-//! or its process may stand still, and no connection breaks then.
+//! Probes other nodes on a second connection while the serving node is silent. A partitioned or
+//! paused node does not break its connections.
 //!
 //! ```text
 //! no answer for a while --> another node is asked --> it knows of no newer leader: stay

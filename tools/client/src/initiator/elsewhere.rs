@@ -1,4 +1,4 @@
-//! What another node is asked while the one that serves the session is silent, and what it answers.
+//! The probe sent to another node while the serving node is silent, and its answers.
 //!
 //! The probe is an Establish, as after a lost connection. Only the leader accepts it; other nodes
 //! redirect.

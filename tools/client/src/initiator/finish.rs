@@ -1,4 +1,4 @@
-//! Ends: of the client's flow (FIXP FinishedSending), and of a connection that is given up.
+//! Ends the client's flow (FIXP FinishedSending), and closes connections.
 //!
 //! Not here: Terminate of a client that is done (initiator.rs).
 

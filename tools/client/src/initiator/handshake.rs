@@ -1,4 +1,4 @@
-//! The handshake: Negotiate, Establish, and what their answers mean for what waits.
+//! The handshake: Negotiate, Establish, and resending unanswered messages.
 //!
 //! Not here: the flows on an established connection (flow.rs).
 

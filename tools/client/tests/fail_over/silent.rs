@@ -43,7 +43,7 @@ fn logged(venue: &Venue) -> Vec<u64> {
 fn a_silent_primary_is_left_for_the_one_that_a_standby_names() {
     let (mut venue, mut client) = silent(3);
     venue.run(&mut client, |client| client.probes().asked >= 4);
-    assert!(client.is_established(), "nobody knows of another leader");
+    assert!(client.is_established(), "no node knows of another leader");
     venue.nodes[2].role = leads(3);
     venue.sends(1, 2, 3);
     assert_eq!(venue.run(&mut client, is_answered), [2, 3, 4]);

@@ -110,7 +110,8 @@ impl Absence {
             Ok(ReportBody::NegotiationAccepted(accepted)) => self.on_negotiated(accepted.slot),
             Ok(ReportBody::EstablishmentAccepted(accepted)) => {
                 let Some(ask) = self.asked else {
-                    return self.fail(format!("session {} is established by nobody", slot.0));
+                    return self
+                        .fail(format!("session {} is established without an Establish", slot.0));
                 };
                 let known = self.sessions.entry(slot.0).or_default();
                 known.conn = Some(accepted.conn);

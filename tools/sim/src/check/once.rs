@@ -192,8 +192,8 @@ impl Once {
                 match self.open_question(asks) {
                     Some(name) => self.on_answer(number, Some(AskedFor::Status), name),
                     None => fail(format!(
-                        "report {number} says how order {cl_ord_id} ({order_id}) stands, and nobody \
-                         asked"
+                        "report {number} is an unrequested status of order {cl_ord_id} \
+                         ({order_id})"
                     )),
                 }
             }
@@ -231,7 +231,7 @@ impl Once {
         let asked = self.asked.get_mut(&name);
         let asked = asked.filter(|given| kind.is_none_or(|kind| kind == given.kind));
         let Some(given) = asked else {
-            return fail(format!("report {number} answers {kind:?} {name}, which nobody sent"));
+            return fail(format!("report {number} answers {kind:?} {name}, which was never sent"));
         };
         let (kind, seq) = (given.kind, given.seq);
         if let Some(first) = given.answered_by {

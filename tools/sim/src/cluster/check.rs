@@ -235,7 +235,7 @@ impl Checks {
         let id = node.id;
         let entry = node.entries().get(index.0 as usize - 1);
         let Some(known) = self.committed.get_mut(index.0 as usize - 1) else {
-            return fail("applied", format!("node {id} applies {index}, which nobody committed"));
+            return fail("applied", format!("node {id} applies {index}, which is not committed"));
         };
         if entry != Some(&known.entry) {
             return fail("applied", format!("node {id} applies another entry at {index}"));
@@ -269,7 +269,7 @@ impl Checks {
             return self.reads(id, op.0, index);
         }
         if index > self.committed() {
-            let what = format!("node {id} answers entry {index}, and nobody committed it");
+            let what = format!("node {id} answers entry {index}, which is not committed");
             return fail("release", what);
         }
         if !from.may_speak(now) {

@@ -314,7 +314,7 @@ pub const PROFILES: &[Profile] = &[
     },
     Profile {
         name: "cluster-torn",
-        about: "beyond the model: one node begins anew while the others run; nobody goes back",
+        about: "beyond the model: one node begins anew while the others run; no generation falls",
         drop_one_in: 200,
         delay_one_in: 100,
         faults: &[(Fault::Crash, 4), (Fault::Isolate, 3), (Fault::OneWay, 2), (Fault::Stop, 1)],

@@ -270,7 +270,7 @@ impl Promises {
     /// If it is not.
     pub fn reads(&self, id: NodeId, op: OpId, index: Index, checks: &Checks) -> Verdict {
         if index > checks.committed() {
-            let what = format!("node {id} reads at {index}, which nobody committed");
+            let what = format!("node {id} reads at {index}, which is not committed");
             return fail("local-read", what);
         }
         let Some(told) = self.reads.get(&op) else { return Ok(()) };

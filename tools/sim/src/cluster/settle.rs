@@ -78,7 +78,7 @@ impl World {
                 if is_answered && self.is_whole(commit) {
                     self.recovered_ns = Some(self.now.0 - since.0);
                     self.phase = Phase::Settling { since: self.now };
-                    self.tell("recovered: nobody calls any more".to_owned());
+                    self.tell("recovered: clients stop calling".to_owned());
                 } else if self.now.0 > since.0 + PATIENCE_NS {
                     let what = format!("answered after healing: {is_answered}, and not all of it");
                     return Err(self.no_progress(what));

@@ -27,9 +27,7 @@ use gavel_journal::memory::{MemoryDisk, Random};
 use gavel_journal::recovery::{Corruption, Damaged, Recovered, Step, scan_member};
 use gavel_journal::vote::{self, VOTE_FILE_BYTES, VOTE_SLOT_BYTES, VoteRecord};
 use gavel_journal::{Journal, JournalLinks, LogPoint, LogTruncation};
-use gavel_link::{
-    CounterWriter, Flag, LogPosition, Watermark, WatermarkWriter, Writer, counter, flag, watermark,
-};
+use gavel_link::{CounterWriter, Flag, LogPosition, Watermark, WatermarkWriter, Writer, watermark};
 use gavel_raft::HardState;
 use gavel_raft::memory::{Disk, Entry, Host};
 use gavel_replication::state::{hard_bytes, hard_state};
@@ -161,9 +159,9 @@ impl Storage {
         let (truncations, truncations_out) = gavel_link::ring(TRUNCATION_SLOTS);
         let at_start = LogPosition { index: start.commit, ..LogPosition::default() };
         let (commit, commit_out) = watermark(at_start);
-        let (floor, floor_out) = counter();
+        let (floor, floor_out) = gavel_link::counter();
         let (durable_in, durable) = watermark(LogPosition::default());
-        let (intake_in, intake) = flag();
+        let (intake_in, intake) = gavel_link::flag();
         let links = JournalLinks {
             records,
             commit: commit_out,

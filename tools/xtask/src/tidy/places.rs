@@ -57,7 +57,7 @@ pub(super) fn check(tree: &Tree, of_this_machine: &[String]) -> Vec<Finding> {
                     &file.path,
                     number,
                     format!("a package registry: {host}"),
-                    "leave it to the settings of whoever builds",
+                    "leave it to the developer's own cargo settings",
                 ));
             }
         }

@@ -184,7 +184,7 @@ impl TcpIngress {
             self.counters.accept_faults += 1;
             self.slots.close(conn);
             let alone = self.slots.reclaim(conn);
-            assert!(alone, "nobody uses a connection that nobody heard of");
+            assert!(alone, "an unannounced connection is not in use");
             return None;
         }
         self.clients[slot_of(conn)] = Some(Client { conn, socket, emptied: false, over: false });

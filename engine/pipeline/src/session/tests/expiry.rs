@@ -53,7 +53,7 @@ fn a_tick_is_asked_for_in_time_and_ends_what_is_due() {
 fn the_first_of_all_that_is_due_decides_when_a_tick_is_wanted() {
     let mut bench = dated(500);
     bench.disconnect(1);
-    assert_eq!(bench.machine.tick_at(), Nanos(500 * MS), "nobody's session ends of itself");
+    assert_eq!(bench.machine.tick_at(), Nanos(500 * MS), "no session ends by itself");
     bench.ask(EstablishSession { cod_type: 1, cod_window_ms: 100, ..establish(7, 1, 1) });
     bench.disconnect(1);
     assert_eq!(bench.machine.tick_at(), Nanos(110 * MS), "a window of a session is over first");
@@ -211,6 +211,6 @@ fn who_may_steer_the_venue() {
             }
             other => panic!("{other:?}"),
         }
-        assert_eq!(bench.apply(kill(0, 1)), [], "it took its number, whoever asked");
+        assert_eq!(bench.apply(kill(0, 1)), [], "the message used up its number");
     }
 }

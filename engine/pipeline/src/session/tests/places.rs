@@ -104,7 +104,7 @@ fn operators_find_room_when_everybody_is_there() {
     assert!(!is_accepted(&bench.apply(ask(operator, 5, KeyRole::Trade))), "a key says who it is");
     assert!(is_accepted(&bench.apply(ask(operator, 0, KeyRole::Trade))));
     assert!(is_accepted(&bench.apply(ask(SessionUuid([8; 16]), 6, KeyRole::Admin))));
-    assert!(!is_accepted(&bench.negotiate(4)), "their places are nobody else's");
+    assert!(!is_accepted(&bench.negotiate(4)), "their slots are reserved");
     bench.now += AWAITED_NS;
     assert!(!is_accepted(&bench.negotiate(4)), "also when they are away");
     assert_eq!(known(&bench).len(), 5, "and none of them gave way in vain");

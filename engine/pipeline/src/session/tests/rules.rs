@@ -183,7 +183,7 @@ fn a_session_that_is_away_and_has_nothing_live_is_forgotten() {
     assert_eq!(
         refusal(&bench.establish(7, 3, 3, (0, 0))),
         EstablishmentRejectCode::Unnegotiated,
-        "nobody knows it any more"
+        "the session is forgotten"
     );
 }
 

@@ -170,7 +170,7 @@ impl ReportStore {
         self.plan.bytes_max == 0
     }
 
-    /// What went wrong since it was last asked: sessions whose history was lost, and why.
+    /// Takes the pending fault: the number of sessions whose history was lost, and the cause.
     pub(super) fn take_fault(&mut self) -> Option<(u64, String)> {
         let fault = self.fault.take()?;
         Some((core::mem::take(&mut self.losses), fault))

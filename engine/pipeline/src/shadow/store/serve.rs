@@ -11,7 +11,7 @@ use gavel_wire::frame::PREAMBLE_BYTES;
 use gavel_wire::numbers::Numbers;
 use gavel_wire::server::{self, MAX_SERVER_FRAME_BYTES, RETOLD_GROWTH_MAX, Stamps};
 
-/// What there is for a [`Fetch`].
+/// The store's result for a [`Fetch`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Found {
     /// The page is filled.

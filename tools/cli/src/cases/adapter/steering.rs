@@ -1,7 +1,7 @@
-//! What steers the venue, as records of a log.
+//! Converts a case's administrative commands to log records.
 //!
 //! Inputs -> outputs: what a case asks of the venue -> commands.
-//! Invariants: a symbol stays as it is in all that is not said.
+//! Invariants: attributes that a command omits stay unchanged.
 //! Limits: numbers that the machine has no type for are the nearest that it has.
 //! Not here: orders (adapter.rs).
 

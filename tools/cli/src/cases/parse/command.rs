@@ -1,4 +1,4 @@
-//! Commands about orders: words to what is asked of an engine.
+//! Parses a case's order commands.
 //!
 //! Inputs -> outputs: the words of a command -> the command.
 //! Invariants: a word that is not understood, or contradicts another one, is refused.

@@ -1,4 +1,5 @@
-//! What is asked of the venue: phases, bands, symbols, limits of risk, kill switches, mass cancels.
+//! Parses a case's administrative commands: phases, bands, symbols, risk limits, kill switches,
+//! mass cancels.
 //!
 //! Inputs -> outputs: the words of a command -> the command.
 //! Invariants: a word that is not understood is refused.
