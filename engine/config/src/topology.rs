@@ -280,7 +280,7 @@ mod tests {
                 20,
                 "\"sequencer\" and \"journal\" both sit on CPU 3",
             ),
-            (swap("[\"egress\"]", "[\"egres\"]"), host(8), 31, "\"egres\", which is none"),
+            (swap("[\"egress\"]", "[\"egres\"]"), host(8), 31, "unknown agent \"egres\""),
             (swap("[\"egress\"]", "[\"journal\"]"), host(8), 31, "journal is placed twice"),
             (swap("cpu = 2", "cpu = \"all\""), host(8), 8, "Write a CPU number"),
             (

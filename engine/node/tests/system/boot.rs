@@ -59,7 +59,7 @@ fn a_topology_that_cannot_be_is_refused() {
     };
     let all = "[\"gateway\", \"sequencer\", \"journal\", \"executor\", \"egress\"]";
     let cases = [
-        (all.replace("egress", "egres"), "\"any\"", ":4: ", "\"egres\", which is none"),
+        (all.replace("egress", "egres"), "\"any\"", ":4: ", "unknown agent \"egres\""),
         (all.into(), "4095", ":5: ", "CPU 4095"),
         (all.replace(", \"egress\"", ""), "\"any\"", ": ", "egress is on no tile"),
     ];
