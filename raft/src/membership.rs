@@ -1,4 +1,4 @@
-//! Which configuration is in force, and how the next one comes to be.
+//! Membership changes.
 //!
 //! Invariants: the newest configuration in a log is in force, committed or not; a leader has at
 //! most one that is not committed, and makes none before an entry of its own term is committed;
@@ -94,7 +94,7 @@ impl Raft {
         let after = *self.config();
         self.lead.config_changed = self.now;
         let is_same = |node: NodeId| before.disk_of(node) == after.disk_of(node);
-        // SAFETY 15: who is added again, with another disk, is somebody else.
+        // SAFETY 15: a node added again with another disk is a new member.
         let added = self.hard.barred.and(after.members());
         for node in added.iter().filter(|node| !is_same(*node)) {
             self.hard.barred = self.hard.barred.without(NodeSet::one(node));
@@ -146,8 +146,8 @@ impl Raft {
             return;
         }
         if at.config.is_joint() {
-            // Thesis 4.3: a leader that finds a joint configuration committed ends it, whoever
-            // began it.
+            // Thesis 4.3: a leader leaves a committed joint configuration, even one that another
+            // leader began.
             if at.config.auto_leave {
                 self.on_leave(out);
             }

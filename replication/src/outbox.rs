@@ -1,5 +1,5 @@
-//! What waits before it leaves: for the hard state, for room, for records that are not in memory
-//! any more.
+//! Outgoing messages that wait for a durable hard state, for buffer space, or for records from
+//! disk.
 //!
 //! ```text
 //! core -> waiting (until the vote is durable) -> parked (until there is room, and records) -> port
@@ -31,7 +31,7 @@ pub(crate) struct Outbox {
     /// By id: any node may become a member.
     parked: Vec<VecDeque<Message>>,
     pub(crate) shelf: Shelf,
-    /// Who has some in `parked`.
+    /// The nodes that have messages in `parked`.
     parked_for: NodeSet,
     /// For whom the log on disk is read now.
     reads_for: Option<NodeId>,

@@ -1,5 +1,4 @@
-//! What the rest of the node is told: until when it may speak, how far the log is committed, how
-//! far reports may leave, who leads.
+//! Publishes the lease, `commit`, `release` and the current leader to the rest of the node.
 //!
 //! Invariants: a lease in monotone time ends no later than by either of its two clocks; `commit`
 //! never falls, and does not pass a cut that the journal has not come to yet; `release` falls only

@@ -6,10 +6,9 @@
 //!   from then on:          by R's rule, at every member
 //! ```
 //!
-//! Under a rule that asks for less than a majority, clients may hear of records that are lost. What
-//! such a leader told is archived before it is cut off, and its vote must say first that it may
-//! tell them (`ExposedTerms`). A rule that becomes so weak while a node leads counts once its vote
-//! says so.
+//! Under a rule weaker than a majority, acknowledged records can be lost. Such records are archived
+//! before truncation, so the vote file must first record the terms that may contain them
+//! (`ExposedTerms`). A change to a weak rule takes effect at a leader only after that write.
 //!
 //! Inputs -> outputs: the configuration's rule, records of the log, how far that is committed ->
 //! the rule in force.
@@ -77,7 +76,7 @@ impl Rules {
 
     /// The log has another one.
     pub(crate) fn hear(&mut self, at: CopyRuleAt) {
-        // Nobody proposes a rule before the last one is committed.
+        // A rule is proposed only after the previous one is committed.
         if let Some(last) = self.next.replace(at) {
             self.now = last;
         }

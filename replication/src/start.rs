@@ -1,4 +1,4 @@
-//! What a replicator finds at its start.
+//! The replicator's initial state, from recovery.
 
 use crate::Roster;
 use gavel_contract::CopyRuleAt;

@@ -103,8 +103,8 @@ fn under_local_what_is_lost_is_in_an_archive() {
     assert!(total(&seen, |seen| seen.cuts as usize) > 0, "some process began anew: {seen:?}");
 }
 
-// SAFETY 6, 7: each report leaves by the rule at its place in the log, whoever leads, and whatever
-// ended meanwhile.
+// SAFETY 6, 7: each report is released under the rule in force at its index, across leader changes
+// and crashes.
 #[test]
 fn a_rule_that_is_changed_holds_from_its_place_on() {
     for rule in [AckRule::Quorum, AckRule::Local] {

@@ -1,4 +1,4 @@
-//! Many orders end at once: OrderMassActionRequest, what a session's end asks for, kill switches.
+//! Mass cancels: OrderMassActionRequest, cancel-on-disconnect, kill switches.
 //!
 //! Inputs -> outputs: [`MassAction`] -> a Canceled for every order in scope, then one
 //! MassActionReport; a session -> a Canceled for every order of it; a kill switch -> a Canceled for
@@ -22,7 +22,7 @@ use gavel_types::{
 /// tile's other agents want their turn.
 const LOOKED_AT_MAX: usize = BURST;
 
-/// Who asked for it.
+/// The origin of a mass cancel.
 #[derive(Clone, Copy, Debug)]
 enum Asked {
     /// A request, which says what is in scope and is answered at the end.

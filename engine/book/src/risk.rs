@@ -75,7 +75,7 @@ pub(crate) struct Party {
     pub(crate) live: u32,
 }
 
-const NOBODY: Party = Party {
+const UNLIMITED: Party = Party {
     limits: Limits {
         qty_max: 0,
         notional_max: 0,
@@ -146,7 +146,7 @@ impl Party {
     }
 }
 
-/// What somebody wants to do.
+/// The order or replace that a risk check examines.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Wish {
     pub(crate) now: Nanos,
@@ -211,7 +211,7 @@ impl Risk {
             is_armed: false,
             is_venue_killed: false,
             is_venue_stopped: false,
-            sessions: vec![NOBODY; sessions_max as usize],
+            sessions: vec![UNLIMITED; sessions_max as usize],
             accounts: Vec::with_capacity(most),
             accounts_max,
             by_account: vec![AccountIndex::NONE; places],
@@ -259,7 +259,7 @@ impl Risk {
 
     /// What was said of a session does not hold for the next one in its slot.
     pub(crate) fn forget_session(&mut self, session: SessionSlot) {
-        self.sessions[session.0 as usize] = NOBODY;
+        self.sessions[session.0 as usize] = UNLIMITED;
     }
 
     /// Gives an account a place; false if there is no room. `spare` more find room than may
@@ -270,7 +270,7 @@ impl Risk {
         }
         let at = self.seek(account);
         self.by_account[at] = AccountIndex(self.accounts.len() as u32);
-        self.accounts.push((account, NOBODY));
+        self.accounts.push((account, UNLIMITED));
         true
     }
 
@@ -294,7 +294,7 @@ impl Risk {
         position: Option<PositionIndex>,
     ) -> Result<(), OrderRejectReason> {
         let session = &self.sessions[wish.session.0 as usize];
-        let party = account.map_or(&NOBODY, |account| &self.accounts[account.index()].1);
+        let party = account.map_or(&UNLIMITED, |account| &self.accounts[account.index()].1);
         let is_stopped = self.is_venue_stopped | session.is_stopped;
         let is_killed = self.is_venue_killed | wish.is_symbol_killed | is_stopped;
         let units = [session.units_at(wish.now), party.units_at(wish.now)];

@@ -5,7 +5,7 @@
 //! that is restored answers every record as the saved one would.
 //! Limits: those of the plan, which the bytes name. Time in proportion to the live orders and the
 //! slots ever used; memory beside the book's own: four bytes for each live order, and a chunk.
-//! Not here: checksums, packing, files (whoever keeps the bytes).
+//! Not here: checksums, compression, files (the pipeline's snapshots).
 //!
 //! ```text
 //! Head, and Head2 from version 2 on

@@ -1,12 +1,12 @@
-//! Commands that steer the venue: symbols, bands, limits of risk, kill switches.
+//! Administrative commands: symbols, bands, risk limits, kill switches.
 //!
 //! Inputs -> outputs: the commands -> one SteeringReport each (a kill switch: after the Canceled
 //! reports of what it ended).
 //! Invariants: a refused command changes nothing.
 //! Limits: `symbols_max`, `accounts_max`. An account that is named for the first time costs a walk
 //! over all live orders.
-//! Not here: phases (phases.rs), what limits do (risk.rs), the cancelling (mass.rs). Who may send
-//! them is the gateway's.
+//! Not here: phases (phases.rs), risk checks (risk.rs), cancelling (mass.rs), permissions (the
+//! session layer).
 
 use crate::book::{Book, Step, Task};
 use crate::orders::{Order, Slot, flag};

@@ -1,4 +1,4 @@
-//! A member that goes on without its cluster: the operator's decision, kept beside the log.
+//! Turns a cluster member into a single node, and records the operator's decision beside the log.
 //!
 //! ```text
 //! DIR/vote   a member's: it starts in its cluster only
@@ -8,9 +8,9 @@
 //! ```
 //!
 //! Inputs -> outputs: a data directory and a name that was typed -> a single node's directory.
-//! Invariants: nothing is decided while a node runs on the directory, nor under another name than
-//! the cluster's. A crash half-way leaves a member, and a decision that can be made again.
-//! Not here: what such a node makes of its log (`assemble_former_member`).
+//! Invariants: refused while a node runs on the directory, or if the name is not the cluster's.
+//! After a crash halfway the node is still a member, and the command can be repeated.
+//! Not here: recovery of a former member's log (`assemble_former_member`).
 //! Source: SAFETY 16.
 
 use crate::boot::{Failure, MakeBook, Node, NodePorts};
@@ -33,7 +33,7 @@ const DECISION: &str = "alone";
 /// The last vote of the member that this node was.
 pub(crate) const VOTE: &str = "vote.alone";
 
-/// What is asked of the operator.
+/// The facts that the operator must confirm.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Question {
     /// The cluster's name: it is to be typed.
@@ -48,7 +48,7 @@ pub fn is_member(directory: &Path) -> bool {
     member::is_member(directory)
 }
 
-/// What has to be stated before the member on this directory may go on alone.
+/// The confirmation needed before this directory's member may continue alone.
 ///
 /// # Errors
 /// If it is no member's, or does not say of which cluster.
@@ -57,9 +57,10 @@ pub fn question(directory: &Path) -> Result<Question, String> {
     if !member::is_member(directory) {
         return Err(match directory.join(DECISION).exists() {
             true => format!(
-                "{name} goes on alone already: start gaveld on it without a [cluster] section"
+                "{name} has already left its cluster: start gaveld on it without a [cluster] \
+                 section"
             ),
-            false => format!("{name} is no data directory of a cluster's member"),
+            false => format!("{name} is not the data directory of a cluster member"),
         });
     }
     let cluster = written_under::cluster(directory).ok_or_else(|| {
@@ -109,7 +110,7 @@ fn keep(directory: &Path, text: &str) -> io::Result<()> {
     File::open(directory)?.sync_all()
 }
 
-/// What the newest vote on this directory says of the log, if it is or was a member's.
+/// The log's durable mark in the newest vote, if this is or was a member's directory.
 ///
 /// # Errors
 /// If there is a vote, and it cannot be read.
@@ -176,7 +177,7 @@ mod tests {
         let directory = place.path();
         of_cluster(directory);
         let why = decide(directory, "venue", NOW).unwrap_err();
-        assert!(why.contains("no data directory of a cluster's member"), "{why}");
+        assert!(why.contains("not the data directory of a cluster"), "{why}");
         fs::write(directory.join(member::VOTE), "a vote").unwrap();
         assert_eq!(
             question(directory),
@@ -195,7 +196,7 @@ mod tests {
         assert_eq!(fs::read_to_string(directory.join(VOTE)).unwrap(), "a vote");
         let decision = fs::read_to_string(directory.join(DECISION)).unwrap();
         assert!(decision.contains("stopped = [1, 3]"), "{decision}");
-        assert!(decide(directory, "venue", NOW).unwrap_err().contains("alone already"));
+        assert!(decide(directory, "venue", NOW).unwrap_err().contains("already left"));
     }
 
     #[test]

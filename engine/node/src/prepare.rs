@@ -1,7 +1,7 @@
-//! From a command line to what a node is started with: paths, files, and what they say.
+//! Resolves the command line: expands paths, reads and validates the files that it names.
 //!
 //! Inputs -> outputs: the command line, the environment, files -> a checked [`Start`].
-//! Invariants: whatever is refused is named with the flag, or the file and line, that asked for it.
+//! Invariants: every error names the flag, or the file and line, that caused it.
 //! Limits: [`FILE_BYTES_MAX`] for each file.
 //! Not here: what configurations mean (gavel-config), the data directory (boot.rs).
 
@@ -78,7 +78,7 @@ impl Asked<'_> {
             Ok(_) if bytes.len() <= FILE_BYTES_MAX => decode(&path.display().to_string(), &bytes),
             Ok(_) => {
                 let why = format!("it has more than {} MiB", FILE_BYTES_MAX >> 20);
-                Err(unreadable(&why, "Name the file that was meant"))
+                Err(unreadable(&why, "Check that this is the right file"))
             }
             Err(error) => Err(match error.kind() {
                 ErrorKind::NotFound if path.is_relative() => unreadable(
@@ -88,9 +88,7 @@ impl Asked<'_> {
                 ErrorKind::NotFound => {
                     unreadable("there is no such file", "Name a file that exists")
                 }
-                ErrorKind::IsADirectory => {
-                    unreadable("it is a directory", "Name the file that lies in it")
-                }
+                ErrorKind::IsADirectory => unreadable("it is a directory", "Name a file inside it"),
                 ErrorKind::PermissionDenied => unreadable(
                     "permission denied",
                     "Let the user that gaveld runs as read it, and enter the folders above it",
@@ -125,11 +123,12 @@ pub(crate) fn in_the_way(path: &Path) -> Option<String> {
         let name = place.display();
         return match std::fs::metadata(place) {
             Ok(found) if found.is_dir() => None,
-            Ok(_) => Some(format!("{name} is a file, and no directory. Name another directory")),
+            Ok(_) => Some(format!("{name} is a file, not a directory. Name another directory")),
             Err(_) if itself.is_symlink() => {
                 let to = std::fs::read_link(place).unwrap_or_default();
                 Some(format!(
-                    "{name} is a link to {}, and nothing is there. Mount its volume, or mend the link",
+                    "{name} is a link to {}, which does not exist. Mount its volume, or correct \
+                     the link",
                     to.display()
                 ))
             }

@@ -9,7 +9,7 @@ use gavel_link::{Flag, Reader};
 use gavel_pipeline::Handles;
 use std::time::{Duration, Instant};
 
-/// What was last seen.
+/// The state at the last poll.
 pub(crate) struct Watch {
     intake: Flag,
     /// What the store says of a full disk.

@@ -3,13 +3,13 @@
 //! Inputs -> outputs: the transport's reading half, `egress_to_gateway`,
 //! `authenticator_to_gateway`, in a cluster who leads (standing.rs) -> `gateway_to_sequencer`,
 //! `gateway_to_egress`, `gateway_to_authenticator`.
-//! Invariants: a connection is read only when every frame that may be read has room downstream, so
-//! nothing is ever read and dropped; a connection is released only after egress has let go of it;
-//! one connection's nonsense touches no other; a message that its session's throttle refuses takes
-//! its number and is logged as refused.
+//! Invariants: a connection is read only when all its frames would fit downstream, so input is
+//! never dropped; a connection is closed only after egress has released it; malformed input affects
+//! only its own connection; a throttled message uses up its sequence number and is logged as
+//! refused.
 //! Limits: [`EVENTS_PER_CYCLE`], [`TURNS_PER_CYCLE`], [`READ_BYTES_MAX`] a read, [`HELD_BYTES`] of
-//! unfinished input a connection, `connections_max`; beyond these a few spare ones, on which only
-//! whoever may steer the venue opens a session: a venue that is full still hears its operator.
+//! partial input a connection, `connections_max`. A few spare connections accept operators'
+//! sessions only, so a full venue can still be administered.
 //! Not here: stamping, matching, waiting for the disk; what a duplicate is (the machine knows).
 
 mod admin;
@@ -72,7 +72,7 @@ pub struct GatewayLinks {
     pub intake: Flag,
     /// Set when the node is stopping.
     pub stop: Flag,
-    /// From the replicator, in a cluster: who leads.
+    /// Leadership changes from the replicator; None on a single node.
     pub standing: Option<Reader<Standing>>,
 }
 
@@ -93,7 +93,7 @@ struct Conn {
     gone: Option<Close>,
     /// It is over and they have been told: only the release is awaited.
     is_told: bool,
-    /// It is one of those that everybody may have.
+    /// False for the spare connections reserved for operators.
     is_ordinary: bool,
     /// When it was opened, among others.
     number: u64,
@@ -101,7 +101,7 @@ struct Conn {
     is_dismissed: bool,
 }
 
-/// What a connection's turn came to.
+/// The result of serving a connection once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Turn {
     /// There may be more to do at once.
@@ -124,7 +124,7 @@ pub struct Gateway<P> {
     #[expect(clippy::vec_box, reason = "a buffer moves between here and its connection")]
     buffers: Vec<Box<[u8; HELD_BYTES]>>,
     ready: VecDeque<u32>,
-    /// Connections that everybody may have: most of them, and how many are open.
+    /// The limit on ordinary connections, and how many are open.
     ordinary_max: u32,
     ordinary: u32,
     /// Connections that were ever opened.
@@ -148,10 +148,7 @@ impl<P: Ingress> Gateway<P> {
         let depth = links.commands.depth().min(links.requests.depth());
         assert!(depth >= GATEWAY_ROOM_MIN, "a ring has the room without which nothing is read");
         let is_guarded = links.authenticator.is_some();
-        assert!(
-            is_guarded == plan.needs_credentials,
-            "whoever asks for keys can have them checked"
-        );
+        assert!(is_guarded == plan.needs_credentials, "a plan with keys has a verifier");
         Self {
             place: Place::new(links.standing.take()),
             links,
@@ -295,8 +292,8 @@ impl<P: Ingress> Gateway<P> {
             }
         }
         if passed_over < turns {
-            // They come before whoever took the room: of two that always have something to say, one
-            // would take all of it, whenever there is some.
+            // Skipped connections go first next time. Otherwise one of two busy clients could take
+            // all the ring space whenever some is freed.
             self.ready.rotate_right(passed_over);
         }
         moved

@@ -9,10 +9,9 @@
 //! Limits: [`COMMANDS_PER_CYCLE`] a duty cycle; [`LogPosition::INDEX_MAX`] records.
 //! Not here: a look inside a command.
 //!
-//! *Log time* is UTC as long as that does not fall behind. If it does, because the clock was set
-//! back or an earlier process's ran ahead, log time goes on at half the speed of monotone time
-//! until UTC has caught up: what waits for it is late by as long again as it was to wait, not by
-//! what the clock was off.
+//! *Log time* is UTC unless UTC is behind the log, because the clock was set back or ran ahead
+//! earlier. Log time then advances at half the speed of monotonic time until UTC has caught up. A
+//! timer takes at most twice as long, whatever the size of the clock step.
 
 mod member;
 
@@ -84,7 +83,7 @@ impl Sequencer {
         Self { links, end, time, mono, tick_at, calendar, calendar_at, member: None, taken: 0 }
     }
 
-    /// The same with trading hours, by which days begin and end.
+    /// Adds trading hours.
     #[must_use]
     pub fn with_hours(self, hours: &[TradingHours]) -> Self {
         let (calendar, calendar_at) = Calendar::new(hours, self.end.time);
@@ -146,7 +145,7 @@ impl Sequencer {
         None
     }
 
-    /// What was due by the log's last time is in the log, whoever wrote it.
+    /// Phase changes due by the log's last timestamp are already logged, perhaps by another leader.
     fn follow_calendar(&mut self) {
         self.calendar_at = self.calendar.go_on(self.end.time);
     }

@@ -1,5 +1,4 @@
-//! The vocabulary of Gavel: every number, order, command, report and log record that rooms hand to
-//! each other.
+//! The types that Gavel's crates share: numbers, orders, commands, reports and log records.
 //!
 //! Inputs -> outputs: none; this crate only names things.
 //! Invariants: a newtype for every number that could be swapped for another; whatever lies in a

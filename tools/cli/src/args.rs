@@ -17,29 +17,29 @@ use crate::storm::StormArgs;
 use crate::trade::TradeArgs;
 use clap::{Parser, Subcommand};
 
-/// Drives, breaks and inspects Gavel nodes.
+/// Operates, tests and inspects Gavel nodes.
 #[derive(Debug, Parser)]
 #[command(name = "gavel", version, after_help = AFTER_HELP)]
 pub(crate) struct Args {
-    /// What to do.
     #[command(subcommand)]
     pub(crate) verb: Verb,
 }
 
-/// What to do.
+/// The subcommands.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
     #[command(flatten)]
     Admin(crate::admin::AdminVerb),
-    /// Drive a recorded day through a real session, and judge every fill and every book.
+    /// Replay a recorded day through a real session, and check every fill and every book.
     Replay(ReplayArgs),
-    /// Run files of neutral matching cases against the machine, and against its naive twin.
+    /// Run files of matching test cases against the order book and its reference implementation.
     Cases(CasesArgs),
-    /// Trade for a few seconds, kill the node in the middle, and count what is left.
+    /// Trade for a few seconds, kill the node halfway, and check that nothing was lost.
     Demo(DemoArgs),
-    /// Kill the node at random moments under load, and check that everything acknowledged stands.
+    /// Kill the node at random moments under load, and check that every acknowledged order
+    /// survives.
     Storm(StormArgs),
-    /// Inspect a log: of a stopped node, or a copy, whole or damaged.
+    /// Inspect the log of a stopped node, or a copy of one, even if it is damaged.
     #[command(subcommand)]
     Journal(JournalVerb),
     /// Inspect the snapshots of a node, running or not.
@@ -61,12 +61,12 @@ pub(crate) enum Verb {
     Completions(CompletionsArgs),
     /// Write the manual pages of gavel, gaveld and gavel-tune.
     Man(ManArgs),
-    /// Steer the venue of a running node: symbols, phases, bands, limits of risk, kill switches.
+    /// Administer a running venue: symbols, phases, price bands, risk limits, kill switches.
     Steer(SteerArgs),
-    /// Run a cluster on this machine, or make the key that a cluster's nodes share.
+    /// Run a local cluster, or inspect and operate a cluster's members.
     #[command(subcommand)]
     Cluster(ClusterVerb),
-    /// Let a cluster fail, and measure what clients see of it.
+    /// Inject failures into a cluster, and measure the effect on clients.
     #[command(subcommand)]
     Drill(DrillVerb),
 }

@@ -1,4 +1,4 @@
-//! A node of our own: this same binary, as a process of its own, on real TCP and a real disk.
+//! A private node: this binary run as a child process, on real TCP and a real disk.
 //!
 //! Inputs -> outputs: where its log shall live -> a process and its address.
 //! Invariants: the process does not outlive its [`PrivateNode`]; a restart keeps directory and
@@ -24,8 +24,8 @@ pub const VERB: &str = "node";
 /// Set for a private node, whose standard input closes when its parent exits for any reason.
 const PARENT: &str = "GAVEL_PRIVATE";
 
-/// Gives a private node an admin port that the system chooses, unless `args` name one. On a loopback
-/// address of its own it cannot take a port that is set aside for a node that is down.
+/// Gives a private node an admin port that the system chooses, unless `args` name one. On a
+/// loopback address of its own it cannot take a port that is set aside for a node that is down.
 pub(crate) fn with_admin_port(mut args: Vec<OsString>) -> impl Iterator<Item = OsString> {
     if !args.iter().any(|arg| arg.as_encoded_bytes().starts_with(b"--admin")) {
         args.push("--admin=127.0.0.2:0".into());

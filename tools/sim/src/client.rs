@@ -81,7 +81,6 @@ pub struct Turn<'a> {
     pub submits: bool,
     /// The client's stream.
     pub random: &'a mut Random,
-    /// Who watches.
     pub checkers: &'a Shared,
 }
 
@@ -415,7 +414,7 @@ impl SimClient {
         self.limits.habits.is_forgotten || self.is_finishing
     }
 
-    /// Another session, of which nobody has heard.
+    /// Starts a session with a new id.
     fn begin_anew(&mut self, turn: &mut Turn<'_>) {
         self.client += CLIENTS_MAX;
         self.config.session = crate::check::uuid(self.client);

@@ -1,10 +1,9 @@
-//! A book from bytes, which may be anything.
+//! Restores a book from untrusted bytes.
 //!
 //! Inputs -> outputs: the sections of state.rs and a new book -> that book as it was saved, or what
 //! is wrong with the bytes.
-//! Invariants: nothing is believed: a part that contradicts the plan, itself or another part is
-//! refused before it is used. What is not refused is a state that satisfies every structural rule
-//! of verify.rs.
+//! Invariants: a part that contradicts the plan, itself or another part is refused before it is
+//! used. An accepted state satisfies every structural rule of verify.rs.
 //! Limits: never allocates more than a chunk, whatever the bytes say. After an error the book is to
 //! be thrown away.
 //! Not here: orders (orders.rs), limits of risk (parties.rs), what ended (ended.rs).

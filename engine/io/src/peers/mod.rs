@@ -53,7 +53,7 @@ const DATAGRAMS_PER_ROUND: usize = 64;
 
 const UDP: Token = Token(usize::MAX);
 
-/// Who takes part.
+/// The settings of the peer network.
 #[derive(Clone, Debug)]
 pub struct PeerOptions {
     /// This node.

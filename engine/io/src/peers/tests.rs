@@ -87,7 +87,7 @@ fn a_node_that_ends_is_down_and_a_probe_of_it_is_refused() {
     let event = until(&mut [&mut one, &mut two], &mut into, |event| {
         matches!(event, PeerEvent::Up(_) | PeerEvent::Refused(_))
     });
-    assert_eq!(event, PeerEvent::Up(NodeId(2)), "it is dialled again, and nobody asked twice");
+    assert_eq!(event, PeerEvent::Up(NodeId(2)), "it is dialled again without a second probe");
 }
 
 // SAFETY 15: what is not the cluster's is dropped and counted.

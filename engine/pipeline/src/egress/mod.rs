@@ -2,9 +2,9 @@
 //!
 //! Inputs -> outputs: `executor_to_egress` (gated by `release`), `gateway_to_egress` -> bytes on
 //! connections, `egress_to_gateway`.
-//! Invariants: no report is encoded, let alone sent, before `release` has passed its record; every
-//! send carries the lease's deadline; a slow reader is cut off, never waited for; who is sent again
-//! what it missed takes nothing from others but its turn.
+//! Invariants: no report is encoded or sent before `release` has passed its record; every send
+//! carries the lease's deadline; a slow reader is disconnected, never waited for; a retransmission
+//! gets only its fair share of sends.
 //! Limits: [`REPORTS_PER_CYCLE`], [`REQUESTS_PER_CYCLE`]; the retransmission pool, the pages of
 //! stored reports; the lag of one connection.
 //! Not here: reading, session rules, the decision what a report says.
@@ -47,7 +47,7 @@ const BEATS_PER_CYCLE: usize = 64;
 const DRAIN_NS: u64 = 1_000_000_000;
 /// A client that catches up and takes nothing for so long is cut off (ns).
 const STALL_NS: u64 = 5_000_000_000;
-/// A client that takes nothing for so long gives its page to those who wait for one (ns).
+/// A client that reads nothing for this long returns its page if others are waiting (ns).
 const HOLD_NS: u64 = 5_000_000;
 /// Bytes that a retransmission copies at once.
 const SCRATCH_BYTES: usize = 32 << 10;
@@ -180,7 +180,7 @@ impl<P: Port> Egress<P> {
     /// Takes in a report that recovery made again: clients may ask for it.
     pub fn restore(&mut self, report: &Report) {
         if report.is_sequenced() {
-            // Whoever is sent it is sent it with other stamps.
+            // The envelope is stamped again when the report is sent.
             let (sender_term, index) = (self.start.sender_term, report.stamp.index);
             let stamps = Stamps { sender_term, commit: index, held: None };
             self.store(report, &stamps.envelope(index));
@@ -208,7 +208,7 @@ impl<P: Port> Egress<P> {
         (pool + self.scratch.capacity(), conns)
     }
 
-    /// What is known of the log now; a node that is alone commits what it releases.
+    /// The current envelope values. On a single node `commit` equals `release`.
     fn stamps(&self, release: Index) -> Stamps {
         let sender_term = self.start.sender_term;
         match &self.links.speaker {

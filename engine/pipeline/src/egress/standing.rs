@@ -1,14 +1,12 @@
-//! Egress of a cluster's member: whether it may speak, and until when.
+//! Egress in a cluster: whether this node may send reports, and until when.
 //!
-//! A report is *live* if this node stamped its record in the reign that it is in: the connections
-//! that it names are then this node's. All others are history: they go into the windows, where
-//! clients that come back find them, and send nothing (SAFETY 20). So a follower is ready to answer
-//! for all that the leader before it said.
+//! A report is *live* if this node stamped its record in its current term as leader; only then does
+//! it name connections of this node. Other reports are stored in the retransmission windows and not
+//! sent (SAFETY 20). A follower can therefore retransmit everything that the previous leader sent.
 //!
-//! Whatever is sent carries the lease as its deadline (SAFETY 10). While there is none everything
-//! waits where it is, and no client is cut off for it. What waits is never sent if the node is
-//! deposed: the gateway then dismisses its connections, and all that they still hear is a last
-//! word, which depends on no log:
+//! Every send carries the lease as its deadline (SAFETY 10). Without a lease, output waits and no
+//! client is disconnected for lagging. If the node is deposed, waiting output is discarded: the
+//! gateway dismisses its connections with a final message that does not depend on the log:
 //!
 //! | the client                           | a leader can be named | none can  |
 //! |--------------------------------------|-----------------------|-----------|
@@ -18,9 +16,9 @@
 //!
 //! Inputs -> outputs: [`Standing`], first records of terms, the lease -> what is live, the log's
 //! term runs, deadlines.
-//! Invariants: a standing is heard before the reports that `release` lets pass under it.
+//! Invariants: a change of standing is processed before the reports released under it.
 //! Limits: [`RUNS_KEPT`].
-//! Not here: who leads, and who is dismissed when.
+//! Not here: elections; dismissing connections (the gateway).
 
 use super::link::LinkState;
 use super::{DRAIN_NS, Egress, Left};
@@ -41,7 +39,7 @@ const _: () = assert!(server::TERMS_PER_GENERATION == gavel_raft::limits::TERMS_
 /// No record is live.
 pub(super) const NOTHING: Index = Index(u64::MAX);
 
-/// What tells egress where its node stands in a cluster.
+/// The links from which egress learns leadership and the lease.
 #[derive(Debug)]
 pub struct SpeakerLinks {
     /// From the replicator.
@@ -64,7 +62,8 @@ pub(super) fn addresses(configured: &[MemberAddress]) -> Vec<MemberAddress> {
 }
 
 impl<P: Port> Egress<P> {
-    /// Hears who leads. To be called between a look at `release` and the reports that it covers.
+    /// Takes leadership changes. Call it after reading `release` and before sending the reports
+    /// that it covers.
     #[inline]
     pub(super) fn hear_standing(&mut self) {
         let Some(speaker) = &mut self.links.speaker else { return };

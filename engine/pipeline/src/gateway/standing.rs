@@ -1,4 +1,4 @@
-//! The gateway of a cluster's member: clients are served by whoever leads.
+//! The gateway in a cluster: only the leader serves clients.
 //!
 //! | a connection                          | while this node does not lead             |
 //! |---------------------------------------|-------------------------------------------|
@@ -6,17 +6,17 @@
 //! | says its first message                | is dismissed                              |
 //! | was there when the node lost the lead | is dismissed, whatever it awaits          |
 //!
-//! To be dismissed is to hear who leads, or Terminate, and to be closed, without a record: the log
-//! is another node's. What clients sent and nobody stamped is not lost: they send it again, under
-//! the same numbers, to the new leader, whose log knows what is a duplicate.
+//! A *dismissed* connection gets the leader's address, or Terminate, and is closed without a log
+//! record. Clients resend unanswered messages to the new leader under the same sequence numbers,
+//! and its session state drops duplicates.
 //!
-//! An election takes a few milliseconds. A client that would understand its outcome is dismissed
-//! when that is known, or [`HEARSAY_NS`] after the old leader was lost: then it asks elsewhere.
+//! An election takes a few milliseconds. A client that understands redirects is dismissed once the
+//! new leader is known, or [`HEARSAY_NS`] after the old one was lost.
 //!
 //! Inputs -> outputs: [`Standing`] -> dismissals; to the sequencer, the reign of what follows.
 //! Invariants: a command that was taken in one reign is never stamped in another.
 //! Limits: [`HEARSAY_NS`].
-//! Not here: who leads; what exactly is said (egress/standing.rs).
+//! Not here: elections; the final message (egress/standing.rs).
 
 #[cfg(test)]
 mod tests;
@@ -30,14 +30,14 @@ use gavel_types::{DisconnectCause, Nanos, NodeId, Term, TerminationCode};
 use gavel_wire::acceptor::Close;
 use gavel_wire::numbers::Numbers;
 
-/// How long a client waits to hear who leads, from when that was not known any more (ns).
+/// How long a client is kept waiting for a redirect after the leader became unknown (ns).
 const HEARSAY_NS: u64 = 20_000_000;
 
 /// What a client hears where no leader can be named. Clients of every schema know it, and take it
 /// for a reason to connect elsewhere, or again.
 const NOT_LEADING: Close = Close::of(TerminationCode::ShuttingDown, DisconnectCause::ShuttingDown);
 
-/// What the gateway knows of its node's place in a cluster.
+/// The gateway's view of the cluster's leadership.
 #[derive(Debug)]
 pub(super) struct Place {
     /// None on a single node.
@@ -46,7 +46,7 @@ pub(super) struct Place {
     leads: Option<Term>,
     /// Its newest reign that is over; 0 if there was none.
     past: Term,
-    /// Who leads in which term, as far as that is known.
+    /// The leader and its term, if known.
     leader: Option<(NodeId, Term)>,
     /// Until when clients wait to hear that, while it is not (monotone).
     hearsay_until: Nanos,
@@ -65,7 +65,7 @@ impl Place {
 }
 
 impl<P: Ingress> Gateway<P> {
-    /// Hears who leads, as long as there is room to tell the sequencer.
+    /// Takes leadership changes while the sequencer's ring has room for them.
     pub(super) fn follow_standing(&mut self, now: Nanos) {
         while self.links.commands.has_room(1) {
             let Some(standing) = self.place.standing.as_mut().and_then(Reader::pop) else { break };
@@ -99,8 +99,8 @@ impl<P: Ingress> Gateway<P> {
         }
     }
 
-    /// This node serves nobody now: the connection is to hear that, also if it leads a moment
-    /// later, for what the client asked was not logged.
+    /// Marks the connection for dismissal. That holds even if this node leads a moment later,
+    /// because the client's request was not logged.
     #[cold]
     pub(super) fn turn_away(conn: &mut Conn) {
         conn.gone.get_or_insert(NOT_LEADING);

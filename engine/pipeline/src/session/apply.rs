@@ -127,7 +127,7 @@ fn parse(command: &Command) -> Body<'_> {
     command.parse().expect("the log holds only commands that this build can read")
 }
 
-/// What a client's message asks the right for.
+/// The permission that a client's message needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Right {
     /// To ask.
@@ -178,7 +178,7 @@ impl<M: Machine> Sessioned<M> {
         })
     }
 
-    /// What is handled here is a record like any other: it ends what is due in the machine first.
+    /// Fires the machine's due timers before a session record is handled, as for any other record.
     fn end_due_then(
         &mut self,
         record: &LogRecord,
@@ -244,7 +244,7 @@ impl<M: Machine> Sessioned<M> {
         }
     }
 
-    /// A command of the node itself, which the machine does and answers to nobody.
+    /// Applies a command of the node itself, which gets no answer.
     fn of_the_node(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         let mut numbering = Numbering { out, sessions: &mut self.sessions };
         let progress = self.machine.apply(record, &mut numbering);

@@ -70,7 +70,7 @@ pub enum ClientMessage {
     Application(Application),
 }
 
-/// Proof of who opens a session: a challenge signed by Ed25519. All zero: none is offered.
+/// A client's proof of identity: a challenge signed with Ed25519. All zero if none is offered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Credentials {
     /// Whose signature it is.

@@ -1,7 +1,7 @@
 //! Records as a person reads them, and as JSON.
 //!
 //! Inputs -> outputs: a record -> its fields by name; a time -> its text.
-//! Invariants: every field that means something is there; a body that means nothing is said to.
+//! Invariants: every meaningful field is shown; an invalid body is marked as such.
 //! Not here: which records are shown.
 
 use gavel_contract::CopyRule;

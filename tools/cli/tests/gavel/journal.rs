@@ -52,7 +52,7 @@ fn a_range_without_records_is_told() {
     for (more, status, said) in [
         (&["--from", "900"][..], 0, "the log ends with record 5"),
         (&["--session", "77"], 0, "no record of session 77"),
-        (&["--from", "4", "--to", "2"], 2, "--from 4 lies behind --to 2"),
+        (&["--from", "4", "--to", "2"], 2, "--from 4 is greater than --to 2"),
     ] {
         let output = ask(more);
         let text = String::from_utf8(output.stderr).unwrap();

@@ -141,7 +141,7 @@ fn a_rule_that_is_changed_outlives_failover_and_restart() {
     let (rule, since) = rule_of_all(&nodes);
     assert!(rule == "local" && since > 20, "{rule} since {since}");
 
-    // Whoever leads next keeps to it, though its configuration says another.
+    // The next leader keeps the rule, although its configuration names another.
     let first = leader(&nodes);
     nodes.strike(first).unwrap();
     wait("another leads", &mut || (leader(&nodes) != first).then_some(()));
@@ -262,7 +262,7 @@ fn the_log_of_a_member_that_cut_off_its_end_has_the_digest_of_the_others() {
         .map(|addr| digest(dir.path(), nodes.data(addr).unwrap())["book_digest"].clone())
         .collect();
     assert!(books[0].is_string() && books.iter().all(|book| *book == books[0]), "{books:?}");
-    // And whoever looks at it sees what is left.
+    // The journal tools show only the surviving records.
     let name = data.to_str().unwrap();
     let (code, verdict) = gavel_json(dir.path(), &["journal", "verify", name]);
     assert_eq!((code, &verdict["agrees"]), (0, &Value::Bool(true)), "{verdict}");

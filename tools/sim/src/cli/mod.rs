@@ -7,8 +7,8 @@
 //! ```
 //!
 //! Inputs -> outputs: the command line -> tables or one line of JSON on standard output, progress
-//! and failures on standard error; exit status 0 no violation, 1 a violation (or a planted bug that
-//! nobody found), 2 it could not run.
+//! and failures on standard error. Exit status: 0 no violation, 1 a violation or an undetected
+//! planted bug, 2 could not run.
 //! Not here: worlds.
 
 mod agenda;

@@ -33,8 +33,8 @@ pub enum ListenFault {
     },
     /// No interface of this machine has the address.
     #[error(
-        "{address} is no address of this machine (see `ip address`); listen on one that is, or on \
-         all with 0.0.0.0 or [::]"
+        "{address} is not an address of this machine (see `ip address`); listen on one that is, \
+         or on all with 0.0.0.0 or [::]"
     )]
     NotOurs {
         /// What was asked for.
