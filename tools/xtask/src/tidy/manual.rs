@@ -1,6 +1,6 @@
 //! The manual says what is true today: no diary, and each measured figure once.
 //!
-//! Inputs -> outputs: README, ARCHITECTURE, CHANGELOG and the pages under docs/ -> findings.
+//! Inputs -> outputs: README, ARCHITECTURE, CHANGELOG, RULES and the pages under docs/ -> findings.
 //! Limits: words and figures as they are written; what stands between backticks is not prose.
 //! Not here: paths, links and commands (documents.rs); whether the prose is good.
 
@@ -24,12 +24,15 @@ const DIARY: &[&str] = &[
     "no longer needed",
 ];
 
+/// Pronouns that hide which client, node or operator is meant.
+const VAGUE: &[&str] = &["nobody", "whoever", "somebody", "everybody", "anybody"];
+
 /// Units that make a number a measured figure.
 const UNITS: &[&str] = &["ns", "us", "p50", "p99", "a second"];
 
 /// True of the pages that people read.
 pub(super) fn is_page(path: &str) -> bool {
-    matches!(path, README | "ARCHITECTURE.md" | "CHANGELOG.md")
+    matches!(path, README | "ARCHITECTURE.md" | "CHANGELOG.md" | "engine/book/RULES.md")
         || path.starts_with("docs/") && path.ends_with(".md")
 }
 
@@ -38,6 +41,7 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for file in tree.files().iter().filter(|file| is_page(&file.path)) {
         check_diary(file, &mut findings);
+        check_pronouns(file, &mut findings);
     }
     let Some(figures) = tree.file(FIGURES) else { return findings };
     check_headlines(tree, figures, &mut findings);
@@ -72,6 +76,17 @@ fn check_diary(file: &File, findings: &mut Vec<Finding>) {
                 what,
                 "say what is true today; git keeps the rest",
             )
+        }));
+    }
+}
+
+fn check_pronouns(file: &File, findings: &mut Vec<Finding>) {
+    for (number, line) in file.lines() {
+        let prose = prose(line).to_lowercase();
+        let found = prose.split(|c: char| !c.is_alphabetic()).find(|word| VAGUE.contains(word));
+        findings.extend(found.map(|word| {
+            let mend = "name the actor: a client, the leader, an operator";
+            Finding::new(RULE, &file.path, number, format!("says {word:?}"), mend)
         }));
     }
 }
@@ -169,6 +184,16 @@ mod tests {
         }
         let fine = "# P\n\nA file `day_2001-02-03.csv`, C# and 1-2-3.\n\n```\n2001-02-03\n```\n";
         assert_eq!(findings(&[("docs/a.md", fine), ("a/b.rs", "// 2001-02-03")]), []);
+    }
+
+    #[test]
+    fn a_vague_pronoun_is_found() {
+        for page in ["docs/a.md", "engine/book/RULES.md"] {
+            for text in ["Whoever leads answers.", "The slot is nobody's."] {
+                assert_one(&findings(&[(page, text)]), RULE, page, 1);
+            }
+        }
+        assert_eq!(findings(&[("docs/a.md", "It runs as the user `nobody`.")]), []);
     }
 
     #[test]
