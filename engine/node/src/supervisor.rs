@@ -122,8 +122,15 @@ mod tests {
     fn a_stalled_tile_starves_the_watchdog_until_it_runs_again() {
         let (release, stuck) = mpsc::channel();
         let tile = Tile { name: "hot".into(), agents: vec![], cpu: TileCpu::Any, idle: Idle::Park };
-        let (clock, stop) = (SystemClock::new(), Arc::new(AtomicBool::new(true)));
-        let tile = crate::tile::start(&tile, vec![Box::new(Stuck(stuck))], clock, stop, None, drop);
+        let (clock, stop) = (SystemClock::new(), Arc::new(AtomicBool::new(false)));
+        let tile = crate::tile::start(
+            &tile,
+            vec![Box::new(Stuck(stuck))],
+            clock,
+            Arc::clone(&stop),
+            None,
+            drop,
+        );
         let tiles = [tile.unwrap()];
         let mut supervisor =
             Supervisor { interval: Some(Duration::ZERO), ..Supervisor::start().unwrap() };
@@ -136,5 +143,6 @@ mod tests {
             assert!(fed.elapsed() < Duration::from_secs(60), "the watchdog is fed again");
             supervisor.feed(&tiles);
         }
+        stop.store(true, std::sync::atomic::Ordering::Release);
     }
 }
