@@ -58,3 +58,9 @@ fn a_program_that_names_everything_compiles() {
     let refused = Client::connect(config()).err().map(|error| error.kind());
     assert_eq!(refused, Some(ErrorKind::InvalidInput), "it has no address");
 }
+
+#[test]
+fn renamed_types_keep_their_released_names() {
+    use gavel_types::{AckRule, AckRuleCode, KeyRole, Role};
+    assert_eq!((AckRuleCode::Local, Role::Admin), (AckRule::Local, KeyRole::Admin));
+}
