@@ -13,8 +13,8 @@
 //! never overwritten, and only segments below the floor are recycled, so a crash may leave one
 //! under either name. A recycled segment keeps its old blocks, which recovery (gavel-journal) never
 //! mistakes for new ones.
-//! Limits: one segment at a time; chunks of [`CHUNK_BYTES`], with pauses of [`PAUSE_MIN`] to
-//! [`PAUSE_MAX`] between them; [`REMOVALS_MAX`] removals at a time.
+//! Limits: one segment at a time; chunks of [`CHUNK_BYTES`], with pauses of up to [`PAUSE`]
+//! between them; [`REMOVALS_MAX`] removals at a time.
 //! Not here: when a segment is wanted, and which are needed (the journal is told).
 
 use super::buffers::Buffers;
@@ -32,19 +32,18 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Unit of the pre-writing. A log write that waits behind one chunk waits about 90 us; behind 1 MiB
 /// it would wait 240 us, and the whole segment would be ready hardly sooner.
 const CHUNK_BYTES: usize = 256 * 1024;
 
-/// A segment is to be there after this part of the time that the one before it lasted. Written at
-/// once, 64 MiB keep a disk busy for so long that orders wait for hundreds of milliseconds.
-const PACE_PART: u32 = 4;
+/// The next segment is kept this many times as far written as the log has filled the present one,
+/// so it is ready when that is half full. Written at once, it would keep the disk from orders.
+const LEAD: u64 = 2;
 
-/// Pauses between two chunks.
-const PAUSE_MIN: Duration = Duration::from_millis(4);
-const PAUSE_MAX: Duration = Duration::from_millis(20);
+/// Between two chunks while the next segment is ahead of that.
+const PAUSE: Duration = Duration::from_millis(40);
 
 /// Most segments removed behind one that was made.
 const REMOVALS_MAX: usize = 64;
@@ -62,8 +61,8 @@ struct Desk {
     stop: AtomicBool,
     segment: AtomicU64,
     free_below: AtomicU64,
-    /// Between two chunks (ns); 0 once the segment is wanted soon.
-    pause_ns: AtomicU64,
+    /// Bytes of the segment that are written without a pause.
+    due_bytes: AtomicU64,
     answer: Mutex<Option<Answer>>,
 }
 
@@ -89,9 +88,6 @@ pub(super) struct Wanted {
 pub(super) struct Preparer {
     desk: Arc<Desk>,
     thread: Option<JoinHandle<()>>,
-    segment_bytes: u64,
-    /// When a segment was asked for last.
-    asked: Option<Instant>,
 }
 
 impl Preparer {
@@ -101,10 +97,10 @@ impl Preparer {
             stop: AtomicBool::new(false),
             segment: AtomicU64::new(0),
             free_below: AtomicU64::new(0),
-            pause_ns: AtomicU64::new(0),
+            due_bytes: AtomicU64::new(0),
             answer: Mutex::new(None),
         });
-        let (directory, segment_bytes) = (site.directory.clone(), site.segment_bytes);
+        let directory = site.directory.clone();
         let zeros = Buffers::new(1, CHUNK_BYTES)
             .map_err(|e| fault("allocating memory to pre-write segments of", &directory, &e))?;
         let theirs = Arc::clone(&desk);
@@ -112,29 +108,28 @@ impl Preparer {
             .name("gavel-prepare".to_owned())
             .spawn(move || work(&theirs, &site, zeros))
             .map_err(|e| fault("starting the housekeeping thread of", &directory, &e))?;
-        Ok(Self { desk, thread: Some(thread), segment_bytes, asked: None })
+        Ok(Self { desk, thread: Some(thread) })
     }
 
     /// Asks for a segment.
     pub(super) fn ask(&mut self, wanted: Wanted) {
         let idle = self.desk.state.load(Ordering::Acquire) == IDLE;
         assert!(idle, "at most one segment is prepared at a time");
-        self.desk.segment.store(wanted.segment.0, Ordering::Relaxed);
+        let before = self.desk.segment.swap(wanted.segment.0, Ordering::Relaxed);
         self.desk.free_below.store(wanted.free_below.0, Ordering::Relaxed);
-        let now = Instant::now();
-        // The first one is waited for.
-        let asked = self.asked.replace(now);
-        let pause = asked.map_or(Duration::ZERO, |asked| pause(now - asked, self.segment_bytes));
-        self.desk.pause_ns.store(pause.as_nanos() as u64, Ordering::Relaxed);
+        // The journal waits for the first one, and may wait for one that it asks for again.
+        let due_bytes = if before == 0 || before == wanted.segment.0 { u64::MAX } else { 0 };
+        self.desk.due_bytes.store(due_bytes, Ordering::Relaxed);
         self.desk.state.store(ASKED, Ordering::Release);
         self.wake();
     }
 
-    /// What was asked for is wanted soon.
+    /// The log has filled so many bytes of its present segment.
     #[inline]
-    pub(super) fn hurry(&self) {
-        if self.desk.pause_ns.load(Ordering::Relaxed) != 0 {
-            self.desk.pause_ns.store(0, Ordering::Relaxed);
+    pub(super) fn keep_ahead_of(&self, filled_bytes: u64) {
+        let due_bytes = (LEAD * filled_bytes).next_multiple_of(CHUNK_BYTES as u64);
+        if due_bytes > self.desk.due_bytes.load(Ordering::Relaxed) {
+            self.desk.due_bytes.store(due_bytes, Ordering::Relaxed);
             self.wake();
         }
     }
@@ -165,13 +160,6 @@ impl Drop for Preparer {
             let _ = thread.join();
         }
     }
-}
-
-/// Between two chunks of a segment, if the one before it lasted so long.
-fn pause(lasted: Duration, segment_bytes: u64) -> Duration {
-    let chunks = segment_bytes.div_ceil(CHUNK_BYTES as u64).max(1);
-    let chunks = u32::try_from(chunks).unwrap_or(u32::MAX);
-    (lasted / PACE_PART / chunks).clamp(PAUSE_MIN, PAUSE_MAX)
 }
 
 fn work(desk: &Desk, site: &Site, mut zeros: Buffers) {
@@ -289,9 +277,8 @@ fn pre_write(site: &Site, aside: &Path, zeros: &[u8], desk: &Desk) -> Result<(),
         faults::call(Step::Write, aside, || file.write_all_at(&zeros[..bytes], at))
             .map_err(|e| fault("pre-writing", aside, &e))?;
         at += bytes as u64;
-        let pause_ns = desk.pause_ns.load(Ordering::Relaxed);
-        if pause_ns > 0 {
-            std::thread::park_timeout(Duration::from_nanos(pause_ns));
+        if at >= desk.due_bytes.load(Ordering::Relaxed) && at < site.segment_bytes {
+            std::thread::park_timeout(PAUSE);
         }
     }
     faults::call(Step::Sync, aside, || file.sync_all()).map_err(|e| fault("syncing", aside, &e))
@@ -332,16 +319,9 @@ fn sync_names(directory: &Path) -> Result<(), StoreFault> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::time::Instant;
 
     const SEGMENT_BYTES: u64 = 64 << 20;
-
-    #[test]
-    fn a_segment_is_there_long_before_the_last_one_is_full() {
-        let whole = |lasted| pause(lasted, SEGMENT_BYTES) * 256;
-        assert_eq!(whole(Duration::ZERO), 256 * PAUSE_MIN);
-        assert_eq!(whole(Duration::from_secs(8)), Duration::from_secs(2));
-        assert_eq!(whole(Duration::from_secs(86_400)), 256 * PAUSE_MAX);
-    }
 
     #[test]
     fn one_that_is_wanted_soon_is_written_without_pauses() {
@@ -354,10 +334,10 @@ mod tests {
             housekeeping_cpus: Vec::new(),
         };
         let mut preparer = Preparer::start(site).unwrap();
-        preparer.asked = Instant::now().checked_sub(Duration::from_secs(3_600));
+        preparer.desk.segment.store(1, Ordering::Relaxed);
         let asked = Instant::now();
-        preparer.ask(Wanted { segment: SegmentNo(1), free_below: SegmentNo(0) });
-        preparer.hurry();
+        preparer.ask(Wanted { segment: SegmentNo(2), free_below: SegmentNo(0) });
+        preparer.keep_ahead_of(SEGMENT_BYTES / LEAD);
         let answer = loop {
             match preparer.poll() {
                 Some((_, answer)) => break answer,
@@ -365,6 +345,6 @@ mod tests {
             }
         };
         assert_eq!(answer.unwrap().metadata().unwrap().len(), SEGMENT_BYTES);
-        assert!(asked.elapsed() < 256 * PAUSE_MAX, "it took {:?}", asked.elapsed());
+        assert!(asked.elapsed() < 255 * PAUSE, "it took {:?}", asked.elapsed());
     }
 }

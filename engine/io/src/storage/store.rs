@@ -371,8 +371,8 @@ impl LogStore for FileLogStore {
         assert!(write.offset_bytes.is_multiple_of(unit as u64), "an offset is a multiple of 4,096");
         let end = write.offset_bytes.checked_add(write.len_bytes as u64);
         assert!(end.is_some_and(|e| e <= self.segment_bytes()), "a write fits in its segment");
-        if self.preparing.is_some() && write.offset_bytes > self.segment_bytes() / 4 {
-            self.preparer.hurry();
+        if self.preparing.is_some() {
+            self.preparer.keep_ahead_of(write.offset_bytes + write.len_bytes as u64);
         }
         if let Some(error) = self.failpoint(Step::Write, write.segment) {
             let why = fault("submitting a write to", &self.path(write.segment), &error);

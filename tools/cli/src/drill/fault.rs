@@ -111,7 +111,8 @@ pub(super) fn calm(cluster: &PrivateCluster, flow: &mut Flow) -> Result<()> {
         flow.go_on_for(LOOK)?;
         ensure!(began.elapsed() < CALM_MAX, "a node does not follow after {CALM_MAX:?}");
     }
-    Ok(())
+    // No order was sent while the nodes were asked: that is not part of the next outage.
+    flow.go_on_for(LOOK)
 }
 
 /// True if every node follows the one that leads, and has on its disk what that had committed.
