@@ -58,7 +58,8 @@ pub(crate) fn look(start: &Start) -> Verdict {
 }
 
 /// Memory that a node with this plan takes by the time when its shadow follows.
-fn memory_bytes(plan: &Plan) -> u64 {
+#[must_use]
+pub fn memory_bytes(plan: &Plan) -> u64 {
     // Tables grow with their limits, and some have room beyond them: two small books tell both.
     let one = book_bytes(&plan.book, 1);
     let growth = book_bytes(&plan.book, 2).saturating_sub(one);

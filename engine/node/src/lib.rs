@@ -16,7 +16,7 @@ pub mod cli;
 pub mod control;
 pub mod events;
 pub mod exit;
-mod fits;
+pub mod fits;
 mod idle;
 mod member;
 pub mod members;

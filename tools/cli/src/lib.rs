@@ -23,7 +23,7 @@ mod execution;
 mod hosts;
 pub mod journal;
 mod ladder;
-mod load;
+pub mod load;
 mod manual;
 mod outcome;
 mod pause;

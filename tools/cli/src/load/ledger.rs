@@ -35,13 +35,13 @@ pub(crate) struct Live {
 
 /// A message without its answer.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Sent {
+pub struct Sent {
     pub(crate) seq: SeqNo,
     pub(crate) message: Application,
     /// When it was to be sent.
-    pub(crate) intended: Instant,
+    pub intended: Instant,
     /// When it was handed to the session.
-    pub(crate) submitted: Instant,
+    pub submitted: Instant,
 }
 
 /// A message and the index at which the engine applied it.
@@ -154,6 +154,16 @@ impl Ledger {
             faults: Vec::new(),
             book: None,
         }
+    }
+
+    /// Room for so many messages, every page of it written once.
+    pub(crate) fn reserve(&mut self, messages: usize) {
+        fn touch<T>(list: &mut Vec<T>, more: usize) {
+            list.reserve(more);
+            std::hint::black_box(list.spare_capacity_mut()).fill_with(std::mem::MaybeUninit::zeroed);
+        }
+        touch(&mut self.answered, messages);
+        touch(&mut self.changes, 3 * messages);
     }
 
     pub(crate) fn live(&self) -> &HashMap<u64, Live> {

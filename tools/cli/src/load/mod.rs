@@ -9,19 +9,24 @@ pub(crate) mod ledger;
 mod live;
 mod model;
 mod random;
+mod recorded;
 mod trader;
 
-pub(crate) use random::Random;
+pub use ledger::Sent;
+pub use random::Random;
+pub use recorded::recorded_times;
+pub use trader::Mix;
 
 use crate::outcome::{Broken, judge};
 use crate::pause::pause;
 use crate::session;
 use anyhow::{Context, Result, ensure};
 use gavel_client::{Client, ClientConfig, Event};
-use gavel_contract::Plan;
+use gavel_book::reference::ReferenceBook;
+use gavel_contract::{Machine, Plan};
 use gavel_types::limits::MD_DEPTH_MAX;
 use gavel_types::{Price, Qty, SessionUuid, Side, SymbolId};
-use ledger::{Book, Counts, Ledger, Sent};
+use ledger::{Book, Counts, Ledger};
 use sha2::Digest;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -46,7 +51,7 @@ struct Desk {
 }
 
 /// All of them.
-pub(crate) struct Fleet {
+pub struct Fleet {
     desks: Vec<Desk>,
     market: Market,
     /// Whose turn it is.
@@ -54,6 +59,18 @@ pub(crate) struct Fleet {
     pub(crate) resent: u64,
     /// The rule allows that acknowledged orders are rolled back; else that ends the run.
     pub(crate) may_roll_back: bool,
+}
+
+/// What the sessions of a [`Fleet`] send.
+#[derive(Clone, Copy, Debug)]
+pub struct Shape {
+    pub sessions: usize,
+    pub seed: u64,
+    /// Most messages in flight of one session.
+    pub in_flight_max: usize,
+    /// The n-th symbol is chosen in proportion to 1 / n^zipf; 0 for all alike.
+    pub zipf: f64,
+    pub mix: Mix,
 }
 
 /// What a run came to.
@@ -86,8 +103,18 @@ impl Fleet {
         seed: u64,
         key: Option<&gavel_client::Key>,
     ) -> Result<Self> {
+        let (in_flight_max, mix) = (IN_FLIGHT_MAX, Mix::Balanced);
+        Self::shaped(plan, addrs, Shape { sessions, seed, in_flight_max, zipf: 0.0, mix }, key)
+    }
+
+    /// Sessions that are not established yet.
+    ///
+    /// # Errors
+    /// If there is no address, or no symbol that they can trade.
+    pub fn shaped(plan: &Plan, addrs: Vec<SocketAddr>, shape: Shape, key: Option<&gavel_client::Key>) -> Result<Self> {
+        let Shape { sessions, seed, in_flight_max, zipf, mix } = shape;
         let first = *addrs.first().context("a node has an address")?;
-        let market = Market::new(&plan.book.symbols);
+        let market = Market::new(&plan.book.symbols, zipf);
         ensure!(
             market.symbols().next().is_some(),
             "no symbol of the configuration trades around 100.00 in steps of 0.01"
@@ -101,13 +128,13 @@ impl Fleet {
             let config = ClientConfig {
                 addrs: addrs.clone(),
                 key: key.cloned(),
-                in_flight_max: IN_FLIGHT_MAX,
+                in_flight_max,
                 ..ClientConfig::new(first, uuid)
             };
             desks.push(Desk {
                 uuid,
                 client: Client::connect(config).context("cannot create a client")?,
-                trader: Trader::new(seeds.next()),
+                trader: Trader::new(seeds.next(), mix),
                 ledger: Ledger::new(lots.iter().copied().collect()),
             });
         }
@@ -115,7 +142,7 @@ impl Fleet {
     }
 
     /// Polls every session; `answered` gets each message with its answer's arrival.
-    pub(crate) fn poll(&mut self, answered: &mut impl FnMut(&Sent, Instant)) -> Result<usize> {
+    pub fn poll(&mut self, answered: &mut impl FnMut(&Sent, Instant)) -> Result<usize> {
         let mut events = 0;
         for Desk { client, ledger, .. } in &mut self.desks {
             let (resent, mut is_rolled_back) = (&mut self.resent, false);
@@ -144,7 +171,7 @@ impl Fleet {
     }
 
     /// Submits one message, of whichever session has room, as of `intended`; false if none has.
-    pub(crate) fn submit(&mut self, intended: Instant) -> Result<bool> {
+    pub fn submit(&mut self, intended: Instant) -> Result<bool> {
         for _ in 0..self.desks.len() {
             self.turn = (self.turn + 1) % self.desks.len();
             let desk = &mut self.desks[self.turn];
@@ -159,14 +186,14 @@ impl Fleet {
     }
 
     /// Sends what was submitted.
-    pub(crate) fn flush(&mut self) {
+    pub fn flush(&mut self) {
         for desk in &mut self.desks {
             desk.client.flush();
         }
     }
 
     /// Where the first session is connected.
-    pub(crate) fn address(&self) -> Option<SocketAddr> {
+    pub fn address(&self) -> Option<SocketAddr> {
         self.desks.first().and_then(|desk| desk.client.address())
     }
 
@@ -179,7 +206,35 @@ impl Fleet {
         self.desks.iter().all(|desk| desk.client.is_established())
     }
 
-    fn waiting(&self) -> usize {
+    /// Takes and touches the memory for so many messages, so that no page fault delays one.
+    pub fn reserve(&mut self, messages: usize) {
+        let each = messages / self.desks.len() + IN_FLIGHT_MAX;
+        self.desks.iter_mut().for_each(|desk| desk.ledger.reserve(each));
+    }
+
+    /// The sockets of the sessions that are connected.
+    pub fn sockets(&self) -> impl Iterator<Item = std::os::fd::RawFd> {
+        self.desks.iter().filter_map(|desk| desk.client.socket())
+    }
+
+    /// Ends the sessions, and says in words where their reports and the node's books differ from
+    /// what the same messages give here: in the naive reference book, or in the fast one.
+    ///
+    /// # Errors
+    /// If the node does not answer.
+    pub fn verify(mut self, plan: &Plan, by_reference: bool) -> Result<Vec<String>> {
+        self.settle(&mut |_, _| {})?;
+        let (_, mut different) = self.compare_books()?;
+        let findings = match by_reference {
+            true => self.finish_with(plan, ReferenceBook::new(&plan.book)),
+            false => self.finish(plan),
+        };
+        different.extend(findings.faults);
+        Ok(different)
+    }
+
+    /// Messages without their answer.
+    pub fn waiting(&self) -> usize {
         self.desks.iter().map(|desk| desk.ledger.waiting()).sum()
     }
 
@@ -200,7 +255,7 @@ impl Fleet {
     }
 
     /// Waits until every session is established.
-    pub(crate) fn establish(&mut self) -> Result<()> {
+    pub fn establish(&mut self) -> Result<()> {
         self.until(&mut |_, _| {}, Self::is_established)
     }
 
@@ -273,10 +328,14 @@ impl Fleet {
 
     /// Ends the sessions, and compares them with the uninterrupted run.
     pub(crate) fn finish(self, plan: &Plan) -> Findings {
+        self.finish_with(plan, gavel_book::Book::new(&plan.book))
+    }
+
+    fn finish_with(self, plan: &Plan, book: impl Machine) -> Findings {
         let counts = self.counts();
         let sessions: Vec<_> =
             self.desks.iter().map(|desk| (desk.uuid, desk.ledger.answered())).collect();
-        let expected = model::run(plan, &sessions);
+        let expected = model::run(plan, book, &sessions);
         let (mut streams_bad, mut faults) = (0, Vec::new());
         let mut all = sha2::Sha256::new();
         for (desk, hash) in self.desks.iter().zip(expected.reports) {

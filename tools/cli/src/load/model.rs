@@ -9,7 +9,6 @@
 //! Not here: whether the machine itself is right (its own tests, and `gavel replay`, say that).
 
 use super::ledger::{Answered, digest_report};
-use gavel_book::Book;
 use gavel_contract::{Machine, Outbox, Plan};
 use gavel_pipeline::session::Sessioned;
 use gavel_types::{
@@ -40,10 +39,10 @@ impl Outbox for Reports {
 }
 
 /// Runs it.
-pub(crate) fn run(plan: &Plan, sessions: &[(SessionUuid, &[Answered])]) -> Uninterrupted {
-    let mut machine = Sessioned::new(&plan.session, Book::new(&plan.book));
+pub(crate) fn run<M: Machine>(plan: &Plan, book: M, sessions: &[(SessionUuid, &[Answered])]) -> Uninterrupted {
+    let mut machine = Sessioned::new(&plan.session, book);
     let mut index = 0;
-    let mut apply = |machine: &mut Sessioned<Book>, command: Command| {
+    let mut apply = |machine: &mut Sessioned<M>, command: Command| {
         index += 1;
         let stamp = Stamp { index: Index(index), term: Term(1), time: Nanos(0) };
         let mut reports = Reports(Vec::new());

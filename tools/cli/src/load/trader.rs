@@ -6,7 +6,6 @@
 //! Limits: [`LIVE_MAX`] live orders a session.
 //! Not here: sending, judging.
 
-use super::IN_FLIGHT_MAX;
 use super::ledger::{Ledger, Live};
 use super::random::Random;
 use gavel_client::{Application, Limit};
@@ -29,9 +28,33 @@ const MID_RANGE: i64 = 100;
 /// Orders rest at most so far from the mid price (steps).
 const DEPTH: u64 = 12;
 
+/// Which messages a session sends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum Mix {
+    /// Of 100: 25 cancels, 13 replaces, 14 immediate orders, 1 query, 47 resting orders.
+    Balanced,
+    /// 20 cancels, 55 replaces, 2 immediate orders, 1 query, 22 resting orders.
+    Quoting,
+    /// 5 cancels, 5 replaces, 45 immediate orders, 1 query, 44 resting orders.
+    Taking,
+}
+
+impl Mix {
+    /// Where the shares of cancels, replaces and immediate orders end, from 0 to 100.
+    fn ends(self) -> [u64; 3] {
+        match self {
+            Self::Balanced => [25, 38, 52],
+            Self::Quoting => [20, 75, 77],
+            Self::Taking => [5, 10, 55],
+        }
+    }
+}
+
 /// Instruments and where they trade; shared by all sessions.
 pub(crate) struct Market {
     instruments: Vec<Instrument>,
+    /// Running sums of the instruments' shares of the flow.
+    weights: Vec<f64>,
 }
 
 #[derive(Clone, Copy)]
@@ -43,14 +66,19 @@ struct Instrument {
 
 impl Market {
     /// The symbols that can trade around 100.00 in steps of 0.01.
-    pub(crate) fn new(symbols: &[SymbolSpec]) -> Self {
+    pub(crate) fn new(symbols: &[SymbolSpec], zipf: f64) -> Self {
         let (low, high) = ((MID - 2 * MID_RANGE) * STEP, (MID + 2 * MID_RANGE) * STEP);
         let fits = |spec: &&SymbolSpec| {
             STEP % spec.tick.0 == 0 && spec.price_min.0 <= low && spec.price_max.0 >= high
         };
         let instrument =
             |spec: &SymbolSpec| Instrument { symbol: spec.symbol, lot: spec.lot.0, mid: MID };
-        Self { instruments: symbols.iter().filter(fits).map(instrument).collect() }
+        let instruments: Vec<_> = symbols.iter().filter(fits).map(instrument).collect();
+        let weights = (1..=instruments.len()).scan(0.0, |sum, rank| {
+            *sum += (rank as f64).powf(-zipf);
+            Some(*sum)
+        });
+        Self { weights: weights.collect(), instruments }
     }
 
     pub(crate) fn symbols(&self) -> impl Iterator<Item = SymbolId> {
@@ -58,7 +86,8 @@ impl Market {
     }
 
     fn pick(&mut self, random: &mut Random) -> Instrument {
-        let at = random.below(self.instruments.len() as u64) as usize;
+        let drawn = random.fraction() * self.weights[self.weights.len() - 1];
+        let at = self.weights.partition_point(|sum| *sum < drawn);
         let instrument = &mut self.instruments[at];
         match random.below(8) {
             0 if instrument.mid < MID + MID_RANGE => instrument.mid += 1,
@@ -72,14 +101,15 @@ impl Market {
 /// One session's flow.
 pub(crate) struct Trader {
     random: Random,
+    mix: Mix,
     last_name: u64,
     /// Names of orders that were live once; looked through by chance, and cleaned on the way.
     names: Vec<u64>,
 }
 
 impl Trader {
-    pub(crate) fn new(seed: u64) -> Self {
-        Self { random: Random::new(seed), last_name: 0, names: Vec::new() }
+    pub(crate) fn new(seed: u64, mix: Mix) -> Self {
+        Self { random: Random::new(seed), mix, last_name: 0, names: Vec::new() }
     }
 
     fn name(&mut self) -> u64 {
@@ -91,12 +121,13 @@ impl Trader {
     pub(crate) fn next(&mut self, market: &mut Market, ledger: &Ledger) -> Application {
         let crowded = ledger.live().len() > LIVE_MAX;
         let dice = self.random.below(100);
-        let target = if crowded || dice < 38 { self.pick_live(ledger) } else { None };
-        match (dice, target) {
-            (25..38, Some((name, live))) if !crowded => self.replace(name, &live),
-            (_, Some((name, live))) => self.cancel(name, &live),
-            (38..52, None) => self.add(market, TimeInForce::Ioc),
-            (52..53, None) => self.query(market),
+        let [cancels, replaces, takes] = self.mix.ends();
+        let target = if crowded || dice < replaces { self.pick_live(ledger) } else { None };
+        match target {
+            Some((name, live)) if dice >= cancels && !crowded => self.replace(name, &live),
+            Some((name, live)) => self.cancel(name, &live),
+            None if (replaces..takes).contains(&dice) => self.add(market, TimeInForce::Ioc),
+            None if dice == takes => self.query(market),
             _ => self.add(market, TimeInForce::Gtc),
         }
     }
@@ -112,7 +143,7 @@ impl Trader {
             match ledger.live().get(&name) {
                 Some(live) => return Some((name, *live)),
                 // What is that old was answered, so it is gone; the rest may be on its way.
-                None if name + (IN_FLIGHT_MAX as u64) < self.last_name => {
+                None if name + (ledger.waiting() as u64) < self.last_name => {
                     self.names.swap_remove(at);
                 }
                 None => {}

@@ -86,6 +86,14 @@ impl Elsewhere {
 }
 
 impl Client {
+    /// The session's socket, for a program that waits for several clients at once. It is another
+    /// one after a reconnection, and second connections are not named: poll at intervals as well.
+    #[must_use]
+    pub fn socket(&self) -> Option<std::os::fd::RawFd> {
+        let Link::Open { stream } = &self.link else { return None };
+        Some(std::os::fd::AsRawFd::as_raw_fd(stream))
+    }
+
     /// What was asked of other nodes while the one that serves the session was silent.
     #[must_use]
     pub fn probes(&self) -> Probes {

@@ -1,0 +1,33 @@
+//! The arrival times of a recorded day.
+
+use crate::text::{Marks, Source, Table, plain};
+use anyhow::{Context, Result, ensure};
+use std::path::Path;
+
+/// The first column of a table, in seconds, counted from its first row: `rows_max` at most, and
+/// none from `seconds` on.
+///
+/// # Errors
+/// If the file cannot be read, or a time is no number or falls.
+pub fn recorded_times(path: &Path, seconds: f64, rows_max: usize) -> Result<Vec<f64>> {
+    let mut table = Table::new(Source::open(path)?.lines()?);
+    let (mut first, mut times) = (None, Vec::new());
+    while let Some(row) = table.next()? {
+        if first.is_none() && row.has_no_number() {
+            continue;
+        }
+        let time = number(row.field(0).unwrap_or_default(), row.marks());
+        let time = time.with_context(|| format!("{}: no time in seconds", table.place()))?;
+        let time = time - *first.get_or_insert(time);
+        ensure!(time >= times.last().copied().unwrap_or(0.0), "{}: time goes back", table.place());
+        if time >= seconds || times.len() == rows_max {
+            break;
+        }
+        times.push(time);
+    }
+    Ok(times)
+}
+
+fn number(text: &str, marks: Marks) -> Result<f64> {
+    Ok(plain(text, marks)?.parse()?)
+}

@@ -1,0 +1,142 @@
+//! `gavel-load compare`: A and B in turns (AB, BA, ...), and an interval for B / A.
+//!
+//! A pair of runs is the unit that is resampled: samples within one run are not independent.
+//! Source: Efron's percentile bootstrap.
+
+use crate::args::{RATE_MAX, Scenario, up_to};
+use crate::measure::measure_in;
+use crate::report::{Page, Table};
+use crate::results::{self, Percentiles, Summary};
+use crate::{Verdict, chart};
+use anyhow::Result;
+use gavel_cli::load::Random;
+use schemars::JsonSchema;
+use serde::Serialize;
+use std::path::PathBuf;
+
+/// With fewer pairs, chance alone puts all on one side in more than 5 of 100 comparisons.
+const PAIRS_MIN: u64 = 6;
+const RESAMPLES: usize = 10_000;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct CompareArgs {
+    /// Messages due in a second.
+    #[arg(long, value_parser = up_to(RATE_MAX))]
+    rate: u64,
+    /// Pairs of runs. A pair with an invalid run does not count.
+    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(PAIRS_MIN..=1_000))]
+    pairs: u64,
+    /// B's binary, if it is not A's.
+    #[arg(long, value_name = "FILE")]
+    b_binary: Option<PathBuf>,
+    /// B's configuration, if it is not A's.
+    #[arg(long, value_name = "FILE")]
+    b_config: Option<PathBuf>,
+    /// B's acknowledgement rule, if it is not A's.
+    #[arg(long, value_name = "RULE")]
+    b_ack: Option<String>,
+    #[command(flatten)]
+    scenario: Scenario,
+}
+
+/// B / A for one percentile: the median over the pairs, and its 95 % interval.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct Ratio {
+    pub(crate) percentile: &'static str,
+    pub(crate) ratio: f64,
+    pub(crate) low: f64,
+    pub(crate) high: f64,
+    verdict: &'static str,
+}
+
+/// A comparison of two builds or configurations.
+#[derive(Serialize, JsonSchema)]
+struct Comparison {
+    valid_pairs: usize,
+    /// Empty if too few pairs were valid.
+    ratios: Vec<Ratio>,
+    /// A's run and B's.
+    pairs: Vec<[Summary; 2]>,
+}
+
+pub(crate) fn run(args: &CompareArgs) -> Result<Verdict> {
+    let a = &args.scenario;
+    let b = Scenario {
+        binary: args.b_binary.clone().or_else(|| a.binary.clone()),
+        config: args.b_config.clone().or_else(|| a.config.clone()),
+        ack: args.b_ack.clone().unwrap_or_else(|| a.ack.clone()),
+        ..a.clone()
+    };
+    let (mut pairs, mut sides) = (Vec::new(), [String::new(), String::new()]);
+    for pair in 1..=args.pairs {
+        let measure = |name, side| measure_in(&format!("{name}-{pair}"), side, args.rate);
+        let (of_a, of_b) = if pair % 2 == 1 {
+            (measure("a", a)?, measure("b", &b)?)
+        } else {
+            let first = measure("b", &b)?;
+            (measure("a", a)?, first)
+        };
+        sides = [format!("A: {}", of_a.scenario), format!("B: {}", of_b.scenario)];
+        pairs.push([of_a.summary, of_b.summary]);
+    }
+    let valid = || pairs.iter().filter(|[a, b]| a.valid && b.valid);
+    let ratio = |(at, name): (usize, &'static str)| {
+        let each = valid().filter_map(|[a, b]| Some(b.response.all()[at]? / a.response.all()[at]?));
+        bootstrap(name, each.collect())
+    };
+    let ratios: Vec<_> = Percentiles::NAMES.into_iter().enumerate().filter_map(ratio).collect();
+    let (valid_pairs, is_good) = (valid().count(), !ratios.is_empty());
+    let finding = ratios.first().map_or("too few valid runs", |ratio| ratio.verdict);
+    let headline = format!("At the median: {finding} ({valid_pairs} valid pairs of {})", args.pairs);
+    let mut table = Table::new(&["", "B / A", "95 % interval", ""]);
+    for Ratio { percentile, ratio, low, high, verdict } in &ratios {
+        let interval = format!("{low:.2} to {high:.2}");
+        table.row(percentile, [format!("{ratio:.2}"), interval, (*verdict).into()]);
+    }
+    let mut page = Page::new(is_good, &headline, &[&sides[0], &sides[1], &results::host()]);
+    let note = "Left of the line B is faster. An interval that crosses it shows no difference.";
+    page.section("B / A", note, &(chart::forest(&ratios)? + &table.html()));
+    let comparison = Comparison { valid_pairs, ratios, pairs };
+    results::save(&a.out, &comparison, page.finish())?;
+    let text = format!("{}\n{headline}\n", table.text());
+    Ok(Verdict { is_good, text, json: serde_json::to_value(comparison)? })
+}
+
+fn bootstrap(percentile: &'static str, ratios: Vec<f64>) -> Option<Ratio> {
+    let count = ratios.len() as u64;
+    if count < PAIRS_MIN {
+        return None;
+    }
+    let mut random = Random::new(1);
+    let resample = |_| median((0..count).map(|_| ratios[random.below(count) as usize]).collect());
+    let mut medians: Vec<f64> = (0..RESAMPLES).map(resample).collect();
+    medians.sort_by(f64::total_cmp);
+    let (low, high) = (medians[RESAMPLES / 40], medians[RESAMPLES - 1 - RESAMPLES / 40]);
+    let verdict = match (high < 1.0, low > 1.0) {
+        (true, _) => "B is faster",
+        (_, true) => "B is slower",
+        _ => "inconclusive",
+    };
+    Some(Ratio { percentile, ratio: median(ratios), low, high, verdict })
+}
+
+/// Of an even number, the geometric mean of the middle two: A and B may change places.
+fn median(mut ratios: Vec<f64>) -> f64 {
+    ratios.sort_by(f64::total_cmp);
+    (ratios[(ratios.len() - 1) / 2] * ratios[ratios.len() / 2]).sqrt()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_difference_beyond_the_noise_is_one() {
+        let noise = [0.8, 0.9, 0.95, 1.0, 1.02, 1.1, 1.15, 1.3];
+        let verdict = |factor: f64| {
+            bootstrap("p50", noise.map(|ratio| ratio * factor).into()).unwrap().verdict
+        };
+        assert_eq!([0.6, 1.03, 1.5].map(verdict), ["B is faster", "inconclusive", "B is slower"]);
+        assert!(bootstrap("p50", vec![0.5; 5]).is_none());
+    }
+}

@@ -1,0 +1,187 @@
+//! Sends a schedule and times the answers, beside a control thread that only sleeps.
+//!
+//! Invariants: in an open loop a message that leaves late keeps its intended time; the samples'
+//! memory is touched before the first message.
+//! Limits: [`DRAIN`].
+//! Not here: what the samples mean (results.rs).
+
+use crate::args::Faults;
+use crate::schedule::{Schedule, nanos};
+use crate::validity::HostClass;
+use anyhow::{Context, Result};
+use gavel_cli::load::Fleet;
+use gavel_io::doorbell::Sleeper;
+use rustix::process::{Pid, Signal, kill_process};
+use std::io::IsTerminal;
+use std::num::NonZero;
+use std::ops::Range;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+use std::time::{Duration, Instant};
+
+/// How long after the schedule's end messages are still sent and answers waited for.
+const DRAIN: Duration = Duration::from_secs(10);
+/// Most messages that are sent before answers are read again.
+const BATCH_MAX: usize = 256;
+/// Longest sleep of the sender, and the sleep of the control thread.
+const TICK_NS: u64 = 1_000_000;
+/// Shortest sleep of the sender: on a shared host it leaves the CPU to the nodes.
+const SLEEP_NS_MIN: u64 = 10_000;
+
+/// One answered message; nanoseconds from the start.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Sample {
+    pub(crate) intended: u64,
+    pub(crate) sent: u64,
+    pub(crate) answered: u64,
+}
+
+impl Sample {
+    pub(crate) fn response_ns(&self) -> u64 {
+        self.answered - self.intended
+    }
+
+    pub(crate) fn service_ns(&self) -> u64 {
+        self.answered - self.sent
+    }
+
+    pub(crate) fn slip_ns(&self) -> u64 {
+        self.sent - self.intended
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Recording {
+    pub(crate) sent: usize,
+    /// In the order of their answers.
+    pub(crate) samples: Vec<Sample>,
+    /// From when the control thread was due to when it ran, for each of its sleeps.
+    pub(crate) control: Vec<Range<u64>>,
+    /// Times in which the sender itself did not run.
+    pub(crate) pauses: Vec<Range<u64>>,
+}
+
+/// One run's clock, and whether it is over.
+struct Run<'a> {
+    schedule: &'a Schedule,
+    start: Instant,
+    is_over: AtomicBool,
+}
+
+pub(crate) fn drive(
+    fleet: &mut Fleet,
+    schedule: &Schedule,
+    host: HostClass,
+    (faults, primary): (&Faults, Pid),
+) -> Result<Recording> {
+    let mut samples = vec![Sample { intended: 1, sent: 1, answered: 1 }; schedule.due_ns.len()];
+    std::hint::black_box(&mut samples).clear();
+    let mut recording = Recording { samples, ..Recording::default() };
+    let run = Run { schedule, start: Instant::now(), is_over: AtomicBool::new(false) };
+    // The default slack makes every sleep 50 us late. Nodes that start later must not inherit this.
+    rustix::thread::set_current_timer_slack(NonZero::new(1))?;
+    let (sent, control, planted) = thread::scope(|scope| {
+        let control = scope.spawn(|| run.control());
+        let planted = scope.spawn(|| run.each_second(faults, primary));
+        let sent = run.send(fleet, host, &mut recording);
+        run.is_over.store(true, Ordering::Relaxed);
+        planted.thread().unpark();
+        (sent, control.join(), planted.join())
+    });
+    rustix::thread::set_current_timer_slack(None)?;
+    sent?;
+    planted.ok().context("the thread of faults ended early")??;
+    recording.control = control.ok().context("the control thread ended early")?;
+    Ok(recording)
+}
+
+impl Run<'_> {
+    fn now(&self) -> u64 {
+        self.at(Instant::now())
+    }
+
+    fn at(&self, moment: Instant) -> u64 {
+        moment.duration_since(self.start).as_nanos() as u64
+    }
+
+    fn send(&self, fleet: &mut Fleet, host: HostClass, into: &mut Recording) -> Result<()> {
+        let Schedule { due_ns, closed, seconds, .. } = self.schedule;
+        let give_up = nanos(*seconds) + DRAIN.as_nanos() as u64;
+        let sends_until = if closed.is_some() { nanos(*seconds) } else { give_up };
+        let (mut sockets, mut sleeper, mut expected) = (Vec::new(), Sleeper::new(&[])?, 0);
+        loop {
+            let now = self.now();
+            if now > expected + TICK_NS {
+                into.pauses.push(expected..now);
+            }
+            let left = if now < sends_until { &due_ns[into.sent..] } else { &[] };
+            if now > give_up || left.is_empty() && fleet.waiting() == 0 {
+                return Ok(());
+            }
+            let mut is_full = false;
+            for due in left.iter().take(BATCH_MAX).take_while(|due| **due <= now) {
+                let intended = Duration::from_nanos(if closed.is_some() { now } else { *due });
+                is_full = closed.is_some_and(|most| fleet.waiting() >= most)
+                    || !fleet.submit(self.start + intended)?;
+                if is_full {
+                    break;
+                }
+                into.sent += 1;
+            }
+            fleet.flush();
+            let events = fleet.poll(&mut |message, at| {
+                let (intended, sent) = (self.at(message.intended), self.at(message.submitted));
+                into.samples.push(Sample { intended, sent, answered: self.at(at) });
+            })?;
+            let next = due_ns.get(into.sent).filter(|_| !is_full);
+            expected = next.copied().unwrap_or(u64::MAX).clamp(now, now + TICK_NS);
+            let wait_ns = expected.saturating_sub(self.now());
+            if host == HostClass::Shared && events == 0 && wait_ns > 0 {
+                if !fleet.sockets().eq(sockets.iter().copied()) {
+                    sockets = fleet.sockets().collect();
+                    sleeper = Sleeper::new(&sockets)?;
+                }
+                sleeper.sleep(Duration::from_nanos(wait_ns.max(SLEEP_NS_MIN)));
+            }
+        }
+    }
+
+    /// False if the run is over before that time.
+    fn sleep_until(&self, time_ns: u64) -> bool {
+        while !self.is_over.load(Ordering::Relaxed) {
+            let Some(left) = time_ns.checked_sub(self.now()) else { return true };
+            thread::park_timeout(Duration::from_nanos(left));
+        }
+        false
+    }
+
+    /// How late a thread wakes that has nothing to do with Gavel.
+    fn control(&self) -> Vec<Range<u64>> {
+        let ticks = (1..).map(|tick| tick * TICK_NS);
+        ticks.map_while(|due| self.sleep_until(due).then(|| due..self.now())).collect()
+    }
+
+    /// Shows progress, and plants the faults.
+    fn each_second(&self, faults: &Faults, primary: Pid) -> Result<()> {
+        let seconds = self.schedule.seconds;
+        let mut kill_at = faults.kill_at.map(|percent| nanos(seconds) / 100 * percent);
+        for second in 0.. {
+            if std::io::stderr().is_terminal() {
+                eprint!("{second:>5} of {seconds} s\r");
+            }
+            let middle = nanos(f64::from(second) + 0.5);
+            if kill_at.take_if(|at| *at <= middle).is_some_and(|at| self.sleep_until(at)) {
+                kill_process(primary, Signal::KILL)?;
+            }
+            if !self.sleep_until(middle) {
+                break;
+            }
+            if let Some(ms) = faults.stall_ms {
+                kill_process(primary, Signal::STOP)?;
+                self.sleep_until(self.now() + ms * 1_000_000);
+                kill_process(primary, Signal::CONT)?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,67 @@
+//! `gavel-load`: measures the latency of a private node or cluster, and checks the measurement.
+//!
+//! ```text
+//! schedule -> drive (venue, control thread) -> samples -> results -> validity -> report
+//! ```
+//!
+//! Inputs -> outputs: a command line -> results.json, report.html and HdrHistogram logs; exit
+//! status 0 valid, 1 invalid or short of its aim, 2 could not run.
+//! Invariants: latency counts from the intended send time; thresholds are fixed before a run.
+//! Limits: [`schedule::MESSAGES_MAX`] messages a run.
+//! Not here: the order flow and its check against the reference book (gavel-cli, load).
+//! Source: Gil Tene, wrk2, on coordinated omission.
+#![forbid(unsafe_code)]
+
+mod args;
+mod capacity;
+mod chart;
+mod compare;
+mod drive;
+mod hlog;
+mod measure;
+mod report;
+mod results;
+mod schedule;
+mod stalls;
+mod sweep;
+mod validity;
+mod venue;
+
+use args::{Args, Verb};
+use clap::Parser;
+use std::ffi::OsString;
+use std::io::Write;
+use std::process::ExitCode;
+
+/// What a verb came to.
+struct Verdict {
+    is_good: bool,
+    text: String,
+    json: serde_json::Value,
+}
+
+/// Runs the command line.
+#[must_use]
+pub fn run(args: Vec<OsString>) -> ExitCode {
+    if args.get(1).is_some_and(|verb| verb == gavel_cli::private_node::VERB) {
+        return gavel_cli::run(args);
+    }
+    let args = Args::parse_from(args);
+    let done = match &args.verb {
+        Verb::Run(args) => measure::run(args),
+        Verb::Sweep(args) => sweep::run(args),
+        Verb::Compare(args) => compare::run(args),
+        Verb::Plan(args) => capacity::run(args),
+    };
+    let (status, text, json) = match done {
+        Ok(Verdict { is_good, text, json }) => (u8::from(!is_good), text, json),
+        Err(error) => {
+            eprintln!("gavel-load: {error:#}");
+            (2, String::new(), serde_json::json!({ "error": format!("{error:#}") }))
+        }
+    };
+    let output = if args.json { format!("{json}\n") } else { text };
+    // A closed pipe does not change the verdict.
+    let _ = std::io::stdout().write_all(output.as_bytes());
+    ExitCode::from(status)
+}

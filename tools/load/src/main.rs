@@ -1,0 +1,13 @@
+//! gavel-load: the latency harness. Everything is in the library.
+#![forbid(unsafe_code)]
+
+use gavel_io::hot_alloc::HotGuard;
+use std::process::ExitCode;
+
+// Private nodes run in this binary, with gaveld's allocator.
+#[global_allocator]
+static ALLOCATOR: HotGuard = HotGuard;
+
+fn main() -> ExitCode {
+    gavel_load::run(std::env::args_os().collect())
+}

@@ -1,0 +1,163 @@
+//! Results for people: tables for the terminal, and one self-contained page.
+//!
+//! Invariants: the page has no script and loads nothing; all text in it is escaped.
+
+use crate::chart;
+use crate::drive::Recording;
+use crate::results::{Histograms, Percentiles, Results};
+use crate::stalls::{Cause, STALL_NS_MIN};
+use anyhow::Result;
+use std::path::Path;
+
+/// The longest so many stalls are listed.
+const STALLS_SHOWN: usize = 12;
+
+const CURVES: [&str; 4] = ["response time", "service time", "send slip", "jitter control"];
+
+pub(crate) fn text(results: &Results, out: &Path) -> String {
+    let mut stages = Table::new(&["stage", "mean"]);
+    results.stages.iter().for_each(|stage| stages.row(&stage.name, [time(Some(stage.mean_us))]));
+    let tables = [latencies(results), stages, stalls(results), checks(results)];
+    let tables = tables.iter().filter(|table| table.0.len() > 1);
+    let tables: String = tables.map(|table| table.text() + "\n").collect();
+    let page = out.join("report.html");
+    format!("{tables}{}\n{}\n{}\n", results.host, page.display(), headline(results))
+}
+
+pub(crate) fn run_page(results: &Results, run: &Recording, times: &Histograms) -> Result<String> {
+    let about = [results.scenario.as_str(), &results.host];
+    let mut page = Page::new(results.summary.valid, &headline(results), &about);
+    let times = [&times.response, &times.service, &times.slip, &times.jitter];
+    let curves = chart::percentiles(std::array::from_fn(|at| (CURVES[at], times[at])))?;
+    let note = "Response time counts from when a message was due, service time from when it was \
+                sent; the slip between them is the client's own. The jitter control is how late a \
+                sleeping thread woke in the same run. A dash: too few samples.";
+    page.section("Latency", note, &(latencies(results).html() + &curves));
+    if !results.stages.is_empty() {
+        let note = "Mean time that each hop adds. Blue is inside the primary, by its own counters.";
+        page.section("Where the time goes", note, &chart::waterfall(&results.stages)?);
+    }
+    let note = "Response times by when their messages were due. Darker is more messages.";
+    page.section("Over time", note, &chart::heat_map(&run.samples)?);
+    let note = format!(
+        "A stall or a failover is a dip, then a peak. Silences of {} ms or more: {}.",
+        STALL_NS_MIN / 1_000_000,
+        results.stalls.len()
+    );
+    let stalls = if results.stalls.is_empty() { String::new() } else { stalls(results).html() };
+    page.section("Answers a second", &note, &(chart::timeline(&run.samples)? + &stalls));
+    page.section("Validity", "The thresholds belong to the class of host.", &checks(results).html());
+    Ok(page.finish())
+}
+
+fn headline(results: &Results) -> String {
+    let run = &results.summary;
+    let (p50, p99) = (time(run.response.p50_us), time(run.response.p99_us));
+    let kind = if run.closed_loop { ", closed loop" } else { "" };
+    match run.valid {
+        true => format!("VALID{kind}: {:.0} messages/s, p50 {p50}, p99 {p99}", run.achieved),
+        false => format!("INVALID: {}", run.why),
+    }
+}
+
+fn latencies(results: &Results) -> Table {
+    let mut table = Table::new(&[&[""], &Percentiles::NAMES[..]].concat());
+    let rows = [results.summary.response, results.service, results.slip, results.jitter];
+    CURVES.iter().zip(rows).for_each(|(name, row)| table.row(name, row.all().map(time)));
+    table
+}
+
+fn stalls(results: &Results) -> Table {
+    let mut table = Table::new(&["longest stalls, at", "lasted", "what stood still"]);
+    let mut longest: Vec<_> = results.stalls.iter().take(STALLS_SHOWN).collect();
+    longest.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
+    for stall in longest {
+        let cause = match stall.cause {
+            Cause::Node => "the node or its disk",
+            Cause::Client => "the client",
+            Cause::Host => "the host",
+        };
+        table.row(format!("{:.3} s", stall.at_s), [time(Some(stall.lasted_ms * 1e3)), cause.into()]);
+    }
+    table
+}
+
+fn checks(results: &Results) -> Table {
+    let mut table = Table::new(&["check", "found", "threshold", ""]);
+    for check in &results.checks {
+        let verdict = if check.passed { "ok" } else { "FAILED" };
+        table.row(&check.name, [check.found.to_string(), check.threshold.clone(), verdict.into()]);
+    }
+    table
+}
+
+/// Microseconds with three digits and a fitting unit.
+pub(crate) fn time(us: Option<f64>) -> String {
+    let (value, unit) = match us {
+        None => return "-".into(),
+        Some(us @ 1e6..) => (us / 1e6, "s"),
+        Some(us @ 1e3..) => (us / 1e3, "ms"),
+        Some(us) => (us, "us"),
+    };
+    let scale = 10_f64.powi(2 - value.max(1.0).log10() as i32);
+    format!("{} {unit}", (value * scale).round() / scale)
+}
+
+/// Rows of cells; the first row is the heading.
+pub(crate) struct Table(Vec<Vec<String>>);
+
+impl Table {
+    pub(crate) fn new(heading: &[&str]) -> Self {
+        Self(vec![heading.iter().map(|cell| (*cell).to_owned()).collect()])
+    }
+
+    pub(crate) fn row(&mut self, name: impl ToString, cells: impl IntoIterator<Item = String>) {
+        self.0.push(std::iter::once(name.to_string()).chain(cells).collect());
+    }
+
+    pub(crate) fn text(&self) -> String {
+        let width = |at: usize| self.0.iter().map(|row| row[at].len()).max().unwrap_or(0);
+        let line = |row: &Vec<String>| {
+            let cells = row.iter().enumerate().map(|(at, cell)| format!("{cell:0$}", width(at) + 3));
+            cells.collect::<String>().trim_end().to_owned() + "\n"
+        };
+        self.0.iter().map(line).collect()
+    }
+
+    pub(crate) fn html(&self) -> String {
+        let cells = |row: &[String]| row.iter().map(|cell| element("td", cell)).collect::<String>();
+        let rows: Vec<_> = self.0.iter().map(|row| format!("<tr>{}</tr>", cells(row))).collect();
+        format!("<table>{}</table>", rows.join("\n"))
+    }
+}
+
+pub(crate) struct Page(String);
+
+impl Page {
+    pub(crate) fn new(is_good: bool, headline: &str, about: &[&str]) -> Self {
+        Self(format!(
+            "<!doctype html><html lang=en><meta charset=utf-8>\
+             <meta name=viewport content=\"width=device-width\">{}<style>{}</style>\
+             <header class={}>{}{}</header>\n",
+            element("title", &format!("gavel-load: {headline}")),
+            include_str!("report.css"),
+            if is_good { "good" } else { "bad" },
+            element("h1", headline),
+            about.iter().map(|line| element("p", line)).collect::<String>(),
+        ))
+    }
+
+    /// `markup` is a chart or a table.
+    pub(crate) fn section(&mut self, title: &str, note: &str, markup: &str) {
+        let (title, note) = (element("h2", title), element("p", note));
+        self.0 += &format!("<section>{title}{note}{markup}</section>\n");
+    }
+
+    pub(crate) fn finish(self) -> String {
+        self.0 + "</html>\n"
+    }
+}
+
+fn element(name: &str, text: &str) -> String {
+    format!("<{name}>{}</{name}>", text.replace('&', "&amp;").replace('<', "&lt;"))
+}

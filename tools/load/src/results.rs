@@ -1,0 +1,155 @@
+//! What a run came to: the contents of results.json, whose schema is made from these types.
+
+use crate::drive::{Recording, Sample};
+use crate::stalls::Stall;
+use crate::validity::Check;
+use anyhow::{Context, Result};
+use hdrhistogram::Histogram;
+use schemars::JsonSchema;
+use serde::Serialize;
+use std::fs;
+use std::path::Path;
+
+/// One run of gavel-load.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct Results {
+    #[serde(flatten)]
+    pub(crate) summary: Summary,
+    /// Nodes, rule, schedule and flow, in words.
+    pub(crate) scenario: String,
+    pub(crate) host: String,
+    pub(crate) seconds: f64,
+    /// From the actual send to the answer.
+    pub(crate) service: Percentiles,
+    /// From the intended to the actual send: the client's own share.
+    pub(crate) slip: Percentiles,
+    /// How late a sleeping thread woke in the same run.
+    pub(crate) jitter: Percentiles,
+    /// Parts of the mean response time; empty if the primary's metrics could not be read.
+    pub(crate) stages: Vec<Stage>,
+    pub(crate) log_bytes_per_message: Option<f64>,
+    pub(crate) report_bytes_per_message: Option<f64>,
+    pub(crate) stalls: Vec<Stall>,
+    pub(crate) checks: Vec<Check>,
+}
+
+/// The line that `--json` prints.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub(crate) struct Summary {
+    pub(crate) valid: bool,
+    /// The checks that failed; empty for a valid run.
+    pub(crate) why: String,
+    pub(crate) closed_loop: bool,
+    /// Messages a second that were due.
+    pub(crate) rate: u64,
+    /// Messages a second that were answered.
+    pub(crate) achieved: f64,
+    pub(crate) sent: usize,
+    /// Sent and never answered.
+    pub(crate) lost: usize,
+    /// From the intended send to the answer.
+    #[serde(flatten)]
+    pub(crate) response: Percentiles,
+}
+
+/// A percentile is null where the run has too few samples for it.
+#[derive(Clone, Copy, Debug, Serialize, JsonSchema)]
+pub(crate) struct Percentiles {
+    pub(crate) p50_us: Option<f64>,
+    pub(crate) p99_us: Option<f64>,
+    pub(crate) p999_us: Option<f64>,
+    pub(crate) p9999_us: Option<f64>,
+    pub(crate) max_us: f64,
+}
+
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct Stage {
+    pub(crate) name: String,
+    pub(crate) mean_us: f64,
+}
+
+impl Percentiles {
+    pub(crate) const NAMES: [&str; 5] = ["p50", "p99", "p99.9", "p99.99", "max"];
+
+    /// A percentile needs `beyond_min` samples above it.
+    pub(crate) fn of(times: &Histogram<u64>, beyond_min: u64) -> Self {
+        let [p50_us, p99_us, p999_us, p9999_us] = [2, 100, 1_000, 10_000].map(|one_in: u64| {
+            (times.len() >= one_in * beyond_min).then(|| micros(times, 1.0 - 1.0 / one_in as f64))
+        });
+        Self { p50_us, p99_us, p999_us, p9999_us, max_us: micros(times, 1.0) }
+    }
+
+    pub(crate) fn all(&self) -> [Option<f64>; 5] {
+        [self.p50_us, self.p99_us, self.p999_us, self.p9999_us, Some(self.max_us)]
+    }
+}
+
+/// The distributions of a run (ns).
+pub(crate) struct Histograms {
+    pub(crate) response: Histogram<u64>,
+    pub(crate) service: Histogram<u64>,
+    pub(crate) slip: Histogram<u64>,
+    pub(crate) jitter: Histogram<u64>,
+}
+
+impl Histograms {
+    pub(crate) fn of(recording: &Recording) -> Self {
+        let samples = || recording.samples.iter();
+        Self {
+            response: histogram(samples().map(Sample::response_ns)),
+            service: histogram(samples().map(Sample::service_ns)),
+            slip: histogram(samples().map(Sample::slip_ns)),
+            jitter: histogram(recording.control.iter().map(|wake| wake.end - wake.start)),
+        }
+    }
+}
+
+pub(crate) fn histogram(times_ns: impl Iterator<Item = u64>) -> Histogram<u64> {
+    let mut histogram = Histogram::new(3).expect("three digits are a valid precision");
+    times_ns.for_each(|time| histogram += time);
+    histogram
+}
+
+pub(crate) fn micros(times: &Histogram<u64>, quantile: f64) -> f64 {
+    times.value_at_quantile(quantile) as f64 / 1e3
+}
+
+/// CPU, kernel and build, in one line.
+pub(crate) fn host() -> String {
+    let read = |path| fs::read_to_string(path).unwrap_or_default();
+    let cpus = read("/proc/cpuinfo");
+    let model = cpus.lines().find_map(|line| line.strip_prefix("model name")?.split_once(": "));
+    format!(
+        "{} CPUs ({}), Linux {}, gavel-load {}{}",
+        gavel_io::cpu::allowed_cpus().len(),
+        model.map_or(std::env::consts::ARCH, |(_, name)| name),
+        read("/proc/sys/kernel/osrelease").trim(),
+        env!("CARGO_PKG_VERSION"),
+        if cfg!(debug_assertions) { ", UNOPTIMISED BUILD" } else { "" },
+    )
+}
+
+/// Writes results.json, its schema and report.html.
+pub(crate) fn save<T: Serialize + JsonSchema>(out: &Path, results: &T, page: String) -> Result<()> {
+    let files = [
+        ("results.json", serde_json::to_string_pretty(results)?),
+        ("results.schema.json", serde_json::to_string_pretty(&schemars::schema_for!(T))?),
+        ("report.html", page),
+    ];
+    files.into_iter().try_for_each(|(name, text)| {
+        let path = out.join(name);
+        fs::write(&path, text).with_context(|| format!("writing {}", path.display()))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_percentile_without_enough_samples_is_left_out() {
+        let of = |count| Percentiles::of(&histogram(1..=count), 10).all();
+        assert_eq!(of(1_000), [Some(0.5), Some(0.99), None, None, Some(1.0)]);
+        assert_eq!(of(999)[1], None);
+    }
+}

@@ -1,0 +1,81 @@
+//! Finds the times in which messages were due and none was answered, and who stood still.
+
+use crate::drive::Recording;
+use schemars::JsonSchema;
+use serde::Serialize;
+use std::ops::Range;
+
+/// A silence counts as a stall from this length on.
+pub(crate) const STALL_NS_MIN: u64 = 5_000_000;
+/// The longest so many are kept.
+const STALLS_MAX: usize = 1_000;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Cause {
+    /// The sender ran: the node, its disk or its CPU stood still.
+    Node,
+    /// The sender did not run, and the control thread did.
+    Client,
+    /// Neither the sender nor the control thread ran.
+    Host,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
+pub(crate) struct Stall {
+    pub(crate) at_s: f64,
+    pub(crate) lasted_ms: f64,
+    pub(crate) cause: Cause,
+}
+
+/// The longest first.
+pub(crate) fn find(recording: &Recording) -> Vec<Stall> {
+    let (mut stalls, mut last) = (Vec::new(), 0);
+    for sample in &recording.samples {
+        let silence = sample.intended.max(last)..sample.answered;
+        last = sample.answered;
+        let lasted_ns = silence.end - silence.start;
+        if lasted_ns < STALL_NS_MIN {
+            continue;
+        }
+        let cause = match (covers(&recording.pauses, &silence), covers(&recording.control, &silence)) {
+            (false, _) => Cause::Node,
+            (true, false) => Cause::Client,
+            (true, true) => Cause::Host,
+        };
+        let (at_s, lasted_ms) = (silence.start as f64 / 1e9, lasted_ns as f64 / 1e6);
+        stalls.push(Stall { at_s, lasted_ms, cause });
+    }
+    stalls.sort_by(|a, b| b.lasted_ms.total_cmp(&a.lasted_ms));
+    stalls.truncate(STALLS_MAX);
+    stalls
+}
+
+/// True if one of the ascending `times` takes more than half of the silence.
+fn covers(times: &[Range<u64>], silence: &Range<u64>) -> bool {
+    let later = &times[times.partition_point(|time| time.end <= silence.start)..];
+    later.iter().take_while(|time| time.start < silence.end).any(|time| {
+        2 * (time.end.min(silence.end) - time.start.max(silence.start)) > silence.end - silence.start
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::drive::Sample;
+
+    #[test]
+    fn a_stall_is_blamed_on_what_stood_still_and_an_idle_time_is_none() {
+        const MS: u64 = 1_000_000;
+        let sample = |(due, at)| Sample { intended: due * MS, sent: due * MS, answered: at * MS };
+        let time = |(from, to)| from * MS..to * MS;
+        let recording = Recording {
+            sent: 5,
+            samples: [(0, 30), (1, 30), (100, 101), (200, 220), (300, 310)].map(sample).into(),
+            pauses: [(2, 4), (201, 220), (300, 310)].map(time).into(),
+            control: [(205, 206), (301, 310)].map(time).into(),
+        };
+        let found: Vec<_> = find(&recording).iter().map(|s| (s.lasted_ms, s.cause)).collect();
+        assert_eq!(found, [(30.0, Cause::Node), (20.0, Cause::Client), (10.0, Cause::Host)]);
+    }
+}

@@ -1,0 +1,145 @@
+//! The node or cluster under measurement: private processes, and their own counters.
+
+use crate::args::Scenario;
+use crate::results::Stage;
+use anyhow::{Context, Result, anyhow};
+use gavel_admin::client::{Client, Credentials};
+use gavel_cli::cluster::{ClusterSetup, PrivateCluster};
+use gavel_cli::private_node::{PrivateNode, Setup};
+use gavel_config::Settings;
+use rustix::process::Pid;
+use std::collections::HashMap;
+use std::fs;
+use std::io::Read;
+use std::net::SocketAddr;
+use toml::{Table, Value};
+
+/// The hops of an order, as the node's metrics name them.
+const STAGES: [&str; 6] = ["gateway", "sequencer", "match", "journal", "commit", "egress"];
+
+enum Nodes {
+    One(PrivateNode),
+    Cluster(PrivateCluster),
+}
+
+pub(crate) struct Venue {
+    nodes: Nodes,
+    /// What the reference book matches under.
+    pub(crate) settings: Settings,
+    _dir: tempfile::TempDir,
+}
+
+/// A reading of a node's metrics, by series.
+pub(crate) struct Counters(HashMap<String, f64>);
+
+impl Venue {
+    pub(crate) fn start(scenario: &Scenario, wrong_fills: bool) -> Result<Self> {
+        let mut table = configuration(scenario)?;
+        let settings = Settings::parse("the configuration with --symbols", &table.to_string())?;
+        if wrong_fills {
+            let conventions = table.entry("conventions").or_insert(Table::new().into());
+            let conventions = conventions.as_table_mut().context("[conventions] is a table")?;
+            let key = conventions.entry("requeue_on_decrease").or_insert(false.into());
+            *key = (key.as_bool() == Some(false)).into();
+        }
+        let parent = scenario.data.as_ref().unwrap_or(&scenario.out);
+        let dir = tempfile::Builder::new().prefix("nodes-").tempdir_in(parent);
+        let dir = dir.with_context(|| format!("making a directory in {}", parent.display()))?;
+        let config = dir.path().join("nodes.toml");
+        fs::write(&config, table.to_string())?;
+        let binary = scenario.binary.clone().map_or_else(std::env::current_exe, Ok)?;
+        let (data, config) = (Some(dir.path().join("data")), Some(config));
+        let nodes = if scenario.nodes == 1 {
+            Nodes::One(PrivateNode::start_as(binary, &Setup { data, config, ..Setup::default() })?)
+        } else {
+            let (nodes, ack) = (scenario.nodes, scenario.ack.clone());
+            let setup = ClusterSetup { nodes, ack, dir: data, config };
+            Nodes::Cluster(PrivateCluster::start_as(&binary, &setup)?)
+        };
+        Ok(Self { nodes, settings, _dir: dir })
+    }
+
+    pub(crate) fn addrs(&self) -> Vec<SocketAddr> {
+        match &self.nodes {
+            Nodes::One(node) => vec![node.addr()],
+            Nodes::Cluster(cluster) => cluster.addrs(),
+        }
+    }
+
+    pub(crate) fn process(&self, addr: SocketAddr) -> Option<Pid> {
+        let id = match &self.nodes {
+            Nodes::One(node) => node.process()?,
+            Nodes::Cluster(cluster) => cluster.nodes().find(|node| node.1 == addr)?.3,
+        };
+        Pid::from_raw(id.cast_signed())
+    }
+
+    /// Fails for a node that was killed, or whose admin API is off or asks for credentials.
+    pub(crate) fn counters(&self, addr: SocketAddr) -> Result<Counters> {
+        let data = match &self.nodes {
+            Nodes::One(node) => node.data(),
+            Nodes::Cluster(cluster) => cluster.data(addr).context("no such node")?,
+        };
+        let url = fs::read_to_string(data.join(gavel_admin::URL_FILE))?;
+        let client = Client::new(&url, &Credentials::default());
+        let response = client.and_then(|client| client.send("GET /metrics", &[], ""));
+        let text = response.map_err(|error| anyhow!(error))?.body;
+        let series = text.lines().filter_map(|line| {
+            let (name, value) = line.rsplit_once(' ')?;
+            Some((name.to_owned(), value.parse().ok()?))
+        });
+        Ok(Counters(series.collect()))
+    }
+}
+
+/// The user's configuration, with generated symbols if those were asked for.
+pub(crate) fn configuration(scenario: &Scenario) -> Result<Table> {
+    let mut table = Table::new();
+    if let Some(path) = &scenario.config {
+        let (name, mut bytes) = (path.display().to_string(), Vec::new());
+        let most = gavel_config::FILE_BYTES_MAX as u64 + 1;
+        let read = fs::File::open(path).and_then(|file| file.take(most).read_to_end(&mut bytes));
+        read.with_context(|| format!("{name} cannot be read"))?;
+        let text = gavel_config::decode(&name, &bytes)?;
+        // Errors name the user's own lines.
+        Settings::parse(&name, &text)?;
+        table = text.parse()?;
+    }
+    if let Some(symbols) = scenario.symbols {
+        let symbol = |id: i64| {
+            let name = format!("S{id}");
+            Value::Table(toml::toml! {
+                id = id
+                name = name
+                tick = "0.01"
+                lot = 1
+                price_min = "0.01"
+                price_max = "100000"
+                qty_max = 1_000_000
+            })
+        };
+        table.insert("symbol".into(), Value::Array((1..=symbols as i64).map(symbol).collect()));
+    }
+    Ok(table)
+}
+
+impl Counters {
+    /// How much each counter has grown.
+    pub(crate) fn since(mut self, before: &Self) -> Self {
+        self.0.iter_mut().for_each(|(name, value)| *value -= before.0.get(name).unwrap_or(&0.0));
+        self
+    }
+
+    pub(crate) fn value(&self, series: &str) -> Option<f64> {
+        self.0.get(&format!("gavel_{series}")).copied()
+    }
+
+    pub(crate) fn stages(&self) -> Vec<Stage> {
+        let stage = |name: &str| {
+            let part = |part| self.value(&format!("order_latency_seconds_{part}{{stage=\"{name}\"}}"));
+            let count = part("count").filter(|count| *count > 0.0)?;
+            Some(Stage { name: name.into(), mean_us: part("sum")? / count * 1e6 })
+        };
+        STAGES.into_iter().filter_map(stage).collect()
+    }
+}

@@ -1,0 +1,118 @@
+//! `gavel-load` against real nodes. A busy machine may make any run invalid, so these tests look at
+//! single checks and not at the verdict.
+#![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
+
+use hdrhistogram::serialization::interval_log::{IntervalLogIterator, LogEntry};
+use serde_json::Value;
+use std::fs;
+use std::process::Command;
+
+/// Its name would be markup if the report did not escape it.
+const CONFIG: &str = "<b>small.toml";
+
+struct Run {
+    dir: tempfile::TempDir,
+    status: i32,
+    line: Value,
+}
+
+impl Run {
+    fn of(args: &str) -> Self {
+        let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+        let small = "\u{feff}[journal]\r\nsegment_mib = 4\r\n[book]\r\norders_max = 65536\r\n";
+        fs::write(dir.path().join(CONFIG), small).unwrap();
+        let mut command = Command::new(env!("CARGO_BIN_EXE_gavel-load"));
+        command.current_dir(dir.path()).args(args.split(' '));
+        command.args(["--config", CONFIG, "--warmup", "0.2", "--out", "out", "--json"]);
+        let output = command.output().unwrap();
+        eprintln!("{}", String::from_utf8_lossy(&output.stderr));
+        let line = serde_json::from_slice(&output.stdout).unwrap();
+        Self { dir, status: output.status.code().unwrap(), line }
+    }
+
+    fn file(&self, name: &str) -> String {
+        fs::read_to_string(self.dir.path().join("out").join(name)).unwrap()
+    }
+
+    fn list(&self, field: &str) -> Vec<Value> {
+        let results: Value = serde_json::from_str(&self.file("results.json")).unwrap();
+        results[field].as_array().unwrap().clone()
+    }
+
+    fn matches_the_reference(&self) -> bool {
+        let is_it = |check: &Value| check["name"] == "differences from the reference book";
+        self.list("checks").into_iter().find(is_it).unwrap()["passed"] == true
+    }
+}
+
+#[test]
+fn a_planted_stall_is_in_the_percentiles_and_is_named_as_the_nodes() {
+    let run = Run::of("run --nodes 1 --rate 1000 --seconds 2 --stall-ms 200 --symbols 20");
+    assert_eq!(run.status, i32::from(run.line["valid"] == false), "{}", run.line);
+    assert_eq!((&run.line["sent"], &run.line["lost"]), (&2_000.into(), &0.into()));
+    assert!(run.line["p99_us"].as_f64().unwrap() > 150_000.0, "{}", run.line);
+    assert!(run.line["p9999_us"].is_null() && run.matches_the_reference());
+    let is_planted = |stall: &Value| stall["cause"] == "node" && stall["lasted_ms"].as_f64() > Some(150.0);
+    assert!(run.list("stalls").iter().any(is_planted));
+    assert_eq!(run.list("stages").len(), 8);
+    let page = run.file("report.html");
+    assert_eq!(page.matches("<svg").count(), 4);
+    assert!(page.contains("&lt;b>small.toml") && !page.contains("<b>"));
+    assert!(run.file("results.schema.json").contains("p9999_us"));
+    let log = run.file("latency.hlog");
+    let entries = IntervalLogIterator::new(log.as_bytes()).map(Result::unwrap);
+    assert!(entries.filter(|entry| matches!(entry, LogEntry::Interval(_))).count() >= 4);
+}
+
+#[test]
+fn a_closed_loop_is_labelled_and_sends_nothing_during_a_stall() {
+    let run = Run::of("run --rate 50000 --seconds 1 --stall-ms 400 --closed 1");
+    assert_eq!(run.line["closed_loop"], true);
+    assert!(run.line["sent"].as_u64().unwrap() < 50_000, "{}", run.line);
+    assert!(run.file("report.html").contains("CLOSED LOOP"));
+}
+
+#[test]
+fn wrong_fills_make_a_run_invalid() {
+    let run = Run::of("run --rate 3000 --seconds 3 --symbols 1 --wrong-fills");
+    assert_eq!((run.status, run.matches_the_reference()), (1, false));
+    assert!(run.line["why"].as_str().unwrap().contains("reference book"));
+}
+
+#[test]
+fn a_cluster_loses_nothing_when_its_primary_is_killed() {
+    let run = Run::of("run --nodes 3 --ack quorum --rate 1000 --seconds 2 --kill-at 50");
+    assert_eq!((&run.line["sent"], &run.line["lost"]), (&2_000.into(), &0.into()), "{}", run.line);
+    assert!(run.matches_the_reference());
+    assert!(run.list("stages").is_empty(), "the first primary's counters died with it");
+}
+
+#[test]
+fn a_sweep_without_a_good_rate_has_no_knee() {
+    let run = Run::of("sweep --rates 2000,1000 --seconds 1 --p99-us 1");
+    assert_eq!((run.status, &run.line["knee"]), (1, &Value::Null), "{}", run.line);
+    assert_eq!(run.line["runs"][1]["rate"], 2_000);
+    assert!(run.file("rate-1000/report.html").contains("<svg"));
+}
+
+#[test]
+fn a_comparison_of_invalid_runs_concludes_nothing() {
+    let run = Run::of("compare --rate 100 --seconds 0.1 --pairs 6");
+    assert_eq!((run.status, run.list("pairs").len(), run.list("ratios").len()), (1, 6, 0));
+}
+
+#[test]
+fn a_plan_sizes_the_log_and_finds_a_link_too_slow() {
+    let run = Run::of("plan --rate 1000 --peak 1000 --depth 100000 --seconds 1 --link-gbit 0.001");
+    assert_eq!((run.status, &run.line["orders_max"]), (1, &262_144.into()), "{}", run.line);
+    assert!(run.line["link_percent"].as_f64().unwrap() > 100.0);
+    // 30.6 million messages, each between a bare record and a whole block.
+    assert!((1.0..130.0).contains(&run.line["log_gib_a_day"].as_f64().unwrap()), "{}", run.line);
+}
+
+#[test]
+fn a_run_that_is_too_large_is_refused_before_it_starts() {
+    let run = Run::of("run --rate 10000000 --seconds 60");
+    assert_eq!(run.status, 2);
+    assert!(run.line["error"].as_str().unwrap().contains("at most 30000000 messages"));
+}
