@@ -18,3 +18,8 @@ pub mod orders;
 pub mod replicated;
 pub mod stages;
 pub mod workload;
+
+/// gaveld's allocator, which puts large arrays on huge pages: nodes and books that are measured run
+/// in these binaries.
+#[global_allocator]
+static ALLOCATOR: gavel_io::hot_alloc::HotGuard = gavel_io::hot_alloc::HotGuard;
