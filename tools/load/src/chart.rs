@@ -68,7 +68,11 @@ fn log_us(us: f64) -> f64 {
     us.max(1.0).log10()
 }
 
-fn draw(x: Axis<'_>, y: Axis<'_>, paint: impl for<'a> FnOnce(&mut Chart<'a, 'a>) -> Result<()>) -> Result<String> {
+fn draw(
+    x: Axis<'_>,
+    y: Axis<'_>,
+    paint: impl for<'a> FnOnce(&mut Chart<'a, 'a>) -> Result<()>,
+) -> Result<String> {
     let mut svg = String::new();
     {
         let area = SVGBackend::with_string(&mut svg, SIZE).into_drawing_area();

@@ -87,7 +87,8 @@ pub(crate) fn run(args: &CompareArgs) -> Result<Verdict> {
     let ratios: Vec<_> = Percentiles::NAMES.into_iter().enumerate().filter_map(ratio).collect();
     let (valid_pairs, is_good) = (valid().count(), !ratios.is_empty());
     let finding = ratios.first().map_or("too few valid runs", |ratio| ratio.verdict);
-    let headline = format!("At the median: {finding} ({valid_pairs} valid pairs of {})", args.pairs);
+    let headline =
+        format!("At the median: {finding} ({valid_pairs} valid pairs of {})", args.pairs);
     let mut table = Table::new(&["", "B / A", "95 % interval", ""]);
     for Ratio { percentile, ratio, low, high, verdict } in &ratios {
         let interval = format!("{low:.2} to {high:.2}");

@@ -54,7 +54,11 @@ pub(crate) fn run(args: &RunArgs) -> Result<Verdict> {
     schedule.is_steady &= faults.kill_at.is_none();
     let results = measure(scenario, &schedule, faults)?;
     let text = report::text(&results, &scenario.out);
-    Ok(Verdict { is_good: results.summary.valid, text, json: serde_json::to_value(results.summary)? })
+    Ok(Verdict {
+        is_good: results.summary.valid,
+        text,
+        json: serde_json::to_value(results.summary)?,
+    })
 }
 
 /// One of several runs, with its files in a folder of this name.

@@ -46,7 +46,11 @@ pub(crate) fn run_page(results: &Results, run: &Recording, times: &Histograms) -
     );
     let stalls = if results.stalls.is_empty() { String::new() } else { stalls(results).html() };
     page.section("Answers a second", &note, &(chart::timeline(&run.samples)? + &stalls));
-    page.section("Validity", "The thresholds belong to the class of host.", &checks(results).html());
+    page.section(
+        "Validity",
+        "The thresholds belong to the class of host.",
+        &checks(results).html(),
+    );
     Ok(page.finish())
 }
 
@@ -77,7 +81,8 @@ fn stalls(results: &Results) -> Table {
             Cause::Client => "the client",
             Cause::Host => "the host",
         };
-        table.row(format!("{:.3} s", stall.at_s), [time(Some(stall.lasted_ms * 1e3)), cause.into()]);
+        table
+            .row(format!("{:.3} s", stall.at_s), [time(Some(stall.lasted_ms * 1e3)), cause.into()]);
     }
     table
 }
@@ -118,7 +123,8 @@ impl Table {
     pub(crate) fn text(&self) -> String {
         let width = |at: usize| self.0.iter().map(|row| row[at].len()).max().unwrap_or(0);
         let line = |row: &Vec<String>| {
-            let cells = row.iter().enumerate().map(|(at, cell)| format!("{cell:0$}", width(at) + 3));
+            let cells =
+                row.iter().enumerate().map(|(at, cell)| format!("{cell:0$}", width(at) + 3));
             cells.collect::<String>().trim_end().to_owned() + "\n"
         };
         self.0.iter().map(line).collect()

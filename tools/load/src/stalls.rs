@@ -38,11 +38,12 @@ pub(crate) fn find(recording: &Recording) -> Vec<Stall> {
         if lasted_ns < STALL_NS_MIN {
             continue;
         }
-        let cause = match (covers(&recording.pauses, &silence), covers(&recording.control, &silence)) {
-            (false, _) => Cause::Node,
-            (true, false) => Cause::Client,
-            (true, true) => Cause::Host,
-        };
+        let cause =
+            match (covers(&recording.pauses, &silence), covers(&recording.control, &silence)) {
+                (false, _) => Cause::Node,
+                (true, false) => Cause::Client,
+                (true, true) => Cause::Host,
+            };
         let (at_s, lasted_ms) = (silence.start as f64 / 1e9, lasted_ns as f64 / 1e6);
         stalls.push(Stall { at_s, lasted_ms, cause });
     }
@@ -55,7 +56,8 @@ pub(crate) fn find(recording: &Recording) -> Vec<Stall> {
 fn covers(times: &[Range<u64>], silence: &Range<u64>) -> bool {
     let later = &times[times.partition_point(|time| time.end <= silence.start)..];
     later.iter().take_while(|time| time.start < silence.end).any(|time| {
-        2 * (time.end.min(silence.end) - time.start.max(silence.start)) > silence.end - silence.start
+        2 * (time.end.min(silence.end) - time.start.max(silence.start))
+            > silence.end - silence.start
     })
 }
 

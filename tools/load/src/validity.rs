@@ -91,7 +91,8 @@ pub(crate) fn checks(
         checks.push(Check::at_least("rate achieved (%)", percent, limits.achieved_percent_min));
     }
     if schedule.is_steady && samples.len() >= 2 {
-        let median = |half: &[Sample]| micros(&histogram(half.iter().map(Sample::response_ns)), 0.5);
+        let median =
+            |half: &[Sample]| micros(&histogram(half.iter().map(Sample::response_ns)), 0.5);
         let (first, second) = samples.split_at(samples.len() / 2);
         let ratio = median(second) / median(first);
         let drift = ratio.max(1.0 / ratio);
@@ -103,7 +104,8 @@ pub(crate) fn checks(
 /// The failed checks in one line.
 pub(crate) fn why(checks: &[Check]) -> String {
     let failed = checks.iter().filter(|check| !check.passed);
-    let line = |check: &Check| format!("{}: {}, must be {}", check.name, check.found, check.threshold);
+    let line =
+        |check: &Check| format!("{}: {}, must be {}", check.name, check.found, check.threshold);
     failed.map(line).collect::<Vec<_>>().join("; ")
 }
 

@@ -136,7 +136,8 @@ impl Counters {
 
     pub(crate) fn stages(&self) -> Vec<Stage> {
         let stage = |name: &str| {
-            let part = |part| self.value(&format!("order_latency_seconds_{part}{{stage=\"{name}\"}}"));
+            let part =
+                |part| self.value(&format!("order_latency_seconds_{part}{{stage=\"{name}\"}}"));
             let count = part("count").filter(|count| *count > 0.0)?;
             Some(Stage { name: name.into(), mean_us: part("sum")? / count * 1e6 })
         };

@@ -52,7 +52,8 @@ fn a_planted_stall_is_in_the_percentiles_and_is_named_as_the_nodes() {
     assert_eq!((&run.line["sent"], &run.line["lost"]), (&2_000.into(), &0.into()));
     assert!(run.line["p99_us"].as_f64().unwrap() > 150_000.0, "{}", run.line);
     assert!(run.line["p9999_us"].is_null() && run.matches_the_reference());
-    let is_planted = |stall: &Value| stall["cause"] == "node" && stall["lasted_ms"].as_f64() > Some(150.0);
+    let is_planted =
+        |stall: &Value| stall["cause"] == "node" && stall["lasted_ms"].as_f64() > Some(150.0);
     assert!(run.list("stalls").iter().any(is_planted));
     assert_eq!(run.list("stages").len(), 8);
     let page = run.file("report.html");

@@ -160,7 +160,8 @@ impl Ledger {
     pub(crate) fn reserve(&mut self, messages: usize) {
         fn touch<T>(list: &mut Vec<T>, more: usize) {
             list.reserve(more);
-            std::hint::black_box(list.spare_capacity_mut()).fill_with(std::mem::MaybeUninit::zeroed);
+            std::hint::black_box(list.spare_capacity_mut())
+                .fill_with(std::mem::MaybeUninit::zeroed);
         }
         touch(&mut self.answered, messages);
         touch(&mut self.changes, 3 * messages);

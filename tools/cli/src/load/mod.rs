@@ -21,8 +21,8 @@ use crate::outcome::{Broken, judge};
 use crate::pause::pause;
 use crate::session;
 use anyhow::{Context, Result, ensure};
-use gavel_client::{Client, ClientConfig, Event};
 use gavel_book::reference::ReferenceBook;
+use gavel_client::{Client, ClientConfig, Event};
 use gavel_contract::{Machine, Plan};
 use gavel_types::limits::MD_DEPTH_MAX;
 use gavel_types::{Price, Qty, SessionUuid, Side, SymbolId};
@@ -111,7 +111,12 @@ impl Fleet {
     ///
     /// # Errors
     /// If there is no address, or no symbol that they can trade.
-    pub fn shaped(plan: &Plan, addrs: Vec<SocketAddr>, shape: Shape, key: Option<&gavel_client::Key>) -> Result<Self> {
+    pub fn shaped(
+        plan: &Plan,
+        addrs: Vec<SocketAddr>,
+        shape: Shape,
+        key: Option<&gavel_client::Key>,
+    ) -> Result<Self> {
         let Shape { sessions, seed, in_flight_max, zipf, mix } = shape;
         let first = *addrs.first().context("a node has an address")?;
         let market = Market::new(&plan.book.symbols, zipf);

@@ -39,7 +39,11 @@ impl Outbox for Reports {
 }
 
 /// Runs it.
-pub(crate) fn run<M: Machine>(plan: &Plan, book: M, sessions: &[(SessionUuid, &[Answered])]) -> Uninterrupted {
+pub(crate) fn run<M: Machine>(
+    plan: &Plan,
+    book: M,
+    sessions: &[(SessionUuid, &[Answered])],
+) -> Uninterrupted {
     let mut machine = Sessioned::new(&plan.session, book);
     let mut index = 0;
     let mut apply = |machine: &mut Sessioned<M>, command: Command| {
