@@ -43,6 +43,7 @@ macro_rules! day {
 /// Short runs of the whole system, after the tests, in this order. In a command, `{GAVEL_DATA}`
 /// stands for the folder of recorded data. Add a line here to have CI run something.
 const SYSTEM_RUNS: &[SystemRun] = &[
+    always("ansible-lint", "cargo xtask ansible-lint"),
     always("fuzz-short", "cargo xtask fuzz --seconds 2"),
     // Each as the steps below call it: all packages at one time have more features, and are another
     // build of most crates.

@@ -1,7 +1,8 @@
 //! The command line.
 
+use crate::steps::Steps;
 use crate::workspace::Workspace;
-use crate::{check, ci, doctor, fuzz, hosts, package, spec, test, tidy};
+use crate::{check, ci, doctor, fuzz, hosts, ops_test, package, spec, test, tidy};
 use clap::builder::RangedU64ValueParser;
 use clap::{Args, CommandFactory, Parser, Subcommand};
 use std::process::ExitCode;
@@ -56,6 +57,12 @@ enum Command {
     Sim(Rest),
     /// Debian hosts on this machine, with systemd and ssh, in a network of their own. Needs root.
     Hosts(hosts::HostsArgs),
+    /// Run the playbooks on fresh hosts under load: set-up, upgrades, failures, restore.
+    ///
+    /// Says SKIPPED, with the reason, where this machine cannot make hosts.
+    OpsTest(ops_test::OpsTestArgs),
+    /// Check the playbooks without hosts: ansible-lint, and the tests of their filters.
+    AnsibleLint,
     /// Show what Gavel does: hands over to `gavel demo`.
     Demo(Rest),
     /// What .ci/run runs: doctor, check, test, and short runs of the whole system.
@@ -133,6 +140,10 @@ fn run(command: Command) -> anyhow::Result<bool> {
         Command::Spec => spec::run(&workspace),
         Command::Test(args) => test::run(&workspace, &args),
         Command::Fuzz(args) => fuzz::run(&workspace, &args),
+        Command::OpsTest(args) => {
+            Steps::default().run("ops-test", || ops_test::run(&workspace, &args))
+        }
+        Command::AnsibleLint => crate::ansible::lint(&workspace),
         Command::Hosts(args) => hosts::run(&args),
         Command::Package(args) => package::run(&workspace, &args),
         Command::Sim(args) => hand_over(&workspace, "gavel-sim", "gavel-sim", &[], &args.rest),

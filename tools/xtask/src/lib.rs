@@ -9,12 +9,14 @@
 //! Source: the xtask convention (matklad/cargo-xtask); tigerbeetle's tidy for the idea of it.
 #![forbid(unsafe_code)]
 
+mod ansible;
 mod check;
 mod ci;
 mod cli;
 mod doctor;
 mod fuzz;
 mod hosts;
+mod ops_test;
 mod package;
 mod slowest;
 mod source;
@@ -22,6 +24,7 @@ mod spec;
 mod steps;
 mod test;
 mod tidy;
+mod venv;
 mod workspace;
 
 pub use cli::main;

@@ -130,63 +130,16 @@ fn python(workspace: &Workspace, notes: &mut Vec<String>) -> Result<Option<PathB
         return Ok(Some(python.into()));
     }
     let folder = workspace.root.join(".venv");
-    let wanted = std::fs::read_to_string(&requirements)
-        .with_context(|| format!("cannot read {}", requirements.display()))?;
-    let python = folder.join("bin").join("python");
-    if !is_current(&folder, &wanted) {
-        make_venv(workspace, &folder, &python)?;
-        let stamp = folder.join(STAMP);
-        std::fs::write(&stamp, wanted)
-            .with_context(|| format!("cannot write {}", stamp.display()))?;
-    }
+    crate::venv::ensure(workspace, &folder, REQUIREMENTS).with_context(|| {
+        format!("no .venv (or set {PYTHON_VARIABLE} to an interpreter that has {REQUIREMENTS})")
+    })?;
     notes.push(String::from("Python from .venv"));
-    Ok(Some(python))
-}
-
-/// A copy of the requirements that the environment was made from, written last.
-const STAMP: &str = "made-from-requirements.txt";
-
-fn is_current(folder: &Path, wanted: &str) -> bool {
-    let made_from = std::fs::read_to_string(folder.join(STAMP));
-    made_from.is_ok_and(|made_from| made_from == wanted) && folder.join("bin/python").exists()
-}
-
-fn make_venv(workspace: &Workspace, folder: &Path, python: &Path) -> Result<()> {
-    eprintln!("test: making .venv with what {REQUIREMENTS} asks for");
-    let mut venv = workspace.tool("python3");
-    venv.args(["-m", "venv", "--clear"]).arg(folder);
-    if !workspace.succeeds(&mut venv)? {
-        bail!(
-            "python3 -m venv failed: install venv (on Debian: apt-get install python3-venv), or set \
-             {PYTHON_VARIABLE} to an interpreter that has what {REQUIREMENTS} asks for"
-        );
-    }
-    let mut pip = workspace.tool(python);
-    pip.args(["-m", "pip", "install", "--disable-pip-version-check", "--quiet", "--requirement"]);
-    if !workspace.succeeds(pip.arg(REQUIREMENTS))? {
-        bail!(
-            "pip could not install {REQUIREMENTS}: is this machine offline? Set {PYTHON_VARIABLE} \
-             to an interpreter that has these packages, or try again with a network"
-        );
-    }
-    Ok(())
+    Ok(Some(folder.join("bin/python")))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn an_environment_is_made_anew_when_the_requirements_change() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        assert!(!is_current(folder.path(), "a==1\n"), "an empty folder is no environment");
-        std::fs::write(folder.path().join(STAMP), "a==1\n").expect("written");
-        assert!(!is_current(folder.path(), "a==1\n"), "without an interpreter it is none");
-        std::fs::create_dir(folder.path().join("bin")).expect("made");
-        std::fs::write(folder.path().join("bin/python"), "").expect("written");
-        assert!(is_current(folder.path(), "a==1\n"));
-        assert!(!is_current(folder.path(), "a==2\n"));
-    }
 
     #[test]
     fn packages_are_named_or_all() {

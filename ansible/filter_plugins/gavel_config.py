@@ -1,0 +1,90 @@
+"""Filters that turn the inventory into a node's files."""
+
+import hashlib
+import json
+import re
+from collections.abc import Mapping
+
+
+def endpoint(address, port):
+    return f"[{address}]:{port}" if ":" in address else f"{address}:{port}"
+
+
+def members(hosts, hostvars, ports):
+    """Each host's id, role and addresses."""
+    found = []
+    for host in hosts:
+        own = hostvars[host]
+        address = str(own.get("gavel_address", own.get("ansible_host", host)))
+        admin_ip = own.get("gavel_admin_address", address)
+        node = str(own.get("gavel_node_id"))
+        found.append(
+            {
+                "host": host,
+                "cluster": own.get("gavel_cluster_name"),
+                "id": int(node) if node.isdecimal() else None,
+                "role": own.get("gavel_role", "voter"),
+                "address": endpoint(address, ports["replication"]),
+                "orders": endpoint(own.get("gavel_orders_address", address), ports["orders"]),
+                "admin": endpoint(admin_ip, ports["admin"]),
+                "admin_ip": admin_ip,
+            }
+        )
+    return found
+
+
+def peers(all_members, host):
+    """A host's `cluster.peers`. Voters found the cluster; other members are added by command."""
+    listed = [each for each in all_members if each["role"] == "voter" or each["host"] == host]
+    listed.sort(key=lambda member: member["id"])
+    return [{key: member[key] for key in ["id", "address", "orders"]} for member in listed]
+
+
+def toml_value(value):
+    if isinstance(value, Mapping):
+        return "{ " + ", ".join(toml_pairs(value)) + " }"
+    if isinstance(value, list):
+        return "[" + ", ".join(toml_value(each) for each in value) + "]"
+    return json.dumps(value, ensure_ascii=False).replace("\x7f", "\\u007f")
+
+
+def toml_key(key):
+    return key if re.fullmatch(r"[A-Za-z0-9_-]+", key) else toml_value(key)
+
+
+def toml_pairs(table):
+    return [f"{toml_key(key)} = {toml_value(value)}" for key, value in table.items()]
+
+
+def to_toml(document):
+    """Mappings become [sections], lists of mappings [[sections]]."""
+    top, sections = ["# Managed by Ansible."], []
+    for key, value in document.items():
+        if isinstance(value, Mapping):
+            sections += ["", f"[{toml_key(key)}]", *toml_pairs(value)]
+        elif isinstance(value, list) and value and isinstance(value[0], Mapping):
+            for table in value:
+                sections += ["", f"[[{toml_key(key)}]]", *toml_pairs(table)]
+        else:
+            top += toml_pairs({key: value})
+    return "\n".join(top + sections) + "\n"
+
+
+def clean(text):
+    """A secret's text without a byte-order mark, with Unix line ends and one final newline."""
+    return text.lstrip("\ufeff").replace("\r\n", "\n").strip() + "\n"
+
+
+def outdated(wanted, present, owner, mode):
+    """The paths of `wanted` (path: text) that differ on the host. Saves two calls for each file."""
+
+    def state(text):
+        return {"sha256": hashlib.sha256(text.encode()).hexdigest(), "mode": mode, "owner": owner}
+
+    return [path for path, text in wanted.items() if text and present.get(path) != state(text)]
+
+
+class FilterModule:
+    def filters(self):
+        functions = [endpoint, members, peers, to_toml, clean, outdated]
+        return {f"gavel_{function.__name__}": function for function in functions}

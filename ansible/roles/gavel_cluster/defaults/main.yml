@@ -1,0 +1,4 @@
+---
+# Each variable is described in meta/argument_specs.yml.
+gavel_cluster_probe_symbol: "{{ gavel_node_config.symbol[0].id | default(1) }}"
+gavel_cluster_outage_ms_max: 1000

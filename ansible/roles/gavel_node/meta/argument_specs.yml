@@ -1,0 +1,20 @@
+---
+argument_specs:
+  main:
+    short_description: Install and configure one node
+    options:
+      gavel_node_config:
+        type: dict
+        description: >-
+          Sections of gavel.toml, as `gaveld --print-config` lists them. The role sets addresses,
+          paths and peers.
+      gavel_node_topology:
+        type: raw
+        description: The name of a built-in topology, or a mapping with the keys of a topology file.
+      gavel_node_flags:
+        type: list
+        elements: str
+        description: Further flags of gaveld, such as --require-tuning.
+      gavel_node_packages_kept:
+        type: int
+        description: How many earlier packages stay on the host for rollback.yml.

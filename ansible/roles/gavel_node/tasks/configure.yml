@@ -1,0 +1,51 @@
+---
+- name: Create the data directory
+  ansible.builtin.file:
+    path: "{{ gavel_data_dir }}"
+    state: directory
+    owner: gavel
+    group: gavel
+    mode: "0700"
+  when: not gavel_host.running
+
+- name: Write the secrets
+  ansible.builtin.copy:
+    content: "{{ gavel_node_secrets[item] }}"
+    dest: "{{ item }}"
+    owner: gavel
+    group: gavel
+    mode: "0600"
+    validate: "{{ gavel_node_check_keys if item is search('keys.toml') else omit }}"
+  diff: false
+  loop: "{{ gavel_node_secrets | gavel_outdated(gavel_host.files, 'gavel', '0600') }}"
+  register: gavel_node_written_secrets
+  vars:
+    gavel_node_check_keys: >-
+      sh -c 'echo "sessions.keys = \"$0\"" >"$0.toml" && gaveld --check --config "$0.toml"' %s
+
+- name: Reload the client keys
+  ansible.builtin.systemd_service:
+    name: gavel
+    state: reloaded
+  when:
+    - gavel_host.running
+    - "'/etc/gavel/keys.toml' in gavel_node_written_secrets.results | map(attribute='item')"
+
+- name: Write the configuration
+  ansible.builtin.copy:
+    content: "{{ gavel_node_files[item] }}"
+    dest: "{{ item }}"
+    owner: root
+    group: root
+    mode: "0644"
+    validate: "{{ gavel_node_checks[item | basename] | default(omit) }}"
+  loop: "{{ gavel_node_files | gavel_outdated(gavel_host.files, 'root', '0644') }}"
+  loop_control:
+    break_when: gavel_node_written is failed
+  register: gavel_node_written
+  vars:
+    # A login lacks the tiles' CPUs once they are isolated, so gaveld would refuse the topology here.
+    # gavel-tune checks it against all CPUs that are online.
+    gavel_node_checks:
+      topology.toml: sh -c 'gavel-tune check --only boot.isolcpus --topology "$0"; [ $? != 2 ]' %s
+      gavel.toml: gaveld --check --topology shared --config %s

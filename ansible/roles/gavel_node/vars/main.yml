@@ -1,0 +1,58 @@
+---
+gavel_node_deb: >-
+  {{ (gavel_host.packages | selectattr('version', 'eq', gavel_version) | last).path
+     if 'rollback' in gavel_steps else gavel_package_dir ~ '/' ~ gavel_package | basename }}
+
+gavel_node_managed:
+  node:
+    data_dir: "{{ gavel_data_dir }}"
+    topology: "{{ '/etc/gavel/topology.toml' if gavel_node_topology is mapping else gavel_node_topology }}"
+  orders:
+    listen: "{{ gavel_self.orders }}"
+  sessions:
+    keys: /etc/gavel/keys.toml
+  cluster:
+    name: "{{ gavel_cluster_name }}"
+    node: "{{ gavel_self.id }}"
+    key: /etc/gavel/cluster.key
+  admin:
+    listen: "{{ gavel_self.admin }}"
+    tls_cert: /etc/gavel/admin.crt
+    tls_key: /etc/gavel/admin.key
+    open_probes: true
+    backup_dir: /var/backups/gavel
+    users:
+      - { name: admin, role: admin, token_file: /etc/gavel/admin.token }
+      - { name: metrics, role: viewer, token_file: /etc/gavel/metrics.token }
+gavel_node_settings: "{{ gavel_node_config | combine(gavel_node_managed, recursive=true, list_merge='append') }}"
+gavel_node_peers:
+  cluster:
+    peers: "{{ gavel_members | gavel_peers(inventory_hostname) }}"
+
+gavel_node_secret_sources:
+  /etc/gavel/cluster.key: "{{ gavel_secrets_dir }}/cluster.key"
+  /etc/gavel/admin.token: "{{ gavel_secrets_dir }}/admin.token"
+  /etc/gavel/metrics.token: "{{ gavel_secrets_dir }}/metrics.token"
+  /etc/gavel/admin.crt: "{{ gavel_secrets_dir }}/hosts/{{ inventory_hostname }}.crt"
+  /etc/gavel/admin.key: "{{ gavel_secrets_dir }}/hosts/{{ inventory_hostname }}.key"
+  /etc/gavel/ca.crt: "{{ gavel_secrets_dir }}/ca.crt"
+  /etc/gavel/probe.key: "{{ gavel_secrets_dir }}/probe.key"
+  /etc/gavel/keys.toml: "{{ gavel_secrets_dir }}/keys.toml"
+gavel_node_secrets: >-
+  {{ dict(gavel_node_secret_sources | zip(query('file', *gavel_node_secret_sources.values()) | map('gavel_clean'))) }}
+gavel_node_secrets_read_at_start:
+  - /etc/gavel/admin.token
+  - /etc/gavel/metrics.token
+  - /etc/gavel/admin.crt
+
+gavel_node_files:
+  /etc/gavel/topology.toml: "{{ gavel_node_topology | gavel_to_toml if gavel_node_topology is mapping else '' }}"
+  /etc/gavel/gavel.toml: "{{ gavel_node_settings | combine(gavel_node_peers, recursive=true) | gavel_to_toml }}"
+  /etc/systemd/system/gavel.service.d/ansible.conf: "{{ lookup('template', 'service.conf.j2') }}"
+
+# Everything that needs a restart. The process carries this digest in its environment, so a run that
+# was interrupted between writing the files and the restart is completed by the next one.
+gavel_node_digest: >-
+  {{ [gavel_node_settings, gavel_node_topology, gavel_node_flags,
+      gavel_node_secrets_read_at_start | map('extract', gavel_node_secrets)]
+     | to_json(sort_keys=true) | hash('sha256') }}

@@ -1,0 +1,121 @@
+//! Scenarios of planned work: set-up, upgrades, configuration and members.
+
+use super::lab::{CONFIRM, Lab, changes};
+use crate::hosts::address;
+use anyhow::{Result, ensure};
+use serde_json::json;
+use std::fs;
+
+const UPGRADES: usize = 10;
+const MEDIAN_OUTAGE_MS_MAX: f64 = 250.0;
+
+pub(super) fn check_mode(lab: &Lab) -> Result<()> {
+    let before = lab.fingerprint()?;
+    lab.play("preflight.yml")?;
+    let printed = lab.play("site.yml --check --diff")?;
+    ensure!(printed.contains("+name = \"three-nodes\""), "the diff lacks the configuration");
+    super::services::expect_no_secret(lab, &printed)?;
+    ensure!(lab.fingerprint()? == before, "check mode changed a host");
+    Ok(())
+}
+
+pub(super) fn site(lab: &Lab) -> Result<()> {
+    lab.play("site.yml")?;
+    let (_, status) = lab.primary()?;
+    ensure!(status["ack"] == "quorum" && status["voters"] == 3, "{status}");
+    Ok(())
+}
+
+pub(super) fn second_run(lab: &Lab) -> Result<()> {
+    let before = lab.fingerprint()?;
+    let printed = lab.play_under_load("site.yml")?.printed;
+    ensure!(changes(&printed)? == 0, "{printed}\nthe second run reports changes");
+    ensure!(lab.fingerprint()? == before, "the second run changed a host");
+    Ok(())
+}
+
+pub(super) fn upgrade(lab: &Lab) -> Result<()> {
+    lab.select(&lab.new)?;
+    let mut outages = Vec::new();
+    for round in 0..if lab.is_short { 1 } else { UPGRADES } {
+        if round > 0 {
+            lab.play_under_load(&format!("rollback.yml -e gavel_rollback_to={}", lab.old.version))?;
+        }
+        lab.expect_running(&lab.old)?;
+        outages.push(lab.play_under_load("rolling-upgrade.yml")?.outage_ms);
+        lab.expect_running(&lab.new)?;
+    }
+    outages.sort_by(f64::total_cmp);
+    let median = outages[outages.len() / 2];
+    eprintln!("  outages of the upgrades: {outages:.0?} ms, median {median:.0} ms");
+    ensure!(lab.is_short || median < MEDIAN_OUTAGE_MS_MAX, "the median outage is too long");
+    Ok(())
+}
+
+pub(super) fn configure(lab: &Lab) -> Result<()> {
+    let processes = lab.process_ids()?;
+    lab.add_client_key(3)?;
+    lab.play("configure.yml")?;
+    ensure!(lab.process_ids()? == processes, "a new client key restarted a node");
+
+    let path = lab.inventory.join("hosts.yml");
+    let (text, rule) = (fs::read_to_string(&path)?, "cluster: { ack: quorum }");
+    fs::write(&path, text.replace(rule, &format!("{rule}\n      snapshots: {{ keep: 3 }}")))?;
+    for rotated in ["metrics.token", "hosts/host1.crt"] {
+        fs::remove_file(lab.inventory.join("secrets").join(rotated))?;
+    }
+    lab.play("secrets.yml")?;
+    let before = lab.fingerprint()?;
+    ensure!(lab.play("configure.yml --check --diff")?.contains("+keep = 3"), "no diff is shown");
+    ensure!(lab.fingerprint()? == before, "check mode changed a host");
+    lab.play_under_load("configure.yml")?;
+    lab.on_nodes("grep 'keep = 3' /var/lib/gavel/configuration.toml").map(drop)
+}
+
+pub(super) fn restart_and_switchover(lab: &Lab) -> Result<()> {
+    let target = lab.primary()?.0 % 3 + 1;
+    lab.play_under_load(&format!("switchover.yml -e gavel_target=host{target}"))?;
+    ensure!(lab.primary()?.0 == target, "host{target} is not primary");
+    let started = || -> Result<Vec<u64>> {
+        let times = lab.on_nodes("systemctl show -P ExecMainStartTimestampMonotonic gavel")?;
+        times.iter().map(|time| Ok(time.parse()?)).collect()
+    };
+    let before = started()?;
+    lab.play_under_load("restart.yml")?;
+    let after = started()?;
+    ensure!(after.iter().min() > before.iter().max(), "a node was not restarted");
+    ensure!(after.iter().max() == after.get(usize::from(target) - 1), "the primary was not last");
+    lab.play(&format!("stop.yml {CONFIRM}"))?;
+    ensure!(lab.process_ids()? == ["0"; 3], "a node still runs");
+    lab.play("start.yml")?;
+    lab.play_under_load("verify.yml").map(drop)
+}
+
+pub(super) fn members(lab: &Lab) -> Result<()> {
+    let host = json!({"ansible_host": address(4), "gavel_node_id": 4});
+    lab.write("more.json", &json!({"gavel": {"hosts": {"host4": host}}}))?;
+    let more = format!("-i {}", lab.inventory.join("more.json").display());
+    lab.play(&format!("secrets.yml {more}"))?;
+    super::refusals::expect(lab, &format!("deploy.yml {more}"), &["Run add-node.yml"])?;
+    let (processes, target) = (lab.process_ids()?, format!("{more} -e gavel_target=host4"));
+    lab.play_under_load(&format!("add-node.yml {target}"))?;
+    ensure!(lab.primary()?.1["voters"] == 4, "host4 does not vote");
+    ensure!(changes(&lab.play(&format!("add-node.yml {target}"))?)? == 0, "it was added twice");
+    lab.play_under_load(&format!("remove-node.yml {target} {CONFIRM}"))?;
+    ensure!(lab.primary()?.1["voters"] == 3, "host4 still votes");
+    lab.hosts.ssh(4, "! systemctl is-active gavel")?;
+    ensure!(changes(&lab.play("deploy.yml")?)? == 0, "the removal left work for deploy.yml");
+    ensure!(lab.process_ids()? == processes, "a change of members restarted a node");
+    Ok(())
+}
+
+/// Deploys an example inventory of five nodes on fresh hosts.
+pub(super) fn example(lab: &Lab, name: &str, voters: u8) -> Result<()> {
+    lab.set_up_for(name, &lab.new)?;
+    lab.play("deploy.yml")?;
+    let (_, status) = lab.primary()?;
+    let peers = status["peers"].as_array().map(Vec::len);
+    ensure!(status["voters"] == voters && peers == Some(4), "{status}");
+    ensure!(changes(&lab.play_under_load("deploy.yml")?.printed)? == 0, "the second run changed");
+    Ok(())
+}

@@ -1,0 +1,105 @@
+//! `ops-test`: the playbooks on fresh Debian hosts, with a client that checks every order.
+//!
+//! Inputs -> outputs: an older and a newer package -> a table of scenarios with their times.
+//! Invariants: the cluster runs under `quorum`; the first failure ends the run; the hosts are taken
+//! down unless `--keep` is given.
+//! Not here: making hosts (hosts), judging orders (`gavel drill watch`).
+
+mod lab;
+mod lifecycle;
+mod recovery;
+mod refusals;
+mod services;
+
+use crate::hosts::{self, Hosts};
+use crate::steps::{Outcome, Steps};
+use crate::workspace::Workspace;
+use anyhow::Result;
+use clap::builder::PossibleValuesParser;
+use lab::Lab;
+use std::path::PathBuf;
+
+/// Options of `ops-test`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct OpsTestArgs {
+    /// Three hosts, the main scenarios, one upgrade, no limit on outages.
+    #[arg(long)]
+    short: bool,
+    /// Package the programs in this folder instead of making a release build.
+    #[arg(long, value_name = "DIR")]
+    binaries: Option<PathBuf>,
+    /// Test this package instead of making one.
+    #[arg(long, value_name = "DEB", conflicts_with = "binaries")]
+    package: Option<PathBuf>,
+    /// The package to upgrade from. By default, today's programs under a lower version.
+    #[arg(long, value_name = "DEB")]
+    old_package: Option<PathBuf>,
+    /// Name of the group of hosts. Hosts that are up under this name are replaced.
+    #[arg(long, default_value = "ops-test")]
+    name: String,
+    /// Leave the hosts up: `cargo xtask hosts run --name ops-test -- ssh host1`.
+    #[arg(long)]
+    keep: bool,
+    /// Run only these scenarios. All but `hosts` need the hosts of an earlier run with --keep.
+    #[arg(long, value_name = "NAME", value_delimiter = ',',
+          value_parser = PossibleValuesParser::new(SCENARIOS.iter().map(|each| each.0)))]
+    only: Vec<String>,
+}
+
+/// A name, whether the short form has it, and the test.
+type Scenario = (&'static str, bool, fn(&Lab) -> Result<()>);
+
+const SCENARIOS: &[Scenario] = &[
+    ("hosts", true, Lab::set_up),
+    ("check-mode", false, lifecycle::check_mode),
+    ("site", true, lifecycle::site),
+    ("second-run", true, lifecycle::second_run),
+    ("wrong-input", false, refusals::wrong_input),
+    ("unfit-hosts", false, refusals::unfit_hosts),
+    ("no-majority", true, refusals::no_majority),
+    ("upgrade", true, lifecycle::upgrade),
+    ("failover-drill", true, recovery::failover_drill),
+    ("backup-restore", true, recovery::backup_and_restore),
+    ("replace-node", true, recovery::replace_node),
+    ("failed-upgrade", false, recovery::failed_upgrade),
+    ("configure", false, lifecycle::configure),
+    ("restart", false, lifecycle::restart_and_switchover),
+    ("monitoring", false, services::monitoring),
+    ("tuning", false, services::tuning),
+    ("support-bundle", false, services::support_bundle),
+    ("members", false, lifecycle::members),
+    ("five-nodes", false, |lab| lifecycle::example(lab, "five-nodes", 5)),
+    ("two-sites", false, |lab| lifecycle::example(lab, "two-sites", 3)),
+];
+
+/// Runs the scenarios; skipped where this machine cannot make hosts.
+///
+/// # Errors
+/// If the packages or Ansible cannot be prepared, or the hosts not taken down.
+pub(crate) fn run(workspace: &Workspace, args: &OpsTestArgs) -> Result<Outcome> {
+    let hosts = Hosts::named(&args.name)?;
+    let is_fresh = args.only.is_empty();
+    let failed_trial = || hosts.down().and_then(|()| hosts.up(1)).and_then(|()| hosts.down()).err();
+    let obstacle = hosts::obstacle()
+        .or_else(|| is_fresh.then(failed_trial).flatten().map(|error| format!("{error:#}")));
+    if let Some(obstacle) = obstacle {
+        return Ok(Outcome::Skipped(format!("this machine cannot make hosts: {obstacle}")));
+    }
+    let lab = Lab::new(workspace, hosts, args)?;
+    let mut steps = Steps::default();
+    for (name, is_short, scenario) in SCENARIOS {
+        let is_chosen = match is_fresh {
+            true => *is_short || !args.short,
+            false => args.only.iter().any(|only| only == name),
+        };
+        let passes = || scenario(&lab).inspect_err(|error| eprintln!("{error:#}")).is_ok();
+        if is_chosen && !steps.run(name, || Ok(Outcome::of(passes())))? {
+            break;
+        }
+    }
+    eprintln!("\n{}Ansible's output is in {}", steps.table(), lab.log.display());
+    if !args.keep {
+        lab.hosts.down()?;
+    }
+    Ok(Outcome::of(steps.all_passed()))
+}

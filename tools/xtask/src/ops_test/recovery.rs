@@ -1,0 +1,77 @@
+//! Scenarios of failure: a killed primary, lost disks, an upgrade that does not start.
+
+use super::lab::{CONFIRM, Lab};
+use anyhow::{Context, Result, ensure};
+use std::fs;
+
+const ERASE: &str = "systemctl stop gavel && rm -r /var/lib/gavel";
+
+pub(super) fn failover_drill(lab: &Lab) -> Result<()> {
+    let (_, before) = lab.primary()?;
+    let limit = if lab.is_short { "-e gavel_cluster_outage_ms_max=60000" } else { "" };
+    lab.play_under_load(&format!("failover-drill.yml {CONFIRM} {limit}"))?;
+    ensure!(lab.primary()?.1["term"].as_u64() > before["term"].as_u64(), "there was no election");
+    Ok(())
+}
+
+pub(super) fn backup_and_restore(lab: &Lab) -> Result<()> {
+    let state = |printed: &str| {
+        let found = printed.lines().find_map(|line| line.trim().strip_prefix("state: "));
+        found.map(str::to_owned).context("the playbook shows no digest")
+    };
+    let saved = state(&lab.play_under_load("backup.yml -e gavel_backup_name=good")?.printed)?;
+    let archive = |name: &str| lab.inventory.join(format!("artifacts/{name}.tar"));
+    let restore =
+        |name| format!("restore.yml {CONFIRM} -e gavel_backup_archive={}", archive(name).display());
+    if !lab.is_short {
+        let mut bytes = fs::read(archive("good"))?;
+        let middle = bytes.len() / 2;
+        bytes[middle..middle + 1024].fill(1);
+        fs::write(archive("damaged"), bytes)?;
+        super::refusals::expect(lab, &restore("damaged"), &["No node was stopped"])?;
+    }
+    lab.on_nodes(ERASE)?;
+    let restored = state(&lab.play(&restore("good"))?)?;
+    eprintln!("    saved {saved}, restored {restored}");
+    ensure!(saved == restored, "the restored state differs");
+    // The backup was made while the client had resting orders, which must be back.
+    let (primary, _) = lab.primary()?;
+    let admin = |verb: &str| {
+        let credentials = "--token-file /etc/gavel/admin.token --ca /etc/gavel/ca.crt";
+        lab.hosts.ssh(primary, &format!("gavel {verb} --json {credentials}"))
+    };
+    let listed: serde_json::Value = serde_json::from_str(&admin("symbols")?)?;
+    ensure!(listed["symbols"][0]["orders"].as_u64() > Some(0), "the book is empty: {listed}");
+    admin("mass-cancel --symbol 1").map(drop)
+}
+
+pub(super) fn replace_node(lab: &Lab) -> Result<()> {
+    let (target, before) = lab.primary()?;
+    lab.hosts.ssh(target, ERASE)?;
+    lab.play_under_load(&format!("replace-node.yml {CONFIRM} -e gavel_target=host{target}"))?;
+    let status = lab.status(target)?;
+    ensure!(status["commit"].as_u64() > before["commit"].as_u64(), "it is behind: {status}");
+    ensure!(lab.primary()?.1["voters"] == 3, "it has no vote");
+    Ok(())
+}
+
+pub(super) fn failed_upgrade(lab: &Lab) -> Result<()> {
+    let broken = lab.inventory.join("gavel_99_all.deb");
+    let mut repack = std::process::Command::new("sh");
+    repack.current_dir(&lab.inventory).arg("-ec").arg(
+        r#"dpkg-deb --raw-extract "$0" broken
+        printf '#!/bin/sh\necho this build is broken >&2\nexit 2\n' >broken/usr/bin/gaveld
+        sed -i 's/^Version:.*/Version: 99/' broken/DEBIAN/control
+        dpkg-deb -Znone --build broken "$1"
+        rm -r broken"#,
+    );
+    crate::hosts::output(repack.arg(&lab.new.path).arg(&broken))?;
+    let before = lab.process_ids()?;
+    let upgrade = format!("rolling-upgrade.yml -e gavel_package={}", broken.display());
+    let (succeeded, printed) = lab.try_play(&upgrade)?;
+    ensure!(!succeeded && printed.contains("this build is broken"), "{printed}");
+    let touched = lab.process_ids()?.iter().zip(&before).filter(|(now, was)| now != was).count();
+    ensure!(touched == 1, "the upgrade went on after the first node had failed");
+    lab.play_under_load(&format!("rollback.yml -e gavel_rollback_to={}", lab.new.version))?;
+    lab.expect_running(&lab.new)
+}

@@ -1,0 +1,57 @@
+//! Scenarios of what surrounds the nodes: monitoring, clocks, tuning and support bundles.
+
+use super::lab::{Lab, changes};
+use crate::hosts::{address, output, wait_until};
+use anyhow::{Result, ensure};
+use std::fs;
+use std::process::Command;
+
+const MONITORING_HOST: u8 = 3;
+
+pub(super) fn monitoring(lab: &Lab) -> Result<()> {
+    ensure!(changes(&lab.play("time-sync.yml")?)? == 0, "site.yml did not set up chrony");
+    lab.hosts.ssh(2, &format!("chronyc -n tracking | grep -F {}", address(1)))?;
+    lab.play("monitoring.yml")?;
+    let shows = |url: &str, part: &str| {
+        let page = lab.hosts.ssh(MONITORING_HOST, &format!("curl -sf 'http://127.0.0.1:{url}'"));
+        Ok(page.is_ok_and(|page| page.contains(part)))
+    };
+    wait_until("three nodes and exporters", || shows("9090/api/v1/query?query=sum(up)", "\"6\""))?;
+    lab.hosts.ssh(2, "systemctl stop gavel")?;
+    wait_until("an alert in Alertmanager", || shows("9093/api/v2/alerts", "GavelNodeUnhealthy"))?;
+    lab.play("start.yml").map(drop)
+}
+
+pub(super) fn tuning(lab: &Lab) -> Result<()> {
+    let swappiness = || lab.on_nodes("cat /srv/kernel/proc/sys/vm/swappiness");
+    let check = "tuning.yml -e gavel_tuning_action=check";
+    ensure!(swappiness()? == ["10"; 3], "site.yml did not tune the hosts");
+    lab.play(check)?;
+    lab.play("tuning.yml -e gavel_tuning_action=revert")?;
+    ensure!(lab.play("tuning.yml --check")?.contains("swappiness: 60 -> 10"), "no plan is shown");
+    ensure!(swappiness()? == ["60"; 3], "the tuning was not reverted");
+    super::refusals::expect(lab, check, &["vm.swappiness"])?;
+    lab.play("tuning.yml")?;
+    ensure!(swappiness()? == ["10"; 3], "the tuning was not applied");
+    Ok(())
+}
+
+pub(super) fn support_bundle(lab: &Lab) -> Result<()> {
+    lab.play("support-bundle.yml")?;
+    let mut tar = Command::new("sh");
+    tar.current_dir(&lab.inventory).args(["-c", "cat artifacts/support-* | tar -xziO"]);
+    let contents = output(&mut tar)?;
+    for part in ["Started gavel.service", "\"role\":\"leader\"", "\"replication\"", "node = 3"] {
+        ensure!(contents.contains(part), "the bundles lack {part}");
+    }
+    expect_no_secret(lab, &contents)
+}
+
+pub(super) fn expect_no_secret(lab: &Lab, text: &str) -> Result<()> {
+    for name in ["cluster.key", "admin.token", "metrics.token", "probe.key"] {
+        let secret = fs::read_to_string(lab.inventory.join("secrets").join(name))?;
+        ensure!(!text.contains(secret.trim()), "{name} is shown");
+    }
+    ensure!(!text.contains("PRIVATE KEY"), "a TLS key is shown");
+    Ok(())
+}
