@@ -1,8 +1,8 @@
-//! From a start to a serving node, and to its end.
+//! A node's life cycle: start, serve, stop.
 //!
 //! Inputs -> outputs: a checked [`Start`] -> a node that serves until it is asked to stop.
-//! Invariants: nothing is served before recovery has agreed; memory is taken and locked before the
-//! first client; a failed write ends the process with its own status.
+//! Invariants: no client is served before recovery has succeeded and memory is allocated and
+//! locked; a failed write ends the process with its own status.
 //! Limits: [`STOP_GRACE`] for clients to be told that the node stops.
 //! Not here: agents (gavel-pipeline), ports (gavel-io).
 
@@ -198,9 +198,9 @@ fn alone(
     let data = start.settings.data_dir.display();
     if member::is_member(&start.settings.data_dir) {
         let what = format!(
-            "the log in {data} is a cluster member's: what it holds may not be decided. Start it \
-             with the [cluster] section of before; to go on with this copy alone, stop all other \
-             nodes for good and type `gavel cluster alone {data}`"
+            "the log in {data} is a cluster member's and may hold uncommitted records. Start it \
+             with its [cluster] section. To continue with this copy alone, stop all other nodes \
+             permanently and run `gavel cluster alone {data}`"
         );
         return Err(Failure::new(exit::RECOVERY, what));
     }
@@ -264,9 +264,9 @@ fn fail_stop(fault: &StoreFault, ready: &ReadyFile) -> ! {
     ready.remove();
     say::event!(
         WriteFailed,
-        "{fault}. A failed write of the log is never retried: what it covered may or may not \
-         be on the disk. The node ends here; what was acknowledged is durable. Check the disk, then \
-         start again: recovery decides what stands."
+        "{fault}. A failed write of the log is never retried, because its data may or may not be \
+         on the disk. The node exits; what was acknowledged is durable. Check the disk, then \
+         start again: recovery finds the end of the log."
     );
     events::finish();
     std::process::exit(i32::from(exit::STORAGE));
@@ -315,7 +315,7 @@ fn run(
     }
     // What it takes from here on is not hot, and a limit on locked memory is none of its business.
     let _ = memory::lock_no_more();
-    // Whoever reads that it is ready may ask it how it is.
+    // The control socket must be open before the ready file appears.
     control.iter().for_each(|control| hear_operators(start, control));
     let admin = listener.map(|port| Service::start(start, port, readers, &mut handles, &control));
     let admin = admin.transpose().map_err(no_thread)?;
@@ -369,8 +369,8 @@ fn hear_operators(start: &Start, control: &Arc<control::Replicator>) {
     if let Err(error) = control::serve(data, Arc::clone(control)) {
         say::event!(
             HostLimit,
-            "no control socket in {}: {error}. The node serves; `gavel cluster` cannot speak \
-             to it",
+            "no control socket in {}: {error}. The node serves orders, but `gavel cluster` \
+             cannot reach it",
             data.display()
         );
     }
@@ -432,7 +432,7 @@ fn read_again(
         }
         Err(error) => say::event!(
             ReloadFailed,
-            "{error} The keys that were read before stay in force: mend the file, and send \
+            "{error} The keys that were read before stay in force: correct the file, and send \
              HUP again"
         ),
     }

@@ -21,7 +21,7 @@ pub(crate) struct Args {
     /// Configuration file; keys that it leaves out keep their defaults.
     #[arg(long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
-    /// Where the log lives (node.data_dir).
+    /// Data directory (node.data_dir).
     #[arg(long, value_name = "DIR")]
     pub(crate) data: Option<PathBuf>,
     /// Where clients connect (orders.listen); port 0 lets the system choose.
@@ -33,14 +33,14 @@ pub(crate) struct Args {
     /// "shared", "pinned" or a file (node.topology).
     #[arg(long, value_name = "NAME|FILE")]
     pub(crate) topology: Option<String>,
-    /// While serving, keep the address in this file (one line, IP:PORT). A start and the end of the
-    /// node remove it.
+    /// While serving, keep the order address in this file (one line, IP:PORT). It is removed at
+    /// start and at exit.
     #[arg(long, value_name = "FILE")]
     pub(crate) ready_file: Option<PathBuf>,
-    /// Time every duty cycle that does something, and write the times to this file at the end.
+    /// Time every duty cycle that does work, and write the times to this file at exit.
     #[arg(long, value_name = "FILE")]
     pub(crate) trace: Option<PathBuf>,
-    /// Say nothing but what is wrong.
+    /// Print only warnings and errors.
     #[arg(long)]
     pub(crate) quiet: bool,
     /// Refuse to start on a host that is not tuned (`gavel-tune check`).
@@ -52,17 +52,17 @@ pub(crate) struct Args {
     /// Knobs that this host is allowed to leave untuned (`gavel-tune explain` lists them).
     #[arg(long, value_name = "KNOB", value_delimiter = ',', value_parser = crate::tuned::knob)]
     pub(crate) skip_tuning: Vec<String>,
-    /// Check configuration and topology, say so, and end.
+    /// Validate the configuration and the topology, then exit.
     #[arg(long)]
     check: bool,
-    /// Print the configuration manual (every key at its default) and end.
+    /// Print the default configuration with every key explained, then exit.
     #[arg(long)]
     print_config: bool,
-    /// Make a key for a client: write its secret to a new file, print its entry for sessions.keys,
-    /// and end.
+    /// Generate a client key: write the secret to a new file, print its entry for sessions.keys,
+    /// then exit.
     #[arg(long, value_name = "FILE")]
     make_key: Option<PathBuf>,
-    /// Print the built-in topologies and end.
+    /// Print the built-in topologies, then exit.
     #[arg(long)]
     print_topology: bool,
 }
@@ -76,7 +76,7 @@ asks for a snapshot.
 
 A node on defaults: data in ./gavel-data, orders on 127.0.0.1:9010. Stop it with Ctrl-C.";
 
-/// What a node is started with.
+/// The validated inputs of a node.
 #[derive(Clone, Debug)]
 pub struct Start {
     pub(crate) admin: crate::admin::Loaded,
@@ -85,9 +85,9 @@ pub struct Start {
     pub(crate) flags: Vec<(&'static str, String)>,
     /// The checked configuration.
     pub settings: Settings,
-    /// Its text.
+    /// The configuration file's text.
     pub text: String,
-    /// The keys that may open sessions; empty where anybody may.
+    /// The keys that may open sessions; empty if authentication is off.
     pub keys: Vec<SessionKey>,
     /// The checked topology.
     pub topology: Topology,
@@ -97,13 +97,13 @@ pub struct Start {
     pub ready_file: Option<PathBuf>,
     /// Where to write the times of duty cycles, if they are taken.
     pub trace: Option<PathBuf>,
-    /// Say nothing but what is wrong.
+    /// Print only warnings and errors.
     pub quiet: bool,
     /// Refuse to start on a host that is not tuned.
     pub require_tuning: bool,
     /// Knobs that may be left untuned.
     pub skip_tuning: Vec<String>,
-    /// What an operator should know of the paths that he wrote.
+    /// Warnings about ambiguous paths.
     pub notes: Vec<String>,
 }
 
@@ -216,7 +216,7 @@ fn make_key(written_path: &Path) -> u8 {
         Ok(public_key) => public_key,
         Err(error) => {
             let fix = match error.kind() {
-                ErrorKind::AlreadyExists => "A key is never written over: name a new file",
+                ErrorKind::AlreadyExists => "A key is never overwritten: name a new file",
                 ErrorKind::NotFound => "Make its folder first",
                 _ => "Name a file that this user may write",
             };
@@ -226,8 +226,8 @@ fn make_key(written_path: &Path) -> u8 {
     };
     let name = path.file_stem().map(|stem| stem.to_string_lossy()).unwrap_or_default();
     let entry = format!(
-        "# The secret is in {path:?}: give it to the client, and to nobody else.\n\
-         # This goes into the file that sessions.keys names; choose an id that no key ever had.\n{}",
+        "# The secret is in {path:?}: give it to the client only.\n# Add this entry to the file \
+         that sessions.keys names, with an id that was never used.\n{}",
         key_entry(&name, &public_key)
     );
     if let Err(error) = written(&entry) {

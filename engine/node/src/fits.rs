@@ -22,7 +22,7 @@ const OTHER_THREADS: u64 = 7;
 /// A book is measured at this part of its size.
 const PART: u32 = 64;
 
-/// What a node will take.
+/// The resources that a node will use.
 #[derive(Clone, Copy, Debug)]
 struct Needs {
     memory_bytes: u64,
@@ -32,7 +32,7 @@ struct Needs {
     segment_bytes: u64,
 }
 
-/// What stands in the way.
+/// The result of the check: a refusal, and warnings.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Verdict {
     /// Why it cannot serve here.

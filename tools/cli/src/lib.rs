@@ -4,8 +4,8 @@
 //! Inputs -> outputs: a command line -> a verb's work and its exit status: 0 agrees, 1 disagrees or
 //! falls short, 2 could not run.
 //! Invariants: with `--json`, standard output is exactly one line of JSON and everything else goes
-//! to standard error; only what a client received is judged. Where nobody reads standard output any
-//! more, the process ends as a shell expects: quietly, with status 141.
+//! to standard error; only what a client received is judged. If standard output is closed, the
+//! process exits quietly with status 141.
 //! Limits: memory follows what is in flight and live, not the length of a script.
 //! Not here: the session (gavel-client), the node (gavel-node, which this binary runs as a process
 //! of its own).
@@ -56,7 +56,7 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
     let args = match Args::try_parse_from(args) {
         Ok(args) => args,
         Err(error) => {
-            // Printing to a closed pipe is nobody's loss.
+            // A closed pipe is not an error.
             let _ = error.print();
             return if error.use_stderr() {
                 Outcome::CouldNotRun.into()

@@ -6,10 +6,10 @@
 //! ```
 //!
 //! Inputs -> outputs: addresses, the cluster's key -> sockets with a session each, as [`News`].
-//! Invariants: no connection comes about with a node that would match orders otherwise: both sides
-//! say so. The port is held from the start to the end of the process, and accepted from by its own
-//! thread alone: a refused connection proves that the process is gone (SAFETY 12, 13). A refusal is
-//! told only of an attempt that began after somebody asked.
+//! Invariants: both sides refuse and report a peer with a different matching configuration. The
+//! port stays open for the life of the process, served by its own thread, so a refused connection
+//! proves that the process has ended (SAFETY 12, 13). A refusal is reported only for an attempt
+//! that began after the probe was requested.
 //! Limits: [`GREETINGS_MAX`] greetings at one time, each within [`GREETING`]; one more is closed.
 //! Not here: frames.
 
@@ -99,7 +99,7 @@ pub(super) enum News {
     Dialled { node: NodeId, address: SocketAddr, stream: TcpStream, session: Session },
     /// That one can send to this node.
     Accepted { node: NodeId, stream: TcpStream, session: Session },
-    /// Nobody listens where that node's process did, when this question was the newest.
+    /// The node's port refused a connection that was attempted for this probe.
     Refused { node: NodeId, probe: u32 },
 }
 
@@ -195,7 +195,7 @@ impl Keeper {
         self.wish(node, |slot| &slot.dials);
     }
 
-    /// True if nobody asked again since this question: an older answer may be of an older life.
+    /// True if no later probe was requested. An older answer may concern an older incarnation.
     pub(super) fn is_newest_probe(&self, node: NodeId, probe: u32) -> bool {
         self.shared.slot(node).probes.load(Ordering::Relaxed) == probe
     }

@@ -1,4 +1,4 @@
-//! A node that is one of a cluster's: what it opens beside a single node, and its replicator.
+//! Starts a cluster member: its vote file, peer network and replicator.
 //!
 //! Inputs -> outputs: the `[cluster]` section, a data directory -> the agents of a member.
 //! Invariants: the port for other nodes is open from before the first message until the process
@@ -127,8 +127,9 @@ fn hold_memory() -> Option<MemoryHolder> {
     if let Err(error) = &held {
         say::event!(
             HostLimit,
-            "no process beside this one ({error}): if the node is killed, its cluster notices \
-             some tens of milliseconds later. Allow it more processes (ulimit -u, pids.max)"
+            "cannot start the process that holds this node's memory at exit ({error}): failover \
+             after a kill takes some tens of milliseconds longer. Raise the process limit \
+             (ulimit -u, pids.max)"
         );
     }
     held.ok()
@@ -153,7 +154,7 @@ fn peer_options(
     }
 }
 
-/// What the newest vote in a file of this name says of the log; nothing if there is no such file.
+/// The log's durable mark in this vote file; None if the file does not exist.
 ///
 /// # Errors
 /// If it cannot be read.
@@ -166,7 +167,7 @@ pub(crate) fn read_vouched(data: &Path, name: &str) -> Result<Option<Vouched>, S
     vouched(data, &vote).map_err(|failure| failure.what)
 }
 
-/// What the newest vote says of the log.
+/// The log's durable mark in the newest vote.
 fn vouched(data: &Path, vote: &Vote) -> Result<Option<Vouched>, Failure> {
     if vote.seq == 0 {
         return Ok(None);
@@ -212,12 +213,12 @@ impl Agent for FailStop {
 fn words(fault: &ReplicatorFault) -> String {
     match fault {
         ReplicatorFault::Vote(fault) => format!(
-            "{fault}. A member that cannot write its vote may not go on: it could vote twice. Check \
-             the disk, then start again"
+            "{fault}. A member that cannot write its vote must stop, or it could vote twice. \
+             Check the disk, then restart"
         ),
         ReplicatorFault::Contradiction(node) => format!(
-            "node {node} says what no node of this cluster can say: it would cut off what is decided, \
-             or two nodes lead. Stop it, and see whether two clusters share a name and a key"
+            "node {node} violates the consensus protocol: it would truncate committed records, \
+             or two nodes lead. Stop it, and check whether two clusters share a name and a key"
         ),
     }
 }
@@ -240,5 +241,5 @@ pub(crate) fn begin_anew(memory: Option<MemoryHolder>, cpus: &[usize]) -> Failur
         Err(_) => name.clone().into(),
     };
     let error = Command::new(binary).arg0(name).args(args).exec();
-    Failure::new(exit::RECOVERY, format!("the node cannot start itself anew: {error}"))
+    Failure::new(exit::RECOVERY, format!("the node cannot restart itself: {error}"))
 }
