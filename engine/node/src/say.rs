@@ -253,7 +253,7 @@ pub(crate) fn keys_read_again(path: &Path, count: usize) {
     event!(
         Reloaded,
         "{count} keys are read from {}. Sessions that are connected stay so; other \
-         changes of the configuration are read at the next start",
+         changes, except in [admin], are read at the next start",
         path.display()
     );
 }
@@ -261,8 +261,8 @@ pub(crate) fn keys_read_again(path: &Path, count: usize) {
 pub(crate) fn nothing_read_again() {
     event!(
         Reloaded,
-        "SIGHUP: the node goes on. Its configuration is read at the next start; SIGTERM \
-         stops it"
+        "SIGHUP: the node goes on. Except for [admin], its configuration is read at the next \
+         start; SIGTERM stops it"
     );
 }
 
