@@ -1,7 +1,7 @@
 //! A thread for an agent that is not hot: it may block, allocate, and wait for a CPU.
 //!
 //! Inputs -> outputs: an agent and a clock -> its duty cycles.
-//! Invariants: it runs on the housekeeping CPUs, at low priority.
+//! Invariants: it runs on the housekeeping CPUs.
 //! Limits: [`REST`] is the longest that it sleeps when there is nothing to do.
 //! Not here: hot agents (tiles).
 
@@ -19,6 +19,14 @@ pub(crate) const REST: Duration = Duration::from_millis(1);
 /// How long the shadow leaves the disk alone once it has caught up with the log (ns).
 pub(crate) const SHADOW_READ_PAUSE_NS: u64 = 10_000_000;
 
+/// A background thread's share of a contended CPU.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Priority {
+    Lowest,
+    /// For work that a commit may wait for, such as a standby's catch-up.
+    Normal,
+}
+
 /// Starts the thread, with the caller's CPU affinity. It need not be joined: the next start removes
 /// its unfinished files.
 ///
@@ -26,14 +34,17 @@ pub(crate) const SHADOW_READ_PAUSE_NS: u64 = 10_000_000;
 /// If the system refuses a thread.
 pub(crate) fn start(
     mut agent: impl Agent + Send + 'static,
+    priority: Priority,
     clock: impl Clock + Send + 'static,
     stop: Arc<AtomicBool>,
 ) -> std::io::Result<()> {
     let name = format!("gavel-{}", agent.name());
     thread::Builder::new().name(name).spawn(move || {
         let _end = AbortOnPanic;
-        // If it is refused, the thread has an ordinary share: slower for others, not wrong.
-        let _ = cpu::step_back();
+        if priority == Priority::Lowest {
+            // If it is refused, the thread has an ordinary share: slower for others, not wrong.
+            let _ = cpu::step_back();
+        }
         while !stop.load(Ordering::Acquire) {
             if agent.duty_cycle(clock.now()) == 0 {
                 thread::park_timeout(REST);

@@ -7,6 +7,7 @@
 //! Not here: agents (gavel-pipeline), ports (gavel-io).
 
 use crate::admin::{self, Listener, Service};
+use crate::background::Priority::{Lowest, Normal};
 use crate::cli::Start;
 use crate::member::{self, Member};
 use crate::prepare::{in_the_way, read_keys};
@@ -322,9 +323,9 @@ fn run(
     ready.publish(address).map_err(|error| Failure::new(exit::USAGE, error))?;
     supervisor.ready(address);
     let shadow = shadow.with_read_pause(background::SHADOW_READ_PAUSE_NS);
-    background::start(shadow, clock.clone(), Arc::clone(&stop)).map_err(no_thread)?;
+    background::start(shadow, Lowest, clock.clone(), Arc::clone(&stop)).map_err(no_thread)?;
     if let Some(supplier) = supplier {
-        background::start(supplier, clock.clone(), Arc::clone(&stop)).map_err(no_thread)?;
+        background::start(supplier, Normal, clock.clone(), Arc::clone(&stop)).map_err(no_thread)?;
     }
     let mut look = |handles: &mut Handles| {
         supervisor.feed(&tiles);
