@@ -24,7 +24,8 @@ pub(crate) struct CompareArgs {
     #[arg(long, value_parser = up_to(RATE_MAX))]
     rate: u64,
     /// Pairs of runs. A pair with an invalid run does not count.
-    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(PAIRS_MIN..=1_000))]
+    #[arg(long, default_value_t = 10,
+          value_parser = clap::value_parser!(u64).range(PAIRS_MIN..=1_000))]
     pairs: u64,
     /// B's binary, if it is not A's.
     #[arg(long, value_name = "FILE")]

@@ -328,7 +328,7 @@ fn addresses(dir: &Path, nodes: u8) -> Result<Vec<(SocketAddr, SocketAddr)>> {
         let known = known.with_context(|| format!("{} holds no addresses", path.display()))?;
         if known.len() != usize::from(nodes) {
             bail!(
-                "{} holds a cluster of {} nodes: start it with --nodes {0}, or name another \
+                "{1} holds a cluster of {0} nodes: start it with --nodes {0}, or name another \
                  directory",
                 known.len(),
                 dir.display()
@@ -381,7 +381,7 @@ mod tests {
         ports.dedup();
         assert_eq!(ports.len(), 6);
         assert_eq!(addresses(dir.path(), 3).unwrap(), first);
-        assert!(addresses(dir.path(), 5).unwrap_err().to_string().contains("--nodes 3"));
+        assert!(addresses(dir.path(), 5).unwrap_err().to_string().contains("cluster of 3 nodes"));
         let settings = section(2, "held", &dir.path().join("a.key"), &first);
         let settings = gavel_config::Settings::parse("node-2.toml", &settings).unwrap();
         let cluster = settings.cluster.unwrap();
