@@ -1,7 +1,7 @@
 # In each test the alert fires for the cluster "fires", and not for "quiet", which is just inside the
 # rule's bounds.
 rule_files: [alerts.yml]
-evaluation_interval: 5s
+evaluation_interval: 30s
 tests:
   - name: GavelNodeUnhealthy
     interval: 5s

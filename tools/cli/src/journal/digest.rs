@@ -16,13 +16,14 @@ use gavel_contract::{Machine, Outbox};
 use gavel_io::clock::SystemClock;
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
-use gavel_io::storage::LogDirectory;
+use gavel_io::storage::{LogDirectory, SegmentReader};
 use gavel_journal::recovery::{self, Breach, LogPoint, Refusal};
 use gavel_node::{alone, stored};
 use gavel_pipeline::session::Sessioned;
 use gavel_pipeline::{Given, snapshot};
 use gavel_types::{Body, LogRecord, Report};
 use serde::Serialize;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 /// Where a log ends.
@@ -104,7 +105,10 @@ fn empty(settings: &Settings) -> Sessioned<Book> {
 pub fn digest(dir: &Path, settings: &Settings) -> Result<LogDigest> {
     // Opening a directory that is not there would make one.
     ensure!(dir.join("meta").is_file(), "{} is not a node's data directory", dir.display());
-    let directory = LogDirectory::open(dir)?;
+    // Only the owner can take the lock; root reads a service's directory without it.
+    let owner = |path: &Path| path.metadata().map(|found| found.uid()).ok();
+    let is_own = owner(dir) == owner(Path::new("/proc/self"));
+    let _lock = is_own.then(|| LogDirectory::open(dir)).transpose()?;
     let mut machine = empty(settings);
     let mut files = DataFiles::new(dir, 0);
     let mut point = LogPoint::ORIGIN;
@@ -120,7 +124,7 @@ pub fn digest(dir: &Path, settings: &Settings) -> Result<LogDigest> {
             Err(why) => bail!("{}: the snapshot of record {index}: {why}", dir.display()),
         }
     }
-    let mut reader = directory.reader();
+    let mut reader = SegmentReader::new(dir);
     let segment_bytes = segment_bytes(&mut reader)?.unwrap_or(settings.plan.journal.segment_bytes);
     let bar = progress::count("records");
     let mut differs = None;

@@ -43,6 +43,8 @@ fn an_order_is_traced_and_its_book_replayed_also_once_the_log_is_gone() {
     assert_eq!(stored["steps"][2]["trade"], life["steps"][2]["trade"]);
     venue.refuses(2, &until(0), "restore an older backup");
     venue.json(0, "snapshot verify data");
+    // Where the tests run as root, the directory now belongs to a service's user.
+    let _ = std::os::unix::fs::chown(venue.path("data"), Some(1), None);
     let digest = venue.json(0, "journal digest data");
     assert_eq!(venue.json(0, "replay-log data")["node_digest"], digest["node_digest"]);
 }

@@ -11,6 +11,7 @@ mod history;
 mod join;
 mod journal;
 mod members;
+mod monitoring;
 mod replay;
 mod rule;
 mod saved;
