@@ -50,11 +50,14 @@ pub(super) fn unfit_hosts(lab: &Lab) -> Result<()> {
     lab.hosts.ssh(2, "systemctl stop gavel && mount -t tmpfs -o size=4k full /var/lib/gavel")?;
     expect(lab, "site.yml", &["/var/lib/gavel has 0 MiB free", "Free space"])?;
     lab.hosts.ssh(2, "umount /var/lib/gavel && systemctl start gavel")?;
-    // The kernel's clock is shared, so libfaketime shifts it for the host's new processes.
-    let preload = "ls /usr/lib/*/faketime/libfaketime.so.1 >/etc/ld.so.preload";
-    lab.hosts.ssh(3, &format!("echo +10m >/etc/faketimerc && {preload}"))?;
+    // The kernel's clock is shared, so libfaketime shifts it for Ansible's modules on one host.
+    let python = r#"#!/bin/sh
+        FAKETIME=+10m LD_PRELOAD=$(ls /usr/lib/*/faketime/libfaketime.so.1) exec python3 "$@""#;
+    lab.hosts.ssh(3, &format!("echo '{python}' >/srv/python && chmod +x /srv/python"))?;
+    let variables = serde_json::json!({"ansible_python_interpreter": "/srv/python"});
+    lab.write("host_vars/host3.json", &variables)?;
     expect(lab, "rolling-upgrade.yml", &["s ahead of the controller", "Run time-sync.yml"])?;
-    lab.hosts.ssh(3, "rm /etc/ld.so.preload /etc/faketimerc").map(drop)
+    Ok(fs::remove_file(lab.inventory.join("host_vars/host3.json"))?)
 }
 
 pub(super) fn no_majority(lab: &Lab) -> Result<()> {
