@@ -282,6 +282,12 @@ impl Raft {
         self.commit.min(self.log.durable())
     }
 
+    /// The last entry that this node's newest snapshot holds.
+    #[must_use]
+    pub fn snapshot(&self) -> LogId {
+        self.snapshot
+    }
+
     pub(crate) fn on_snapshotted(&mut self, index: Index, out: &mut Output) {
         match self.log.term_at(index) {
             Some(term) if index <= self.decided() && index >= self.snapshot.index => {

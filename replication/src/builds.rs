@@ -78,7 +78,12 @@ impl Builds {
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// Sends this node's advert to the peers that lack it. Called once per heartbeat interval.
     pub(crate) fn advertise(&mut self) {
-        let advert = Advert { reads: READS, declines_lead: self.declines_lead() };
+        let advert = Advert {
+            reads: READS,
+            declines_lead: self.declines_lead(),
+            has_diverged: self.has_diverged(),
+            digest: self.verify.own,
+        };
         let (dialled, builds) = (self.dialled(), &mut self.builds);
         let is_due = self.mono.since(builds.sent_at) >= REPEAT_HEARTBEATS * self.heartbeat_ns;
         if builds.sent != Some(advert) || is_due {

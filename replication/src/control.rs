@@ -8,6 +8,7 @@
 use crate::builds::READS;
 use crate::members::{MemberChange, MemberRefusal, Roster};
 use crate::replicator::Replicator;
+use crate::verify::VerifyStatus;
 use gavel_contract::{
     AckBounds, AckRule, BadCopyRule, CopyRule, CopyRuleAt, MemberRole, Peers, TailArchive,
     VoteStore,
@@ -41,6 +42,8 @@ pub enum ControlRequest {
     Promote,
     /// While set, this node leads only if no other node can.
     Maintenance(bool),
+    /// Compare the state of all members.
+    Verify,
     /// The process is about to end: give up the lease, and do not lead again.
     Resign,
 }
@@ -139,6 +142,8 @@ pub struct MemberStatus {
     pub old_build: Option<NodeId>,
     /// The members.
     pub roster: Roster,
+    /// What the comparison of their states has found.
+    pub verification: VerifyStatus,
     /// The others, if it leads. No memory is taken for them: a hot thread answers.
     pub peers: [Option<PeerStatus>; MEMBERS_MAX],
 }
@@ -209,6 +214,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 self.fitness.in_maintenance = is_on;
                 ControlAnswer::Proposed
             }
+            ControlRequest::Verify => match self.ask_for_round() {
+                true => ControlAnswer::Proposed,
+                false => ControlAnswer::Refused(TransferRefusal::NotLeader(None)),
+            },
             ControlRequest::Resign => {
                 self.fitness.has_resigned = true;
                 self.step(Input::Resign);
@@ -231,6 +240,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let config = raft.config();
         let going = self.members.roster.nodes(|it| !it.stays() || it.role != MemberRole::Voter);
         let able = config.voters.without(config.witnesses.or(going).or(self.builds.declining()));
+        let able = able.without(self.verify.suspects);
         let can_lead = |node: NodeId| able.has(node) && node != raft.id();
         let heir = match to {
             Some(node) => Some(node).filter(|node| can_lead(*node)),
@@ -279,6 +289,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             in_maintenance: self.fitness.in_maintenance,
             old_build: self.builds.reading_less(config.members(), READS),
             roster: self.roster_status(),
+            verification: self.verify_status(),
             is_unsure: raft.is_unsure(),
             is_open: raft.speaks_until().is_some(),
             peers,

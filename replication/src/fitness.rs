@@ -2,7 +2,7 @@
 //!
 //! | a node | because | campaigns | as leader |
 //! |---|---|---|---|
-//! | unfit | its disk is full | never | hands over |
+//! | unfit | a full disk, a wrong state | never | hands over |
 //! | reluctant | maintenance | after [`RELUCTANT_TIMEOUTS`] without a leader | hands over |
 //!
 //! A reluctant node must campaign in the end: it may have the only log that can win.
@@ -35,7 +35,7 @@ pub(crate) struct Fitness {
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     fn is_unfit(&self) -> bool {
-        self.fitness.is_disk_full || self.fitness.has_resigned
+        self.fitness.is_disk_full || self.fitness.has_resigned || self.has_diverged()
     }
 
     /// True if another node should lead rather than this one.

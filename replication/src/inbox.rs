@@ -108,6 +108,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 return true;
             }
         };
+        if self.is_fenced() && matches!(frame.msg.body, Body::Append(_)) {
+            return true;
+        }
         if let Body::Append(append) = &frame.msg.body
             && frame.msg.term >= self.raft.term()
             && !self.can_take(&frame.msg, append)
@@ -149,7 +152,13 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 self.on_part(mark, (offset_bytes, file_bytes), config, bytes);
             }
             Some(Note::Hello(hello)) => self.on_hello(from, hello),
-            Some(Note::Advert(advert)) => self.builds.hear(from, advert),
+            Some(Note::Advert(advert)) => {
+                self.builds.hear(from, advert);
+                self.on_digest(from, &advert);
+            }
+            Some(Note::RoundWanted) => self.on_round_wanted(),
+            Some(Note::SnapshotWanted(beyond)) => self.on_snapshot_wanted(from, beyond),
+            Some(Note::SnapshotOffer(mark)) => self.on_snapshot_offer(from, mark),
             Some(Note::Roster { term, disk, bytes }) => self.on_roster(from, term, disk, bytes),
             Some(Note::LeadWanted(term)) => self.on_lead_wanted(from, term),
             None => self.counts.malformed += 1,

@@ -42,6 +42,7 @@ mod start;
 pub mod state;
 mod tail;
 pub mod traffic;
+mod verify;
 mod votes;
 mod window;
 
@@ -70,6 +71,9 @@ pub use snapshots::{
     PART_BYTES, Part, SnapshotAsk, SnapshotEnds, SnapshotLinks, SnapshotNews, snapshot_links,
 };
 pub use start::ReplicatorStart;
+pub use verify::{
+    Round, SliceDone, Verdict, VerifyEnds, VerifyLinks, VerifyStatus, marker_slice, verify_links,
+};
 
 /// Most records of one append.
 pub const RECORDS_PER_APPEND: usize = 512;

@@ -1,6 +1,6 @@
 //! The links between the replicator and the rest of its node.
 
-use crate::{ControlLinks, RECORDS_PER_APPEND, RosterLinks, SnapshotLinks};
+use crate::{ControlLinks, RECORDS_PER_APPEND, RosterLinks, SnapshotLinks, VerifyLinks};
 use core::net::SocketAddr;
 use gavel_link::{Flag, LeaseWriter, Reader, Watermark, WatermarkWriter, Writer};
 use gavel_types::limits::COMMAND_BODY_BYTES;
@@ -59,6 +59,8 @@ pub enum FromReplicator {
     },
     /// That is durable: the process has to start anew, for recovery is the only way to a state.
     StartAnew,
+    /// The state in memory is wrong: the process has to start anew.
+    Rebuild,
 }
 
 /// The sequencer's ends of its links to the replicator.
@@ -141,4 +143,6 @@ pub struct ReplicatorLinks {
     pub control: ControlLinks,
     /// To and from the host that stores the roster and dials its nodes.
     pub roster: RosterLinks,
+    /// To and from executor and shadow.
+    pub verify: VerifyLinks,
 }

@@ -174,6 +174,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if self.mono.since(self.members.looked_at) >= self.heartbeat_ns {
             self.members.looked_at = self.mono;
             self.go_on_with_members();
+            self.look_at_digests();
             self.advertise();
             self.shed_lead();
         }

@@ -36,4 +36,10 @@ pub enum Mutation {
     PromotedEmpty,
     /// After a snapshot, a member's new disk is held against the old disk's count of starts.
     StartsInherited,
+    /// An executor that differs from its shadow goes on.
+    ExecutorTrusted,
+    /// A member that a majority contradicts goes on.
+    MinorityTrusted,
+    /// A member that is rebuilt keeps taking records, so no snapshot reaches beyond its log.
+    RebuiltUnfenced,
 }

@@ -31,6 +31,9 @@ const HELLO: u8 = 66;
 const ADVERT: u8 = 67;
 const ROSTER: u8 = 68;
 const LEAD_WANTED: u8 = 69;
+const ROUND_WANTED: u8 = 70;
+const SNAPSHOT_WANTED: u8 = 71;
+const SNAPSHOT_OFFER: u8 = 72;
 
 /// What a node says about itself (builds.rs).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -39,6 +42,10 @@ pub(crate) struct Advert {
     pub(crate) reads: u64,
     /// Another node should lead rather than it.
     pub(crate) declines_lead: bool,
+    /// It knows that its state is wrong.
+    pub(crate) has_diverged: bool,
+    /// Its newest digest, and the record that it was taken at.
+    pub(crate) digest: (Index, u64),
 }
 
 /// What a node says that is no member yet, as far as it knows.
@@ -69,6 +76,12 @@ pub(crate) enum Note<'a> {
     Roster { term: Term, disk: DiskId, bytes: &'a [u8] },
     /// The leader of this term is asked to hand over to the sender.
     LeadWanted(Term),
+    /// The leader is asked for a round of verification.
+    RoundWanted,
+    /// The sender is rebuilt, and needs a snapshot beyond this record.
+    SnapshotWanted(Index),
+    /// The leader's newest snapshot; the cluster can commit without the receiver.
+    SnapshotOffer(LogId),
 }
 
 /// The head of a note's frame; the bytes of a part follow it.
@@ -96,7 +109,16 @@ impl<'a> Note<'a> {
             Self::Part { mark, offset_bytes, file_bytes, .. } => {
                 (PART, [mark.term.0, mark.index.0, *offset_bytes, *file_bytes, 0])
             }
-            Self::Advert(it) => (ADVERT, [it.reads, u64::from(it.declines_lead), 0, 0, 0]),
+            Self::Advert(it) => {
+                let (index, digest) = it.digest;
+                (
+                    ADVERT,
+                    [it.reads, it.declines_lead.into(), index.0, digest, it.has_diverged.into()],
+                )
+            }
+            Self::RoundWanted => (ROUND_WANTED, [0; WORDS]),
+            Self::SnapshotWanted(beyond) => (SNAPSHOT_WANTED, [0, beyond.0, 0, 0, 0]),
+            Self::SnapshotOffer(mark) => (SNAPSHOT_OFFER, [mark.term.0, mark.index.0, 0, 0, 0]),
             Self::Roster { term, disk, .. } => (ROSTER, [term.0, u64::from(disk.0), 0, 0, 0]),
             Self::LeadWanted(term) => (LEAD_WANTED, [term.0, 0, 0, 0, 0]),
             Self::Hello(hello) => {
@@ -141,13 +163,19 @@ impl<'a> Note<'a> {
                 let part = Self::Part { mark, offset_bytes, file_bytes, config, bytes };
                 (fits && bytes.len() <= PART_BYTES).then_some(part)
             }
-            ADVERT if rest.is_empty() && is_low => {
-                Some(Self::Advert(Advert { reads: word(0), declines_lead: word(1) == 1 }))
-            }
+            ADVERT if rest.is_empty() && is_low => Some(Self::Advert(Advert {
+                reads: word(0),
+                declines_lead: word(1) == 1,
+                digest: (Index(word(2)), word(3)),
+                has_diverged: word(4) == 1,
+            })),
             ROSTER if is_low => {
                 let disk = DiskId(u32::try_from(word(1)).ok()?);
                 Some(Self::Roster { term: mark.term, disk, bytes: rest })
             }
+            ROUND_WANTED if rest.is_empty() => Some(Self::RoundWanted),
+            SNAPSHOT_WANTED if rest.is_empty() && is_low => Some(Self::SnapshotWanted(mark.index)),
+            SNAPSHOT_OFFER if rest.is_empty() && is_low => Some(Self::SnapshotOffer(mark)),
             LEAD_WANTED if rest.is_empty() => Some(Self::LeadWanted(mark.term)),
             HELLO if rest.is_empty() && is_low => Some(Self::Hello(Hello {
                 disk: DiskId(u32::try_from(word(0)).ok()?),
@@ -181,7 +209,15 @@ mod tests {
             Note::Part { mark, offset_bytes: 4, file_bytes: 7, config, bytes: b"abc" },
             Note::Part { mark, offset_bytes: 4, file_bytes: 0, config, bytes: b"" },
             Note::Hello(hello),
-            Note::Advert(Advert { reads: 3, declines_lead: true }),
+            Note::Advert(Advert {
+                reads: 3,
+                declines_lead: true,
+                has_diverged: true,
+                digest: (Index(5), u64::MAX),
+            }),
+            Note::RoundWanted,
+            Note::SnapshotWanted(Index(4)),
+            Note::SnapshotOffer(mark),
             Note::LeadWanted(Term(8)),
         ];
         for note in notes {
@@ -203,7 +239,7 @@ mod tests {
             let mut frame = bytes.to_vec();
             if let Some(head) = frame.get_mut(..WORDS_AT) {
                 head.fill(0);
-                head[..4].copy_from_slice(&[FRAME_VERSION, ASK + bytes[1] % 8, FROM.0, TO.0]);
+                head[..4].copy_from_slice(&[FRAME_VERSION, ASK + bytes[1] % 10, FROM.0, TO.0]);
             }
             let _ = Note::read(&frame, FROM, TO);
         });

@@ -24,6 +24,7 @@ use crate::release::Exposure;
 use crate::rules::Rules;
 use crate::state::{ExposedTerms, Membership, member_state, membership};
 use crate::tail::Tail;
+use crate::verify::Verify;
 use crate::votes::{Votes, forgetting, replaced_disks};
 use crate::window::Window;
 use crate::{INPUTS_SLOTS_MIN, RECORDS_PER_APPEND, ReplicatorLinks, ReplicatorStart, Standing};
@@ -95,6 +96,7 @@ pub struct Replicator<P, V, A> {
     pub(crate) members: Members,
     pub(crate) builds: Builds,
     pub(crate) fitness: Fitness,
+    pub(crate) verify: Verify,
     pub(crate) catch_up: CatchUp,
     /// How far the log may have reached before some of it was damaged.
     pub(crate) unsure: LogId,
@@ -275,6 +277,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             members: Members::new(plan, start.roster, start.disk, decided, founding),
             builds: Builds::default(),
             fitness: Fitness::default(),
+            verify: Verify::new(plan.verify),
             catch_up: CatchUp::new(),
             unsure: start.unsure,
             opening: start.opening,
@@ -477,6 +480,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
         work += self.take_control();
         self.look_at_handover();
         self.look_at_members();
+        self.log_markers();
         self.step(Input::Tick);
         self.probe_dead();
         if self.fault.is_none() {

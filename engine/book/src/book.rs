@@ -25,8 +25,8 @@ use crate::symbol::{BookIndex, LadderIndex, Places, Rules, SymbolBook, resting, 
 use crate::timers::Timers;
 use alloc::vec::Vec;
 use gavel_contract::{
-    BadState, BookPlan, Conventions, Machine, Outbox, StateSink, StateSource, StepResult,
-    SymbolSpec,
+    AuditedOrder, BadState, BookPlan, Conventions, Machine, Outbox, StateSink, StateSource,
+    StepResult, SymbolSpec,
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
@@ -452,6 +452,10 @@ impl Machine for Book {
 
     fn restore(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
         crate::state::restore(self, from)
+    }
+
+    fn audit(&self, slots: core::ops::Range<u32>, show: impl FnMut(&AuditedOrder)) -> u32 {
+        self.audit_slots(slots, show)
     }
 
     fn digest(&self, session_key: &dyn Fn(SessionSlot) -> u64) -> u64 {

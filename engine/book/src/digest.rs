@@ -156,6 +156,26 @@ mod tests {
     }
 
     #[test]
+    fn an_audit_sees_a_changed_quantity_a_dropped_order_and_swapped_priority() {
+        let audit = |spoil: fn(&mut Book)| {
+            let mut book = book_of(&[order(1, Side::Buy, 100), order(2, Side::Buy, 100)]);
+            spoil(&mut book);
+            let mut seen = alloc::vec::Vec::new();
+            assert_eq!(book.audit(0..8, |order| seen.push(*order)), 2);
+            seen
+        };
+        let whole = audit(|_| {});
+        let changed = audit(|book| book.orders.node_mut(Slot(1)).order.leaves = Qty(9));
+        assert!(changed[0] == whole[0] && changed[1].content != whole[1].content);
+        assert_eq!(audit(|book| _ = book.orders.release(Slot(1))), whole[..1]);
+        let swapped = audit(|book| {
+            book.remove_from_level(Slot(0));
+            book.add_to_level(Slot(0));
+        });
+        assert!(swapped[0].content == whole[0].content && swapped[0].queue != whole[0].queue);
+    }
+
+    #[test]
     fn the_digest_of_what_is_live_does_not_know_the_way() {
         let orders =
             [order(1, Side::Buy, 100), order(2, Side::Buy, 100), order(3, Side::Sell, 101)];

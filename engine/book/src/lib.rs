@@ -31,6 +31,7 @@ extern crate alloc;
 mod aon_match;
 mod aon_retry;
 mod auction;
+mod audit;
 mod book;
 mod cancel;
 mod checks;

@@ -12,6 +12,7 @@ use crate::file::{Cluster, File, Peer};
 use crate::settings::Check;
 use gavel_contract::{
     AckBounds, ClusterPlan, ClusterTiming, CopyRule, MemberAddress, MemberPlan, MemberRole,
+    VerifyPlan,
 };
 use gavel_types::NodeId;
 use std::net::SocketAddr;
@@ -137,6 +138,11 @@ impl Check<'_> {
                     * self.range(("cluster", "local_ms_max"), cluster.local_ms_max, (1, 10_000))?,
             },
             window_records: ClusterPlan::WINDOW_RECORDS,
+            verify: VerifyPlan {
+                every_ns: 1_000_000_000
+                    * self.range(("cluster", "verify_s"), cluster.verify_s, (0, 86_400))?,
+                every_records: cluster.verify_records,
+            },
             trusts_refusal: cluster.trust_refused_port,
         };
         Ok(Some(ClusterSettings {

@@ -104,6 +104,8 @@ section!(Cluster {
     election_ms: u64 = 100,
     election_ms_max: u64 = 600,
     lease_ms: u64 = 35,
+    verify_s: u64 = 30,
+    verify_records: u64 = 0,
     trust_refused_port: bool = true,
 });
 section!(

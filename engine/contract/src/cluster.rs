@@ -101,9 +101,20 @@ pub struct ClusterPlan {
     /// A refused connection to a node's own port proves that its process is over (SAFETY 12, 13).
     /// To be switched off where something else may answer for a host that lives.
     pub trusts_refusal: bool,
+    /// When the members compare their state.
+    pub verify: VerifyPlan,
 }
 
 impl ClusterPlan {
     /// `window_records` of a configuration that does not say: 8 MiB.
     pub const WINDOW_RECORDS: usize = 65_536;
+}
+
+/// A round of verification begins at whichever bound comes first; 0 switches a bound off.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct VerifyPlan {
+    /// Time since the last round (ns).
+    pub every_ns: u64,
+    /// Records since the last round.
+    pub every_records: u64,
 }

@@ -24,13 +24,15 @@ pub mod suite;
 mod transport;
 
 pub use agent::{Agent, Clock, Now};
-pub use cluster::{AckBounds, ClusterPlan, ClusterTiming, MemberAddress, MemberPlan, MemberRole};
+pub use cluster::{
+    AckBounds, ClusterPlan, ClusterTiming, MemberAddress, MemberPlan, MemberRole, VerifyPlan,
+};
 pub use copies::{BadCopyRule, Copies, CopyRule, CopyRuleAt};
 pub use credentials::{SessionKey, Verifier};
 pub use files::{Codec, FileInfo, FileName, FileStore};
 pub use gavel_types::AckRule;
 pub use machine::{
-    BadState, EVENTS_PER_REPORT, Machine, Outbox, StateSink, StateSource, StepResult,
+    AuditedOrder, BadState, EVENTS_PER_REPORT, Machine, Outbox, StateSink, StateSource, StepResult,
 };
 pub use peers::{
     DATAGRAM_BYTES_MAX, Lane, LeaseClocks, PEER_FRAME_BYTES_MAX, PeerEvent, Peers, TailArchive,

@@ -1,8 +1,10 @@
 //! A deterministic state machine and the place it writes its reports to.
 
 use alloc::vec::Vec;
+use core::ops::Range;
 use gavel_types::{
-    CancelReason, Event, LogRecord, Nanos, Regime, Report, SessionSlot, Stamp, SymbolId,
+    CancelReason, Event, LogRecord, Nanos, OrderId, Price, Regime, Report, SessionSlot, Stamp,
+    SymbolId,
 };
 
 /// Whether a machine finished with a record.
@@ -89,6 +91,23 @@ impl core::fmt::Display for BadState {
 }
 
 impl core::error::Error for BadState {}
+
+/// A live order, as two machines of one log are compared by it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct AuditedOrder {
+    /// Where the machine keeps it.
+    pub slot: u32,
+    /// Tag 37.
+    pub id: OrderId,
+    /// Tag 48.
+    pub symbol: SymbolId,
+    /// Tag 44.
+    pub price: Price,
+    /// A hash of its fields.
+    pub content: u64,
+    /// Its neighbours in its queue.
+    pub queue: u64,
+}
 
 /// A deterministic state machine: its state and its reports are a function of the records applied,
 /// and of nothing else (no clock, no I/O, no randomness, no address).
@@ -203,6 +222,13 @@ pub trait Machine {
     /// and queue order of everything live; nothing that differs between two runs of the same
     /// commands. May take time proportional to the state.
     fn digest(&self, session_key: &dyn Fn(SessionSlot) -> u64) -> u64;
+
+    /// Shows the live orders in these slots, and returns how many slots were ever used. Takes time
+    /// in proportion to the range, and no memory.
+    fn audit(&self, slots: Range<u32>, show: impl FnMut(&AuditedOrder)) -> u32 {
+        let _ = (slots, show);
+        0
+    }
 
     /// Bytes that the machine holds, all of them since it was made.
     fn memory_bytes(&self) -> usize;

@@ -12,6 +12,7 @@
 //! Not here: what the answers mean (gavel-replication).
 
 use crate::members::{self, Change, Member};
+use crate::verification::Verification;
 use gavel_replication::{
     ControlAnswer, ControlEnds, ControlRequest, CopyRule, MemberStatus, ROUNDS_OWED_MAX,
     RuleRefusal, TransferRefusal,
@@ -63,6 +64,8 @@ pub enum Request {
     Promote,
     /// While set, this node leads only if no other node can.
     Maintenance(bool),
+    /// Compare the state of all members: [`Status::verification`] has the result.
+    Verify,
 }
 
 /// What is answered.
@@ -129,6 +132,9 @@ pub struct Status {
     /// A connected member that runs an older build.
     #[serde(default)]
     pub old_build: Option<u8>,
+    /// The members' digests at one record.
+    #[serde(default)]
+    pub verification: Box<Verification>,
 }
 
 /// A member, as the leader sees it.
@@ -180,6 +186,7 @@ impl Status {
             unsure: status.is_unsure,
             peers: peers.collect(),
             members: status.roster.entries().map(Member::from).collect(),
+            verification: Box::new((&status.verification).into()),
             maintenance: status.in_maintenance,
             old_build: status.old_build.map(|node| node.0),
         }
@@ -260,6 +267,7 @@ impl Replicator {
             Request::Transfer(to) => ControlRequest::Transfer(to.map(NodeId)),
             Request::CheckMembers(change) => ControlRequest::CheckMembers(change.into()),
             Request::Members(change) => ControlRequest::Members(change.into()),
+            Request::Verify => ControlRequest::Verify,
             Request::Promote => ControlRequest::Promote,
             Request::Maintenance(is_on) => ControlRequest::Maintenance(is_on),
             Request::Rule { durable, held } => {

@@ -31,5 +31,6 @@ mod supervisor;
 pub mod tile;
 mod trace;
 mod tuned;
+pub mod verification;
 mod watch;
 mod written_under;

@@ -228,6 +228,9 @@ pub(crate) fn shadow(news: &ShadowNews) {
              gets the number of the oldest available report. Trading continues"
         ),
         ShadowNews::Litter { what } => event!(CleanupFailed, "beside the log: {what}"),
+        ShadowNews::Diverged { index, what } => {
+            event!(Diverged, "at record {index} {what}. This node is rebuilt; test its memory")
+        }
         ShadowNews::Stopped { why } => event!(
             SnapshotsStopped,
             "SNAPSHOTS STOPPED: {why}. Orders go on; the log grows, and no stored reports \
@@ -276,12 +279,11 @@ pub(crate) fn no_pause() {
 
 /// A member goes back to what its cluster has decided, or on to it.
 pub(crate) fn begins_anew(cause: Option<&Watermark>) {
+    if cause.is_some_and(|cause| cause.read().index.0 == RestartCause::Diverged as u64) {
+        return event!(Rebuilding, "this node restarts to rebuild its state from snapshot and log");
+    }
     if cause.is_some_and(|cause| cause.read().index.0 == RestartCause::Snapshot as u64) {
-        tell!(
-            SnapshotReceived,
-            "The other nodes no longer keep the records that this one lacks: it goes on from a \
-             snapshot."
-        );
+        tell!(SnapshotReceived, "This node restarts from the primary's snapshot.");
         return;
     }
     event!(

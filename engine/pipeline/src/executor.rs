@@ -8,9 +8,11 @@
 //! [`RECORDS_PREFETCHED`] at one time.
 //! Not here: clocks, I/O, the question whether a report may be seen yet (egress asks `release`).
 
+use crate::audit::AuditLinks;
 use crate::session::{NEVER, Sessioned};
 use gavel_contract::{Agent, Machine, Now, Outbox, StepResult};
 use gavel_link::{LogPosition, Reader, WatermarkWriter, Writer};
+use gavel_replication::marker_slice;
 use gavel_types::limits::BURST;
 use gavel_types::{LogRecord, Nanos, Report};
 
@@ -39,6 +41,10 @@ pub struct Executor<M> {
     paused: bool,
     /// Records that wait and were shown.
     prefetched: usize,
+    /// In a cluster.
+    pub(crate) audit: Option<AuditLinks>,
+    /// The slice that the record being applied is the marker of.
+    marker: Option<u32>,
 }
 
 #[derive(Debug)]
@@ -77,6 +83,8 @@ impl<M: Machine> Executor<M> {
             tick_at: NEVER,
             paused: false,
             prefetched: 0,
+            audit: None,
+            marker: None,
         }
     }
 
@@ -142,11 +150,18 @@ impl<M: Machine> Agent for Executor<M> {
             let progress = if self.paused {
                 self.machine.resume(&mut self.reports)
             } else if let Some(record) = self.next() {
+                self.marker = marker_slice(&record.command);
                 self.machine.apply(&record, &mut self.reports)
             } else {
                 break;
             };
             self.paused = progress == StepResult::Paused;
+            if let Some(slice) = self.marker
+                && !self.paused
+                && let Some(audit) = &mut self.audit
+            {
+                audit.report(&self.machine, slice);
+            }
             steps += 1;
         }
         let index = self.machine.applied();

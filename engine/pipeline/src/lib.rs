@@ -11,6 +11,7 @@
 extern crate alloc;
 
 mod assemble;
+mod audit;
 mod authenticator;
 mod batch;
 mod calendar;

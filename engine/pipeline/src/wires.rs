@@ -23,7 +23,8 @@ use gavel_link::{
 };
 use gavel_replication::{
     ControlEnds, FromReplicator, INPUTS_SLOTS_MIN, ReplicatorLinks, RosterEnds, SequencerEnds,
-    SnapshotEnds, Standing, Supply, SupplyLinks, control_links, roster_links, snapshot_links,
+    SnapshotEnds, Standing, Supply, SupplyLinks, VerifyLinks, control_links, roster_links,
+    snapshot_links,
 };
 use gavel_types::{
     Command, ConnId, Index, LogRecord, Nanos, NotAppliedRange, Report, SeqNo, SessionSlot, Stamp,
@@ -138,19 +139,18 @@ impl Wires {
     }
 
     /// Makes them, for a member: its replicator decides.
-    pub(crate) fn member(plan: &Plan) -> (Self, MemberWires) {
+    pub(crate) fn member(plan: &Plan, verify: VerifyLinks) -> (Self, MemberWires) {
         let mark = || watermark(LogPosition::default());
         let (durable, marks, (commit_in, commit_out)) = (mark(), mark(), mark());
         // They start at nothing in each process.
         let ((release_in, release), (held_in, held)) = (mark(), mark());
-        let (points_in, points) = ring(POINTS_DEPTH);
+        let ((points_in, points), (asks_in, asks)) = (ring(POINTS_DEPTH), ring(1));
         let ((decided_in, decided), (must_restart_in, must_restart)) = (mark(), mark());
         let (lease_in, lease) = lease();
         let (to_gateway_in, to_gateway) = ring(STANDINGS_DEPTH);
         let (to_egress_in, to_egress) = ring(STANDINGS_DEPTH);
         let (runs_in, runs) = ring(TRUNCATIONS_DEPTH);
         let (truncations_in, truncations) = ring(TRUNCATIONS_DEPTH);
-        let (asks_in, asks) = ring(1);
         let (supplied_in, supplied) = touched_ring(SUPPLY_DEPTH, no_record());
         let ((control_ends, control), (roster_ends, roster)) = (control_links(), roster_links());
         let (snapshot_ends, snapshots) = snapshot_links();
@@ -203,6 +203,7 @@ impl Wires {
                 snapshots,
                 control,
                 roster,
+                verify,
             },
             supply: SupplyEnds { asks, records: supplied_in, points, decided },
             snapshots: snapshot_ends,

@@ -168,6 +168,7 @@ fn plan(id: usize, rule: AckRule) -> ClusterPlan {
         ack: rule.into(),
         bounds: BOUNDS,
         window_records: 2_048,
+        verify: Default::default(),
         trusts_refusal: true,
     }
 }
@@ -282,6 +283,7 @@ impl Node {
             snapshots,
             control,
             roster: roster_links().1,
+            verify: gavel_replication::verify_links().1,
         };
         let (vote_seq, vote) = self.disk.votes.borrow().kept.clone();
         let configs = self.configs(&vote);
@@ -433,7 +435,7 @@ impl Node {
                     assert_eq!(generation, self.disk.generation + 1, "one a turn");
                     process.turns = Some((last, generation));
                 }
-                Some(FromReplicator::StartAnew) => {
+                Some(FromReplicator::StartAnew | FromReplicator::Rebuild) => {
                     if process.turns.is_some() {
                         self.broken = Some("it begins anew before its log has turned".to_owned());
                     }

@@ -5,11 +5,12 @@
 
 use crate::mutation::Mutation;
 use gavel_book::Book;
-use gavel_contract::{BadState, Machine, Outbox, StateSink, StateSource, StepResult};
+use gavel_contract::{AuditedOrder, BadState, Machine, Outbox, StateSink, StateSource, StepResult};
 use gavel_types::{
-    Body, CancelReason, Command, Event, LogRecord, Nanos, NewOrder, Qty, Regime, Report,
-    ReportBody, SessionSlot, Side, Stamp, SymbolId,
+    Body, CancelReason, Command, Event, LogRecord, Nanos, NewOrder, OrderId, Price, Qty, Regime,
+    Report, ReportBody, SessionSlot, Side, Stamp, SymbolId,
 };
+use std::cell::Cell;
 
 /// Of so many a planted bug spoils one.
 const SPOILED_ONE_IN: u64 = 61;
@@ -23,6 +24,19 @@ pub struct SimBook {
     applied: u64,
     /// It pauses although nothing is left to do, as a machine may.
     rests: bool,
+    pub(crate) divergence: Cell<Divergence>,
+}
+
+/// How one machine comes to differ from the others of its log.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Divergence {
+    #[default]
+    None,
+    /// It drops the first new order after this index.
+    DropsAfter(u64),
+    Dropped,
+    /// An audit finds an order that never trades, so reports stay right.
+    StrayOrder,
 }
 
 /// Of so many records one pauses when all is done.
@@ -32,7 +46,7 @@ impl SimBook {
     /// A book, perhaps with a bug.
     #[must_use]
     pub fn new(book: Book, mutation: Option<Mutation>) -> Self {
-        Self { book, mutation, applied: 0, rests: false }
+        Self { book, mutation, applied: 0, rests: false, divergence: Cell::default() }
     }
 
     /// The book itself.
@@ -97,6 +111,12 @@ impl<O: Outbox> Outbox for Leaky<'_, O> {
 
 impl Machine for SimBook {
     fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
+        if matches!(self.divergence.get(), Divergence::DropsAfter(at) if record.stamp.index.0 > at)
+            && matches!(record.command.parse(), Ok(Body::NewOrder(_)))
+        {
+            self.divergence.set(Divergence::Dropped);
+            return self.book.advance(record.stamp, out);
+        }
         let progress = match self.mutation {
             None => self.book.apply(record, out),
             Some(Mutation::QuantityLost) => {
@@ -172,6 +192,14 @@ impl Machine for SimBook {
 
     fn restore(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
         self.book.restore(from)
+    }
+
+    fn audit(&self, slots: core::ops::Range<u32>, mut show: impl FnMut(&AuditedOrder)) -> u32 {
+        if self.divergence.get() == Divergence::StrayOrder {
+            let (id, symbol, price) = (OrderId(0), SymbolId(1), Price(1));
+            show(&AuditedOrder { slot: slots.start, id, symbol, price, content: 1, queue: 0 });
+        }
+        self.book.audit(slots, show)
     }
 
     fn digest(&self, session_key: &dyn Fn(SessionSlot) -> u64) -> u64 {

@@ -74,6 +74,8 @@ kinds! {
     PeerSilent "peer_silent" Warning,
     PeerBack "peer_back" Info,
     PeerRefused "peer_refused" Warning,
+    Diverged "diverged" Error,
+    Rebuilding "rebuilding" Warning,
     MembersChanged "members_changed" Info,
     MembersUnsaved "members_unsaved" Warning,
     SnapshotReceived "snapshot_received" Info,

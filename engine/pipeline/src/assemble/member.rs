@@ -32,7 +32,9 @@ use gavel_journal::LogPoint;
 use gavel_link::{LogPosition, Watermark};
 use gavel_raft::{ConfigAt, DiskId, HardState, Incarnation, LogId, TermRun};
 use gavel_replication::state::{member_bytes, member_state, membership};
-use gavel_replication::{ControlEnds, ReplicatorLinks, ReplicatorStart, Roster, RosterEnds};
+use gavel_replication::{
+    ControlEnds, ReplicatorLinks, ReplicatorStart, Roster, RosterEnds, verify_links,
+};
 use gavel_types::{Command, Index, LogRecord, Stamp, Term};
 
 /// What only a member has at its rim.
@@ -235,7 +237,8 @@ where
     take_received(plan, &mut files, log, rim.vote)?;
     let mut loaded = load(plan, &mut new_machine, &mut files, &mut codec, clock)?;
     let points = points(plan, &mut files, log);
-    let (wires, member) = Wires::member(plan);
+    let (verify_ends, verify) = verify_links();
+    let (wires, member) = Wires::member(plan, verify);
     let mut egress = Egress::new(plan, wires.egress, egress_port, follower());
     go_on(&mut egress, &loaded.machine);
     let restore = &mut Restore(&mut egress);
@@ -290,16 +293,13 @@ where
     let mut assembly = put_together(plan, new_machine, ports, sequencer, rest, state);
     assembly.journal.follow_truncations(truncations);
     assembly.journal.tell_marks(marks.0);
+    let (audit, auditor) = crate::audit::connect(verify_ends, applied.index);
+    assembly.executor.audit = Some(audit);
+    assembly.shadow.audit_with(auditor);
     let bytes = limits.tail_max * size_of::<LogRecord>();
     assembly.handles.memory.push(MemoryLine { what: "records to be decided", bytes });
-    let segment_bytes = plan.journal.segment_bytes;
-    let marks_read = marks.1.clone();
-    let supplier = Supplier::new(
-        (rim.supply, segment_bytes, points),
-        supply,
-        (marks_read, floor),
-        snapshot_rim,
-    );
+    let source = (rim.supply, plan.journal.segment_bytes, points);
+    let supplier = Supplier::new(source, supply, (marks.1.clone(), floor), snapshot_rim);
     let (links, marks) = (replicator, marks.1);
     Ok((assembly, Member { links, found, supplier, marks, must_restart, control, roster }))
 }

@@ -60,6 +60,8 @@ pub enum RestartCause {
     Executed = 1,
     /// A snapshot of another member stands for the log.
     Snapshot = 2,
+    /// Executor and shadow differ.
+    Diverged = 3,
 }
 
 /// What a start found of a member's log, beside its end.
@@ -213,6 +215,7 @@ impl Member {
                 FromReplicator::Cut { keep, generation } => self.cut(keep, generation, log),
                 FromReplicator::Restore { last, generation } => self.restore(last, generation),
                 FromReplicator::StartAnew => self.start_anew(RestartCause::Snapshot),
+                FromReplicator::Rebuild => self.start_anew(RestartCause::Diverged),
             }
         }
         taken

@@ -19,6 +19,7 @@ use gavel_contract::{
 use gavel_journal::recovery::{LogPoint, Refusal};
 use gavel_journal::tail::Tail;
 use gavel_link::{LogPosition, Watermark, Writer};
+use gavel_replication::marker_slice;
 use gavel_types::{Index, LogRecord, Nanos, Regime, Report, ReportBody, RulesVersion, SessionSlot};
 
 /// Longest time between two attempts at a snapshot (ns).
@@ -172,11 +173,15 @@ impl<M: Machine, R: LogReader> Following<M, R> {
         let mut blocks = 0;
         while blocks < BLOCKS_PER_CYCLE {
             let Self { machine, tail, store, given, .. } = self;
-            let Rim { files, codec, .. } = rim;
+            let Rim { files, codec, auditor, .. } = rim;
             let taken = tail.next(limit, &mut |record: &LogRecord| {
                 let admitted = given.admit(record, machine);
                 admitted.expect("a log that is served is one of what was given");
                 machine.apply_whole(record, &mut Gather { store, files, codec });
+                if let Some((slice, auditor)) = marker_slice(&record.command).zip(auditor.as_mut())
+                {
+                    auditor.on_marker(machine, slice);
+                }
             });
             match taken {
                 Ok(true) => blocks += 1,

@@ -18,12 +18,15 @@
 //! bounds.
 //! Not here: a hot tile (it blocks in its ports, and allocates); what a restart does with all this.
 
+mod auditor;
 mod desk;
 mod following;
 mod kept;
 pub(crate) mod store;
 #[cfg(test)]
 mod tests;
+
+pub(crate) use auditor::Auditor;
 
 use crate::configuration::Given;
 use crate::stored_pages::{Fetch, Fetched};
@@ -48,6 +51,13 @@ pub const NEWS_MAX: usize = 64;
 /// Events that the shadow reports to the operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ShadowNews {
+    /// Verification found this node's state wrong.
+    Diverged {
+        /// After this record.
+        index: Index,
+        /// What was found.
+        what: String,
+    },
     /// A snapshot is durable.
     Snapshot {
         /// Of the state after this record.
@@ -142,6 +152,8 @@ struct Rim<F, C> {
     codec: C,
     links: Outgoing,
     counts: ShadowCounts,
+    /// In a cluster.
+    auditor: Option<Auditor>,
     #[cfg(feature = "mutate")]
     mutation: Option<crate::Mutation>,
 }
@@ -245,6 +257,7 @@ where
                 codec,
                 links: Outgoing { floor, shadowed, snapshot: newest, news },
                 counts: ShadowCounts::default(),
+                auditor: None,
                 #[cfg(feature = "mutate")]
                 mutation: None,
             },
@@ -292,6 +305,10 @@ where
         self.desk.skips_one = mutation == crate::Mutation::FetchOffByOne;
     }
 
+    pub(crate) fn audit_with(&mut self, auditor: Auditor) {
+        self.rim.auditor = Some(auditor);
+    }
+
     fn stop(&mut self, why: String) {
         self.rim.links.tell(ShadowNews::Stopped { why });
         self.state = State::Stopped;
@@ -307,7 +324,11 @@ where
     fn follow(&mut self, now: Now) -> usize {
         let State::Following(following) = &mut self.state else { return 0 };
         // Read first: what was durable when it was asked for is at or below the limit then.
-        let asked = self.asked.read();
+        let mut asked = self.asked.read();
+        if let Some(auditor) = &mut self.rim.auditor {
+            asked += auditor.snapshots_asked.read();
+            auditor.compare(|news| self.rim.links.tell(news));
+        }
         // SAFETY 2: what could still be lost, or truncated, is not looked at.
         let limit = self.durable.read().index.min(self.commit.read().index);
         #[cfg(feature = "mutate")]

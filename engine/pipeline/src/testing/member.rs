@@ -44,6 +44,7 @@ pub(crate) fn cluster(node: u8) -> ClusterPlan {
         ack: CopyRule::QUORUM,
         bounds: AckBounds::default(),
         window_records: 1_024,
+        verify: Default::default(),
         trusts_refusal: true,
     }
 }

@@ -128,6 +128,7 @@ pub(super) fn status(args: &StatusArgs) -> Result<Outcome> {
     if let Some(status) = found.iter().flatten().max_by_key(|status| (status.term, status.serves)) {
         println!("Members:");
         status.members.iter().for_each(|member| println!("      {member}"));
+        println!("{}", status.verification);
     }
     if let Some(status) = found.iter().flatten().max_by_key(|status| status.ack_since)
         && status.ack_since > 0

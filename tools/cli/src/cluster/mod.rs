@@ -8,6 +8,7 @@ pub(crate) mod control;
 mod members;
 mod private;
 mod rule;
+mod verify;
 
 pub use private::{ClusterSetup, NODES, PrivateCluster};
 
@@ -31,6 +32,8 @@ pub enum ClusterVerb {
     Transfer(control::TransferArgs),
     /// Let orders count as acknowledged by another rule, from a place in the log on.
     Rule(rule::RuleArgs),
+    /// Compare digests of all members' state at one record.
+    Verify(verify::VerifyArgs),
     /// Change the members.
     #[command(flatten)]
     Members(members::MemberVerb),
@@ -51,6 +54,7 @@ impl ClusterVerb {
             Self::Transfer(args) => args.json,
             Self::Rule(args) => args.json,
             Self::Members(verb) => verb.is_json(),
+            Self::Verify(args) => args.json,
             Self::Alone(args) => args.json,
             Self::Up(_) | Self::Key { .. } => false,
         }
@@ -92,6 +96,7 @@ pub fn run(verb: &ClusterVerb) -> Result<Outcome> {
         ClusterVerb::Transfer(args) => control::transfer(args),
         ClusterVerb::Rule(args) => rule::run(args),
         ClusterVerb::Members(verb) => members::run(verb),
+        ClusterVerb::Verify(args) => verify::run(args),
         ClusterVerb::Alone(args) => alone::run(args),
         ClusterVerb::Key { file } => {
             private::make_key(file)?;

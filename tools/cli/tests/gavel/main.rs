@@ -21,6 +21,7 @@ mod steer;
 mod trade;
 mod venue;
 mod verbs;
+mod verify;
 mod versions;
 mod watch;
 

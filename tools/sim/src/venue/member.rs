@@ -68,6 +68,8 @@ pub(super) struct Member {
     pub(super) durable: LogId,
     /// Stored bytes were corrupted: recovery may refuse them.
     pub(super) is_damaged: bool,
+    /// Its state was made wrong, and must be right again by then (ns).
+    pub(super) repaired_by: Option<u64>,
     pub(super) skew_ns: i64,
     /// It does nothing until then (ns).
     pub(super) paused_until: u64,
@@ -93,6 +95,7 @@ impl Member {
             process: None,
             durable: LogId::default(),
             is_damaged: false,
+            repaired_by: None,
             skew_ns: 0,
             paused_until: 0,
             starts_at: None,

@@ -12,6 +12,7 @@
 //! Source: SAFETY 4 to 8, 11, 15, 17 to 21, 25.
 
 mod check;
+mod divergence;
 mod member;
 mod operator;
 mod ports;

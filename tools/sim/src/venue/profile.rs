@@ -60,6 +60,13 @@ pub const PROFILES: &[Profile] = &[
         rule: CopyRule::QUORUM,
         faults: &[Class::Single, Class::Correlated, Class::DiskLoss, Class::Members],
     },
+    Profile {
+        name: "venue-diverge",
+        about: "one fault at a time; executors and shadows go wrong, and must be rebuilt",
+        voters: 3,
+        rule: CopyRule::QUORUM,
+        faults: &[Class::Single, Class::Divergence],
+    },
 ];
 
 /// A bug of the replicator that can be planted.
@@ -88,6 +95,9 @@ pub const BUGS: &[Bug] = &[
     bug("rule-before-commit", "venue-local", Mutation::RuleBeforeCommit),
     bug("exposure-unwritten", "venue-local", Mutation::ToldUnwritten),
     bug("starts-inherited", "venue-five", Mutation::StartsInherited),
+    bug("executor-trusted", "venue-diverge", Mutation::ExecutorTrusted),
+    bug("minority-trusted", "venue-diverge", Mutation::MinorityTrusted),
+    bug("rebuilt-unfenced", "venue-diverge", Mutation::RebuiltUnfenced),
     bug("roster-unconfirmed", "venue-members", Mutation::RosterUnconfirmed),
     bug("majority-unchecked", "venue-members", Mutation::MajorityUnchecked),
     bug("promoted-empty", "venue-members", Mutation::PromotedEmpty),

@@ -31,6 +31,8 @@ pub(super) enum Class {
     /// Durable data is lost.
     DiskLoss,
     Members,
+    /// A member's state goes wrong.
+    Divergence,
 }
 
 /// Something that happens later; numbers are places in the list of members.
@@ -92,6 +94,7 @@ const FAULTS: &[Fault] = &[
     ("wipe", Class::DiskLoss, 5, World::wipe),
     ("rot", Class::DiskLoss, 4, World::rot_log),
     ("snapshot_rots", Class::DiskLoss, 2, World::rot_snapshot),
+    ("diverge", Class::Divergence, 30, World::diverge),
     ("destroy", Class::Members, 6, World::destroy),
     ("member_change", Class::Members, 50, World::change_members),
 ];

@@ -18,7 +18,7 @@ use crate::net::{Net, NetLimits};
 use crate::random::Random;
 use crate::timeline::Happened;
 use gavel_client::initiator::Now as ClientNow;
-use gavel_contract::{AckBounds, ClusterPlan, ClusterTiming, CopyRule, Now, Plan};
+use gavel_contract::{AckBounds, ClusterPlan, ClusterTiming, CopyRule, Now, Plan, VerifyPlan};
 use gavel_journal::memory::Random as DiskRandom;
 use gavel_raft::NodeSet;
 use gavel_replication::Mutation;
@@ -93,6 +93,7 @@ fn cluster_plan(rule: CopyRule) -> ClusterPlan {
         ack: rule,
         bounds: AckBounds { records: 40, age_ns: 150 * MS },
         window_records: 2_048,
+        verify: VerifyPlan { every_ns: 1_000 * MS, every_records: 0 },
         trusts_refusal: true,
     }
 }
@@ -274,6 +275,7 @@ impl World {
             worked |= member.turn(agent, now, &self.setting);
             if agent == REPLICATOR {
                 self.check_member(at)?;
+                self.hear_findings(at)?;
                 self.hear_answer(at);
             }
             if self.members[at].process.as_ref().is_some_and(Process::is_over) {

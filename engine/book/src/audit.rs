@@ -1,0 +1,51 @@
+//! A range of order slots, read from memory for comparison with another book of the same log.
+//!
+//! Inputs -> outputs: slots -> a hash of each live order, and its queue links.
+//! Invariants: nothing goes in that a snapshot does not restore exactly.
+//! Limits: one cache line per slot, two for an order with extras.
+//! Not here: levels and indexes, which follow from the orders; digests of whole books (digest.rs).
+
+use crate::digest::term;
+use crate::orders::{Slot, flag};
+use core::ops::Range;
+use gavel_contract::AuditedOrder;
+
+impl crate::Book {
+    /// As [`gavel_contract::Machine::audit`].
+    pub(crate) fn audit_slots(
+        &self,
+        slots: Range<u32>,
+        mut show: impl FnMut(&AuditedOrder),
+    ) -> u32 {
+        let used = self.orders.used();
+        for slot in (slots.start..slots.end.min(used)).map(Slot) {
+            let node = self.orders.node(slot);
+            if !node.is_live() {
+                continue;
+            }
+            let (order, symbol) = (&node.order, self.books[node.order.book.index()].rules.symbol);
+            let codes = [
+                order.time_in_force.code(),
+                order.stp.code(),
+                order.flags & !flag::RISK_TRACKED,
+                0,
+            ];
+            let mut rest = u64::from(order.account.0) << 32 | u64::from(u32::from_le_bytes(codes));
+            if order.is(flag::EXTRA) {
+                let extra = self.orders.extra(slot);
+                let words =
+                    [extra.display.0, extra.stop_px.0 as u64, extra.expire_time.0, extra.smp_id];
+                rest = words.iter().fold(rest, |rest, word| rest.rotate_left(13) ^ word);
+            }
+            show(&AuditedOrder {
+                slot: slot.0,
+                id: self.orders.id(slot),
+                symbol,
+                price: order.price,
+                content: term(symbol, order, self.orders.hidden(slot)) ^ rest,
+                queue: u64::from(node.prev.0) << 32 | u64::from(node.next.0),
+            });
+        }
+        used
+    }
+}

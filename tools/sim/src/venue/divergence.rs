@@ -1,0 +1,54 @@
+//! Wrong states, planted in a member's executor, its shadow, or both.
+//!
+//! Inputs -> outputs: a fault -> a machine that differs; the member's findings -> verdicts.
+//! Invariants: a wrong machine is replaced within [`REPAIR_NS`]; no other is ever called wrong.
+//! Not here: whether the rebuilt state is right (check.rs).
+
+use super::weather::Hit;
+use super::world::{MS, World};
+use crate::check::{Verdict, Violation};
+use crate::machine::Divergence;
+use gavel_pipeline::ShadowNews;
+
+/// Two intervals of verification, two restarts, and a snapshot that fails once.
+const REPAIR_NS: u64 = 10_000 * MS;
+
+impl World {
+    pub(super) fn diverge(&mut self, hit: Hit) -> Option<()> {
+        let (primary, leader) = self.primary()?;
+        let drops = Divergence::DropsAfter(leader.applied().0);
+        let node = &self.members[hit.at].process.as_ref()?.node;
+        let (executor, shadow) = match (hit.draw % 4, hit.at == primary) {
+            (0, _) => (Divergence::None, drops),
+            (_, true) => (Divergence::StrayOrder, Divergence::None),
+            (1, false) => (drops, Divergence::None),
+            (_, false) => (drops, drops),
+        };
+        node.shadow.machine()?.machine().divergence.set(shadow);
+        node.executor.machine().machine().divergence.set(executor);
+        self.faults_end = self.time() + REPAIR_NS;
+        self.members[hit.at].repaired_by = Some(self.faults_end);
+        Some(())
+    }
+
+    pub(super) fn hear_findings(&mut self, at: usize) -> Verdict {
+        let fail = |what| Err(Violation::new("divergence", format!("node {}: {what}", at + 1)));
+        let (time, member) = (self.time(), &mut self.members[at]);
+        let Some(node) = member.process.as_mut().map(|it| &mut it.node) else { return Ok(()) };
+        if member.repaired_by.take_if(|by| *by <= time).is_some() {
+            let machines = node.shadow.machine().into_iter().chain([node.executor.machine()]);
+            let mut states = machines.map(|machine| machine.machine().divergence.take());
+            if states.any(|it| matches!(it, Divergence::Dropped | Divergence::StrayOrder)) {
+                return fail("its wrong state was not rebuilt".to_owned());
+            }
+        }
+        if let Some(ShadowNews::Diverged { what, .. }) = node.handles.news.pop() {
+            if member.repaired_by.is_none() {
+                return fail(format!("false alarm: {what}"));
+            }
+            self.see(if what.contains("majority") { "outvoted" } else { "an executor differs" });
+            self.note(what);
+        }
+        Ok(())
+    }
+}
