@@ -31,3 +31,13 @@ fn every_profile_keeps_its_promises() {
         assert!(sights.0.contains_key(what), "{what}: {sights:?}");
     }
 }
+
+/// `cargo xtask sim --mutate all --profile venue-all` plants all of them.
+#[test]
+fn checkers_find_bugs_of_membership_and_verification() {
+    for name in ["roster-unconfirmed", "promoted-empty", "executor-trusted", "minority-trusted"] {
+        let bug = Bug::named(name).unwrap();
+        let mut found = (1..=50).filter_map(|seed| run(seed, bug.kind(), Some(bug)).violation);
+        assert!(found.any(|violation| violation.checker != gavel_sim::run::ASSERTION), "{name}");
+    }
+}

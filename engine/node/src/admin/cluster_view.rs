@@ -4,7 +4,7 @@
 
 use super::observers::ReplicatorSample;
 use super::tables::snake_case;
-use gavel_admin::model::{Peer, Replication};
+use gavel_admin::model::{Peer, Replication, StateHash};
 use gavel_config::ClusterSettings;
 use gavel_raft::Role;
 use gavel_types::{Index, Nanos, NodeId, Term};
@@ -90,10 +90,17 @@ impl ClusterView {
                 .max()
                 .and_then(heard),
             repairing: status.is_unsure,
+            state_hash: state_hash(&status.verification),
             peers: peers.collect(),
             ..Replication::default()
         }
     }
+}
+
+fn state_hash(status: &gavel_replication::VerifyStatus) -> Option<StateHash> {
+    let crate::verification::Verification { index, digests, differing, .. } = status.into();
+    let digests = digests.into_iter().map(|each| (each.node.to_string(), each.digest)).collect();
+    (index > 0).then_some(StateHash { index, digests, differing })
 }
 
 /// The end of the cluster's log, as far as this node knows.

@@ -229,7 +229,7 @@ impl Monitor {
             applied_entries: executor.last.counts.applied.0.saturating_sub(self.applied_at_start.0),
             failovers: self.cluster.failovers,
             ack_fallbacks: replicator.map_or(0, |sample| sample.counts.falls),
-            state_hash_mismatches: 0,
+            state_hash_mismatches: replicator.map_or(0, |last| last.status.verification.mismatches),
             events_dropped: crate::events::dropped(),
         }
     }
