@@ -27,7 +27,7 @@ pub(crate) const READS: u64 = 2;
 /// Heartbeats after which an unchanged advert is repeated.
 const REPEAT_HEARTBEATS: u64 = 16;
 
-/// What is known of the others.
+/// The record kinds that each peer's build supports.
 #[derive(Debug, Default)]
 pub(crate) struct Builds {
     connected: NodeSet,

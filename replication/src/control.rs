@@ -1,9 +1,9 @@
-//! What an operator may ask of a member while it runs, and its answers.
+//! Operator requests to a running member, and their answers.
 //!
 //! Inputs -> outputs: [`ControlRequest`] -> [`ControlAnswer`], one for one, in order.
-//! Invariants: nothing of it is on the way of an order: a member says how it is when it is asked.
+//! Invariants: status is computed on request, off the order path.
 //! Limits: `REQUESTS_MAX` requests that wait.
-//! Not here: who may ask, and how (the node's control socket).
+//! Not here: access control and transport (the node's control socket).
 
 use crate::builds::READS;
 use crate::members::{MemberChange, MemberRefusal, Roster};
@@ -24,7 +24,7 @@ const REQUESTS_MAX: usize = 4;
 /// Rounds of heartbeats that a member may owe and still be let lead without being named.
 pub const ROUNDS_OWED_MAX: u64 = 3;
 
-/// What is asked.
+/// An operator's request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ControlRequest {
     /// How the member is.
@@ -72,7 +72,7 @@ pub enum RuleRefusal {
     OldBuild(NodeId),
 }
 
-/// What is answered.
+/// The answer to a [`ControlRequest`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[expect(clippy::large_enum_variant, reason = "a hot thread answers: nothing is put on the heap")]
 pub enum ControlAnswer {
@@ -113,7 +113,7 @@ pub struct MemberStatus {
     /// What it is now.
     pub role: Role,
     pub term: Term,
-    /// Who leads, if it knows.
+    /// The leader, if known.
     pub leader: Option<NodeId>,
     /// When an order counts as acknowledged, and the record that says so; 0 if the configuration
     /// does.
@@ -157,7 +157,7 @@ pub struct ControlLinks {
     pub answers: Writer<ControlAnswer>,
 }
 
-/// The ends of whoever asks.
+/// The requester's ends of the control links.
 #[derive(Debug)]
 pub struct ControlEnds {
     /// What is asked.

@@ -1,16 +1,15 @@
-//! What comes from the other nodes.
+//! Receives frames from peers.
 //!
 //! ```text
 //! frame -> understood? -> an append: may it be taken now? -> core -> records to the sequencer
 //!                         no: it is held, and nothing is read for a while
 //! ```
 //!
-//! Invariants: an append is stepped only when all that follows from it can be done at once: there
-//! is room for its records, the sequencer is done with this node's own term, and what it cuts off
-//! is in an archive.
+//! Invariants: an append goes to the core only when it can be carried out at once: its records fit,
+//! the sequencer has finished this node's own term, and the records that it truncates are archived.
 //! Limits: one append is held. While it is, others are read only after [`HOLD_NS`], so that
 //! heartbeats are answered; further appends are dropped then, and are sent again.
-//! Not here: what a message means (gavel-raft), who is dead (evidence.rs).
+//! Not here: the protocol (gavel-raft); proof of death (evidence.rs).
 
 use crate::RECORDS_PER_APPEND;
 use crate::frame::Frame;
@@ -143,7 +142,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         true
     }
 
-    /// What another host says, beside its core.
+    /// Handles a peer's [`Note`].
     #[cold]
     fn on_note(&mut self, from: NodeId, bytes: &[u8]) {
         match Note::read(bytes, from, self.raft.id()) {

@@ -74,7 +74,7 @@ pub struct SequencerEnds {
     pub commit: Watermark,
 }
 
-/// Who leads, as gateway and egress are told.
+/// The current leadership, as published to gateway and egress.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Standing {
     /// The newest term.
@@ -137,7 +137,7 @@ pub struct ReplicatorLinks {
     pub to_egress: Writer<Standing>,
     /// To and from the reader of the log on disk.
     pub supply: SupplyLinks,
-    /// To and from whoever has the snapshots.
+    /// To and from the supplier, which owns the snapshot files.
     pub snapshots: SnapshotLinks,
     /// To and from the operator.
     pub control: ControlLinks,

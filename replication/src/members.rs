@@ -1,4 +1,4 @@
-//! How a cluster begins, and how a node becomes a member.
+//! Cluster bootstrap, and adding members.
 //!
 //! ```text
 //! no node knows of a cluster  -> all are there, and say so -> one of them founds it, alone
@@ -6,18 +6,18 @@
 //!   -> a learner with that disk -> it has what is committed -> a voter
 //! ```
 //!
-//! Why two clusters cannot begin: a node founds one only after *every* other node of the plan has
-//! said, in the life that it has now, that it never heard of any. So whoever has a part in a
-//! cluster prevents another by not saying so. Which of them founds follows from what all have said:
-//! the only one with a log, or the lowest id if none has one. If two have a log, nobody does.
+//! Two clusters cannot form: a node founds one only after *every* other configured node has
+//! declared, in its current incarnation, that it knows of none. Any existing member blocks a second
+//! cluster by not declaring that. The founder is the only node with a log, or the lowest id if none
+//! has one. If two have a log, no cluster is founded.
 //!
-//! Why an emptied node does no harm: its storage has another name, so its votes and its copies
-//! count for nothing until it was a learner and has what is committed.
+//! A wiped node is harmless: its storage has a new id, so its votes and copies do not count until
+//! it has caught up as a learner.
 //!
-//! Inputs -> outputs: what nodes say that are no members; the plan -> changes of the members, one
-//! voter at a time; the configurations in the log -> the core, and the vote.
-//! Invariants: a configuration that is decided is in the vote before anybody hears that it is: the
-//! log may be given up then, and the vote is where it is found.
+//! Inputs -> outputs: announcements of non-members and the plan -> membership changes, one voter at
+//! a time; configurations in the log -> the core and the vote file.
+//! Invariants: a committed configuration is in the vote file before its commit is published,
+//! because that part of the log may then be recycled.
 //! Limits: a change at a time, at most one each heartbeat; [`FOUNDING_NS`].
 //! Not here: the roster and its changes (the modules below this one).
 //! Source: Raft 6; thesis 4.2.1 (learners first); SAFETY 15, 16.
@@ -90,7 +90,7 @@ pub(crate) fn hear(configs: impl Iterator<Item = ConfigAt>, into: &mut Vec<Confi
     }
 }
 
-/// Who votes, and who holds a copy: the same word for the same members.
+/// A digest of the planned voters and copy holders.
 fn word_of(plan: &[MemberPlan]) -> u64 {
     let (mut voters, mut copies) = (NodeSet::EMPTY, NodeSet::EMPTY);
     for member in plan {
@@ -231,7 +231,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// Who founds the cluster, once everybody has said that there is none.
+    /// The node that founds the cluster, once all nodes have declared that none exists.
     fn founder(&self) -> Option<NodeId> {
         let own = self.raft.id();
         let fresh_ns = 4 * HELLO_HEARTBEATS * self.heartbeat_ns;

@@ -1,4 +1,4 @@
-//! Bugs that are planted to see whether they are found: each is what a careless edit could leave.
+//! Planted bugs, which test that the checkers find plausible mistakes.
 //!
 //! Inputs -> outputs: none; [`crate::Replicator::plant`] plants one.
 //! Not here: the checkers; bugs of the core (gavel-raft's own).
@@ -20,7 +20,7 @@ pub enum Mutation {
     ServesAlone,
     /// A majority of the voters is enough for a cluster that was just founded.
     ServesTooFew,
-    /// Who the members are stands in the log alone, of which the beginning is given up.
+    /// Membership is kept only in the log, whose beginning gets recycled.
     MembersNotKept,
     /// A rule of acknowledgement counts before it is committed.
     RuleBeforeCommit,

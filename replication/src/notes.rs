@@ -1,4 +1,4 @@
-//! What hosts of the consensus core say to each other beside its messages.
+//! Messages between replicators that are not part of the consensus protocol.
 //!
 //! ```text
 //! +---------+------+------+----+---------------+----------------+-------+
@@ -9,7 +9,7 @@
 //! ```
 //!
 //! Inputs -> outputs: a [`Note`] <-> a frame.
-//! Invariants: no note has a kind that a message has; nothing in one is believed.
+//! Invariants: notes and consensus messages use different kind codes; every field is validated.
 //! Limits: a part has at most [`PART_BYTES`].
 //! Not here: messages (frame.rs), what a note brings about (catch_up.rs, members.rs).
 
@@ -48,7 +48,7 @@ pub(crate) struct Advert {
     pub(crate) digest: (Index, u64),
 }
 
-/// What a node says that is no member yet, as far as it knows.
+/// The announcement of a node that is not yet a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Hello {
     /// The name of its storage.

@@ -6,8 +6,8 @@
 //!                     lease, commit, release, and only then messages to peers
 //! ```
 //!
-//! Invariants: the clocks are read after whatever may win an election came in, so that a hold-back
-//! never begins too early (SAFETY 11); a lease is void before anybody is told so (SAFETY 12).
+//! Invariants: the clocks are read after any input that may win an election, so a hold-back never
+//! begins too early (SAFETY 11); a lease is revoked locally before peers are told (SAFETY 12).
 //! Limits: [`EVENTS_PER_CYCLE`], [`STAMPED_PER_CYCLE`].
 //! Not here: the parts of it (the modules beside this one).
 
@@ -55,7 +55,7 @@ pub enum ReplicatorFault {
     Contradiction(NodeId),
 }
 
-/// What a replicator did since it was made.
+/// The replicator's counters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ReplicatorCounts {
     /// Frames that made no sense.
@@ -325,7 +325,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.fault.as_ref()
     }
 
-    /// What it did so far.
     #[must_use]
     pub fn counts(&self) -> ReplicatorCounts {
         ReplicatorCounts {
@@ -433,8 +432,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         1
     }
 
-    /// SAFETY 4: a planned transfer drains first. One that comes to nothing leaves a leader whose
-    /// sequencer has stopped: it goes, and names whoever has the longest copy.
+    /// SAFETY 4: a planned transfer drains first. If it fails, the leader's sequencer has already
+    /// stopped, so the leader steps down in favour of the peer with the longest log.
     fn look_at_handover(&mut self) {
         let Some(heir) = self.heir else { return };
         if self.raft.role() != Role::Leader {

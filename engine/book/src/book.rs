@@ -1,4 +1,4 @@
-//! The fast machine: its state, and the way of a record to the rule that answers it.
+//! The fast book: its state, and the dispatch of records.
 //!
 //! Inputs -> outputs: [`LogRecord`] -> reports and events.
 //! Invariants: those of the crate; a paused record is finished before another one enters.
@@ -94,7 +94,7 @@ pub struct Book {
     pub(crate) entries: u64,
     /// Time of the last record.
     pub(crate) now: Nanos,
-    /// Books whose best prices may have changed in this record, if anybody is told.
+    /// Books whose best prices may have changed in this record; kept only if events are on.
     pub(crate) touched: Vec<BookIndex>,
     pub(crate) prefetch_from: PrefetchThresholds,
     /// False in tests of the general path: it answers every record then.

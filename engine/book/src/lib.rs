@@ -1,20 +1,19 @@
-//! Machine #1: order books and matching, price-time priority, many symbols in one machine.
+//! Order books and price-time matching, with many symbols in one machine.
 //!
-//! Inputs -> outputs: log records (orders, cancels, reduces, replaces, mass cancels, queries, and
-//! the commands that steer the venue), the time of every other record, the end of a session ->
-//! reports, and events for everybody; the whole state <-> bytes.
+//! Inputs -> outputs: log records (orders, cancels, reduces, replaces, mass cancels, queries,
+//! administrative commands), the time of every other record, the end of a session -> reports and
+//! market data events; the whole state <-> bytes.
 //!
-//! There are two implementations of the same rules: [`Book`], which is fast, and
-//! [`reference::ReferenceBook`], which is naive. Equal records give equal reports, byte for byte,
-//! and equal digests; the tests run one suite against both, and let them argue over random commands
-//! (examples/argue).
+//! There are two implementations of the same rules: the fast [`Book`] and the naive
+//! [`reference::ReferenceBook`]. Equal records give byte-identical reports and equal digests. The
+//! tests run one suite against both, and compare them on random commands (examples/argue).
 //!
-//! Invariants: but for all-or-none orders a book is never crossed between records, unless its phase
-//! collects; a rejected command changes nothing but what its rule says; nothing is allocated after
-//! construction but by saving and restoring ([`Book`] only); no input panics that
-//! [`gavel_types::Command::parse`] takes.
+//! Invariants: apart from all-or-none orders, a book is crossed between records only in a call
+//! phase; a rejected command changes only what its rule says; [`Book`] allocates only when it is
+//! created, saved or restored; no command that [`gavel_types::Command::parse`] accepts causes a
+//! panic.
 //! Limits: all in `BookPlan`; `orders_max` * 2^32 orders in the life of a machine.
-//! Not here: sessions, numbering of reports, wire, clocks, who may steer.
+//! Not here: sessions, report numbers, the wire format, clocks, permissions.
 //! Source: FIX 5.0 SP2 for the words; CME's conventions for priority and self-match prevention;
 //! Liquibook's tests for all-or-none orders.
 //!

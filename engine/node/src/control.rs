@@ -1,5 +1,4 @@
-//! The control socket: how an operator on the node's own host asks a cluster's member how it is,
-//! and lets it hand over.
+//! The control socket: local operators query a cluster member and send it commands.
 //!
 //! ```text
 //! gavel cluster status DIR --one line of JSON--> DIR/control --> replicator
@@ -7,7 +6,7 @@
 //! ```
 //!
 //! Inputs -> outputs: a data directory and a [`Request`] -> an [`Answer`].
-//! Invariants: who may write to the data directory may steer the node, and nobody else may.
+//! Invariants: access requires write permission on the data directory.
 //! Limits: [`LINE_BYTES_MAX`]; one caller at a time, for [`PATIENCE`] at most.
 //! Not here: what the answers mean (gavel-replication).
 
@@ -40,7 +39,7 @@ pub const TRY_AGAIN: &str = "try again";
 /// How long a thread that may block rests between two looks at a ring.
 const LOOK: Duration = Duration::from_micros(50);
 
-/// What is asked.
+/// A request on the control socket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
@@ -68,7 +67,7 @@ pub enum Request {
     Verify,
 }
 
-/// What is answered.
+/// An answer on the control socket.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Answer {
@@ -90,7 +89,7 @@ pub struct Status {
     /// leader, follower, candidate or pre-candidate.
     pub role: String,
     pub term: u64,
-    /// Who leads, if it knows.
+    /// The leader, if known.
     pub leader: Option<u8>,
     /// When an order counts as acknowledged: the rule in force.
     pub ack: String,
@@ -245,7 +244,7 @@ impl Replicator {
     /// Its answer; none if it does not run any more.
     fn ask(&self, request: ControlRequest) -> Option<ControlAnswer> {
         let mut ends = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        // What came too late for whoever asked before.
+        // Discard late answers to earlier requests.
         while ends.answers.pop().is_some() {}
         if !ends.requests.has_room(1) {
             return None;
@@ -325,7 +324,7 @@ pub(crate) fn serve(data: &Path, replicator: Arc<Replicator>) -> io::Result<()> 
     fs::set_permissions(&path, Permissions::from_mode(0o600))?;
     thread::Builder::new().name("gavel-control".into()).spawn(move || {
         for caller in listener.incoming().flatten() {
-            // A caller that goes away is nobody's loss.
+            // A caller that disconnects is not an error.
             let _ = hear(&caller, &replicator);
         }
     })?;
@@ -378,7 +377,7 @@ mod tests {
         serve(&data, Replicator::new(ends)).expect("a socket");
         let mode = fs::metadata(data.join(SOCKET)).expect("a socket").permissions().mode();
         assert_eq!(mode & 0o777, 0o600, "for its owner only");
-        // A replicator that leads nobody.
+        // A stand-in for the replicator.
         thread::spawn(move || {
             loop {
                 match links.requests.pop() {

@@ -4,8 +4,8 @@
 //! time at which it wants a Tick; raises `applied`.
 //! Invariants: takes no record unless the reports of one step fit; a record that pauses is finished
 //! before the next enters.
-//! Limits: [`RECORDS_PER_CYCLE`] a duty cycle; of those that wait, the machine is shown
-//! [`RECORDS_PREFETCHED`] at one time.
+//! Limits: [`RECORDS_PER_CYCLE`] a duty cycle; the machine prefetches for [`RECORDS_PREFETCHED`]
+//! waiting records at a time.
 //! Not here: clocks, I/O, the question whether a report may be seen yet (egress asks `release`).
 
 use crate::audit::AuditLinks;

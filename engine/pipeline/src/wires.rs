@@ -1,8 +1,7 @@
 //! The links of one node: every ring, touched, and every watermark, handed to its two ends.
 //!
-//! What decides how far the log counts, how far reports may leave and who leads is given to the
-//! agents as values ([`Authority`]): a node that leads alone reads all of it off `durable`, a
-//! cluster's member is told by its replicator.
+//! Agents get `commit`, `release` and leadership as values ([`Authority`]). A single node derives
+//! them from `durable`; a cluster member gets them from its replicator.
 //!
 //! Inputs -> outputs: the Plan's depths -> each agent's ends, and those of the outside.
 //! Invariants: each link has one writer, and goes where ARCHITECTURE.md draws it.
@@ -59,7 +58,7 @@ pub(crate) struct Outside {
     pub(crate) authenticator: Option<AuthenticatorLinks>,
 }
 
-/// Who tells a node how far the log counts, and where it stands.
+/// The sources of a node's `commit`, `release` and leadership.
 struct Authority {
     /// How far the log is committed.
     commit: Watermark,
@@ -87,7 +86,7 @@ pub(crate) struct MemberWires {
     pub(crate) roster: RosterEnds,
 }
 
-/// The ends of whoever reads the log on disk for peers.
+/// The supplier's ends of its links.
 #[derive(Debug)]
 pub(crate) struct SupplyEnds {
     pub(crate) asks: Reader<Supply>,
@@ -103,7 +102,7 @@ pub(crate) const REPLICATOR_SLOTS: usize = 8_192;
 const _: () = assert!(REPLICATOR_SLOTS >= INPUTS_SLOTS_MIN);
 /// Slots for cuts and for terms: more wait in the ring before.
 const TRUNCATIONS_DEPTH: usize = 64;
-/// Slots for words about who leads.
+/// Ring slots for leadership changes.
 const STANDINGS_DEPTH: usize = 64;
 /// Slots for records that are read from the disk for peers.
 const SUPPLY_DEPTH: usize = 4_096;
@@ -120,7 +119,7 @@ impl Wires {
     /// The journal is to tell by this watermark which of its blocks are durable.
     pub(crate) fn former(plan: &Plan) -> (Self, WatermarkWriter) {
         let (marks_in, marks) = watermark(LogPosition::default());
-        // Nobody reads the log for peers.
+        // A single node has no supplier.
         let (points, _) = ring(1);
         (Self::leading(plan, Some(TruncationLinks { marks, points })), marks_in)
     }
@@ -294,7 +293,8 @@ struct Rings {
     ticks: (Writer<Nanos>, Reader<Nanos>),
 }
 
-/// Slots for words about Ticks: only the last counts, and whoever finds no room tries again.
+/// Ring slots for Tick requests. Only the last counts, and the executor retries if the ring is
+/// full.
 const TICKS_DEPTH: usize = 16;
 
 impl Rings {

@@ -473,7 +473,7 @@ impl Node {
         }
     }
 
-    /// Whoever has the files beside the log.
+    /// Runs the simulated snapshot supplier.
     fn keep(&mut self) {
         let commit = self.disk.commit.0.min(self.durable) as usize;
         let Some(process) = &mut self.process else { return };
@@ -483,7 +483,7 @@ impl Node {
         }
     }
 
-    /// Whoever reads the log on disk.
+    /// Runs the simulated log supplier.
     fn supply(&mut self) {
         let Some(process) = &mut self.process else { return };
         process.wanted = process.wanted.or_else(|| process.asks.pop());

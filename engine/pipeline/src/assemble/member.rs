@@ -1,10 +1,9 @@
-//! `assemble_member()`: a node that is one of a cluster's. It follows until its replicator says
-//! otherwise.
+//! `assemble_member()`: builds a cluster member. It starts as a follower.
 //!
-//! Inputs -> outputs: as `assemble()`, and what the node's vote says -> the same agents, one more
-//! that reads the log for peers, and all that a replicator begins with.
-//! Invariants: the machine holds what is decided, and nothing else; no record is made by a start:
-//! the first of each reign is [`MemberFound::opening`], which the replicator proposes (SAFETY 21).
+//! Inputs -> outputs: as `assemble()`, plus the vote file's content -> the same agents, the
+//! supplier that reads the log for peers, and the replicator's initial state.
+//! Invariants: only committed records are applied at start, and a start appends no record. Each
+//! leader's first record is [`MemberFound::opening`], which the replicator proposes (SAFETY 21).
 //! Limits: those of the Plan and the ClusterPlan.
 //! Not here: the replicator.
 
@@ -37,7 +36,7 @@ use gavel_replication::{
 };
 use gavel_types::{Command, Index, LogRecord, Stamp, Term};
 
-/// What only a member has at its rim.
+/// The additional ports of a cluster member.
 #[derive(Debug)]
 pub struct MemberRim<R, F, C> {
     /// Reads the log, once more: for peers that are far behind.
@@ -71,7 +70,7 @@ pub struct Member<R, F, C> {
     pub roster: RosterEnds,
 }
 
-/// What was found of the log.
+/// The result of a member's recovery.
 #[derive(Clone, Debug)]
 pub struct MemberFound {
     /// The newest term that log and vote know, at least that of a single node. The vote must not
@@ -92,8 +91,8 @@ pub struct MemberFound {
     /// The log may have reached up to here before some of it was damaged; the default if nothing
     /// was.
     pub unsure: LogId,
-    /// The newest records, up to the last: those behind `commit`, which nobody can read from the
-    /// disk, and as many before as the window takes.
+    /// The end of the log: all records after `commit`, which the supplier does not serve, and as
+    /// many earlier ones as the window holds.
     pub newest: Vec<LogRecord>,
     /// The rule of acknowledgement that the log says up to `commit`, if it says one.
     pub rule: Option<CopyRuleAt>,
@@ -105,7 +104,7 @@ pub struct MemberFound {
     pub is_newcomer: bool,
 }
 
-/// What a replicator is told beside what the log says.
+/// The replicator's inputs that do not come from the log.
 #[derive(Clone, Copy, Debug)]
 pub struct Life<'a> {
     /// The newest body of the vote file; empty if there is none.
@@ -150,8 +149,8 @@ impl MemberFound {
         }
     }
 
-    /// Learns from the newest vote, empty if there is none, who the members are. The name of this
-    /// node's storage, if the vote has it: a node without one draws it.
+    /// Reads the membership from the newest vote (empty if there is none). Returns this node's
+    /// storage id if the vote has one; otherwise the caller generates it.
     pub fn belong(&mut self, vote: &[u8]) -> Option<DiskId> {
         if vote.is_empty() {
             // Whatever cluster the log tells of, this node left it.
@@ -168,8 +167,8 @@ impl MemberFound {
         Some(membership.disk)
     }
 
-    /// What this life votes with, once it is known who the members are: in no older term than the
-    /// log has, for each reign of a cluster has a newer one. A blank node has no term.
+    /// This incarnation's initial vote, given the membership. Its term is at least the log's last
+    /// term. A blank node has no term.
     #[must_use]
     pub fn vote(&self, vote: &[u8]) -> Vec<u8> {
         if self.is_newcomer && self.last == Index(0) {
@@ -179,7 +178,7 @@ impl MemberFound {
         member_bytes(&HardState { term: hard.term.max(self.term), ..hard }, told).to_vec()
     }
 
-    /// What a replicator begins with.
+    /// The replicator's initial state.
     #[must_use]
     pub fn start<'a>(&'a self, life: &Life<'a>) -> ReplicatorStart<'a> {
         let Life { vote, vote_seq, disk, incarnation, seed, roster } = *life;
@@ -346,7 +345,7 @@ fn points(plan: &Plan, files: &mut impl FileStore, log: &mut impl LogReader) -> 
     points
 }
 
-/// What egress says until it hears who leads: nothing.
+/// The initial state of egress: it sends nothing until the leader is known.
 fn follower() -> EgressStart {
     EgressStart { sender_term: SINGLE_NODE_TERM, term_runs: Vec::new() }
 }

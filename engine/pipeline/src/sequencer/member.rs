@@ -1,4 +1,5 @@
-//! The sequencer of a cluster's member: the log's one writer, with two mouths.
+//! The sequencer in a cluster: the log's only writer, fed by the gateway as leader and by the
+//! replicator as follower.
 //!
 //! ```text
 //! leader:   clients' commands, proposals --stamp--> journal, replicator, executor    at once
@@ -6,24 +7,23 @@
 //!                                         \-> tail --once committed--> executor
 //! ```
 //!
-//! A follower keeps what is not committed in the *tail*, from where a cut takes it back. A leader
-//! executes everything at once, and its reports wait for `release`; so who is deposed may have
-//! executed records that the next leader cuts off. There is no way back from a state, so that node
-//! says that it must start anew (SAFETY 4): recovery is the only way to one.
+//! A follower keeps uncommitted records in the *tail*, where a truncation can remove them. A leader
+//! executes every record at once, and its reports wait for `release`. A deposed leader may
+//! therefore have executed records that the next leader truncates. Execution cannot be undone, so
+//! that node restarts and recovers (SAFETY 4).
 //!
-//! What a new leader finds in its tail goes to the executor whole, but its first record does not
-//! wait for that: nothing is released before that record is committed, and a full executor would
-//! wait for a release for ever.
+//! A new leader executes its whole tail, but logs its first record without waiting for that.
+//! Nothing is released before that record commits, so waiting on a full executor would deadlock.
 //!
 //! Inputs -> outputs: as the single node's sequencer, and what the replicator says, in log order
 //! (SAFETY 5) -> records for the journal, the executor and the replicator; truncations of the log;
 //! how far it is decided.
-//! Invariants: a record reaches the executor only if this node leads, or once `commit` has passed
-//! it; `commit` counts only once all that was said before it was taken, or it would speak of
-//! records that a cut is about to replace; the first record of a reign is the replicator's; a
-//! command is stamped only in the reign for which the gateway took it.
+//! Invariants: a record reaches the executor only if this node leads or `commit` has passed it.
+//! `commit` applies only after all earlier replicator inputs, or it could cover records about to be
+//! truncated. A leader's first record comes from the replicator. A command is stamped only in the
+//! term in which the gateway accepted it.
 //! Limits: [`COMMANDS_PER_CYCLE`], and those of [`TailLimits`].
-//! Not here: who leads.
+//! Not here: elections.
 
 #[cfg(test)]
 mod tests;
@@ -242,7 +242,7 @@ impl Member {
         self.tail.push_back(record);
     }
 
-    /// What lies behind `keep` is not part of the log.
+    /// Truncates the log after `keep`.
     fn cut(&mut self, keep: Index, generation: u32, log: &mut Sequencer) {
         assert!(self.role == Role::Follows, "a leader never cuts its own log");
         assert!(keep < log.end.next, "a log is cut within it");
@@ -320,7 +320,7 @@ impl Member {
         }
     }
 
-    /// Stamps what clients ask for, and a Tick if one is wanted, as long as everybody keeps up.
+    /// Stamps client commands, and a Tick if one is due, while all output rings have room.
     fn stamp_commands(&mut self, log: &mut Sequencer) -> usize {
         let mut stamped = 0;
         while stamped < COMMANDS_PER_CYCLE && self.keeps_up(log) {
@@ -348,8 +348,8 @@ impl Member {
         log.next_own().or_else(|| self.hear_gateway(log))
     }
 
-    /// While this node does not lead nobody's commands are taken: clients send them again, under
-    /// the same numbers, to whoever does.
+    /// Drops client commands while this node does not lead. Clients resend them to the leader under
+    /// the same numbers.
     fn discard(&mut self, log: &mut Sequencer) -> usize {
         log.look_at_ticks();
         let waiting = log.links.gateway.waiting();

@@ -1,5 +1,5 @@
-//! A cluster's member on a simulated disk. The test plays its replicator: it decides who leads,
-//! what is committed and how long the lease holds, and carries records from node to node.
+//! A cluster member on a simulated disk. The test acts as its replicator: it sets the leader,
+//! `commit` and the lease, and carries records between nodes.
 
 use super::{Net, Tally, plan};
 use crate::snapshot::Plain;
@@ -214,7 +214,7 @@ impl MemberRig {
         self.input(FromReplicator::Propose(self.member.found.opening));
     }
 
-    /// It is deposed by somebody in this term.
+    /// Makes the node a follower in this term.
     pub(crate) fn follow(&mut self, term: u64) {
         self.member.links.lease.void();
         self.stand(term, None);

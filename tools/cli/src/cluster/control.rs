@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 /// Longest time that a handover may take.
 const HANDOVER_MAX: Duration = Duration::from_secs(10);
 
-/// What `gavel cluster status` is told.
+/// Arguments of `gavel cluster status`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct StatusArgs {
     /// The data directory of a node on this host, or the directory of `gavel cluster up --dir`.
@@ -25,12 +25,12 @@ pub struct StatusArgs {
     pub json: bool,
 }
 
-/// What `gavel cluster transfer` is told.
+/// Arguments of `gavel cluster transfer`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct TransferArgs {
-    /// The data directory of the node that leads, or the directory of `gavel cluster up --dir`.
+    /// The leader's data directory, or the directory of `gavel cluster up --dir`.
     pub dir: PathBuf,
-    /// Which node is to lead; without it the one with the longest copy of the log.
+    /// Id of the new leader; by default the node with the longest log.
     #[arg(long, value_name = "NODE")]
     pub to: Option<u8>,
     /// Print one line of JSON.

@@ -21,27 +21,27 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// What to do with a cluster.
+/// Subcommands of `gavel cluster`.
 #[derive(Clone, Debug, clap::Subcommand)]
 pub enum ClusterVerb {
     /// Run a cluster on this machine, on loopback, until Ctrl-C.
     Up(UpArgs),
-    /// How the members on this host are, and who leads.
+    /// Show the role, term and log position of each member on this host.
     Status(control::StatusArgs),
-    /// Let another node lead; nothing that was acknowledged is lost, and clients follow it.
+    /// Transfer leadership to another node. No acknowledged order is lost, and clients follow.
     Transfer(control::TransferArgs),
-    /// Let orders count as acknowledged by another rule, from a place in the log on.
+    /// Change the acknowledgement rule of a running cluster.
     Rule(rule::RuleArgs),
     /// Compare digests of all members' state at one record.
     Verify(verify::VerifyArgs),
     /// Change the members.
     #[command(flatten)]
     Members(members::MemberVerb),
-    /// Let a member go on without the others, which are lost for good.
+    /// Turn a member into a single node after all others are permanently lost.
     Alone(alone::AloneArgs),
-    /// Make the key that all nodes of a cluster know.
+    /// Generate the key that a cluster's nodes share.
     Key {
-        /// A new file.
+        /// The file to create.
         file: PathBuf,
     },
 }
@@ -61,20 +61,19 @@ impl ClusterVerb {
     }
 }
 
-/// What `gavel cluster up` is told.
+/// Arguments of `gavel cluster up`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct UpArgs {
-    /// How many nodes.
+    /// Number of nodes.
     #[arg(long, default_value_t = 3,
           value_parser = clap::value_parser!(u8)
               .range(*NODES.start() as i64..=*NODES.end() as i64))]
     pub nodes: u8,
-    /// When an order counts as acknowledged: quorum, held, local, or so many nodes, as in
-    /// durable=2,held=3. A log that says a rule keeps it.
+    /// Acknowledgement rule: quorum, held, local, or node counts as in durable=2,held=3. A rule
+    /// recorded in an existing log takes precedence.
     #[arg(long, default_value = "quorum", value_name = "RULE", value_parser = rule::named)]
     pub ack: String,
-    /// Where the nodes' logs go; what is there is gone on with. Without it they are removed at the
-    /// end.
+    /// Directory for the nodes' data; existing data is reused. By default a temporary directory.
     #[arg(long, value_name = "DIR")]
     pub dir: Option<PathBuf>,
     /// The nodes' configuration file, without a [cluster] section.
