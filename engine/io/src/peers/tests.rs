@@ -135,7 +135,8 @@ fn a_node_that_is_refused_is_named_once_with_the_cause() {
     assert_eq!(named(|other| other.cluster = "another".into()), [Stranger::Cluster]);
     assert_eq!(named(|other| other.key = ClusterKey::new([8; 32])), [Stranger::Key]);
     assert_eq!(named(|other| other.id = NodeId(40)), [Stranger::Id(NodeId(40))]);
-    assert_eq!(named(|other| other.others[0].0 = NodeId(3)), [Stranger::Address(NodeId(3))]);
+    let misaddressed = named(|other| (other.id, other.others[0].0) = (NodeId(4), NodeId(3)));
+    assert_eq!(misaddressed, [Stranger::Address(NodeId(3))]);
     let differs = Stranger::Configuration { node: NodeId(2), ours: 5, theirs: 6 };
     assert_eq!(named(|other| other.configuration = 6), [differs]);
 }
