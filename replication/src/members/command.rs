@@ -93,6 +93,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if voters_under(&roster) != voters_under(&self.members.roster) {
             self.check_voters(voters_under(&roster), roster.with_role(MemberRole::Witness))?;
         }
+        if check_outcome(&self.members.roster).is_ok() && !planted!(self, MajorityUnchecked) {
+            check_outcome(&roster)?;
+        }
         Ok(roster)
     }
 
@@ -112,6 +115,16 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         rule.check(copies.len()).map_err(|_| MemberRefusal::Rule(rule))
     }
+}
+
+/// Checks that a roster's voters could commit once all its changes are done. Otherwise a node that
+/// is leaving would have to stay for ever.
+fn check_outcome(roster: &Roster) -> Result<(), MemberRefusal> {
+    let replaced = roster.nodes(|old| roster.entries().any(|new| new.replaces == Some(old.node)));
+    let staying = |role| roster.nodes(|it| it.stays() && it.role == role).without(replaced);
+    let live = staying(MemberRole::Voter);
+    let voters = live.or(staying(MemberRole::Witness));
+    if voters.has_majority(live) { Ok(()) } else { Err(MemberRefusal::NoMajority { voters, live }) }
 }
 
 /// The roster after a change. `members` are those of the configuration in force.

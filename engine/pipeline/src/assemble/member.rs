@@ -235,7 +235,7 @@ where
     let Ports { store, log: tailing, mut files, mut codec, ingress, egress: egress_port } = ports;
     take_received(plan, &mut files, log, rim.vote)?;
     let mut loaded = load(plan, &mut new_machine, &mut files, &mut codec, clock)?;
-    let points = points(plan, &mut files, log);
+    let points = points(plan, &mut files, log, loaded.point);
     let (verify_ends, verify) = verify_links();
     let (wires, member) = Wires::member(plan, verify);
     let mut egress = Egress::new(plan, wires.egress, egress_port, follower());
@@ -324,7 +324,12 @@ fn runs_behind<M: Machine>(base: LogId, machine: &Sessioned<M>, log: &MemberLog)
 
 /// Where the log can be read from: behind each snapshot, back to one that another node took, or to
 /// the log's beginning, which is there while there are fewer snapshots than are kept.
-fn points(plan: &Plan, files: &mut impl FileStore, log: &mut impl LogReader) -> Vec<LogPoint> {
+fn points(
+    plan: &Plan,
+    files: &mut impl FileStore,
+    log: &mut impl LogReader,
+    loaded: LogPoint,
+) -> Vec<LogPoint> {
     let segments = log.segments().unwrap_or_default();
     let first = segments.first().map_or(SegmentNo(1), |info| info.segment);
     let Ok(snapshots) = snapshot::list(files) else { return Vec::new() };
@@ -342,6 +347,10 @@ fn points(plan: &Plan, files: &mut impl FileStore, log: &mut impl LogReader) -> 
     }
     points.reverse();
     points.retain(|point| point.next_segment(plan.journal.segment_bytes) >= first);
+    // Damaged snapshots made recovery begin before all of them.
+    if points.first().is_some_and(|oldest| oldest.last.index > loaded.last.index) {
+        points.insert(0, loaded);
+    }
     points
 }
 
