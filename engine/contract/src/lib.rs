@@ -18,6 +18,7 @@ mod files;
 mod machine;
 mod peers;
 mod plan;
+mod replicated;
 mod storage;
 #[cfg(feature = "suite")]
 pub mod suite;
@@ -42,6 +43,7 @@ pub use plan::{
     BookPlan, Conventions, JournalPlan, MemoryLine, Plan, ReportStorePlan, RetransmitPlan,
     RingPlan, SessionPlan, SnapshotPlan, SymbolSpec, TradingHours,
 };
+pub use replicated::{Leadership, ReplicatedLog};
 pub use storage::{
     BufferId, LogDone, LogReader, LogStore, LogWrite, SegmentInfo, SegmentNo, StoreFault,
     StoreFaultKind,

@@ -69,22 +69,15 @@ pub fn host() -> Host {
 }
 
 /// Makes the machine: here, and once more for the shadow.
-pub(crate) type MakeBook = Box<dyn FnMut() -> Book + Send>;
+pub(crate) type Make<M> = Box<dyn FnMut() -> M + Send>;
+pub(crate) type MakeBook = Make<Book>;
 
 /// What the agents of a node meet the world through.
-pub(crate) type NodePorts =
-    Ports<Silenced<FileLogStore>, TcpIngress, TcpEgress, TailingReader, DataFiles, Zstd>;
+pub(crate) type NodePorts<I = TcpIngress, E = TcpEgress> =
+    Ports<Silenced<FileLogStore>, I, E, TailingReader, DataFiles, Zstd>;
 
-pub(crate) type Node = Assembly<
-    Book,
-    Silenced<FileLogStore>,
-    TcpIngress,
-    TcpEgress,
-    TailingReader,
-    DataFiles,
-    Zstd,
-    MakeBook,
->;
+pub(crate) type Node<M = Book, I = TcpIngress, E = TcpEgress> =
+    Assembly<M, Silenced<FileLogStore>, I, E, TailingReader, DataFiles, Zstd, Make<M>>;
 
 /// Serves until it is asked to stop.
 ///
@@ -218,7 +211,7 @@ fn name(mode: storage::DurableMode) -> &'static str {
     }
 }
 
-fn store_options(start: &Start) -> StoreOptions {
+pub(crate) fn store_options(start: &Start) -> StoreOptions {
     let settings = &start.settings;
     let journal = &settings.plan.journal;
     let mut options = StoreOptions::new(
@@ -242,7 +235,7 @@ fn store_options(start: &Start) -> StoreOptions {
 }
 
 /// The journal on its tile: a fault ends the process at once, on whatever thread it shows.
-pub(crate) struct FailStop<S: LogStore>(pub(crate) Journal<S>, Arc<ReadyFile>);
+pub(crate) struct FailStop<S: LogStore>(pub(crate) Journal<S>, pub(crate) Arc<ReadyFile>);
 
 impl<S: LogStore> Agent for FailStop<S> {
     fn name(&self) -> &'static str {
@@ -364,7 +357,7 @@ fn wait_for_clients(signals: &Signals) {
 }
 
 /// Opens the control socket of a cluster's member. The node serves without it, too.
-fn hear_operators(start: &Start, control: &Arc<control::Replicator>) {
+pub(crate) fn hear_operators(start: &Start, control: &Arc<control::Replicator>) {
     let data = &start.settings.data_dir;
     member::changes::log_changes(data);
     if let Err(error) = control::serve(data, Arc::clone(control)) {
@@ -387,7 +380,7 @@ fn placed(agent: impl Agent + Send + 'static, trace: Option<&Trace>) -> Box<dyn 
 
 /// Why a node serves no longer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Ending {
+pub(crate) enum Ending {
     /// It was asked to stop.
     Stop,
     /// It has executed records that its cluster's log lacks: it has to start anew.
@@ -396,7 +389,7 @@ enum Ending {
 
 /// Does what signals ask for and tells what changes, until the node is to stop. `look` answers
 /// whether it must start anew.
-fn serve_on(
+pub(crate) fn serve_on(
     signals: &Signals,
     reload: impl Fn(),
     handles: &mut Handles,
@@ -455,7 +448,7 @@ fn authenticate(
 }
 
 /// The system refused a thread. Its own words are "Resource temporarily unavailable".
-fn no_thread(error: std::io::Error) -> Failure {
+pub(crate) fn no_thread(error: std::io::Error) -> Failure {
     let what = format!(
         "a thread cannot be started: {error}. Raise the limit on threads (ulimit -u, systemd \
          TasksMax, docker --pids-limit), or on memory (ulimit -v, -l)"
@@ -464,7 +457,7 @@ fn no_thread(error: std::io::Error) -> Failure {
 }
 
 /// Starts the tiles, one after the other, each with its agents; every one is in its place then.
-fn seat(
+pub(crate) fn seat(
     start: &Start,
     mut agents: Vec<Box<dyn Agent + Send>>,
     mut sleeper: Option<Sleeper>,

@@ -115,6 +115,14 @@ pub fn command() -> clap::Command {
 
 /// Runs a node as the command line says; returns when it has stopped.
 pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
+    run_with(args, boot::serve)
+}
+
+/// As [`run`], with another life cycle than the matching engine's.
+pub fn run_with(
+    args: impl IntoIterator<Item = OsString>,
+    life: impl FnOnce(Start) -> Result<(), boot::Failure>,
+) -> ExitCode {
     let args = match Args::try_parse_from(args) {
         Ok(args) => args,
         Err(error) => {
@@ -142,7 +150,7 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
         }
     } else {
         events::begin(args.log_format, args.quiet);
-        serve(args)
+        serve(args, life)
     };
     events::finish();
     ExitCode::from(code)
@@ -154,7 +162,7 @@ fn refuse(error: &ConfigError) -> u8 {
     exit::USAGE
 }
 
-fn serve(mut args: Args) -> u8 {
+fn serve(mut args: Args, life: impl FnOnce(Start) -> Result<(), boot::Failure>) -> u8 {
     let mut notes = Vec::new();
     // Before anything else, so that nobody takes the address of the last life for this one's.
     if let Some(written) = args.ready_file.take() {
@@ -171,7 +179,7 @@ fn serve(mut args: Args) -> u8 {
         Ok(start) => start,
         Err(error) => return refuse(&error),
     };
-    match boot::serve(start) {
+    match life(start) {
         Ok(()) => exit::OK,
         Err(failure) => {
             say::event!(Failed, "{}", failure.what);

@@ -59,6 +59,8 @@ code! {
         Kill = 36,
         /// A command of the admin API.
         Operator = 37,
+        /// The next bytes of a stream of commands of any length: the directory's log.
+        Fragment = 48,
     }
 }
 
@@ -315,6 +317,8 @@ pub enum Body<'a> {
     Kill(&'a Kill),
     /// A command of the admin API.
     Operator(&'a OperatorCommand),
+    /// Part of a byte stream; [`Command::len`] bytes of it count.
+    Fragment(&'a [u8; COMMAND_BODY_BYTES]),
 }
 
 macro_rules! constructors {
@@ -389,6 +393,15 @@ impl Command {
         Self::from_parts(CommandKind::Operator, SessionSlot::NONE, SeqNo(0), body.as_bytes())
     }
 
+    /// The next bytes of a stream.
+    ///
+    /// # Panics
+    /// If they are more than [`COMMAND_BODY_BYTES`].
+    #[must_use]
+    pub fn fragment(bytes: &[u8]) -> Self {
+        Self::from_parts(CommandKind::Fragment, SessionSlot::NONE, SeqNo(0), bytes)
+    }
+
     fn from_parts(kind: CommandKind, session: SessionSlot, client_seq: SeqNo, body: &[u8]) -> Self {
         let mut command = Self {
             session,
@@ -441,6 +454,7 @@ impl Command {
             CommandKind::SetRisk => view!(SetRisk, SetRisk),
             CommandKind::Kill => view!(Kill, Kill),
             CommandKind::Operator => view!(Operator, OperatorCommand),
+            CommandKind::Fragment => Ok(Body::Fragment(&self.body)),
         }
     }
 }

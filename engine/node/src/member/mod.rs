@@ -11,10 +11,10 @@ pub(crate) mod roster;
 pub(crate) mod setup;
 mod votes;
 
-use crate::boot::{Failure, MakeBook, Node, NodePorts};
+use crate::boot::{Failure, Make, Node, NodePorts};
 use crate::{control, events, exit, say, written_under};
 use gavel_config::ClusterSettings;
-use gavel_contract::{Agent, LogReader, Now, Plan};
+use gavel_contract::{Agent, Egress, Ingress, LogReader, Machine, Now, Plan};
 use gavel_io::clock::{SystemClock, lease_clocks};
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
@@ -60,15 +60,15 @@ pub(crate) struct Member {
 ///
 /// # Errors
 /// [`Failure`] with the exit status and what to tell the operator.
-pub(crate) fn assemble(
+pub(crate) fn assemble<M: Machine, I: Ingress, E: Egress>(
     cluster: &ClusterSettings,
     (data, plan): (&Path, &Plan),
-    make: MakeBook,
+    make: Make<M>,
     (log, supply): (&mut impl LogReader, TailingReader),
     incarnation: u64,
     clock: &SystemClock,
-    ports: NodePorts,
-) -> Result<(Node, Member), Failure> {
+    ports: NodePorts<I, E>,
+) -> Result<(Node<M, I, E>, Member), Failure> {
     let key = ClusterKey::read(&cluster.key).map_err(|error| Failure::new(exit::USAGE, error))?;
     let (votes, vote) = votes::open(data).map_err(|fault| Failure::new(exit::DIRECTORY, fault))?;
     let roster = roster::open(data, cluster, vote.seq > 0)

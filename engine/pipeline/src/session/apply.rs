@@ -161,6 +161,7 @@ impl Right {
             | Body::Finish(_)
             | Body::SetAck(_)
             | Body::Operator(_)
+            | Body::Fragment(_)
             | Body::Tick
             | Body::Skip(_)
             | Body::Rejected(_) => None,
@@ -228,7 +229,7 @@ impl<M: Machine> Sessioned<M> {
             Body::Skip(skip) => self.skip(stamp, slot, skip.until, out),
             Body::Rejected(rejected) => self.rejected(record, rejected, out),
             Body::SetPhase(_) if slot == SessionSlot::NONE => self.of_the_node(record, out),
-            Body::Operator(_) => self.of_the_node(record, out),
+            Body::Operator(_) | Body::Fragment(_) => self.of_the_node(record, out),
             Body::MarketData(_)
             | Body::OrderStatus(_)
             | Body::NewOrder(_)

@@ -223,6 +223,7 @@ fn steered(body: &Body<'_>) -> (&'static str, Value) {
             }),
         ),
         Body::Operator(b) => ("operator", operator(b)),
+        Body::Fragment(b) => ("fragment", json!({ "hex": crate::session::hex(&b[..]) })),
         Body::Kill(b) => (
             "kill",
             json!({

@@ -1,0 +1,106 @@
+//! The leader's side of the log: entries and the lease clock, as a stream of Fragment commands.
+//!
+//! The lease clock goes on from the last logged value at the speed of the leader's monotonic
+//! clock. It stands still between leaders, so it never runs faster than real time.
+//!
+//! Invariants: an entry follows a clock that was read after the entry arrived.
+//! Limits: [`QUEUED_BYTES_MAX`], [`ORIGINS_MAX`].
+
+use super::Log;
+use crate::Quota;
+use crate::codec::{Message, Raw};
+use crate::limits::PENDING_BYTES_MAX;
+use crate::machine::Entry;
+use crate::protocol::Forward;
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use gavel_types::limits::COMMAND_BODY_BYTES;
+use gavel_types::{Command, Term};
+
+const QUEUED_BYTES_MAX: usize = 2 * PENDING_BYTES_MAX;
+/// Most processes that write in one term.
+const ORIGINS_MAX: usize = 1 << 20;
+/// The field of [`Entry`] that holds the request; later fields are the leader's alone.
+const REQUEST_TAG: u64 = 3;
+
+#[derive(Default)]
+pub(super) struct Proposer {
+    /// The term in which this node leads.
+    term: Option<Term>,
+    /// The lease clock and the monotonic clock when the term's first record was applied.
+    began_ms: Option<(u64, u64)>,
+    logged_ms: u64,
+    /// By origin: the lowest number that was not taken in this term.
+    expected: BTreeMap<u64, u64>,
+    /// Frames that have no clock before them yet.
+    arrived: Vec<u8>,
+    /// Frames on their way to the log, of which `appended` bytes are there.
+    stream: Vec<u8>,
+    appended: usize,
+}
+
+/// False if the entry would set the clock or the quota.
+fn is_request(mut entry: &[u8]) -> bool {
+    core::iter::from_fn(|| Raw::take(&mut entry).ok()).all(|(tag, _)| tag <= REQUEST_TAG)
+}
+
+impl Proposer {
+    fn follow(&mut self, log: &Log) {
+        let now = log.leadership();
+        let term = now.leads.then_some(now.term);
+        if term != self.term {
+            *self = Self { term, ..Self::default() };
+        }
+    }
+
+    /// Queues an entry, unless it was queued before. False if it cannot be taken now.
+    pub(super) fn accept(&mut self, forward: &Forward, log: &mut Log) -> bool {
+        self.follow(log);
+        let has_room = self.arrived.len() < QUEUED_BYTES_MAX && self.expected.len() < ORIGINS_MAX;
+        if self.term != Some(Term(forward.term)) || !has_room || !is_request(&forward.entry) {
+            return false;
+        }
+        let expected = self.expected.entry(forward.origin).or_default();
+        if forward.number >= *expected || planted!(log.machine().store, ForwardedTwice) {
+            *expected = forward.number.saturating_add(1);
+            self.arrived.extend((forward.entry.len() as u32).to_le_bytes());
+            self.arrived.extend_from_slice(&forward.entry);
+        }
+        true
+    }
+
+    /// The lease clock, if this node keeps it.
+    pub(super) fn clock_ms(&self, now_ms: u64) -> Option<u64> {
+        self.began_ms.map(|(clock_ms, mono_ms)| clock_ms + now_ms.saturating_sub(mono_ms))
+    }
+
+    /// Returns the number of commands appended.
+    pub(super) fn poll(&mut self, log: &mut Log, quota: &Quota, now_ms: u64) -> usize {
+        self.follow(log);
+        if self.began_ms.is_none() && self.term == Some(log.applied().0) {
+            self.logged_ms = log.machine().store.clock_ms;
+            self.began_ms = Some((self.logged_ms, now_ms));
+            Entry { quota: Some(quota.clone()), ..Entry::default() }.frame(&mut self.stream);
+        }
+        let Some(clock_ms) = self.clock_ms(now_ms) else { return 0 };
+        if self.appended == self.stream.len() {
+            self.stream.clear();
+            self.appended = 0;
+            let machine = log.machine();
+            // For timers alone, one clock entry is under way at a time.
+            let is_due = machine.due_ms() <= clock_ms && machine.store.clock_ms >= self.logged_ms;
+            if clock_ms > self.logged_ms && (is_due || !self.arrived.is_empty()) {
+                self.logged_ms = clock_ms;
+                Entry { clock_ms, ..Entry::default() }.frame(&mut self.stream);
+            }
+            self.stream.append(&mut self.arrived);
+        }
+        let fragments = self.stream[self.appended..].chunks(COMMAND_BODY_BYTES).take(log.room());
+        let count = fragments.len();
+        for fragment in fragments {
+            log.append(Command::fragment(fragment));
+            self.appended += fragment.len();
+        }
+        count
+    }
+}
