@@ -8,7 +8,7 @@
 //! Inputs -> outputs: connections, adverts -> which members read too little, which would lead.
 //! Invariants: an advert counts until its connection breaks: the next process may be another build.
 //! Limits: [`REPEAT_HEARTBEATS`].
-//! Not here: which matching rules a log asks for (`RulesVersion`).
+//! Not here: which matching rules a log asks for (versions.rs).
 //! Source: SAFETY 22.
 
 use crate::notes::{Advert, Note};
@@ -21,8 +21,14 @@ use gavel_types::{Nanos, NodeId};
 /// A build that reads [`gavel_types::CommandKind::SetAck`].
 pub(crate) const READS_RULES: u64 = 1;
 
-/// This build: it also reads operators' commands and rosters.
-pub(crate) const READS: u64 = 2;
+/// A build that also reads operators' commands and rosters.
+pub(crate) const READS_OPERATORS: u64 = 2;
+
+/// A build that also answers pings.
+pub(crate) const READS_PINGS: u64 = 3;
+
+/// This build.
+const READS: u64 = READS_PINGS;
 
 /// Heartbeats after which an unchanged advert is repeated.
 const REPEAT_HEARTBEATS: u64 = 16;
@@ -59,9 +65,14 @@ impl Builds {
         NodeSet::from_word(all.fold(0, |word, (id, _)| word | 1 << id))
     }
 
+    /// The nodes that said they read this much.
+    pub(crate) fn reading(&self, reads: u64) -> NodeSet {
+        self.nodes(|advert| advert.reads >= reads)
+    }
+
     /// One of these that is connected and has not said that it reads this much.
     pub(crate) fn reading_less(&self, members: NodeSet, reads: u64) -> Option<NodeId> {
-        members.and(self.connected).without(self.nodes(|it| it.reads >= reads)).iter().next()
+        members.and(self.connected).without(self.reading(reads)).iter().next()
     }
 
     /// The nodes that said they would lead.

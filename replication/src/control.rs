@@ -5,7 +5,8 @@
 //! Limits: `REQUESTS_MAX` requests that wait.
 //! Not here: access control and transport (the node's control socket).
 
-use crate::builds::READS;
+use crate::builds::READS_OPERATORS;
+use crate::fitness::Impairment;
 use crate::members::{MemberChange, MemberRefusal, Roster};
 use crate::replicator::Replicator;
 use crate::verify::VerifyStatus;
@@ -16,7 +17,7 @@ use gavel_contract::{
 use gavel_link::{Reader, Writer, ring};
 use gavel_raft::limits::MEMBERS_MAX;
 use gavel_raft::{Input, PeerState, Role};
-use gavel_types::{Index, NodeId, Term};
+use gavel_types::{Index, NodeId, RulesVersion, Term};
 
 /// Most requests that wait for their answers.
 const REQUESTS_MAX: usize = 4;
@@ -44,6 +45,10 @@ pub enum ControlRequest {
     Maintenance(bool),
     /// Compare the state of all members.
     Verify,
+    /// Raise the matching rules to the newest version, if every member supports it.
+    UpgradeRules,
+    /// Another hot thread of this node does not run.
+    TileStalled,
     /// The process is about to end: give up the lease, and do not lead again.
     Resign,
 }
@@ -59,7 +64,7 @@ pub enum TransferRefusal {
     CannotLead,
 }
 
-/// Why a member does not change the rule of acknowledgement.
+/// Why a member does not change the rule of acknowledgement, or the matching rules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RuleRefusal {
     /// It does not lead; this node does, if one is known.
@@ -70,6 +75,8 @@ pub enum RuleRefusal {
     Busy,
     /// That node's build would not understand the record, or has not said yet that it does.
     OldBuild(NodeId),
+    /// That node does not answer, or lacks the version of the matching rules.
+    OldRules(NodeId),
 }
 
 /// The answer to a [`ControlRequest`].
@@ -138,6 +145,12 @@ pub struct MemberStatus {
     pub is_open: bool,
     /// It leads only if no other node can.
     pub in_maintenance: bool,
+    /// Why it avoids leading although it could.
+    pub impairment: Option<Impairment>,
+    /// The version of the matching rules in its log.
+    pub matching_rules: RulesVersion,
+    /// The newest version that it supports.
+    pub matching_rules_max: RulesVersion,
     /// A connected member whose build reads fewer kinds of records than this one.
     pub old_build: Option<NodeId>,
     /// The members.
@@ -218,6 +231,14 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 true => ControlAnswer::Proposed,
                 false => ControlAnswer::Refused(TransferRefusal::NotLeader(None)),
             },
+            ControlRequest::UpgradeRules => match self.upgrade_rules() {
+                Ok(()) => ControlAnswer::Proposed,
+                Err(refusal) => ControlAnswer::RuleRefused(refusal),
+            },
+            ControlRequest::TileStalled => {
+                self.fitness.impair(Impairment::TileStalled);
+                ControlAnswer::Proposed
+            }
             ControlRequest::Resign => {
                 self.fitness.has_resigned = true;
                 self.step(Input::Resign);
@@ -287,7 +308,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             commit: raft.commit(),
             is_fit: !self.fitness.is_disk_full,
             in_maintenance: self.fitness.in_maintenance,
-            old_build: self.builds.reading_less(config.members(), READS),
+            impairment: self.fitness.impairment(),
+            matching_rules: self.versions.logged,
+            matching_rules_max: self.versions.newest(),
+            old_build: self.builds.reading_less(config.members(), READS_OPERATORS),
             roster: self.roster_status(),
             verification: self.verify_status(),
             is_unsure: raft.is_unsure(),

@@ -60,6 +60,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.outbox.forget(node);
         self.members.forget(node);
         self.builds.is_down(node);
+        self.pings.forget(node);
         self.down.insert(node);
         if self.raft.leader() == Some(node) && self.promise() == AckRule::Local {
             self.restart_wait.until = Nanos(self.mono.0 + self.restart_wait.lasts_ns);

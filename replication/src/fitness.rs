@@ -2,26 +2,48 @@
 //!
 //! | a node | because | campaigns | as leader |
 //! |---|---|---|---|
-//! | unfit | a full disk, a wrong state | never | hands over |
-//! | reluctant | maintenance | after [`RELUCTANT_TIMEOUTS`] without a leader | hands over |
+//! | unfit | a full or stalled disk, a stalled tile, a wrong state or clock | never | hands over |
+//! | reluctant | maintenance, a recent [`Impairment`] | if no other node wins | hands over |
 //!
 //! A reluctant node must campaign in the end: it may have the only log that can win.
 //!
 //! Inputs -> outputs: this node's condition, what peers advertise -> the core's fitness, handovers.
 //! Invariants: a leader hands over by itself only to a node that is neither, so the lead does not
 //! go back and forth between impaired nodes.
-//! Not here: how a condition is advertised (builds.rs), the handover itself (replicator.rs).
+//! Not here: how a condition is advertised (builds.rs), the handover itself (handover.rs).
 //! Source: SAFETY 14.
 
 use crate::control::TransferRefusal;
 use crate::notes::Note;
-use crate::replicator::Replicator;
-use gavel_contract::{Lane, Peers, TailArchive, VoteStore};
+use crate::replicator::{Replicator, planted};
+use gavel_contract::{ClusterTiming, Lane, Peers, TailArchive, VoteStore};
 use gavel_raft::{Input, Role};
-use gavel_types::{Nanos, NodeId, Term};
+use gavel_types::{Index, Nanos, NodeId, Term};
 
 /// Election timeouts without a leader after which a reluctant node campaigns.
 const RELUCTANT_TIMEOUTS: u64 = 4;
+
+/// Heartbeats for which a node stays reluctant after an impairment has passed.
+const HOLD_HEARTBEATS: u64 = 128;
+/// The same for a node that was hard to reach. Leading may have been the cause, so the time
+/// doubles with each such spell, this many times at most.
+const REACH_HOLD_HEARTBEATS: u64 = 6_000;
+const REACH_DOUBLINGS_MAX: u32 = 6;
+/// Heartbeats for which an impaired leader waits for its rings to drain.
+const DRAIN_HEARTBEATS: u64 = 10;
+
+/// Why a node that runs should not lead.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Impairment {
+    /// Its disk has lacked a committed record for the longest election timeout.
+    DiskStalled,
+    /// Its clock is beyond the bound from the voters' median.
+    ClockOff,
+    /// Its answers are lost or late, and the others' are not.
+    HardToReach,
+    /// One of its hot threads does not run.
+    TileStalled,
+}
 
 #[derive(Debug, Default)]
 pub(crate) struct Fitness {
@@ -31,26 +53,101 @@ pub(crate) struct Fitness {
     pub(crate) has_resigned: bool,
     /// When a leader was last heard from, or this node led.
     pub(crate) led_at: Option<Nanos>,
+    /// Heartbeat intervals in which this process ran. Its own pauses do not count.
+    beats: u64,
+    /// Why it is reluctant, and until which of them.
+    impaired: Option<(Impairment, u64)>,
+    reach_spells: u32,
+    is_clock_off: bool,
+    /// Until then it can answer no order.
+    stalled_until: u64,
+    /// A committed record that the disk lacks, and since when.
+    awaited: (Index, u64),
+    stall_heartbeats: u64,
+    draining_for: u64,
+}
+
+impl Fitness {
+    pub(crate) fn new(timing: &ClusterTiming) -> Self {
+        Self { stall_heartbeats: timing.election_max_ns / timing.heartbeat_ns, ..Self::default() }
+    }
+
+    #[inline]
+    pub(crate) fn impairment(&self) -> Option<Impairment> {
+        self.impaired.filter(|(_, until)| self.beats < *until).map(|(why, _)| why)
+    }
+
+    fn is_stalled(&self) -> bool {
+        self.beats < self.stalled_until
+    }
+
+    pub(crate) fn impair(&mut self, why: Impairment) {
+        let mut hold = HOLD_HEARTBEATS;
+        match why {
+            Impairment::DiskStalled => self.stalled_until = self.stalled_until.max(self.beats + 1),
+            // The host looks less often.
+            Impairment::TileStalled => self.stalled_until = self.beats + hold,
+            Impairment::ClockOff | Impairment::HardToReach => {}
+        }
+        if why == Impairment::HardToReach {
+            self.reach_spells += u32::from(self.impairment() != Some(why));
+            hold = REACH_HOLD_HEARTBEATS << (self.reach_spells - 1).min(REACH_DOUBLINGS_MAX);
+        }
+        if self.impaired.is_none_or(|(_, until)| until < self.beats + hold) {
+            self.impaired = Some((why, self.beats + hold));
+        }
+    }
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     fn is_unfit(&self) -> bool {
-        self.fitness.is_disk_full || self.fitness.has_resigned || self.has_diverged()
+        let Fitness { is_disk_full, has_resigned, is_clock_off, .. } = self.fitness;
+        is_disk_full
+            || has_resigned
+            || is_clock_off
+            || self.fitness.is_stalled()
+            || self.has_diverged()
     }
 
     /// True if another node should lead rather than this one.
     pub(crate) fn declines_lead(&self) -> bool {
-        self.is_unfit() || self.fitness.in_maintenance
+        self.is_unfit() || self.fitness.in_maintenance || self.fitness.impairment().is_some()
+    }
+
+    /// True if the cluster has had no leader for so long that any node is better than none.
+    pub(crate) fn is_leaderless(&self) -> bool {
+        let led_at = self.fitness.led_at.unwrap_or(self.mono);
+        self.mono.since(led_at) >= RELUCTANT_TIMEOUTS * self.raft.election_timeout_ns()
+    }
+
+    /// Called once per heartbeat interval.
+    pub(crate) fn look_at_impairment(&mut self) {
+        let (config, durable) = (self.raft.config(), self.raft.durable().index);
+        let is_clock_off = self.pings.is_clock_off(config) && !planted!(self, ClockTrusted);
+        let trusts_disk = planted!(self, StallIgnored) || config.witnesses.has(self.raft.id());
+        let fitness = &mut self.fitness;
+        fitness.beats += 1;
+        if durable >= fitness.awaited.0 || trusts_disk {
+            fitness.awaited = (self.raft.commit(), fitness.beats);
+        } else if fitness.beats - fitness.awaited.1 >= fitness.stall_heartbeats {
+            fitness.impair(Impairment::DiskStalled);
+        }
+        fitness.is_clock_off = is_clock_off
+            || (fitness.is_clock_off && !self.pings.is_clock_right(self.raft.id(), config));
+        if fitness.is_clock_off {
+            fitness.impair(Impairment::ClockOff);
+        }
+        if self.pings.is_hard_to_reach(self.raft.id(), config) {
+            fitness.impair(Impairment::HardToReach);
+        }
     }
 
     /// Tells the core whether this node may campaign.
     #[inline]
     pub(crate) fn look_at_fitness(&mut self) {
         self.fitness.is_disk_full = self.links.intake.is_set();
-        let led_at = *self.fitness.led_at.get_or_insert(self.mono);
-        let is_needed =
-            || self.mono.since(led_at) >= RELUCTANT_TIMEOUTS * self.raft.election_timeout_ns();
-        let is_fit = !self.declines_lead() || (!self.is_unfit() && is_needed());
+        self.fitness.led_at.get_or_insert(self.mono);
+        let is_fit = !self.declines_lead() || (!self.is_unfit() && self.is_leaderless());
         let is_fit = is_fit && !self.restart_wait.is_running(self.mono);
         if is_fit != self.is_fit {
             self.is_fit = is_fit;
@@ -64,12 +161,22 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             return;
         }
         self.fitness.led_at = Some(self.mono);
+        // A ring before a stalled or full disk never drains.
+        let is_hindered = self.is_unfit() || self.fitness.impairment().is_some();
+        let is_draining = is_hindered && self.heir.is_some() && !self.is_drained;
+        self.fitness.draining_for = if is_draining { self.fitness.draining_for + 1 } else { 0 };
+        if self.fitness.draining_for > DRAIN_HEARTBEATS && !planted!(self, DrainsForever) {
+            return self.step_down();
+        }
         if self.declines_lead()
             && let Ok(heir) = self.heir_for(None)
             && self.builds.willing().has(heir)
             && self.has_caught_up(heir)
         {
             self.transfer(heir);
+        } else if self.heir.is_none() && (self.fitness.is_stalled() || self.fitness.is_clock_off) {
+            // Even a reluctant node does better.
+            self.step_down();
         }
     }
 

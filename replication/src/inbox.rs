@@ -20,6 +20,7 @@ use crate::replicator::{EVENTS_PER_CYCLE, Replicator, ReplicatorFault, planted};
 use crate::rules::rule_of;
 use crate::stamped::ROLE_SLOTS;
 use crate::state::config_of;
+use crate::versions::rules_version_of;
 use alloc::vec::Vec;
 use gavel_contract::{PEER_FRAME_BYTES_MAX, PeerEvent, Peers, TailArchive, VoteStore};
 use gavel_raft::{Accept, Append, Body, Dropped, Input, Message, Runs, TermRun};
@@ -107,7 +108,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 return true;
             }
         };
-        if self.is_fenced() && matches!(frame.msg.body, Body::Append(_)) {
+        if self.ignores(&frame.msg) {
             return true;
         }
         if let Body::Append(append) = &frame.msg.body
@@ -155,6 +156,14 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 self.builds.hear(from, advert);
                 self.on_digest(from, &advert);
             }
+            Some(Note::Ping { number, durable }) => self.on_ping(from, number, durable),
+            Some(Note::Pong(pong)) => {
+                self.pings.hear(from, pong, self.utc);
+                if self.raft.leader() == Some(from) {
+                    self.versions.announce(pong.rules_next);
+                }
+            }
+            Some(Note::Slice(slice)) => self.on_slice(from, slice),
             Some(Note::RoundWanted) => self.on_round_wanted(),
             Some(Note::SnapshotWanted(beyond)) => self.on_snapshot_wanted(from, beyond),
             Some(Note::SnapshotOffer(mark)) => self.on_snapshot_offer(from, mark),
@@ -225,6 +234,12 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let skip = (accept.keep.0 - append.prev.index.0) as usize;
         let count = (accept.last.0 - accept.keep.0) as usize;
         for record in frame.records(skip, count) {
+            if let Some(version) = rules_version_of(&record) {
+                self.hear_version(version);
+                if self.fault.is_some() {
+                    return;
+                }
+            }
             self.window.push(&record);
             self.links.inputs.push(FromReplicator::Append(record));
         }

@@ -22,6 +22,7 @@ mod copies;
 mod evidence;
 mod fitness;
 mod frame;
+mod handover;
 mod inbox;
 mod links;
 mod members;
@@ -31,7 +32,9 @@ pub mod memory;
 mod mutation;
 mod notes;
 mod outbox;
+mod pings;
 mod publish;
+mod reads;
 pub mod release;
 mod replicator;
 mod rules;
@@ -43,6 +46,7 @@ pub mod state;
 mod tail;
 pub mod traffic;
 mod verify;
+mod versions;
 mod votes;
 mod window;
 
@@ -50,6 +54,7 @@ pub use control::{
     ControlAnswer, ControlEnds, ControlLinks, ControlRequest, MemberStatus, PeerStatus,
     ROUNDS_OWED_MAX, RuleRefusal, TransferRefusal, control_links,
 };
+pub use fitness::Impairment;
 pub use frame::{BadFrame, FRAME_VERSION, HEAD_BYTES_MAX};
 pub use gavel_contract::{AckRule, CopyRule, CopyRuleAt};
 pub use inbox::HOLD_NS;
@@ -63,17 +68,21 @@ pub use members::{
 };
 #[cfg(feature = "mutate")]
 pub use mutation::Mutation;
+pub use reads::{ReadIndex, ReadTicket};
 pub use replicator::{
     EVENTS_PER_CYCLE, Replicator, ReplicatorCounts, ReplicatorFault, STAMPED_PER_CYCLE,
 };
 pub use rules::rule_of;
 pub use snapshots::{
-    PART_BYTES, Part, SnapshotAsk, SnapshotEnds, SnapshotLinks, SnapshotNews, snapshot_links,
+    Needed, PART_BYTES, Part, SnapshotAsk, SnapshotEnds, SnapshotLinks, SnapshotNews,
+    snapshot_links,
 };
 pub use start::ReplicatorStart;
 pub use verify::{
-    Round, SliceDone, Verdict, VerifyEnds, VerifyLinks, VerifyStatus, marker_slice, verify_links,
+    Round, SliceDone, SliceSums, Verdict, VerifyEnds, VerifyLinks, VerifyStatus, marker_slice,
+    verify_links,
 };
+pub use versions::rules_version_of;
 
 /// Most records of one append.
 pub const RECORDS_PER_APPEND: usize = 512;

@@ -175,7 +175,11 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             self.members.looked_at = self.mono;
             self.go_on_with_members();
             self.look_at_digests();
+            self.ping();
+            self.look_at_impairment();
             self.advertise();
+            self.activate_version();
+            self.publish_needed();
             self.shed_lead();
         }
     }
@@ -273,6 +277,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             self.votes.decide(config);
             self.members.decided = config.index;
             self.members.founds_until = Some(Nanos(u64::MAX));
+            self.versions.announce(self.versions.newest());
         }
     }
 
@@ -323,7 +328,12 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let joining = count(|member| member.role == MemberRole::Voter);
         let (at, commit) = (self.raft.config_at(), self.raft.commit());
         let voters = at.config.voters.len();
-        if voters * 2 <= planned || at.index > commit {
+        // A majority of three is two disks, and five nodes promise three.
+        let is_too_few = match planted!(self, MajorityOfFew) {
+            true => voters * 2 <= planned,
+            false => voters * 2 <= planned || voters / 2 < planned / 2,
+        };
+        if is_too_few || at.index > commit {
             return false;
         }
         let Some(until) = self.members.founds_until.filter(|_| voters < joining) else {

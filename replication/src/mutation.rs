@@ -42,4 +42,28 @@ pub enum Mutation {
     MinorityTrusted,
     /// A member that is rebuilt keeps taking records, so no snapshot reaches beyond its log.
     RebuiltUnfenced,
+    /// A node reads at its own commit index.
+    ReadsLocally,
+    /// A read index ignores reports that left ahead of the commit index.
+    ReadsMissReleased,
+    /// A read is answered by a question that began before it.
+    ReadsJoinLate,
+    /// A new leader takes its build's newest matching rules.
+    OpensWithNewest,
+    /// A new leader ignores the matching rules of its log.
+    RulesForgotten,
+    /// A member that does not answer counts as supporting new matching rules.
+    SilenceSupports,
+    /// Under `local`, a session trades before its beginning is committed.
+    SessionExposed,
+    /// A new cluster of five serves with a majority of its first three voters.
+    MajorityOfFew,
+    /// A node leads whatever its clock says.
+    ClockTrusted,
+    /// A node leads although its disk has stalled.
+    StallIgnored,
+    /// An impaired leader waits for its rings to drain, however long that takes.
+    DrainsForever,
+    /// An executor that differs counts as repaired without a copy of the shadow.
+    RepairSkipped,
 }

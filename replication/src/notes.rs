@@ -16,9 +16,10 @@
 use crate::frame::FRAME_VERSION;
 use crate::snapshots::PART_BYTES;
 use crate::state::{CONFIG_AT_BYTES, config_at, config_at_bytes};
+use crate::verify::SliceSums;
 use gavel_raft::limits::NUMBER_MAX;
-use gavel_raft::{ConfigAt, DiskId, LogId};
-use gavel_types::{Index, NodeId, Term};
+use gavel_raft::{ConfigAt, DiskId, LogId, NodeSet};
+use gavel_types::{Index, Nanos, NodeId, RulesVersion, Term};
 
 /// Where the words begin: a message's term stands in the bytes before, and is 0 here.
 const WORDS_AT: usize = 24;
@@ -34,6 +35,9 @@ const LEAD_WANTED: u8 = 69;
 const ROUND_WANTED: u8 = 70;
 const SNAPSHOT_WANTED: u8 = 71;
 const SNAPSHOT_OFFER: u8 = 72;
+const PING: u8 = 73;
+const PONG: u8 = 74;
+const SLICE: u8 = 75;
 
 /// What a node says about itself (builds.rs).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -46,6 +50,19 @@ pub(crate) struct Advert {
     pub(crate) has_diverged: bool,
     /// Its newest digest, and the record that it was taken at.
     pub(crate) digest: (Index, u64),
+}
+
+/// The answer to a ping (pings.rs).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Pong {
+    pub(crate) number: u64,
+    pub(crate) utc: Nanos,
+    /// The voters that the sender reaches poorly, and well.
+    pub(crate) poor: NodeSet,
+    pub(crate) clean: NodeSet,
+    /// The newest matching rules that it supports, and those that it would lead under.
+    pub(crate) rules_max: RulesVersion,
+    pub(crate) rules_next: RulesVersion,
 }
 
 /// The announcement of a node that is not yet a member.
@@ -82,6 +99,12 @@ pub(crate) enum Note<'a> {
     SnapshotWanted(Index),
     /// The leader's newest snapshot; the cluster can commit without the receiver.
     SnapshotOffer(LogId),
+    /// To be answered at once. The sender's log is committed and durable up to this record.
+    Ping { number: u64, durable: Index },
+    /// The answer.
+    Pong(Pong),
+    /// A slice of the state of a sender that was outvoted.
+    Slice(SliceSums),
 }
 
 /// The head of a note's frame; the bytes of a part follow it.
@@ -115,6 +138,14 @@ impl<'a> Note<'a> {
                     ADVERT,
                     [it.reads, it.declines_lead.into(), index.0, digest, it.has_diverged.into()],
                 )
+            }
+            Self::Ping { number, durable } => (PING, [*number, durable.0, 0, 0, 0]),
+            Self::Pong(it) => {
+                let reach = u64::from(it.poor.word()) << 32 | u64::from(it.clean.word());
+                (PONG, [it.number, it.rules_max.0.into(), it.rules_next.0.into(), it.utc.0, reach])
+            }
+            Self::Slice(SliceSums { index, sums }) => {
+                (SLICE, [index.0, sums[0], sums[1], sums[2], sums[3]])
             }
             Self::RoundWanted => (ROUND_WANTED, [0; WORDS]),
             Self::SnapshotWanted(beyond) => (SNAPSHOT_WANTED, [0, beyond.0, 0, 0, 0]),
@@ -173,6 +204,20 @@ impl<'a> Note<'a> {
                 let disk = DiskId(u32::try_from(word(1)).ok()?);
                 Some(Self::Roster { term: mark.term, disk, bytes: rest })
             }
+            PING if rest.is_empty() && is_low => {
+                Some(Self::Ping { number: word(0), durable: mark.index })
+            }
+            PONG if rest.is_empty() => Some(Self::Pong(Pong {
+                number: word(0),
+                rules_max: RulesVersion(word(1).try_into().ok()?),
+                rules_next: RulesVersion(word(2).try_into().ok()?),
+                utc: Nanos(word(3)),
+                poor: NodeSet::from_word((word(4) >> 32) as u32),
+                clean: NodeSet::from_word(word(4) as u32),
+            })),
+            SLICE if rest.is_empty() => {
+                Some(Self::Slice(SliceSums { index: Index(word(0)), sums: [1, 2, 3, 4].map(word) }))
+            }
             ROUND_WANTED if rest.is_empty() => Some(Self::RoundWanted),
             SNAPSHOT_WANTED if rest.is_empty() && is_low => Some(Self::SnapshotWanted(mark.index)),
             SNAPSHOT_OFFER if rest.is_empty() && is_low => Some(Self::SnapshotOffer(mark)),
@@ -191,7 +236,7 @@ impl<'a> Note<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use gavel_raft::{Config, NodeSet};
+    use gavel_raft::Config;
 
     const FROM: NodeId = NodeId(1);
     const TO: NodeId = NodeId(3);
@@ -216,6 +261,16 @@ mod tests {
                 digest: (Index(5), u64::MAX),
             }),
             Note::RoundWanted,
+            Note::Ping { number: 9, durable: Index(8) },
+            Note::Pong(Pong {
+                number: 9,
+                utc: Nanos(u64::MAX),
+                poor: NodeSet::of(&[31]),
+                clean: NodeSet::of(&[2]),
+                rules_max: RulesVersion(3),
+                rules_next: RulesVersion(2),
+            }),
+            Note::Slice(SliceSums { index: Index(5), sums: [u64::MAX, 2, 3, 4] }),
             Note::SnapshotWanted(Index(4)),
             Note::SnapshotOffer(mark),
             Note::LeadWanted(Term(8)),
@@ -239,7 +294,7 @@ mod tests {
             let mut frame = bytes.to_vec();
             if let Some(head) = frame.get_mut(..WORDS_AT) {
                 head.fill(0);
-                head[..4].copy_from_slice(&[FRAME_VERSION, ASK + bytes[1] % 10, FROM.0, TO.0]);
+                head[..4].copy_from_slice(&[FRAME_VERSION, ASK + bytes[1] % 13, FROM.0, TO.0]);
             }
             let _ = Note::read(&frame, FROM, TO);
         });

@@ -39,6 +39,8 @@ pub(crate) struct Outbox {
     pub(crate) joined: Vec<LogRecord>,
     /// The term and the durable index of the last acknowledgement that was sent.
     pub(crate) acknowledged: (Term, Index),
+    /// By id: the last commit index that was sent for a read.
+    pub(crate) announced: [Index; NODES_MAX],
     pub(crate) dropped: u64,
 }
 
@@ -57,6 +59,7 @@ impl Outbox {
             reads_for: None,
             joined: Vec::with_capacity(RECORDS_PER_APPEND),
             acknowledged: (Term(0), Index(0)),
+            announced: [Index(0); NODES_MAX],
             dropped: 0,
         }
     }

@@ -7,10 +7,11 @@
 //! Source: SAFETY 1, 6, 7, 10.
 
 use crate::release::Released;
-use crate::replicator::Replicator;
+use crate::replicator::{Replicator, planted};
 use crate::{AckRule, Standing};
 use gavel_contract::{CopyRule, Peers, TailArchive, VoteStore};
 use gavel_link::{LogPosition, WatermarkWriter};
+use gavel_raft::NodeSet;
 use gavel_types::{Index, Nanos};
 
 /// Moves a watermark to where it belongs: back only into a new generation.
@@ -100,7 +101,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             _ => self.counted(rule, may),
         };
         let local = match promise {
-            AckRule::Local => {
+            // A session that is lost with a tail could not be told what else was (SAFETY 18).
+            AckRule::Local if self.negotiated <= commit || planted!(self, SessionExposed) => {
                 let durable = may.local.min(counted);
                 self.exposure.local(self.now, durable, commit, self.bounds)
             }
@@ -112,6 +114,16 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let reach = Released::new(local, may.held, commit).under(promise).min(counted);
         self.released = self.released.max(self.rules.bound(reach));
         self.released
+    }
+
+    /// Tells the log's owner which records members still need. Called once per heartbeat interval.
+    pub(crate) fn publish_needed(&mut self) {
+        let others = self.raft.config().replicas().without(NodeSet::one(self.raft.id()));
+        let acknowledged = |node| self.raft.peer(node).map_or(Index(0), |peer| peer.durable);
+        let slowest = others.iter().map(|node| self.pings.durable(node).max(acknowledged(node)));
+        // A full disk needs the room more.
+        let slowest = slowest.min().filter(|_| !self.fitness.is_disk_full);
+        self.links.snapshots.needed.set(slowest.unwrap_or(LogPosition::INDEX_MAX));
     }
 
     fn standing(&self) -> Standing {

@@ -20,24 +20,28 @@ use crate::members::Members;
 #[cfg(feature = "mutate")]
 use crate::mutation::Mutation;
 use crate::outbox::Outbox;
+use crate::pings::Pings;
+use crate::reads::Reads;
 use crate::release::Exposure;
 use crate::rules::Rules;
+use crate::start::{founding, options};
 use crate::state::{ExposedTerms, Membership, member_state, membership};
 use crate::tail::Tail;
 use crate::verify::Verify;
+use crate::versions::Versions;
 use crate::votes::{Votes, forgetting, replaced_disks};
 use crate::window::Window;
 use crate::{INPUTS_SLOTS_MIN, RECORDS_PER_APPEND, ReplicatorLinks, ReplicatorStart, Standing};
 use gavel_contract::{
-    AckBounds, AckRule, Agent, ClusterPlan, LeaseClocks, MemberRole, Now, Peers, StoreFault,
-    TailArchive, VoteStore,
+    AckBounds, AckRule, Agent, ClusterPlan, LeaseClocks, Now, Peers, StoreFault, TailArchive,
+    VoteStore,
 };
 use gavel_raft::limits::NODES_MAX;
 use gavel_raft::{
-    Config, ConfigAt, Deadline, DiskId, Incarnation, Input, LogId, LogPosition, NodeSet, Options,
-    Output, Raft, Role, Start, Timing,
+    Config, ConfigAt, Deadline, Incarnation, Input, LogId, LogPosition, NodeSet, Output, Raft,
+    Start,
 };
-use gavel_types::{Command, Index, LogRecord, Nanos, NodeId, Term};
+use gavel_types::{Index, LogRecord, Nanos, NodeId, RulesVersion, Term};
 
 /// Most events of peers that one cycle takes.
 pub const EVENTS_PER_CYCLE: usize = 64;
@@ -53,6 +57,8 @@ pub enum ReplicatorFault {
     /// What a node said cannot be if all keep to the protocol: it would cut off what is committed,
     /// or there are two leaders of one term.
     Contradiction(NodeId),
+    /// The log has a version of the matching rules that this node does not support.
+    NewerRules(RulesVersion),
 }
 
 /// The replicator's counters.
@@ -86,6 +92,7 @@ pub struct Replicator<P, V, A> {
     /// Both clocks: read after what is stepped came in, and after `mono`.
     pub(crate) now: gavel_raft::Now,
     pub(crate) mono: Nanos,
+    pub(crate) utc: Nanos,
     pub(crate) window: Window,
     pub(crate) inbox: Inbox,
     pub(crate) traffic: crate::traffic::Traffic,
@@ -96,12 +103,14 @@ pub struct Replicator<P, V, A> {
     pub(crate) members: Members,
     pub(crate) builds: Builds,
     pub(crate) fitness: Fitness,
+    pub(crate) pings: Pings,
+    pub(crate) reads: Reads,
     pub(crate) verify: Verify,
     pub(crate) catch_up: CatchUp,
     /// How far the log may have reached before some of it was damaged.
     pub(crate) unsure: LogId,
 
-    pub(crate) opening: Command,
+    pub(crate) versions: Versions,
     /// The term in which the sequencer was told to lead.
     pub(crate) leads: Option<Term>,
     /// The first record that it stamped in that term.
@@ -115,13 +124,15 @@ pub struct Replicator<P, V, A> {
     /// To whom this node hands over: the sequencer stamps nothing more in this term.
     pub(crate) heir: Option<NodeId>,
     /// The core was told so: nothing is left in the rings.
-    is_drained: bool,
+    pub(crate) is_drained: bool,
 
     pub(crate) rules: Rules,
     pub(crate) bounds: AckBounds,
     pub(crate) exposure: Exposure,
     /// How far reports may have gone in this reign.
     pub(crate) released: Index,
+    /// The newest record of this term that begins a session.
+    pub(crate) negotiated: Index,
     pub(crate) lease_until: Option<Deadline>,
     pub(crate) to_gateway: Standing,
     pub(crate) to_egress: Standing,
@@ -164,39 +175,6 @@ pub(crate) use planted;
 #[inline]
 pub(crate) const fn never() -> bool {
     false
-}
-
-/// The configuration that a cluster begins with.
-fn founding(plan: &ClusterPlan) -> ConfigAt {
-    let mut config = Config::default();
-    for member in &plan.members {
-        let set = match member.role {
-            MemberRole::Learner => &mut config.learners,
-            _ => &mut config.voters,
-        };
-        set.insert(member.node);
-        if member.role == MemberRole::Witness {
-            config.witnesses.insert(member.node);
-        }
-        config.disks[usize::from(member.node.0)] = DiskId(member.disk);
-    }
-    ConfigAt { index: Index(0), config }
-}
-
-fn options(plan: &ClusterPlan, seed: u64) -> Options {
-    let times = plan.timing;
-    let timing = Timing {
-        election_ns: times.election_ns,
-        election_max_ns: times.election_max_ns,
-        heartbeat_ns: times.heartbeat_ns,
-        lease_ns: times.lease_ns,
-        drift_ppm: times.drift_ppm,
-        guard_ns: times.guard_ns,
-        ..Timing::default()
-    };
-    let options = Options::new(plan.node, seed);
-    let window = gavel_raft::Window { append_entries: RECORDS_PER_APPEND as u64, ..options.window };
-    Options { timing, window, ticks_often: true, ..options }
 }
 
 fn both(clocks: LeaseClocks) -> gavel_raft::Now {
@@ -268,6 +246,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             out: Output::default(),
             now,
             mono: Nanos(0),
+            utc: Nanos(0),
             window,
             inbox: Inbox::new(),
             outbox: Outbox::new(),
@@ -276,11 +255,13 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             told,
             members: Members::new(plan, start.roster, start.disk, decided, founding),
             builds: Builds::default(),
-            fitness: Fitness::default(),
+            fitness: Fitness::new(&plan.timing),
+            pings: Pings::new(plan.timing.clock_offset_max_ns),
+            reads: Reads::default(),
             verify: Verify::new(plan.verify),
             catch_up: CatchUp::new(),
             unsure: start.unsure,
-            opening: start.opening,
+            versions: Versions::new(start.openings, start.rules),
             leads: None,
             leads_from: None,
             ends_due: 0,
@@ -292,6 +273,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             bounds: plan.bounds,
             exposure: Exposure::default(),
             released: Index(0),
+            negotiated: Index(0),
             lease_until: None,
             to_gateway: Standing::default(),
             to_egress: Standing::default(),
@@ -305,7 +287,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             probed: [Incarnation(0); NODES_MAX],
             probed_at: Nanos(0),
             restart_wait: RestartWait::new(plan.timing.restart_wait_ns),
-            fault: None,
+            fault: (start.rules.0 as usize > start.openings.len())
+                .then_some(ReplicatorFault::NewerRules(start.rules)),
             traffic: Default::default(),
             counts: ReplicatorCounts::default(),
             #[cfg(feature = "mutate")]
@@ -340,14 +323,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     #[must_use]
     pub fn raft(&self) -> &Raft {
         &self.raft
-    }
-
-    /// Lets another node lead, once it has all that this one has. Nothing happens if this node does
-    /// not lead.
-    pub fn transfer(&mut self, to: NodeId) {
-        if self.raft.role() == Role::Leader && self.heir.is_none() {
-            (self.heir, self.is_drained) = (Some(to), false);
-        }
     }
 
     /// How often the log was cut, as the rest of the node counts.
@@ -387,6 +362,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if planted!(self, SaysBeforeVoid) {
             self.publish();
         }
+        self.answer_reads();
         let (want, fetch) = (self.out.want.take(), self.out.fetch.take());
         self.out.clear();
         if let Some(want) = want {
@@ -431,23 +407,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.step(Input::Durable(at));
         1
     }
-
-    /// SAFETY 4: a planned transfer drains first. If it fails, the leader's sequencer has already
-    /// stopped, so the leader steps down in favour of the peer with the longest log.
-    fn look_at_handover(&mut self) {
-        let Some(heir) = self.heir else { return };
-        if self.raft.role() != Role::Leader {
-            self.heir = None;
-        } else if !self.is_drained && self.leads.is_none() && self.ends_due == 0 {
-            self.step(Input::Transfer(heir));
-            self.is_drained = true;
-        }
-        if self.is_drained && self.raft.role() == Role::Leader && self.raft.transferee().is_none() {
-            self.step(Input::Resign);
-            self.step(Input::Fit(self.is_fit));
-            self.heir = None;
-        }
-    }
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
@@ -462,7 +421,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
         if self.catch_up.is_over() {
             return self.wait_for_truncation();
         }
-        self.mono = now.mono;
+        (self.mono, self.utc) = (now.mono, now.utc);
         self.look_at_clocks();
         let before = (self.raft.term(), self.raft.log().last(), self.raft.commit());
         let mut work = self.take_stamped();
@@ -475,7 +434,11 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
             return work;
         }
         let heard = self.take_events();
+        if self.fault.is_some() {
+            return work;
+        }
         self.look_at_fitness();
+        work += self.take_reads();
         work += self.take_control();
         self.look_at_handover();
         self.look_at_members();

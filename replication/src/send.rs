@@ -2,7 +2,7 @@
 //!
 //! | lane | messages |
 //! |---|---|
-//! | stream | appends |
+//! | stream | appends, read indexes |
 //! | datagram | acknowledgements of appends: the next one says all that a lost one said |
 //! | both | all others: a full stream must not delay them, and a lost datagram must not lose them |
 //!
@@ -14,7 +14,7 @@
 use crate::frame::Head;
 use crate::replicator::{Replicator, planted};
 use gavel_contract::{CopyRule, Lane, Peers, TailArchive, VoteStore};
-use gavel_raft::{Append, Body, Message, Role};
+use gavel_raft::{Append, Body, LogId, Message, PeerState, Role, Runs};
 use gavel_types::{LogRecord, NodeId};
 
 /// The result of trying to send an append.
@@ -77,7 +77,31 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                     self.outbox.park(*msg);
                 }
             }
+            &Body::ReadAnswer { context, index } => {
+                let index = index.filter(|_| self.is_current(msg));
+                let index = index.and_then(|index| self.covering_released(index));
+                self.announce_commit(msg);
+                self.say(&Message { body: Body::ReadAnswer { context, index }, ..*msg });
+            }
             _ => self.say(msg),
+        }
+    }
+
+    /// Sends the receiver of this message an empty append, so that its read does not wait for the
+    /// next heartbeat to learn the commit index.
+    fn announce_commit(&mut self, msg: &Message) {
+        let (commit, peer) = (self.raft.commit(), self.raft.peer(msg.to));
+        let was_sent = peer.is_some_and(|it| it.state == PeerState::Replicate && it.next > commit)
+            && !self.outbox.parked_for().has(msg.to);
+        if was_sent
+            && self.is_current(msg)
+            && let Some(term) = self.raft.log().term_at(commit)
+            && core::mem::replace(&mut self.outbox.announced[usize::from(msg.to.0)], commit)
+                < commit
+        {
+            let prev = LogId { term, index: commit };
+            let append = Append { prev, last: commit, runs: Runs::default(), commit };
+            self.say(&Message { body: Body::Append(append), ..*msg });
         }
     }
 
@@ -90,7 +114,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     fn say(&mut self, msg: &Message) {
         let head = Head::of(msg);
         let lanes = match msg.body {
-            Body::Append(_) => [Some(Lane::Stream), None],
+            Body::Append(_) | Body::Read { .. } | Body::ReadAnswer { .. } => {
+                [Some(Lane::Stream), None]
+            }
             Body::AppendAck(_) => [Some(Lane::Datagram), None],
             _ => [Some(Lane::Datagram), Some(Lane::Stream)],
         };

@@ -11,10 +11,12 @@
 //! Not here: when one is asked for (`catch_up`).
 
 use alloc::boxed::Box;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::sync::atomic::{AtomicU64, Ordering};
 use gavel_link::{Reader, Writer, ring};
 use gavel_raft::LogId;
-use gavel_types::{NodeId, Stamp};
+use gavel_types::{Index, NodeId, Stamp};
 
 /// Most bytes of a part.
 pub const PART_BYTES: usize = 64 << 10;
@@ -79,6 +81,22 @@ pub enum SnapshotNews {
     },
 }
 
+/// The record after which some member still needs the log. It falls when a member joins.
+#[derive(Clone, Debug, Default)]
+pub struct Needed(Arc<AtomicU64>);
+
+impl Needed {
+    /// The record.
+    #[must_use]
+    pub fn after(&self) -> Index {
+        Index(self.0.load(Ordering::Relaxed))
+    }
+
+    pub(crate) fn set(&self, after: Index) {
+        self.0.store(after.0, Ordering::Relaxed);
+    }
+}
+
 /// The replicator's ends.
 #[derive(Debug)]
 pub struct SnapshotLinks {
@@ -86,6 +104,7 @@ pub struct SnapshotLinks {
     pub asks: Writer<SnapshotAsk>,
     /// What came of it.
     pub news: Reader<SnapshotNews>,
+    pub(crate) needed: Needed,
 }
 
 /// The supplier's ends of the snapshot links.
@@ -95,11 +114,17 @@ pub struct SnapshotEnds {
     pub asks: Reader<SnapshotAsk>,
     /// What came of it.
     pub news: Writer<SnapshotNews>,
+    /// What compaction should wait for.
+    pub needed: Needed,
 }
 
 /// Makes the links.
 #[must_use]
 pub fn snapshot_links() -> (SnapshotEnds, SnapshotLinks) {
     let ((asks_in, asks), (news_in, news)) = (ring(SLOTS), ring(SLOTS));
-    (SnapshotEnds { asks, news: news_in }, SnapshotLinks { asks: asks_in, news })
+    let needed = Needed::default();
+    (
+        SnapshotEnds { asks, news: news_in, needed: needed.clone() },
+        SnapshotLinks { asks: asks_in, news, needed },
+    )
 }

@@ -22,7 +22,7 @@ use crate::rules::rule_of;
 use crate::state::{config_of, is_config};
 use gavel_contract::{Peers, TailArchive, VoteStore};
 use gavel_raft::{ConfigAt, Input, Role};
-use gavel_types::Index;
+use gavel_types::{CommandKind, Index};
 
 /// Most slots that a change of role takes in the ring at one time.
 pub(crate) const ROLE_SLOTS: usize = 3;
@@ -49,11 +49,12 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             self.cut(self.window.last(), self.generation());
         }
         if let Some(term) = leads {
-            self.leads_from = None;
+            (self.leads_from, self.negotiated) = (None, Index(0));
             self.tail.changed();
             self.links.inputs.push(FromReplicator::Lead { term });
             // Raft 8: an entry of its own term tells what is committed.
-            self.links.inputs.push(FromReplicator::Propose(self.opening));
+            let opening = self.opening();
+            self.links.inputs.push(FromReplicator::Propose(opening));
             self.leads = leads;
         }
     }
@@ -81,6 +82,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 } else if is_config(&record) {
                     // A configuration ends what the core is told at one time.
                     self.appended(config_of(&record).as_ref());
+                } else if record.command.kind == CommandKind::Negotiate.code() {
+                    self.negotiated = stamp.index;
                 }
             } else {
                 self.has_late = true;

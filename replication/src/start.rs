@@ -1,9 +1,9 @@
 //! The replicator's initial state, from recovery.
 
-use crate::Roster;
-use gavel_contract::CopyRuleAt;
-use gavel_raft::{ConfigAt, DiskId, Incarnation, LogId, TermRun};
-use gavel_types::{Command, Index, LogRecord};
+use crate::{RECORDS_PER_APPEND, Roster};
+use gavel_contract::{ClusterPlan, CopyRuleAt, MemberRole};
+use gavel_raft::{Config, ConfigAt, DiskId, Incarnation, LogId, Options, TermRun, Timing};
+use gavel_types::{Command, Index, LogRecord, RulesVersion};
 
 /// What recovery found, and what this life begins with.
 #[derive(Clone, Copy, Debug)]
@@ -45,8 +45,44 @@ pub struct ReplicatorStart<'a> {
     /// The rule of acknowledgement that is committed, as far as the log, or a state that stands for
     /// it, says one: else the plan's counts.
     pub rule: Option<CopyRuleAt>,
-    /// What this node logs first whenever it begins to lead (SAFETY 21).
-    pub opening: Command,
+    /// What this node logs first whenever it begins to lead (SAFETY 21), for each version of the
+    /// matching rules that it supports, from the first. A machine without versions has one.
+    pub openings: &'a [Command],
+    /// The newest version in the log; the default if it names none.
+    pub rules: RulesVersion,
     /// Draws the timeouts of elections: another one at each node.
     pub seed: u64,
+}
+
+/// The configuration that a cluster begins with.
+pub(crate) fn founding(plan: &ClusterPlan) -> ConfigAt {
+    let mut config = Config::default();
+    for member in &plan.members {
+        let set = match member.role {
+            MemberRole::Learner => &mut config.learners,
+            _ => &mut config.voters,
+        };
+        set.insert(member.node);
+        if member.role == MemberRole::Witness {
+            config.witnesses.insert(member.node);
+        }
+        config.disks[usize::from(member.node.0)] = DiskId(member.disk);
+    }
+    ConfigAt { index: Index(0), config }
+}
+
+pub(crate) fn options(plan: &ClusterPlan, seed: u64) -> Options {
+    let times = plan.timing;
+    let timing = Timing {
+        election_ns: times.election_ns,
+        election_max_ns: times.election_max_ns,
+        heartbeat_ns: times.heartbeat_ns,
+        lease_ns: times.lease_ns,
+        drift_ppm: times.drift_ppm,
+        guard_ns: times.guard_ns,
+        ..Timing::default()
+    };
+    let options = Options::new(plan.node, seed);
+    let window = gavel_raft::Window { append_entries: RECORDS_PER_APPEND as u64, ..options.window };
+    Options { timing, window, ticks_often: true, ..options }
 }

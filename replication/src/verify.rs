@@ -9,8 +9,7 @@
 //! A marker is a Tick with a number, so a build without verification reads it as a Tick.
 //!
 //! Inputs -> outputs: time, records, requests, verdicts, adverts -> markers, a status, repairs.
-//! Invariants: a node counts as wrong only against its own shadow or a majority of the voters. An
-//! idle log gets no round unless one is asked for.
+//! Invariants: a node counts as wrong only against its own shadow or a majority of the voters.
 //! Limits: [`SLICE_PAUSE_NS`], [`SLICE_TIMEOUTS`].
 //! Not here: digests (gavel-pipeline), their table (rounds.rs), repair (repair.rs).
 //! Source: SAFETY 14, 23.
@@ -59,7 +58,7 @@ pub struct SliceDone {
 /// What the shadow found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// Executor and shadow agreed throughout a round.
+    /// Executor and shadow were compared throughout a round; any difference was reported before.
     Digest {
         /// The round's last marker.
         index: Index,
@@ -68,6 +67,17 @@ pub enum Verdict {
     },
     /// They differ.
     ExecutorDiffers,
+    /// The executor has a copy of the shadow's state after this record.
+    Repaired(Index),
+}
+
+/// The digests of one slice, by which a difference between two nodes is located.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SliceSums {
+    /// The slice's marker.
+    pub index: Index,
+    /// Opaque here.
+    pub sums: [u64; 4],
 }
 
 /// The replicator's ends.
@@ -77,6 +87,9 @@ pub struct VerifyLinks {
     verdicts: Reader<Verdict>,
     snapshots_asked: CounterWriter<u64>,
     outvoted: Writer<Index>,
+    repairs_asked: CounterWriter<u64>,
+    own_slices: Reader<SliceSums>,
+    peer_slices: Writer<(NodeId, SliceSums)>,
 }
 
 /// The ends of executor and shadow.
@@ -90,24 +103,37 @@ pub struct VerifyEnds {
     pub snapshots_asked: Counter<u64>,
     /// Records at which a majority had another digest, for the operator.
     pub outvoted: Reader<Index>,
+    /// How often the shadow was asked to repair the executor.
+    pub repairs_asked: Counter<u64>,
+    /// The slices of this node, once it is outvoted.
+    pub own_slices: Writer<SliceSums>,
+    /// The slices of other nodes that are.
+    pub peer_slices: Reader<(NodeId, SliceSums)>,
 }
 
 /// Makes the links.
 #[must_use]
 pub fn verify_links() -> (VerifyEnds, VerifyLinks) {
     let (slices, verdicts, asked, outvoted) = (ring(SLOTS), ring(SLOTS), counter(), ring(1));
+    let (repairs, own, peer) = (counter(), ring(SLOTS), ring(16 * SLOTS));
     (
         VerifyEnds {
             slices: slices.0,
             verdicts: verdicts.0,
             snapshots_asked: asked.1,
             outvoted: outvoted.1,
+            repairs_asked: repairs.1,
+            own_slices: own.0,
+            peer_slices: peer.1,
         },
         VerifyLinks {
             slices: slices.1,
             verdicts: verdicts.1,
             snapshots_asked: asked.0,
             outvoted: outvoted.0,
+            repairs_asked: repairs.0,
+            own_slices: own.1,
+            peer_slices: peer.0,
         },
     )
 }
@@ -201,9 +227,13 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                     self.verify.own = (index, digest);
                     self.compare(self.raft.id(), index, digest);
                 }
+                Verdict::Repaired(index) => {
+                    self.verify.repair.on_repaired(index);
+                    self.ask_for_round();
+                }
                 Verdict::ExecutorDiffers if planted!(self, ExecutorTrusted) => {}
                 Verdict::ExecutorDiffers => {
-                    self.verify.repair.executor_differs = true;
+                    self.verify.repair.on_difference(self.verify.own.0);
                     self.verify.suspect(NodeSet::one(self.raft.id()));
                 }
             }
@@ -219,7 +249,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let verify = &mut self.verify;
         let passed_ns = self.mono.since(*verify.marked_at.get_or_insert(self.mono));
         let records = self.window.last().0.saturating_sub(verify.marked.0);
-        let is_due = (records > 0 && (1..=passed_ns).contains(&verify.plan.every_ns))
+        let is_due = (1..=passed_ns).contains(&verify.plan.every_ns)
             || (1..=records).contains(&verify.plan.every_records);
         let is_asked = core::mem::take(&mut verify.is_asked);
         if let Some(term) = self.leads.filter(|_| is_due || is_asked) {
@@ -267,8 +297,12 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             verify.suspects = verify.suspects.without(right.without(verify.diverged));
             verify.suspect(wrong);
         }
-        if wrong.has(own) && !verify.repair.is_outvoted && !planted!(self, MinorityTrusted) {
-            self.verify.repair.is_outvoted = true;
+        if right.has(own) {
+            verify.repair.confirmed = verify.repair.confirmed.max(index);
+        }
+        let is_news = wrong.has(own) && verify.repair.outvoted_by.is_empty();
+        if is_news && !planted!(self, MinorityTrusted) {
+            self.verify.repair.outvoted_by = right;
             self.links.verify.outvoted.push(index);
         }
     }

@@ -105,6 +105,10 @@ impl Findings {
             let summary = "Part of this node's log was damaged and is being fetched again.";
             self.add(Critical, "log_repair", summary, "Keep the other nodes up; check this disk.");
         }
+        if let Some(why) = &view.impaired {
+            let summary = format!("This node avoids leading: {why}.");
+            self.add(Warning, "impaired", summary, "Check this host; see docs/grey-failures.md.");
+        }
         for node in view.state_hash.iter().flat_map(|hash| &hash.differing) {
             let severity = if *node == view.node { Critical } else { Warning };
             let summary = format!("The state of node {node} differs from that of the others.");

@@ -27,7 +27,10 @@ pub mod tls;
 pub use problem::Problem;
 pub use server::serve;
 
-use model::{Applied, Change, ConfigCheck, Configuration, SnapshotFile, Status, Venue};
+use model::{
+    Applied, Book, Change, ConfigCheck, Configuration, Consistency, Order, Sessions, SnapshotFile,
+    Status, Venue,
+};
 use sha2::{Digest, Sha256};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::SystemTime;
@@ -48,6 +51,24 @@ pub trait Node: Send + Sync {
     /// # Errors
     /// If the executor does not answer.
     fn venue(&self) -> Result<Arc<Venue>, Problem>;
+
+    /// The best levels of a symbol, by name or id.
+    ///
+    /// # Errors
+    /// If there is no such symbol, or the consistency cannot be had in time.
+    fn book(&self, symbol: &str, depth: u8, how: Consistency) -> Result<Book, Problem>;
+
+    /// An order of a session, by its ClOrdID.
+    ///
+    /// # Errors
+    /// If it is unknown, or the consistency cannot be had in time.
+    fn order(&self, session: &str, cl_ord_id: u64, how: Consistency) -> Result<Order, Problem>;
+
+    /// The sessions.
+    ///
+    /// # Errors
+    /// If the consistency cannot be had in time.
+    fn sessions(&self, how: Consistency) -> Result<Sessions, Problem>;
 
     /// The snapshots on the disk, newest first.
     fn snapshots(&self) -> Vec<SnapshotFile>;

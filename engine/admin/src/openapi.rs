@@ -3,8 +3,8 @@
 use crate::Problem;
 use crate::call::{JSON, PROBLEM_JSON};
 use crate::changes::TEXT_CHARS_MAX;
-use crate::model::Operation;
-use crate::routes::{Handler, ROUTES, Route};
+use crate::model::{DEPTH_MAX, Operation};
+use crate::routes::{BOOK, Handler, ORDER, ROUTES, Route, SESSIONS};
 use schemars::generate::SchemaSettings;
 use schemars::{Schema, SchemaGenerator};
 use serde_json::{Value, json};
@@ -86,17 +86,27 @@ fn parameters(route: &Route) -> Vec<Value> {
     let mut all = Vec::new();
     let mut add = |place: &str, name: &str, schema: &Value, description: &str| {
         all.push(json!({
-            "in": place, "name": name, "required": place == "path",
+            "in": place, "name": name, "required": place == "path" || name == "cl_ord_id",
             "schema": schema, "description": description,
         }));
     };
     let string = json!({ "type": "string" });
     if let Some(name) = route.request.split(['{', '}']).nth(1) {
         let schema = json!({ "type": "string", "examples": ["1"] });
-        add("path", name, &schema, "A number; for a session, its UUID");
+        add("path", name, &schema, "A number; for a session, its UUID; for a symbol, its name");
+    }
+    let number = json!({ "type": "integer", "minimum": 0, "maximum": u64::MAX });
+    if [SESSIONS, BOOK, ORDER].contains(&route.request) {
+        add("query", "stale", &json!({ "type": "boolean" }), "Answer without asking the primary");
+    }
+    if route.request == BOOK {
+        let depth = json!({ "type": "integer", "minimum": 1, "maximum": DEPTH_MAX });
+        add("query", "depth", &depth, "Price levels of each side");
+    }
+    if route.request == ORDER {
+        add("query", "cl_ord_id", &number, "The order's ClOrdID");
     }
     if route.request == "GET /admin/audit" {
-        let number = json!({ "type": "integer", "minimum": 0, "maximum": u64::MAX });
         add("query", "after", &number, "Records after this seq; by default the newest");
     }
     if route.is_change() {

@@ -4,8 +4,8 @@ use crate::Problem;
 use crate::call::{Call, Reply};
 use crate::health::{self, ProbeKind};
 use crate::model::{
-    Audit, Configuration, Limits, MemberLimits, Probe, Scope, Session, SnapshotFile, StageLatency,
-    Status, Symbol,
+    Audit, Configuration, Consistency, DEPTH_MAX, Limits, MemberLimits, Probe, Scope, SnapshotFile,
+    StageLatency, Status, Symbol,
 };
 use crate::routes::ok;
 use crate::server::Api;
@@ -15,6 +15,7 @@ use serde::Serialize;
 use sha2::{Digest, Sha256};
 
 const PAGE: &str = include_str!("status.html");
+const DEFAULT_DEPTH: u8 = 10;
 
 /// Objects with one field, so that more fields can be added later.
 macro_rules! envelopes {
@@ -27,7 +28,6 @@ macro_rules! envelopes {
 envelopes! {
     Version { version: &'static str }
     Latency { stages: Vec<StageLatency> }
-    Sessions { sessions: Vec<Session> }
     Symbols { symbols: Vec<Symbol> }
     KillSwitches { kill_switches: Vec<Scope> }
     AllLimits { members: Vec<MemberLimits> }
@@ -73,8 +73,27 @@ pub(crate) fn latency(api: &Api, _: &Call) -> Result<Reply, Problem> {
     ok(&Latency { stages: api.node.status().latency })
 }
 
-pub(crate) fn sessions(api: &Api, _: &Call) -> Result<Reply, Problem> {
-    ok(&Sessions { sessions: api.node.venue()?.sessions.clone() })
+pub(crate) fn sessions(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    ok(&api.node.sessions(consistency(call)?)?)
+}
+
+pub(crate) fn book(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    let depth = call.query("depth")?.unwrap_or(DEFAULT_DEPTH);
+    if !(1..=DEPTH_MAX).contains(&depth) {
+        return Err(Problem::malformed(format!("depth is between 1 and {DEPTH_MAX}.")));
+    }
+    ok(&api.node.book(&call.parameter, depth, consistency(call)?)?)
+}
+
+pub(crate) fn order(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    let missing = || Problem::malformed("Name the order with ?cl_ord_id=NUMBER.");
+    let cl_ord_id = call.query("cl_ord_id")?.ok_or_else(missing)?;
+    ok(&api.node.order(&call.parameter, cl_ord_id, consistency(call)?)?)
+}
+
+fn consistency(call: &Call) -> Result<Consistency, Problem> {
+    let is_stale = call.query("stale")? == Some(true);
+    Ok(if is_stale { Consistency::Stale } else { Consistency::Linearizable })
 }
 
 pub(crate) fn symbols(api: &Api, _: &Call) -> Result<Reply, Problem> {

@@ -4,8 +4,9 @@ use crate::access::Role::{self, Operator, Risk, Viewer};
 use crate::call::{Call, JSON, Reply};
 use crate::health::ProbeKind;
 use crate::model::{
-    Applied, Audit, Change, ConfigCheck, ConfigText, Configuration, Empty, Join, Leave, Limits,
-    Maintenance, MemberLimits, Operation, Probe, Replication, Scope, Status, Target, Transfer,
+    Applied, Audit, Book, Change, ConfigCheck, ConfigText, Configuration, Empty, Join, Leave,
+    Limits, Maintenance, MemberLimits, Operation, Order, Probe, Replication, Scope, Sessions,
+    Status, Target, Transfer,
 };
 use crate::server::Api;
 use crate::{Problem, metrics, openapi, reads};
@@ -39,6 +40,10 @@ pub(crate) struct Route {
     pub(crate) response: SchemaOf,
 }
 
+pub(crate) const SESSIONS: &str = "GET /admin/sessions";
+pub(crate) const BOOK: &str = "GET /admin/book/{symbol}";
+pub(crate) const ORDER: &str = "GET /admin/session/{id}/order";
+
 pub(crate) static ROUTES: &[Route] = &[
     probe("GET /livez", "Whether every hot agent runs", ProbeKind::Live),
     probe("GET /readyz", "Whether the node is caught up and in service", ProbeKind::Ready),
@@ -59,7 +64,9 @@ pub(crate) static ROUTES: &[Route] = &[
         ok(&api.node.status().replication)
     }),
     read::<reads::Latency>("GET /admin/latency", "Latency by stage", reads::latency),
-    read::<reads::Sessions>("GET /admin/sessions", "The sessions", reads::sessions),
+    read::<Sessions>(SESSIONS, "The sessions", reads::sessions),
+    read::<Book>(BOOK, "The best price levels of a symbol", reads::book),
+    read::<Order>(ORDER, "An order of a session", reads::order).role(Risk),
     read::<reads::Symbols>("GET /admin/symbols", "The symbols", reads::symbols),
     read::<reads::KillSwitches>(
         "GET /admin/kill_switch",

@@ -13,7 +13,7 @@ use gavel_contract::Outbox;
 use gavel_types::limits::{MD_DEPTH_MAX, MD_LEVELS_PER_PART};
 use gavel_types::{
     BusinessReject, BusinessRejectReason, Command, MarketDataPart, MarketDataQuery, MdLevel, Price,
-    Qty, Report, Side,
+    Qty, Report, Side, SymbolId,
 };
 
 /// Tag of the instrument (SecurityID).
@@ -69,6 +69,12 @@ impl Book {
             report.parts = parts as u8;
             emit.push(report);
         }
+    }
+
+    /// Fills `into` with the best levels of a symbol's side, and returns how many there are. None
+    /// if there is no such symbol.
+    pub fn depth(&self, symbol: SymbolId, side: Side, into: &mut [MdLevel]) -> Option<usize> {
+        Some(self.top(self.book_of(symbol)?, side, into))
     }
 
     /// Fills `into` with the best levels of a side; returns how many there are.

@@ -91,7 +91,7 @@ impl OrderView<'_> {
 
     /// The order as it stands.
     #[inline]
-    fn now(&self, detail: u8) -> OrderState {
+    pub(crate) fn now(&self, detail: u8) -> OrderState {
         let status = if self.open == Qty(0) {
             OrdStatus::Filled
         } else if self.open == self.order.qty {

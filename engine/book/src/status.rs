@@ -12,8 +12,8 @@ use crate::orders::Slot;
 use crate::reports::Emit;
 use gavel_contract::Outbox;
 use gavel_types::{
-    BusinessReject, BusinessRejectReason, Command, OrderId, OrderStatusQuery, Report, RulesVersion,
-    SessionSlot,
+    BusinessReject, BusinessRejectReason, ClOrdId, Command, OrderId, OrderState, OrderStatusQuery,
+    Report, RulesVersion, SessionSlot, Side,
 };
 
 /// Tag of an order's own name (ClOrdID).
@@ -34,6 +34,22 @@ pub(crate) enum Past<'a> {
 }
 
 impl Book {
+    /// The newest order of a session that has or had this ClOrdID, if it is live or remembered.
+    #[must_use]
+    pub fn order_state(&self, session: SessionSlot, cl_ord_id: ClOrdId) -> Option<OrderState> {
+        let order_id = OrderId(0);
+        if let Some(slot) = self.named(session, order_id, cl_ord_id) {
+            return Some(self.view(slot).now(0));
+        }
+        let known = self.ended.known(session).filter(|it| it.cl_ord_id == cl_ord_id).last()?;
+        let (symbol, side) = (known.symbol, Side::from_code(known.side)?);
+        match self.past(session, &Sought { order_id, cl_ord_id, symbol, side }) {
+            Past::Renamed(slot) => Some(self.view(slot).now(0)),
+            Past::Ended(order) => Some(order.state(order.cl_ord_id)),
+            Past::Forgotten | Past::Never => None,
+        }
+    }
+
     pub(crate) fn order_status(
         &self,
         command: &Command,

@@ -14,7 +14,7 @@ use gavel_contract::{
     AckBounds, ClusterPlan, ClusterTiming, CopyRule, MemberAddress, MemberPlan, MemberRole,
     VerifyPlan,
 };
-use gavel_types::NodeId;
+use gavel_types::{NodeId, RulesVersion};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
@@ -143,6 +143,15 @@ impl Check<'_> {
                     * self.range(("cluster", "verify_s"), cluster.verify_s, (0, 86_400))?,
                 every_records: cluster.verify_records,
             },
+            retain_bytes: self.range(
+                ("cluster", "retain_mib"),
+                cluster.retain_mib,
+                (0, 1 << 30),
+            )? << 20,
+            rules_max: match cluster.matching_rules_max {
+                0 => RulesVersion::CURRENT,
+                most => RulesVersion(most).min(RulesVersion::CURRENT),
+            },
             trusts_refusal: cluster.trust_refused_port,
         };
         Ok(Some(ClusterSettings {
@@ -207,12 +216,14 @@ impl Check<'_> {
         let election = range("election_ms", cluster.election_ms, (2 * heartbeat, 60_000))?;
         let most = range("election_ms_max", cluster.election_ms_max, (election, 600_000))?;
         let lease = range("lease_ms", cluster.lease_ms, (2 * heartbeat, election))?;
+        let offset = range("clock_offset_ms_max", cluster.clock_offset_ms_max, (0, 3_600_000))?;
         Ok(ClusterTiming {
             election_ns: election * 1_000_000,
             election_max_ns: most * 1_000_000,
             heartbeat_ns: heartbeat * 1_000_000,
             lease_ns: lease * 1_000_000,
             restart_wait_ns: self.restart_wait_ms(&cluster.local_failover)? * 1_000_000,
+            clock_offset_max_ns: offset * 1_000_000,
             ..ClusterTiming::default()
         })
     }
@@ -290,7 +301,7 @@ mod tests {
             (format!("{head}ack = 'all'\n{PEERS}"), "Choose quorum, held or local"),
             (format!("{head}ack = 'durable=2,held=4'\n{PEERS}"), "Write 3 at most"),
             (format!("{head}ack = 'durable=0,held=1'\n{PEERS}"), "durable=1 at least"),
-            (format!("{head}lease_ms = 101\n{PEERS}"), "between 20 and 100"),
+            (format!("{head}lease_ms = 101\n{PEERS}"), "between 20 and 85"),
             (format!("{head}local_failover = 'wait'\n{PEERS}"), "wait_for_restart(2000)"),
             (format!("{head}local_records_max = 0\n{PEERS}"), "between 1 and"),
         ];

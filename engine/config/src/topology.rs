@@ -8,6 +8,9 @@ use toml::Spanned;
 /// Every agent that a topology places, in the order of an order's walk.
 pub const AGENTS: [&str; 5] = ["gateway", "sequencer", "journal", "executor", "egress"];
 
+/// The agent that only a cluster's member has. A topology need not place it.
+const REPLICATOR: &str = "replicator";
+
 /// The host's CPUs and NUMA nodes, as gavel-io reads them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Host {
@@ -95,6 +98,18 @@ enum RawCpu {
 }
 
 impl Topology {
+    /// A tile's agents in a cluster: the replicator follows the sequencer unless a tile names it.
+    #[must_use]
+    pub fn agents_of(&self, tile: &Tile) -> Vec<&'static str> {
+        let mut agents = tile.agents.clone();
+        if self.tiles.iter().all(|tile| !tile.agents.contains(&REPLICATOR))
+            && let Some(at) = agents.iter().position(|agent| *agent == "sequencer")
+        {
+            agents.insert(at + 1, REPLICATOR);
+        }
+        agents
+    }
+
     /// Text of a built-in topology.
     #[must_use]
     pub fn built_in(name: &str) -> Option<&'static str> {
@@ -156,9 +171,13 @@ impl Check<'_> {
         }
         let mut agents = Vec::new();
         for asked in raw.agents.get_ref() {
-            let Some(agent) = AGENTS.into_iter().find(|known| known == asked) else {
+            let Some(agent) = AGENTS.into_iter().chain([REPLICATOR]).find(|it| it == asked) else {
                 let what = format!("tile {name:?} names the unknown agent {asked:?}");
-                return Err(self.refuse(at, what, format!("Agents are: {}", AGENTS.join(", "))));
+                return Err(self.refuse(
+                    at,
+                    what,
+                    format!("Agents are: {}, {REPLICATOR}", AGENTS.join(", ")),
+                ));
             };
             let other = before.iter().find(|tile| tile.agents.contains(&agent));
             if agents.contains(&agent) || other.is_some() {
@@ -256,6 +275,21 @@ mod tests {
 
     fn pinned() -> String {
         Topology::built_in("pinned").unwrap().into()
+    }
+
+    #[test]
+    fn the_replicator_follows_the_sequencer_unless_it_is_placed() {
+        let tile = |agents: &[&'static str]| Tile {
+            name: String::new(),
+            agents: agents.to_vec(),
+            cpu: TileCpu::Any,
+            idle: Idle::Park,
+        };
+        let tiles = vec![tile(&AGENTS)];
+        let mut topology = Topology { name: String::new(), tiles, housekeeping: Vec::new() };
+        assert_eq!(topology.agents_of(&tile(&AGENTS))[1..3], ["sequencer", REPLICATOR]);
+        topology.tiles.push(tile(&[REPLICATOR]));
+        assert_eq!(topology.agents_of(&tile(&AGENTS)), AGENTS);
     }
 
     #[test]

@@ -4,7 +4,7 @@
 use crate::CopyRule;
 use alloc::vec::Vec;
 use core::net::SocketAddr;
-use gavel_types::NodeId;
+use gavel_types::{NodeId, RulesVersion};
 
 /// What a member does.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -55,6 +55,8 @@ pub struct ClusterTiming {
     /// Under `local`: how long standbys leave a crashed primary to restart and be elected again,
     /// which loses nothing (SAFETY 7). 0: they take over at once.
     pub restart_wait_ns: u64,
+    /// A node whose UTC is further from the voters' median avoids leading (SAFETY 21). 0: no bound.
+    pub clock_offset_max_ns: u64,
 }
 
 impl Default for ClusterTiming {
@@ -68,6 +70,7 @@ impl Default for ClusterTiming {
             guard_ns: 1_000_000,
             drift_ppm: 1_000,
             restart_wait_ns: 0,
+            clock_offset_max_ns: 0,
         }
     }
 }
@@ -103,6 +106,10 @@ pub struct ClusterPlan {
     pub trusts_refusal: bool,
     /// When the members compare their state.
     pub verify: VerifyPlan,
+    /// Most log that is kept for members that are behind, beside what snapshots need.
+    pub retain_bytes: u64,
+    /// The newest matching rules that this node offers.
+    pub rules_max: RulesVersion,
 }
 
 impl ClusterPlan {

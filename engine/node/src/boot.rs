@@ -42,9 +42,6 @@ use std::time::{Duration, Instant};
 /// How long a stopping node waits for its clients to be told.
 const STOP_GRACE: Duration = Duration::from_millis(500);
 
-/// The agent that only a cluster's member has.
-const REPLICATOR: &str = "replicator";
-
 /// Why a node did not start, or ended.
 #[derive(Debug)]
 pub struct Failure {
@@ -321,7 +318,7 @@ fn run(
         background::start(supplier, Normal, clock.clone(), Arc::clone(&stop)).map_err(no_thread)?;
     }
     let mut look = |handles: &mut Handles| {
-        supervisor.feed(&tiles);
+        supervisor.look(&tiles, control.as_deref());
         watch.look(handles, clock.now(), admin.as_deref());
         must_restart.as_ref().is_some_and(|must| must.read().index.0 > 0)
     };
@@ -467,14 +464,12 @@ pub(crate) fn seat(
     let mut tiles = Vec::new();
     for tile in &start.topology.tiles {
         let mut mine = Vec::new();
-        for name in &tile.agents {
-            let at = agents.iter().position(|agent| agent.name() == *name);
-            mine.push(agents.swap_remove(at.expect("a checked topology places every agent once")));
-            // A single node has none. It shares its records with the sequencer.
-            let replicator = agents.iter().position(|agent| agent.name() == REPLICATOR);
-            if let Some(at) = replicator.filter(|_| *name == "sequencer") {
-                mine.push(agents.swap_remove(at));
-            }
+        for name in start.topology.agents_of(tile) {
+            // A single node has no replicator.
+            mine.extend(agents.extract_if(.., |agent| agent.name() == name));
+        }
+        if mine.is_empty() {
+            continue;
         }
         let (placed_in, placed) = mpsc::sync_channel(1);
         let running =

@@ -13,8 +13,8 @@
 use crate::members::{self, Change, Member};
 use crate::verification::Verification;
 use gavel_replication::{
-    ControlAnswer, ControlEnds, ControlRequest, CopyRule, MemberStatus, ROUNDS_OWED_MAX,
-    RuleRefusal, TransferRefusal,
+    ControlAnswer, ControlEnds, ControlRequest, CopyRule, Impairment, MemberStatus,
+    ROUNDS_OWED_MAX, ReadIndex, RuleRefusal, TransferRefusal,
 };
 use gavel_types::{NodeId, SetAck};
 use serde::{Deserialize, Serialize};
@@ -65,11 +65,14 @@ pub enum Request {
     Maintenance(bool),
     /// Compare the state of all members: [`Status::verification`] has the result.
     Verify,
+    /// Raise the matching rules to the newest version, if every member supports it.
+    UpgradeRules,
 }
 
 /// An answer on the control socket.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[expect(clippy::large_enum_variant, reason = "one answer exists at a time")]
 pub enum Answer {
     /// How the member is.
     Status(Status),
@@ -128,6 +131,15 @@ pub struct Status {
     /// It leads only if no other node can.
     #[serde(default)]
     pub maintenance: bool,
+    /// Why it avoids leading although it is not in maintenance.
+    #[serde(default)]
+    pub impaired: Option<String>,
+    /// The version of the matching rules in its log.
+    #[serde(default)]
+    pub matching_rules: u32,
+    /// The newest version that it supports.
+    #[serde(default)]
+    pub matching_rules_max: u32,
     /// A connected member that runs an older build.
     #[serde(default)]
     pub old_build: Option<u8>,
@@ -187,9 +199,21 @@ impl Status {
             members: status.roster.entries().map(Member::from).collect(),
             verification: Box::new((&status.verification).into()),
             maintenance: status.in_maintenance,
+            impaired: status.impairment.map(explain),
+            matching_rules: status.matching_rules.0,
+            matching_rules_max: status.matching_rules_max.0,
             old_build: status.old_build.map(|node| node.0),
         }
     }
+}
+
+pub(crate) fn explain(impairment: Impairment) -> String {
+    String::from(match impairment {
+        Impairment::DiskStalled => "its disk is far behind the other members'",
+        Impairment::ClockOff => "its clock is beyond cluster.clock_offset_ms_max from the others'",
+        Impairment::HardToReach => "its answers are lost or late (a bad link, or too little CPU)",
+        Impairment::TileStalled => "one of its hot threads does not run",
+    })
 }
 
 fn refused(why: TransferRefusal) -> Answer {
@@ -224,6 +248,10 @@ fn rule_refused(why: RuleRefusal) -> Answer {
             "another change of the rule, of the members or of the leader is under way: try again"
                 .into()
         }
+        RuleRefusal::OldRules(node) => format!(
+            "node {node} does not answer, or lacks the primary's newest matching rules: start it \
+             with the new build, or remove it"
+        ),
         RuleRefusal::OldBuild(node) => format!(
             "node {} runs a build that does not know this command, or has only just connected: \
              upgrade it first, or try again",
@@ -234,16 +262,19 @@ fn rule_refused(why: RuleRefusal) -> Answer {
 
 /// The replicator, for threads that may block.
 #[derive(Debug)]
-pub(crate) struct Replicator(Mutex<ControlEnds>);
+pub(crate) struct Replicator {
+    ends: Mutex<ControlEnds>,
+    pub(crate) reads: ReadIndex,
+}
 
 impl Replicator {
-    pub(crate) fn new(ends: ControlEnds) -> Arc<Self> {
-        Arc::new(Self(Mutex::new(ends)))
+    pub(crate) fn new(ends: ControlEnds, reads: ReadIndex) -> Arc<Self> {
+        Arc::new(Self { ends: Mutex::new(ends), reads })
     }
 
     /// Its answer; none if it does not run any more.
     fn ask(&self, request: ControlRequest) -> Option<ControlAnswer> {
-        let mut ends = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut ends = self.ends.lock().unwrap_or_else(PoisonError::into_inner);
         // Discard late answers to earlier requests.
         while ends.answers.pop().is_some() {}
         if !ends.requests.has_room(1) {
@@ -267,6 +298,7 @@ impl Replicator {
             Request::CheckMembers(change) => ControlRequest::CheckMembers(change.into()),
             Request::Members(change) => ControlRequest::Members(change.into()),
             Request::Verify => ControlRequest::Verify,
+            Request::UpgradeRules => ControlRequest::UpgradeRules,
             Request::Promote => ControlRequest::Promote,
             Request::Maintenance(is_on) => ControlRequest::Maintenance(is_on),
             Request::Rule { durable, held } => {
@@ -284,6 +316,11 @@ impl Replicator {
                 Answer::Refused("the node is stopping, or does not keep up".into())
             }
         }
+    }
+
+    /// Another hot thread does not run: a primary hands over.
+    pub(crate) fn report_stall(&self) {
+        let _ = self.ask(ControlRequest::TileStalled);
     }
 
     /// Before the process ends: if this node leads, another one is to lead, and clients wait for
@@ -374,7 +411,7 @@ mod tests {
         fs::create_dir_all(&data).expect("a long path");
         assert!(ask(&data, Request::Status).is_err(), "nobody is there");
         let (ends, mut links) = control_links();
-        serve(&data, Replicator::new(ends)).expect("a socket");
+        serve(&data, Replicator::new(ends, ReadIndex::default())).expect("a socket");
         let mode = fs::metadata(data.join(SOCKET)).expect("a socket").permissions().mode();
         assert_eq!(mode & 0o777, 0o600, "for its owner only");
         // A stand-in for the replicator.

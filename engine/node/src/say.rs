@@ -229,8 +229,15 @@ pub(crate) fn shadow(news: &ShadowNews) {
         ),
         ShadowNews::Litter { what } => event!(CleanupFailed, "beside the log: {what}"),
         ShadowNews::Diverged { index, what } => {
-            event!(Diverged, "at record {index} {what}. This node is rebuilt; test its memory")
+            event!(Diverged, "at record {index} {what}. This node repairs itself; test its memory")
         }
+        ShadowNews::PeerDiverged { node, index, what } => {
+            event!(PeerDiverged, "at record {index} node {node} differs from this node in {what}")
+        }
+        ShadowNews::Repaired { index } => event!(
+            Repaired,
+            "the executor goes on from the shadow's state at record {index}; a round verifies it"
+        ),
         ShadowNews::Stopped { why } => event!(
             SnapshotsStopped,
             "SNAPSHOTS STOPPED: {why}. Orders go on; the log grows, and no stored reports \

@@ -6,8 +6,9 @@
 //! Limits: [`RECOVERY_MAX`].
 //! Source: `sd_notify(3)`.
 
-use crate::say;
+use crate::member::stalls::Stalls;
 use crate::tile::Running;
+use crate::{control, say};
 use sd_notify::NotifyState;
 use std::net::SocketAddr;
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -28,6 +29,7 @@ pub(crate) struct Supervisor {
     /// Each tile's count of rounds at the last feed.
     rounds: Vec<u32>,
     is_stall_logged: bool,
+    stalls: Stalls,
 }
 
 impl Supervisor {
@@ -48,7 +50,14 @@ impl Supervisor {
             })?;
         }
         let recovering = Some(recovering);
-        Ok(Self { interval, recovering, fed: began, rounds: Vec::new(), is_stall_logged: false })
+        Ok(Self {
+            interval,
+            recovering,
+            fed: began,
+            rounds: Vec::new(),
+            is_stall_logged: false,
+            stalls: Stalls::default(),
+        })
     }
 
     /// Clients can connect.
@@ -57,8 +66,16 @@ impl Supervisor {
         notify(&[NotifyState::Ready, NotifyState::Status(&format!("orders on {address}"))]);
     }
 
+    /// Feeds the watchdog, and tells a member's replicator of a stalled tile.
+    pub(crate) fn look(&mut self, tiles: &[Running], replicator: Option<&control::Replicator>) {
+        self.feed(tiles);
+        if self.stalls.look(tiles.iter().map(Running::rounds)) {
+            replicator.inspect(|replicator| replicator.report_stall());
+        }
+    }
+
     /// Feeds the watchdog if that is due and no tile is stalled.
-    pub(crate) fn feed(&mut self, tiles: &[Running]) {
+    fn feed(&mut self, tiles: &[Running]) {
         let waited = self.fed.elapsed();
         let Some(interval) = self.interval.filter(|interval| waited >= *interval) else { return };
         match tiles.iter().zip(&self.rounds).find(|(tile, before)| tile.rounds() == **before) {

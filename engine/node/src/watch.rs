@@ -6,7 +6,7 @@ use crate::set_back::SetBack;
 use crate::store::NoRoom;
 use gavel_contract::Now;
 use gavel_link::{Flag, Reader};
-use gavel_pipeline::Handles;
+use gavel_pipeline::{Handles, ShadowNews};
 use std::time::{Duration, Instant};
 
 /// The state at the last poll.
@@ -38,6 +38,10 @@ impl Watch {
         }
         while let Some(news) = handles.news.pop() {
             say::shadow(&news);
+            if matches!(news, ShadowNews::Repaired { .. }) {
+                // The executor has new memory. If locking is refused, the start has said so.
+                let _ = gavel_io::memory::lock_no_more();
+            }
             admin.inspect(|admin| admin.note(&news));
         }
         while let Some(what) = self.full_disk.pop() {

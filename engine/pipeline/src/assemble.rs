@@ -35,7 +35,8 @@ use gavel_link::{
     Counter, CounterWriter, Flag, FlagWriter, LogPosition, Reader, Watermark, Writer, watermark,
 };
 use gavel_types::{
-    AdminStart, Command, Index, LogRecord, Nanos, Report, SeqNo, SessionSlot, SymbolId, Term,
+    AdminStart, Command, Index, LogRecord, Nanos, Regime, Report, RulesVersion, SeqNo, SessionSlot,
+    SymbolId, Term,
 };
 use gavel_wire::server::TermRun;
 pub use member::{Life, Member, MemberAssembled, MemberFound, MemberRim, assemble_member};
@@ -95,6 +96,8 @@ pub struct Handles {
     pub snapshot_asked: CounterWriter,
     /// How far the log is durable.
     pub durable: Watermark,
+    /// How far it is committed.
+    pub commit: Watermark,
     /// How far it is applied.
     pub applied: Watermark,
     /// How far the shadow has come.
@@ -269,12 +272,13 @@ where
     ];
     let Outside { control, stop, snapshot_asked, durable, shadowed, snapshot, floor, news, .. } =
         rest.outside;
-    let Outside { intake, authenticator, .. } = rest.outside;
+    let Outside { intake, commit, authenticator, .. } = rest.outside;
     let handles = Handles {
         control,
         stop,
         snapshot_asked,
         durable,
+        commit,
         applied,
         shadowed,
         snapshot,
@@ -305,9 +309,13 @@ fn single_node() -> EgressStart {
 /// The first record of every start, and in a cluster of every reign: all sessions are disconnected
 /// (SAFETY 21), and the limits and rules of this start hold.
 pub(crate) fn admin_start(plan: &Plan, incarnation: u64) -> Command {
+    admin_start_under(plan, incarnation, RulesVersion::CURRENT)
+}
+
+fn admin_start_under(plan: &Plan, incarnation: u64, rules: RulesVersion) -> Command {
     let idle_expiry_ms = plan.session.idle_expiry_ms;
     let given = Given::of(plan);
-    let regime = given.regime();
+    let regime = Regime { rules, ..given.regime() };
     let configuration = given.digest(&regime);
     let start = AdminStart { incarnation, configuration, idle_expiry_ms, regime };
     Command::admin_start(SessionSlot::NONE, SeqNo(0), &start)

@@ -16,7 +16,7 @@ use alloc::format;
 use alloc::string::String;
 use gavel_contract::{AuditedOrder, Machine};
 use gavel_link::{Writer, touched_ring};
-use gavel_replication::{SliceDone, VerifyEnds};
+use gavel_replication::{SliceDone, SliceSums, VerifyEnds};
 use gavel_types::Index;
 
 /// Order slots, and session slots, of one slice: 64 KiB of orders.
@@ -28,9 +28,8 @@ const LAG_SLICES: usize = 4_096;
 /// Links an executor that goes on after this record with its shadow and its replicator.
 pub(crate) fn connect(ends: VerifyEnds, recovered: Index) -> (AuditLinks, Auditor) {
     let (to_shadow, from_executor) = touched_ring(LAG_SLICES, SliceDigest::default());
-    let auditor =
-        Auditor::new(from_executor, ends.verdicts, ends.snapshots_asked, ends.outvoted, recovered);
-    (AuditLinks { to_shadow, to_replicator: ends.slices }, auditor)
+    let (auditor, to_replicator) = Auditor::new(from_executor, ends, recovered);
+    (AuditLinks { to_shadow, to_replicator }, auditor)
 }
 
 /// The executor's ends.
@@ -96,6 +95,17 @@ impl SliceDigest {
         }
         digest.is_last = slots.end >= used.max(machine.sessions().len() as u32);
         digest
+    }
+
+    /// For another node.
+    pub(crate) fn sums(&self) -> SliceSums {
+        let sums = [self.orders[0], self.orders[1], self.queues, self.sessions];
+        SliceSums { index: self.index, sums }
+    }
+
+    /// This slice as another node has it.
+    pub(crate) fn with(self, [sum, weighted, queues, sessions]: [u64; 4]) -> Self {
+        Self { orders: [sum, weighted], queues, sessions, ..self }
     }
 
     fn add(&mut self, order: &AuditedOrder) {

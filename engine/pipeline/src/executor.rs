@@ -43,6 +43,7 @@ pub struct Executor<M> {
     prefetched: usize,
     /// In a cluster.
     pub(crate) audit: Option<AuditLinks>,
+    pub(crate) repair: Option<crate::repair::Target<M>>,
     /// The slice that the record being applied is the marker of.
     marker: Option<u32>,
 }
@@ -84,6 +85,7 @@ impl<M: Machine> Executor<M> {
             paused: false,
             prefetched: 0,
             audit: None,
+            repair: None,
             marker: None,
         }
     }
@@ -123,6 +125,12 @@ impl<M: Machine> Executor<M> {
         &self.machine
     }
 
+    /// True unless a record is partly applied.
+    #[must_use]
+    pub fn is_between_records(&self) -> bool {
+        !self.paused
+    }
+
     /// Occupancy of the ring to egress.
     #[must_use]
     pub fn occupancy(&self) -> crate::Occupancy {
@@ -145,6 +153,10 @@ impl<M: Machine> Agent for Executor<M> {
     }
 
     fn duty_cycle(&mut self, _now: Now) -> usize {
+        if let Some(repair) = self.repair.as_mut().filter(|it| it.is_due() && !self.paused) {
+            repair.advance(&mut self.machine, &mut self.records, &self.reports.0);
+            return 0;
+        }
         let mut steps = 0;
         while steps < RECORDS_PER_CYCLE && self.reports.0.has_room(ROOM) {
             let progress = if self.paused {

@@ -24,6 +24,7 @@ mod executor;
 mod gateway;
 #[cfg(feature = "mutate")]
 mod mutation;
+mod repair;
 mod restart;
 mod sequencer;
 pub mod session;

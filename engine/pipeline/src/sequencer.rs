@@ -14,16 +14,18 @@
 //! timer takes at most twice as long, whatever the size of the clock step.
 
 mod member;
+mod step_guard;
 
 use crate::calendar::Calendar;
 use crate::counts::Occupancy;
 use crate::session::NEVER;
 use alloc::boxed::Box;
-use gavel_contract::{Agent, Now, TradingHours};
+use gavel_contract::{Agent, ClusterTiming, Now, TradingHours};
 use gavel_link::{LogPosition, Reader, Writer};
 use gavel_types::{Command, Index, LogRecord, Nanos, Stamp, Term};
 use member::Member;
 pub use member::{MemberLinks, MemberTail, RestartCause, TailLimits};
+use step_guard::StepGuard;
 
 /// Most commands stamped in one duty cycle.
 pub const COMMANDS_PER_CYCLE: usize = 256;
@@ -57,6 +59,7 @@ pub struct SequencerLinks {
 /// Stamps commands.
 #[derive(Debug)]
 pub struct Sequencer {
+    steps: StepGuard,
     links: SequencerLinks,
     end: NextRecord,
     /// Log time now: never before the last record's.
@@ -80,7 +83,23 @@ impl Sequencer {
     pub fn new(links: SequencerLinks, end: NextRecord) -> Self {
         let (calendar, calendar_at) = Calendar::new(&[], end.time);
         let (time, mono, tick_at) = (end.time, None, NEVER);
-        Self { links, end, time, mono, tick_at, calendar, calendar_at, member: None, taken: 0 }
+        Self {
+            links,
+            end,
+            time,
+            mono,
+            tick_at,
+            calendar,
+            calendar_at,
+            member: None,
+            taken: 0,
+            steps: StepGuard::default(),
+        }
+    }
+
+    /// Holds forward steps of the clock back, as a cluster's member must.
+    pub(crate) fn guarding_steps(self, timing: &ClusterTiming) -> Self {
+        Self { steps: StepGuard::new(timing), ..self }
     }
 
     /// Adds trading hours.
@@ -162,7 +181,7 @@ impl Sequencer {
     fn look_at_clocks(&mut self, now: Now) {
         let passed = now.mono.since(self.mono.unwrap_or(now.mono));
         self.mono = Some(now.mono);
-        self.time = now.utc.max(Nanos(self.time.0 + passed / 2));
+        self.time = self.steps.utc(now).max(Nanos(self.time.0 + passed / 2));
     }
 
     /// A Tick, if one is wanted by now. Once logged, the next one waits for the executor's word.
@@ -206,6 +225,10 @@ impl Agent for Sequencer {
     }
 
     fn duty_cycle(&mut self, now: Now) -> usize {
+        if self.member.as_ref().is_some_and(|member| member.follows()) {
+            // What a standby's clock once said must not outlive its correction.
+            self.time = self.end.time;
+        }
         self.look_at_clocks(now);
         if self.member.is_some() {
             return self.take_part();

@@ -5,12 +5,14 @@
 //! Invariants: requests are answered in order. Uncommitted records are not returned; the replicator
 //! has them in memory.
 //! Limits: [`BLOCKS_PER_CYCLE`]; as many records wait as a block has.
-//! Not here: a hot tile (it blocks in its ports); what lies before the oldest snapshot that is
-//! kept, for that is gone from the disk.
+//! Not here: a hot tile (it blocks in its ports).
 
+mod retention;
 mod snapshots;
 #[cfg(test)]
 mod tests;
+
+pub(crate) use retention::Retention;
 
 use crate::configuration::Given;
 use crate::decided::DecidedTail;
@@ -19,8 +21,8 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use gavel_contract::{Agent, Codec, FileStore, LogReader, Now, SegmentNo};
 use gavel_journal::{LogPoint, Tail};
-use gavel_link::{Counter, Reader, Watermark, Writer};
-use gavel_replication::{SnapshotEnds, Supply};
+use gavel_link::{Reader, Watermark, Writer};
+use gavel_replication::{Needed, SnapshotEnds, Supply};
 use gavel_types::{Command, Index, LogRecord, Stamp};
 use snapshots::Snapshots;
 
@@ -42,8 +44,8 @@ pub struct Supplier<R, F, C> {
     records: Writer<LogRecord>,
     /// From the shadow: ends of segments.
     passed: Reader<LogPoint>,
-    /// First segment of the log that is still there.
-    floor: Counter<SegmentNo>,
+    retention: Retention,
+    needed: Needed,
     tail: DecidedTail<R>,
     segment_bytes: u64,
     /// Where reading can begin, by rising index: about one a segment.
@@ -68,7 +70,7 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
     pub(crate) fn new(
         (log, segment_bytes, points): (R, u64, Vec<LogPoint>),
         links: SupplyEnds,
-        (marks, floor): (Watermark, Counter<SegmentNo>),
+        (marks, retention): (Watermark, Retention),
         rim: SnapshotRim<F, C>,
     ) -> Self {
         let SnapshotRim { ports, links: snapshot_links, given, newest } = rim;
@@ -80,7 +82,8 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
             asks,
             records,
             passed,
-            floor,
+            retention,
+            needed: snapshot_links.needed.clone(),
             tail,
             segment_bytes,
             points,
@@ -97,7 +100,11 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
                 self.points.push(point);
             }
         }
-        let (floor, segment_bytes) = (self.floor.read().0, self.segment_bytes);
+        let (needed, segment_bytes) = (self.needed.after(), self.segment_bytes);
+        let from = self.points.iter().rfind(|it| it.last.index <= needed).or(self.points.first());
+        let from = from.map_or(SegmentNo(u64::MAX), |point| point.next_segment(segment_bytes));
+        self.retention.keep_from(from);
+        let floor = self.retention.floor().0;
         self.points.retain(|point| point.next_segment(segment_bytes).0 >= floor);
     }
 
@@ -108,7 +115,7 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
         let before = self.points.iter().rev().find(|point| point.last.index < ask.from);
         // Reading on is as good as beginning at the last place before.
         let is_on_the_way = next <= ask.from
-            && at.next_segment(self.segment_bytes).0 >= self.floor.read().0
+            && at.next_segment(self.segment_bytes).0 >= self.retention.floor().0
             && before.is_none_or(|point| point.last.index <= at.last.index);
         if !is_on_the_way && let Some(before) = before {
             self.ready.clear();

@@ -1,57 +1,106 @@
-//! Rebuilding a member whose state is wrong. It does not campaign meanwhile, and a leader hands
+//! Repair of a member whose state is wrong. It does not campaign meanwhile, and a leader hands
 //! over first.
 //!
 //! | found | wrong | repair |
 //! |---|---|---|
-//! | executor and shadow differ | memory | restart: its own snapshot and log give both anew |
+//! | executor and shadow differ | the executor | in place, from a shadow that a majority confirms |
+//! | that fails, or takes too long | unknown | restart from its own snapshot and log |
 //! | a majority has another digest | perhaps its snapshots too | the leader's snapshot |
 //!
 //! The leader's snapshot must reach beyond the member's log, or the member would forget records
 //! that it acknowledged. So the member takes no records until it has one, as long as the leader
 //! keeps saying that the others can commit without it.
 //!
-//! Inputs -> outputs: findings, the leader's offers -> a restart, or a snapshot that is fetched.
-//! Limits: [`FENCE_HEARTBEATS`], [`SNAPSHOT_AGAIN_NS`].
+//! Inputs -> outputs: findings, the leader's offers -> a repair, a restart, or a snapshot.
+//! Limits: [`FENCE_HEARTBEATS`], [`SNAPSHOT_AGAIN_NS`], [`IN_PLACE_HEARTBEATS`].
 //! Not here: fetching and installing the snapshot (../catch_up.rs).
 
+use super::SliceSums;
+use crate::builds::READS_PINGS;
 use crate::links::FromReplicator;
 use crate::notes::Note;
 use crate::replicator::{Replicator, planted};
 use gavel_contract::{Lane, Peers, TailArchive, VoteStore};
-use gavel_raft::{Input, LogId, NodeSet, Role};
+use gavel_raft::{Body, LogId, Message, NodeSet, Role};
 use gavel_types::{Index, Nanos, NodeId};
 
 /// Heartbeats for which one offer keeps a member from taking records.
 const FENCE_HEARTBEATS: u64 = 16;
 /// Between two snapshots that a leader asks its shadow for.
 const SNAPSHOT_AGAIN_NS: u64 = 1_000_000_000;
+/// Heartbeats after which a repair in place is given up for a restart.
+const IN_PLACE_HEARTBEATS: u64 = 3_000;
+/// Heartbeats between two requests for the round that a repair waits for.
+const ROUND_AGAIN_HEARTBEATS: u64 = 256;
+
+/// The steps of a repair in place.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Executor {
+    #[default]
+    Sound,
+    /// A majority has to confirm the shadow after this record.
+    Differs(Index),
+    Copying,
+    /// A round after this record has to find nothing.
+    Copied(Index),
+    DiffersAgain,
+}
 
 #[derive(Debug, Default)]
 pub(crate) struct Repair {
-    pub(super) executor_differs: bool,
-    pub(super) is_outvoted: bool,
+    executor: Executor,
+    /// The majority that has another digest, if there is one.
+    pub(super) outvoted_by: NodeSet,
+    /// The newest record at which a majority had this node's digest.
+    pub(super) confirmed: Index,
     /// Heartbeat intervals since the finding: the first advert must leave before a restart.
     waited: u64,
     fenced_until: Nanos,
     snapshot_asked_at: Option<Nanos>,
 }
 
-impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// True if this node knows that its state is wrong.
-    #[inline]
-    pub(crate) fn has_diverged(&self) -> bool {
-        self.verify.repair.executor_differs || self.verify.repair.is_outvoted
+impl Repair {
+    /// Executor and shadow differ in a round after the one that ended at this record.
+    pub(super) fn on_difference(&mut self, after: Index) {
+        self.executor = match self.executor {
+            Executor::Sound => Executor::Differs(after),
+            Executor::Copied(_) => Executor::DiffersAgain,
+            step => step,
+        };
     }
 
-    /// True while it takes no records.
+    pub(super) fn on_repaired(&mut self, index: Index) {
+        self.executor = Executor::Copied(index);
+    }
+}
+
+impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
+    /// True if this node knows that its state is wrong, or its repair is not verified yet.
     #[inline]
-    pub(crate) fn is_fenced(&self) -> bool {
-        self.mono < self.verify.repair.fenced_until && !planted!(self, RebuiltUnfenced)
+    pub(crate) fn has_diverged(&self) -> bool {
+        let repair = &self.verify.repair;
+        repair.executor != Executor::Sound || !repair.outvoted_by.is_empty()
+    }
+
+    /// True of records while this node waits for a snapshot, and of the candidacy of a node that
+    /// was wrong and has not matched since, unless no other node wins.
+    #[inline]
+    pub(crate) fn ignores(&self, msg: &Message) -> bool {
+        match msg.body {
+            Body::Append(_) => {
+                self.mono < self.verify.repair.fenced_until && !planted!(self, RebuiltUnfenced)
+            }
+            Body::PreVote { .. } | Body::Vote { .. } => {
+                self.verify.suspects.has(msg.from) && !self.is_leaderless()
+            }
+            _ => false,
+        }
     }
 
     /// Called once per heartbeat interval.
     pub(super) fn repair(&mut self) {
         if !self.has_diverged() {
+            self.verify.repair.waited = 0;
             return;
         }
         self.verify.repair.waited += 1;
@@ -60,14 +109,61 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         if self.raft.role() == Role::Leader {
             // No standby could take over in good order. Wrong reports are worse than an outage.
-            self.step(Input::Resign);
-        } else if !self.verify.repair.is_outvoted {
-            if self.links.inputs.has_room(1) {
-                self.links.inputs.push(FromReplicator::Rebuild);
-            }
-        } else if let Some(leader) = self.raft.leader() {
+            self.step_down();
+        } else if self.verify.repair.outvoted_by.is_empty()
+            || (self.verify.repair.executor != Executor::Sound && self.is_leaderless())
+        {
+            self.repair_in_place();
+        } else if let Some(leader) = self.raft.leader()
+            && !self.send_slices(leader)
+        {
             let head = Note::SnapshotWanted(self.window.last()).head(self.raft.id(), leader);
             self.peers.send(leader, Lane::Stream, head.bytes(), &[]);
+        }
+    }
+
+    fn repair_in_place(&mut self) {
+        let Repair { executor, confirmed, waited, .. } = self.verify.repair;
+        // Without a leader there are no rounds, and this node may have the only log that can win.
+        let is_hopeless = executor == Executor::DiffersAgain
+            || waited > IN_PLACE_HEARTBEATS
+            || self.is_leaderless();
+        match executor {
+            _ if is_hopeless && self.links.inputs.has_room(1) => {
+                self.links.inputs.push(FromReplicator::Rebuild);
+            }
+            Executor::Differs(_) if planted!(self, RepairSkipped) => {
+                self.verify.repair.executor = Executor::Sound;
+            }
+            Executor::Differs(after) if confirmed > after => {
+                self.links.verify.repairs_asked.add(1);
+                self.verify.repair.executor = Executor::Copying;
+            }
+            Executor::Copied(after) if confirmed > after => {
+                self.verify.repair.executor = Executor::Sound;
+            }
+            // A handover breaks the round in which the difference was found.
+            _ if waited % ROUND_AGAIN_HEARTBEATS == FENCE_HEARTBEATS => _ = self.ask_for_round(),
+            _ => {}
+        }
+    }
+
+    /// Sends this node's slices to one of the majority, which locates the difference. False if
+    /// none waited.
+    fn send_slices(&mut self, leader: NodeId) -> bool {
+        let right = self.verify.repair.outvoted_by.and(self.builds.reading(READS_PINGS));
+        let Some(to) = right.iter().max_by_key(|node| *node == leader) else { return false };
+        let waiting = self.links.verify.own_slices.waiting();
+        for slice in core::iter::from_fn(|| self.links.verify.own_slices.pop()).take(waiting) {
+            let head = Note::Slice(slice).head(self.raft.id(), to);
+            self.peers.send(to, Lane::Stream, head.bytes(), &[]);
+        }
+        waiting > 0
+    }
+
+    pub(crate) fn on_slice(&mut self, from: NodeId, slice: SliceSums) {
+        if self.links.verify.peer_slices.has_room(1) {
+            self.links.verify.peer_slices.push((from, slice));
         }
     }
 
@@ -95,7 +191,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// The leader can spare this node, and this is its newest snapshot.
     pub(crate) fn on_snapshot_offer(&mut self, from: NodeId, mark: LogId) {
-        if self.verify.repair.is_outvoted && self.raft.leader() == Some(from) {
+        if !self.verify.repair.outvoted_by.is_empty() && self.raft.leader() == Some(from) {
             let until = Nanos(self.mono.0 + FENCE_HEARTBEATS * self.heartbeat_ns);
             self.verify.repair.fenced_until = until;
             if mark.index > self.window.last() {

@@ -32,6 +32,7 @@ pub(super) const TIMING: ClusterTiming = ClusterTiming {
     guard_ns: MS / 10,
     drift_ppm: 1_000,
     restart_wait_ns: 0,
+    clock_offset_max_ns: 0,
 };
 
 pub(super) const BOUNDS: AckBounds = AckBounds { records: 200, age_ns: 5 * MS };
@@ -170,6 +171,8 @@ fn plan(id: usize, rule: AckRule) -> ClusterPlan {
         window_records: 2_048,
         verify: Default::default(),
         trusts_refusal: true,
+        retain_bytes: 0,
+        rules_max: gavel_types::RulesVersion::CURRENT,
     }
 }
 
@@ -305,7 +308,8 @@ impl Node {
             unsure: LogId::default(),
             newest: &self.log,
             rule: self.log[..self.disk.commit.0 as usize].iter().rev().find_map(rule_of),
-            opening: Command::tick(),
+            openings: &[Command::tick()],
+            rules: Default::default(),
             seed: self.random.below(u64::MAX),
         };
         let (id, net, stale) = (self.id, Rc::clone(net), Rc::clone(&self.stale));

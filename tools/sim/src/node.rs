@@ -237,7 +237,9 @@ impl Node {
                 ShadowNews::GaveUp { .. } => "a snapshot given up",
                 ShadowNews::ReportsLost { .. } => "stored reports lost",
                 ShadowNews::Litter { .. } => "a file that could not be removed",
-                ShadowNews::Diverged { .. } => "the state is wrong",
+                ShadowNews::Diverged { .. }
+                | ShadowNews::PeerDiverged { .. }
+                | ShadowNews::Repaired { .. } => "the state is wrong",
                 ShadowNews::Stopped { .. } => "the shadow stops",
             });
             checkers.timeline.note(Happened::Shadow { what: format!("{news:?}") });

@@ -27,15 +27,26 @@ fn every_profile_keeps_its_promises() {
             sights.add(&ran.sights);
         }
     }
-    for what in ["met local", "met held", "met quorum", "a snapshot is installed"] {
+    let repairs =
+        ["a snapshot is installed", "repaired in place", "a peer's difference is located"];
+    for what in ["met local", "met held", "met quorum"].into_iter().chain(repairs) {
         assert!(sights.0.contains_key(what), "{what}: {sights:?}");
     }
 }
 
 /// `cargo xtask sim --mutate all --profile venue-all` plants all of them.
 #[test]
-fn checkers_find_bugs_of_membership_and_verification() {
-    for name in ["roster-unconfirmed", "promoted-empty", "executor-trusted", "minority-trusted"] {
+fn checkers_find_bugs_planted_in_the_replicator() {
+    let names = [
+        "roster-unconfirmed",
+        "promoted-empty",
+        "executor-trusted",
+        "minority-trusted",
+        "reads-miss-released",
+        "stall-ignored",
+        "session-exposed",
+    ];
+    for name in names {
         let bug = Bug::named(name).unwrap();
         let mut found = (1..=50).filter_map(|seed| run(seed, bug.kind(), Some(bug)).violation);
         assert!(found.any(|violation| violation.checker != gavel_sim::run::ASSERTION), "{name}");

@@ -11,9 +11,11 @@ macro_rules! documents {
 pub(crate) use documents;
 
 mod change;
+mod query;
 mod status;
 mod venue;
 
 pub use change::*;
+pub use query::*;
 pub use status::*;
 pub use venue::*;

@@ -106,6 +106,8 @@ documents! {
         pub last_heartbeat_time: Option<f64>,
         /// Part of the log was damaged and is being fetched again.
         pub repairing: bool,
+        /// Why this node avoids leading although it is not in maintenance.
+        pub impaired: Option<String>,
         /// The last comparison of the members' states.
         pub state_hash: Option<StateHash>,
         /// The other members. Only the leader has this view.

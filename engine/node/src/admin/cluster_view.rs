@@ -89,6 +89,7 @@ impl ClusterView {
                 .map(|peer| peer.heard_at)
                 .max()
                 .and_then(heard),
+            impaired: status.impairment.map(crate::control::explain),
             repairing: status.is_unsure,
             state_hash: state_hash(&status.verification),
             peers: peers.collect(),

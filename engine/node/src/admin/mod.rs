@@ -17,6 +17,7 @@ mod listen;
 mod monitor;
 mod observers;
 mod probe;
+mod queries;
 mod service;
 mod settings;
 mod tables;

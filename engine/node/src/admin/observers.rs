@@ -2,6 +2,7 @@
 
 use super::latency::{self, Latency, Stamper};
 use super::probe::{Feed, Observer, Probe, probe};
+use super::queries::{self, Queries, Responder};
 use super::tables::{self, Scanner, Tables};
 use crate::{boot, member};
 use gavel_admin::histogram::{BATCH, Histogram};
@@ -17,6 +18,7 @@ use gavel_replication::traffic::Traffic;
 use gavel_replication::{MemberStatus, ReplicatorCounts};
 use gavel_types::{ConnId, Index, Nanos, Term};
 use std::collections::VecDeque;
+use std::sync::{Arc, Mutex};
 
 /// Most writes of the log that are timed at once.
 const WRITES_MAX: usize = 64;
@@ -41,6 +43,7 @@ pub(crate) struct Readers {
     pub(super) replicator: Feed<Option<ReplicatorSample>>,
     pub(super) latency: Latency,
     pub(super) tables: Tables,
+    pub(super) queries: Arc<Mutex<Queries>>,
     pub(super) disconnects: Writer<ConnId>,
     pub(super) clock: SystemClock,
 }
@@ -49,6 +52,7 @@ pub(crate) struct Readers {
 pub(crate) fn probes(clock: &SystemClock, is_on: bool) -> (Probes, Readers) {
     let ([read, sequenced, matched, written, sent], latency) = latency::links(clock);
     let (scanner, tables) = tables::links();
+    let (responder, queries) = queries::links();
     let (disconnects, requests) = ring(8);
     let journal = JournalObserver {
         stamper: written,
@@ -61,7 +65,7 @@ pub(crate) fn probes(clock: &SystemClock, is_on: bool) -> (Probes, Readers) {
     let gateway = probe(GatewayObserver { stamper: read, disconnects: requests }, is_on);
     let sequencer = probe(SequencerObserver(sequenced), is_on);
     let journal = probe(journal, is_on);
-    let executor = probe(ExecutorObserver { stamper: matched, scanner }, is_on);
+    let executor = probe(ExecutorObserver { stamper: matched, scanner, responder }, is_on);
     let egress = probe(EgressObserver(sent), is_on);
     let replicator = probe(ReplicatorObserver, is_on);
     let probes = Probes {
@@ -81,6 +85,7 @@ pub(crate) fn probes(clock: &SystemClock, is_on: bool) -> (Probes, Readers) {
         replicator: replicator.1,
         latency,
         tables,
+        queries: Arc::new(Mutex::new(queries)),
         disconnects,
         clock: clock.clone(),
     };
@@ -188,6 +193,7 @@ pub(crate) struct ExecutorSample {
 pub(crate) struct ExecutorObserver {
     stamper: Stamper,
     scanner: Scanner,
+    responder: Responder,
 }
 
 impl Observer<Executor<Book>> for ExecutorObserver {
@@ -197,6 +203,9 @@ impl Observer<Executor<Book>> for ExecutorObserver {
     fn after_cycle(&mut self, executor: &Executor<Book>, now: Nanos) {
         self.stamper.reached(executor.machine().applied(), now);
         self.scanner.advance(executor.machine());
+        if self.responder.is_asked() && executor.is_between_records() {
+            self.responder.answer(executor.machine());
+        }
     }
 
     #[inline]

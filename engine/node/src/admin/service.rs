@@ -4,13 +4,14 @@
 //! Not here: changes of the venue and of the cluster (venue_changes.rs, cluster_changes.rs).
 
 use super::monitor::{Monitor, STALL};
+use super::queries::Queries;
 use super::{Listener, Loaded, Readers, host};
 use crate::cli::Start;
 use crate::{backup, control, say};
 use gavel_admin::access::Access;
 use gavel_admin::model::{
-    Applied, AuditRecord, Change, ConfigCheck, Configuration, Host, Replication, SnapshotFile,
-    Status, Venue,
+    Applied, AuditRecord, Book, Change, ConfigCheck, Configuration, Consistency, Host, Order,
+    Replication, Sessions, SnapshotFile, Status, Venue,
 };
 use gavel_admin::{Node, Problem, health, lock, unix_seconds};
 use gavel_io::clock::SystemClock;
@@ -39,6 +40,9 @@ pub(crate) struct Service {
     pub(super) replicator: Option<Arc<control::Replicator>>,
     pub(super) is_in_maintenance: AtomicBool,
     pub(super) clock: SystemClock,
+    pub(super) queries: Arc<Mutex<Queries>>,
+    pub(super) applied: Watermark,
+    pub(super) commit: Watermark,
     monitor: Mutex<Monitor>,
     shadowed: Watermark,
     snapshot: Watermark,
@@ -65,6 +69,9 @@ impl Service {
             loaded: Mutex::new(Arc::new(start.admin.clone())),
             commands: Mutex::new(std::mem::replace(&mut handles.control, gavel_link::ring(1).0)),
             clock: readers.clock.clone(),
+            queries: Arc::clone(&readers.queries),
+            applied: handles.applied.clone(),
+            commit: handles.commit.clone(),
             monitor: Mutex::new(Monitor::new(
                 readers,
                 replicator.is_some(),
@@ -252,6 +259,18 @@ impl Node for Service {
             (tables.began >= asked).then(|| Arc::clone(&tables.venue))
         });
         scanned.ok_or_else(|| Problem::new(503, "agent_stalled", "The executor does not answer."))
+    }
+
+    fn book(&self, symbol: &str, depth: u8, how: Consistency) -> Result<Book, Problem> {
+        self.read_book(symbol, depth, how)
+    }
+
+    fn order(&self, session: &str, cl_ord_id: u64, how: Consistency) -> Result<Order, Problem> {
+        self.read_order(session, cl_ord_id, how)
+    }
+
+    fn sessions(&self, how: Consistency) -> Result<Sessions, Problem> {
+        self.read_sessions(how)
     }
 
     fn snapshots(&self) -> Vec<SnapshotFile> {

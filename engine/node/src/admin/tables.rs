@@ -165,13 +165,14 @@ impl Tables {
     }
 }
 
+/// Billionths as a decimal number.
+pub(super) fn decimal(units: u64) -> String {
+    let text = format!("{}.{:09}", units / 1_000_000_000, units % 1_000_000_000);
+    text.trim_end_matches('0').trim_end_matches('.').to_owned()
+}
+
 pub(super) fn limits(limits: &RiskLimits) -> Limits {
-    let decimal = |units: u64| {
-        (units != 0).then(|| {
-            let text = format!("{}.{:09}", units / 1_000_000_000, units % 1_000_000_000);
-            text.trim_end_matches('0').trim_end_matches('.').to_owned()
-        })
-    };
+    let decimal = |units: u64| (units != 0).then(|| decimal(units));
     Limits {
         qty_max: limits.qty_max.0,
         notional_max: decimal(limits.notional_max),

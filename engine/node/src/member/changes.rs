@@ -1,10 +1,10 @@
-//! Events for what changes in a cluster: a new leader, no leader, a silent peer.
+//! Events for what changes in a cluster: a new leader, no leader, a silent peer, a node's health.
 //!
 //! Inputs -> outputs: the member's status, every [`EVERY`] -> events.
 //! Invariants: a trouble is logged once, when it has lasted [`TROUBLE_LOOKS`].
 //! Limits: a leader that comes and goes between two looks shows only in the term.
 
-use crate::control::{self, Answer, Request};
+use crate::control::{self, Answer, Request, Status};
 use crate::events::{self, Kind};
 use crate::say;
 use std::collections::BTreeMap;
@@ -28,7 +28,8 @@ pub(crate) fn log_changes(data: &Path) {
             let Ok(Answer::Status(status)) = control::ask(&data, Request::Status) else { continue };
             let peers: Vec<_> = status.peers.iter().map(|peer| (peer.node, peer.answers)).collect();
             let leader = seen.leader(status.leader, status.term);
-            for (kind, message) in leader.into_iter().chain(seen.peers(&peers)) {
+            let health = health(seen.status.replace(status.clone()).as_ref(), &status);
+            for (kind, message) in leader.into_iter().chain(seen.peers(&peers)).chain(health) {
                 events::emit(kind, &message);
             }
         }
@@ -38,8 +39,29 @@ pub(crate) fn log_changes(data: &Path) {
     }
 }
 
+fn health(before: Option<&Status>, now: &Status) -> Vec<(Kind, String)> {
+    let mut events = Vec::new();
+    if before.and_then(|it| it.impaired.as_ref()) != now.impaired.as_ref() {
+        events.push(match &now.impaired {
+            Some(why) => (Kind::Impaired, format!("this node avoids leading: {why}")),
+            None => (Kind::Recovered, "this node may lead again".into()),
+        });
+    }
+    let Some(before) = before else { return events };
+    if (1..now.matching_rules).contains(&before.matching_rules) {
+        let message = format!("the matching rules are at version {}", now.matching_rules);
+        events.push((Kind::RulesUpgraded, message));
+    }
+    let (old, new) = (&before.verification, &now.verification);
+    if new.differing.is_empty() && (!old.differing.is_empty() || new.mismatches > old.mismatches) {
+        events.push((Kind::Verified, format!("no member differs at record {}", new.index)));
+    }
+    events
+}
+
 #[derive(Default)]
 struct Seen {
+    status: Option<Status>,
     /// With its term.
     leader: Option<(u8, u64)>,
     /// Looks in a row without a leader, and without an answer of each peer.

@@ -9,6 +9,7 @@ pub(crate) mod changes;
 mod orphans;
 pub(crate) mod roster;
 pub(crate) mod setup;
+pub(crate) mod stalls;
 mod votes;
 
 use crate::boot::{Failure, Make, Node, NodePorts};
@@ -110,12 +111,13 @@ pub(crate) fn assemble<M: Machine, I: Ingress, E: Egress>(
     let start = member.found.start(&life);
     let readiness = peers.readiness();
     let replicator = Replicator::new(&cluster.plan, &start, member.links, peers, votes, archive);
+    let control = control::Replicator::new(member.control, replicator.read_index());
     let member = Member {
         replicator: FailStop(replicator),
         readiness,
         supplier: member.supplier,
         must_restart: member.must_restart,
-        control: control::Replicator::new(member.control),
+        control,
         memory: hold_memory(),
     };
     Ok((node, member))
@@ -215,6 +217,10 @@ fn words(fault: &ReplicatorFault) -> String {
         ReplicatorFault::Vote(fault) => format!(
             "{fault}. A member that cannot write its vote must stop, or it could vote twice. \
              Check the disk, then restart"
+        ),
+        ReplicatorFault::NewerRules(version) => format!(
+            "the cluster's log has version {version} of the matching rules, which this node does \
+             not support. Upgrade it, or raise cluster.matching_rules_max"
         ),
         ReplicatorFault::Contradiction(node) => format!(
             "node {node} violates the consensus protocol: it would truncate committed records, \

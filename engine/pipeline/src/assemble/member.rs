@@ -3,7 +3,7 @@
 //! Inputs -> outputs: as `assemble()`, plus the vote file's content -> the same agents, the
 //! supplier that reads the log for peers, and the replicator's initial state.
 //! Invariants: only committed records are applied at start, and a start appends no record. Each
-//! leader's first record is [`MemberFound::opening`], which the replicator proposes (SAFETY 21).
+//! leader's first record is [`MemberFound::openings`], which the replicator proposes (SAFETY 21).
 //! Limits: those of the Plan and the ClusterPlan.
 //! Not here: the replicator.
 
@@ -11,7 +11,7 @@
 mod tests;
 
 use super::{
-    Assembly, Found, Ports, Rest, Restore, SINGLE_NODE_TERM, admin_start, go_on, midnight,
+    Assembly, Found, Ports, Rest, Restore, SINGLE_NODE_TERM, admin_start_under, go_on, midnight,
     put_together,
 };
 use crate::configuration::Given;
@@ -20,7 +20,7 @@ use crate::restart::{Loaded, MemberLog, StartRefusal, Vouched, load, take_receiv
 use crate::sequencer::{MemberTail, NextRecord, Sequencer, TailLimits};
 use crate::session::Sessioned;
 use crate::snapshot;
-use crate::supplier::{SnapshotRim, Supplier};
+use crate::supplier::{Retention, SnapshotRim, Supplier};
 use crate::wires::{MemberWires, REPLICATOR_SLOTS, Wires};
 use alloc::vec::Vec;
 use gavel_contract::{
@@ -32,9 +32,10 @@ use gavel_link::{LogPosition, Watermark};
 use gavel_raft::{ConfigAt, DiskId, HardState, Incarnation, LogId, TermRun};
 use gavel_replication::state::{member_bytes, member_state, membership};
 use gavel_replication::{
-    ControlEnds, ReplicatorLinks, ReplicatorStart, Roster, RosterEnds, verify_links,
+    ControlEnds, ReplicatorLinks, ReplicatorStart, Roster, RosterEnds, VerifyEnds,
+    rules_version_of, verify_links,
 };
-use gavel_types::{Command, Index, LogRecord, Stamp, Term};
+use gavel_types::{Command, Index, LogRecord, RulesVersion, Stamp, Term};
 
 /// The additional ports of a cluster member.
 #[derive(Debug)]
@@ -96,8 +97,10 @@ pub struct MemberFound {
     pub newest: Vec<LogRecord>,
     /// The rule of acknowledgement that the log says up to `commit`, if it says one.
     pub rule: Option<CopyRuleAt>,
-    /// The first command of each reign of this node.
-    pub opening: Command,
+    /// The first command of each reign of this node, by version of the matching rules.
+    pub openings: Vec<Command>,
+    /// The newest version in the log; the default if it is empty.
+    pub rules: RulesVersion,
     /// The cluster's configurations, as far as vote and log have them.
     pub configs: Vec<ConfigAt>,
     /// This directory never belonged to a member.
@@ -123,7 +126,7 @@ pub struct Life<'a> {
 
 impl MemberFound {
     fn new<M: Machine>(
-        opening: Command,
+        openings: Vec<Command>,
         machine: &Sessioned<M>,
         log: &MemberLog,
         (base, snapshot): (Stamp, Stamp),
@@ -131,6 +134,7 @@ impl MemberFound {
         generation: u32,
     ) -> Self {
         let last = log.recovered.last;
+        let applied = (machine.applied() > Index(0)).then(|| machine.regime().rules);
         let voted = vote.map_or(SINGLE_NODE_TERM, |vote| vote.term);
         Self {
             term: voted.max(last.term).max(SINGLE_NODE_TERM),
@@ -143,7 +147,14 @@ impl MemberFound {
             unsure: log.unsure,
             newest: log.newest.iter().copied().collect(),
             rule: machine.ack(),
-            opening,
+            openings,
+            rules: log
+                .tail
+                .iter()
+                .filter_map(rules_version_of)
+                .chain(applied)
+                .max()
+                .unwrap_or_default(),
             configs: log.configs.clone(),
             is_newcomer: false,
         }
@@ -198,7 +209,8 @@ impl MemberFound {
             unsure: self.unsure,
             newest: &self.newest,
             rule: self.rule,
-            opening: self.opening,
+            openings: &self.openings,
+            rules: self.rules,
             seed,
             roster,
         }
@@ -237,7 +249,7 @@ where
     let mut loaded = load(plan, &mut new_machine, &mut files, &mut codec, clock)?;
     let points = points(plan, &mut files, log, loaded.point);
     let (verify_ends, verify) = verify_links();
-    let (wires, member) = Wires::member(plan, verify);
+    let (mut wires, member) = Wires::member(plan, verify);
     let mut egress = Egress::new(plan, wires.egress, egress_port, follower());
     go_on(&mut egress, &loaded.machine);
     let restore = &mut Restore(&mut egress);
@@ -257,13 +269,13 @@ where
     let base = points.first().map_or(loaded.point.last, |point| point.last);
     let snapshot = loaded.point.last;
 
-    let opening = admin_start(plan, incarnation);
-    let found = MemberFound::new(opening, &machine, &log, (base, snapshot), rim.vote, generation);
+    let opening = |rules| admin_start_under(plan, incarnation, RulesVersion(rules));
+    let openings = (1..=cluster.rules_max.0).map(opening).collect();
+    let found = MemberFound::new(openings, &machine, &log, (base, snapshot), rim.vote, generation);
 
     let MemberLog { recovered, commit, applied, tail, .. } = log;
-    let MemberWires { sequencer, truncations, marks, must_restart, replicator, supply, .. } =
-        member;
-    let MemberWires { snapshots, control, roster, .. } = member;
+    let MemberWires { sequencer, truncations, marks, must_restart, replicator, .. } = member;
+    let MemberWires { supply, snapshots, control, roster, .. } = member;
     let snapshot_rim = SnapshotRim {
         ports: (rim.files, rim.codec),
         links: snapshots,
@@ -275,9 +287,9 @@ where
     let limits = TailLimits::new(cluster.window_records, REPLICATOR_SLOTS);
     let tail = MemberTail { applied, records: tail, generation, commit, limits };
     let sequencer = Sequencer::of_member(wires.sequencer, end, sequencer, tail);
-    let sequencer = sequencer.with_hours(&plan.hours);
+    let sequencer = sequencer.with_hours(&plan.hours).guarding_steps(&cluster.timing);
     let ports = Ports { store, log: tailing, files, codec, ingress, egress };
-    let floor = wires.outside.floor.clone();
+    let floor = Retention::before(&mut wires.journal.floor, plan, cluster);
     let rest = Rest {
         gateway: wires.gateway,
         journal: wires.journal,
@@ -292,15 +304,26 @@ where
     let mut assembly = put_together(plan, new_machine, ports, sequencer, rest, state);
     assembly.journal.follow_truncations(truncations);
     assembly.journal.tell_marks(marks.0);
-    let (audit, auditor) = crate::audit::connect(verify_ends, applied.index);
-    assembly.executor.audit = Some(audit);
-    assembly.shadow.audit_with(auditor);
+    verify_with(&mut assembly, verify_ends, applied.index);
     let bytes = limits.tail_max * size_of::<LogRecord>();
     assembly.handles.memory.push(MemoryLine { what: "records to be decided", bytes });
     let source = (rim.supply, plan.journal.segment_bytes, points);
     let supplier = Supplier::new(source, supply, (marks.1.clone(), floor), snapshot_rim);
     let (links, marks) = (replicator, marks.1);
     Ok((assembly, Member { links, found, supplier, marks, must_restart, control, roster }))
+}
+
+/// Links executor, shadow and egress for verification and repair.
+fn verify_with<M, S: LogStore, I, E, R, F, C, N>(
+    node: &mut Assembly<M, S, I, E, R, F, C, N>,
+    ends: VerifyEnds,
+    recovered: Index,
+) {
+    let (target, source, resets) = crate::repair::links(ends.repairs_asked.clone());
+    let (audit, auditor) = crate::audit::connect(ends, recovered);
+    (node.executor.audit, node.executor.repair) = (Some(audit), Some(target));
+    node.shadow.verify_with(auditor, source);
+    node.egress.resets = Some(resets);
 }
 
 /// The terms of the log behind `base`: as the machine knows them, and as the records say that it

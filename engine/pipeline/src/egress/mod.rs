@@ -87,6 +87,8 @@ pub struct EgressLinks {
 #[derive(Debug)]
 pub struct Egress<P> {
     links: EgressLinks,
+    /// From an executor that was repaired.
+    pub(crate) resets: Option<Reader<crate::repair::Reset>>,
     port: CountingPort<P>,
     counts: ReportCounts,
     /// First and last record whose reports this duty cycle took.
@@ -150,6 +152,7 @@ impl<P: Port> Egress<P> {
             port: CountingPort { port, sent_bytes: 0 },
             counts: ReportCounts::default(),
             released: None,
+            resets: None,
             start,
             members: standing::addresses(&plan.members),
             live_from: if is_alone { Index(0) } else { standing::NOTHING },
@@ -456,6 +459,10 @@ impl<P: Port> Agent for Egress<P> {
     fn duty_cycle(&mut self, now: Now) -> usize {
         self.now = now.mono;
         let requests = self.take_requests(now.mono);
+        while let Some((slot, next, state)) = self.resets.as_mut().and_then(Reader::pop) {
+            self.begin(slot, state);
+            self.go_on(slot, next, state);
+        }
         let reports = self.take_reports(now.mono);
         let filled = self.take_pages(now.mono);
         let sent = self.pump_all(now.mono);

@@ -157,6 +157,10 @@ impl Member {
         }
     }
 
+    pub(super) fn follows(&self) -> bool {
+        self.role == Role::Follows
+    }
+
     /// One duty cycle; `log` is the sequencer that this belongs to.
     pub(super) fn take_part(&mut self, log: &mut Sequencer) -> usize {
         if self.is_over {

@@ -278,6 +278,12 @@ impl<M: Machine> Sessioned<M> {
         }
     }
 
+    /// The slot of a session.
+    #[must_use]
+    pub fn slot(&self, uuid: &SessionUuid) -> Option<SessionSlot> {
+        self.find(uuid).ok()
+    }
+
     fn find(&self, uuid: &SessionUuid) -> Result<SessionSlot, usize> {
         self.by_uuid.binary_search_by_key(uuid, |(uuid, _)| *uuid).map(|i| self.by_uuid[i].1)
     }

@@ -2,8 +2,8 @@
 //! digest of all state at the end of a round.
 //!
 //! Inputs -> outputs: markers, the executor's digests -> a [`Verdict`] per round or difference.
-//! Invariants: a digest is reported only if every slice of its round was compared and equal.
-//! Limits: [`PENDING_MAX`].
+//! Invariants: a digest is reported only if every slice of its round was compared.
+//! Limits: [`PENDING_MAX`], [`FINDINGS_MAX`]; the orders of the newest round stay in memory.
 //! Not here: what a slice is (../audit.rs), repair (gavel-replication).
 
 use super::ShadowNews;
@@ -13,11 +13,13 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use gavel_contract::{AuditedOrder, Machine};
 use gavel_link::{Counter, Reader, Writer};
-use gavel_replication::Verdict;
-use gavel_types::Index;
+use gavel_replication::{SliceDone, SliceSums, Verdict, VerifyEnds};
+use gavel_types::{Index, NodeId};
 
 /// Most slices that wait for the executor; older ones are dropped.
 const PENDING_MAX: usize = 256;
+/// Most differences of one round that are described.
+const FINDINGS_MAX: usize = 8;
 
 #[derive(Debug)]
 struct Pending {
@@ -39,26 +41,48 @@ pub(crate) struct Auditor {
     pending: VecDeque<Pending>,
     /// The slice that continues an unbroken round.
     next_slice: u32,
+    /// The newest of each slice that was compared, to locate a difference between nodes.
+    compared: Vec<Pending>,
+    own_slices: Writer<SliceSums>,
+    peer_slices: Reader<(NodeId, SliceSums)>,
+    /// Those of them that are still to be sent.
+    unsent: core::ops::Range<usize>,
+    findings: usize,
+    /// The shadow may be the one that is wrong, and must write no snapshot.
+    pub(super) is_in_doubt: bool,
 }
 
 impl Auditor {
+    /// Returns the executor's end too.
     pub(crate) fn new(
         from_executor: Reader<SliceDigest>,
-        verdicts: Writer<Verdict>,
-        snapshots_asked: Counter<u64>,
-        outvoted: Reader<Index>,
+        ends: VerifyEnds,
         recovered: Index,
-    ) -> Self {
-        let pending = VecDeque::new();
-        Self {
+    ) -> (Self, Writer<SliceDone>) {
+        let auditor = Self {
             from_executor,
-            verdicts,
-            snapshots_asked,
-            outvoted,
+            verdicts: ends.verdicts,
+            snapshots_asked: ends.snapshots_asked,
+            outvoted: ends.outvoted,
             recovered,
-            pending,
+            pending: VecDeque::new(),
             next_slice: 0,
-        }
+            compared: Vec::new(),
+            own_slices: ends.own_slices,
+            peer_slices: ends.peer_slices,
+            unsent: 0..0,
+            findings: 0,
+            is_in_doubt: false,
+        };
+        (auditor, ends.slices)
+    }
+
+    /// The executor goes on from the shadow's state after this record. `compare` leaves a slot
+    /// for this verdict.
+    pub(super) fn on_repaired(&mut self, index: Index) {
+        self.pending.clear();
+        (self.next_slice, self.is_in_doubt) = (0, false);
+        self.verdicts.push(Verdict::Repaired(index));
     }
 
     /// The shadow has applied a marker.
@@ -78,29 +102,60 @@ impl Auditor {
     /// Compares the slices that both have read. A difference is told before it is acted on.
     pub(super) fn compare(&mut self, mut tell: impl FnMut(ShadowNews)) {
         if let Some(index) = self.outvoted.pop() {
+            self.unsent = 0..self.compared.len();
             let what = "a majority of the voters has another digest".into();
             tell(ShadowNews::Diverged { index, what });
         }
         while let Some(ours) = self.pending.front()
             && let Some(theirs) = self.from_executor.peek().copied()
-            && self.verdicts.has_room(1)
+            && self.verdicts.has_room(3)
         {
             let SliceDigest { index, slice, .. } = ours.digest;
-            let is_in_turn = theirs == ours.digest && (slice == 0 || slice == self.next_slice);
+            let is_in_turn = theirs.index == index && (slice == 0 || slice == self.next_slice);
             self.next_slice = if is_in_turn { slice + 1 } else { 0 };
+            if slice == 0 {
+                self.findings = 0;
+            }
             if theirs.index == index && theirs != ours.digest {
                 let what = ours.digest.difference(&theirs, &ours.orders);
                 let what = alloc::format!("executor and shadow differ in {what}");
-                tell(ShadowNews::Diverged { index, what });
+                self.findings += 1;
+                if self.findings <= FINDINGS_MAX {
+                    tell(ShadowNews::Diverged { index, what });
+                }
+                self.is_in_doubt = true;
                 self.verdicts.push(Verdict::ExecutorDiffers);
-            } else if let Some(digest) = ours.node_digest.filter(|_| is_in_turn) {
+            }
+            if let Some(digest) = ours.node_digest.filter(|_| is_in_turn) {
                 self.verdicts.push(Verdict::Digest { index, digest });
             }
             if theirs.index <= index {
                 self.from_executor.pop();
             }
-            if theirs.index >= index {
-                self.pending.pop_front();
+            if let Some(done) = self.pending.pop_front_if(|_| theirs.index >= index) {
+                match self.compared.get_mut(slice as usize) {
+                    Some(place) => *place = done,
+                    None => self.compared.push(done),
+                }
+            }
+        }
+        self.exchange_slices(tell);
+    }
+
+    fn exchange_slices(&mut self, mut tell: impl FnMut(ShadowNews)) {
+        while self.own_slices.has_room(1)
+            && let Some(at) = self.unsent.next()
+        {
+            self.own_slices.push(self.compared[at].digest.sums());
+        }
+        while let Some((node, SliceSums { index, sums })) = self.peer_slices.pop() {
+            let ours = self.compared.iter().find(|it| it.digest.index == index);
+            if let Some(ours) = ours.filter(|it| it.digest.sums().sums != sums)
+                && self.findings < FINDINGS_MAX
+            {
+                self.findings += 1;
+                let what = ours.digest.difference(&ours.digest.with(sums), &ours.orders);
+                tell(ShadowNews::PeerDiverged { node, index, what });
             }
         }
     }

@@ -29,6 +29,8 @@ mod tests;
 pub(crate) use auditor::Auditor;
 
 use crate::configuration::Given;
+use crate::repair;
+use crate::session::Sessioned;
 use crate::stored_pages::{Fetch, Fetched};
 use alloc::string::String;
 use desk::Desk;
@@ -39,7 +41,7 @@ use gavel_contract::{
 };
 use gavel_journal::LogPoint;
 use gavel_link::{Counter, CounterWriter, LogPosition, Reader, Watermark, WatermarkWriter, Writer};
-use gavel_types::Index;
+use gavel_types::{Index, NodeId};
 
 /// Most blocks of the log applied in one duty cycle.
 pub const BLOCKS_PER_CYCLE: usize = 16;
@@ -58,6 +60,10 @@ pub enum ShadowNews {
         /// What was found.
         what: String,
     },
+    /// The state of another node, which was outvoted, differs from this one's in `what`.
+    PeerDiverged { node: NodeId, index: Index, what: String },
+    /// The executor was given the shadow's state after this record.
+    Repaired { index: Index },
     /// A snapshot is durable.
     Snapshot {
         /// Of the state after this record.
@@ -200,6 +206,7 @@ pub struct Shadow<M, R, F, C, N> {
     new_machine: N,
     state: State<M, R>,
     rim: Rim<F, C>,
+    repair: Option<repair::Source<M>>,
     desk: Desk,
     durable: Watermark,
     commit: Watermark,
@@ -207,6 +214,12 @@ pub struct Shadow<M, R, F, C, N> {
     sizes: Sizes,
     read_pause_ns: u64,
     reads_at: gavel_types::Nanos,
+}
+
+impl<M, R, F, C, N> Shadow<M, R, F, C, N> {
+    pub(crate) fn verify_with(&mut self, auditor: Auditor, repair: repair::Source<M>) {
+        (self.rim.auditor, self.repair) = (Some(auditor), Some(repair));
+    }
 }
 
 /// The ports of a shadow.
@@ -261,6 +274,7 @@ where
                 #[cfg(feature = "mutate")]
                 mutation: None,
             },
+            repair: None,
             desk: Desk::new(fetches, fetched, plan.reports.pages),
             durable,
             commit,
@@ -291,7 +305,7 @@ where
 
     /// The machine as far as it has come, once it follows the log.
     #[must_use]
-    pub fn machine(&self) -> Option<&crate::session::Sessioned<M>> {
+    pub fn machine(&self) -> Option<&Sessioned<M>> {
         match &self.state {
             State::Following(following) => Some(following.machine()),
             State::Fresh(_) | State::Stopped => None,
@@ -303,10 +317,6 @@ where
     pub fn plant(&mut self, mutation: crate::Mutation) {
         self.rim.mutation = Some(mutation);
         self.desk.skips_one = mutation == crate::Mutation::FetchOffByOne;
-    }
-
-    pub(crate) fn audit_with(&mut self, auditor: Auditor) {
-        self.rim.auditor = Some(auditor);
     }
 
     fn stop(&mut self, why: String) {
@@ -328,6 +338,11 @@ where
         if let Some(auditor) = &mut self.rim.auditor {
             asked += auditor.snapshots_asked.read();
             auditor.compare(|news| self.rim.links.tell(news));
+            let new = || Sessioned::new(&self.sizes.session, (self.new_machine)());
+            if self.repair.as_mut().is_some_and(|it| it.serve(following.machine(), new)) {
+                auditor.on_repaired(following.applied());
+                self.rim.links.tell(ShadowNews::Repaired { index: following.applied() });
+            }
         }
         // SAFETY 2: what could still be lost, or truncated, is not looked at.
         let limit = self.durable.read().index.min(self.commit.read().index);
@@ -347,7 +362,10 @@ where
                     self.reads_at = gavel_types::Nanos(now.mono.0 + self.read_pause_ns);
                 }
                 let asked = (asked, limit);
-                following.keep(now, asked, &self.sizes.snapshot, &mut self.rim, &mut self.desk);
+                if !self.rim.auditor.as_ref().is_some_and(|auditor| auditor.is_in_doubt) {
+                    let (plan, desk) = (&self.sizes.snapshot, &mut self.desk);
+                    following.keep(now, asked, plan, &mut self.rim, desk);
+                }
                 served + blocks
             }
             Err(why) => {

@@ -46,6 +46,8 @@ pub(crate) fn cluster(node: u8) -> ClusterPlan {
         window_records: 1_024,
         verify: Default::default(),
         trusts_refusal: true,
+        retain_bytes: 0,
+        rules_max: gavel_types::RulesVersion::CURRENT,
     }
 }
 
@@ -211,7 +213,7 @@ impl MemberRig {
     pub(crate) fn lead(&mut self, term: u64, last: u64) {
         self.stand(term, Some(Index(last + 1)));
         self.input(FromReplicator::Lead { term: Term(term) });
-        self.input(FromReplicator::Propose(self.member.found.opening));
+        self.input(FromReplicator::Propose(*self.member.found.openings.last().unwrap()));
     }
 
     /// Makes the node a follower in this term.

@@ -39,7 +39,26 @@ pub(crate) enum AdminVerb {
     /// Cancel live orders without blocking new ones.
     MassCancel(ScopedArgs),
     /// List the sessions.
-    Sessions(Connection),
+    Sessions(ReadArgs),
+    /// Show the best price levels of a symbol, from any node.
+    Book {
+        /// Its name or id.
+        symbol: String,
+        /// Price levels of each side.
+        #[arg(long, default_value_t = 10)]
+        depth: u8,
+        #[command(flatten)]
+        read: ReadArgs,
+    },
+    /// Show how an order stands or how it ended, from any node.
+    Order {
+        /// The slot or UUID of its session.
+        session: String,
+        /// Its ClOrdID.
+        cl_ord_id: u64,
+        #[command(flatten)]
+        read: ReadArgs,
+    },
     /// Close a session's connection.
     Disconnect {
         /// Its slot or UUID.
@@ -150,6 +169,15 @@ pub(crate) struct Connection {
 }
 
 #[derive(Debug, clap::Args)]
+pub(crate) struct ReadArgs {
+    /// Accept this node's state without confirming that it is current.
+    #[arg(long)]
+    pub(super) stale: bool,
+    #[command(flatten)]
+    connection: Connection,
+}
+
+#[derive(Debug, clap::Args)]
 pub(crate) struct ChangeArgs {
     /// Check the change without making it.
     #[arg(long)]
@@ -247,7 +275,6 @@ impl AdminVerb {
         match self {
             Self::Status(connection)
             | Self::Top(connection)
-            | Self::Sessions(connection)
             | Self::Symbols(connection)
             | Self::SupportBundle(connection)
             | Self::Audit { connection, .. }
@@ -265,6 +292,9 @@ impl AdminVerb {
             | Self::TakeSnapshot(change)
             | Self::TakeBackup(change)
             | Self::Config(ConfigVerb::Reload(change)) => &change.connection,
+            Self::Sessions(read) | Self::Book { read, .. } | Self::Order { read, .. } => {
+                &read.connection
+            }
             Self::StopOrders(args) | Self::StartOrders(args) => &args.change.connection,
             Self::MassCancel(args) | Self::KillSwitch(KillVerb::On(args) | KillVerb::Off(args)) => {
                 &args.change.connection

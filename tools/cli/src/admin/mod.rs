@@ -65,7 +65,17 @@ fn ask(node: &Node, verb: &AdminVerb) -> Result<Answer> {
     match verb {
         V::Status(_) => Ok((node.read("status")?, print::status)),
         V::Top(_) => Ok((node.read("status")?, print::screen)),
-        V::Sessions(_) => Ok((node.read("sessions")?, print::sessions)),
+        V::Sessions(read) => {
+            Ok((node.read(&format!("sessions?stale={}", read.stale))?, print::sessions))
+        }
+        V::Book { symbol, depth, read } => {
+            let path = format!("book/{}?depth={depth}&stale={}", encode(symbol), read.stale);
+            Ok((node.read(&path)?, print::book))
+        }
+        V::Order { session, cl_ord_id, read } => {
+            let query = format!("cl_ord_id={cl_ord_id}&stale={}", read.stale);
+            Ok((node.read(&format!("session/{}/order?{query}", encode(session)))?, print::order))
+        }
         V::Symbols(_) => Ok((node.read("symbols")?, print::symbols)),
         V::KillSwitch(KillVerb::List(_)) => Ok((node.read("kill_switch")?, print::kill_switches)),
         V::Config(ConfigVerb::Show(_)) => Ok((node.read("config")?, print::configuration)),

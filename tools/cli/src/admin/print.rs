@@ -72,6 +72,20 @@ pub(super) fn sessions(answer: &Value) -> Lines {
     Ok(table("SLOT ID STATE ORDERS MESSAGES ROLE NAME", rows))
 }
 
+pub(super) fn book(answer: &Value) -> Lines {
+    let levels = (0..).map(|at: usize| (&answer["bids"][at], &answer["asks"][at]));
+    let levels = levels.take_while(|(bid, ask)| !bid.is_null() || !ask.is_null());
+    let rows = levels.map(|(bid, ask)| [cells(bid, "qty price"), cells(ask, "price qty")].concat());
+    let mut lines = table("QTY BID ASK QTY", rows);
+    lines.push(format!("As of record {}.", answer["index"]));
+    Ok(lines)
+}
+
+pub(super) fn order(answer: &Value) -> Lines {
+    let fields = "cl_ord_id order_id symbol side status price qty cum_qty leaves_qty index";
+    Ok(table(&fields.to_uppercase(), std::iter::once(cells(answer, fields))))
+}
+
 pub(super) fn symbols(answer: &Value) -> Lines {
     let fields = "id name phase orders levels killed";
     let rows = answer["symbols"].as_array().into_iter().flatten();

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 /// Longest time that a handover may take.
 const HANDOVER_MAX: Duration = Duration::from_secs(10);
 
-/// Arguments of `gavel cluster status`.
+/// Arguments of `gavel cluster status` and `upgrade`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct StatusArgs {
     /// The data directory of a node on this host, or the directory of `gavel cluster up --dir`.
@@ -115,6 +115,7 @@ pub(super) fn status(args: &StatusArgs) -> Result<Outcome> {
             if status.writes { "" } else { "  cannot write" },
             if status.unsure { "  repairs its log" } else { "" },
         );
+        status.impaired.iter().for_each(|why| println!("      AVOIDS LEADING: {why}"));
         for peer in &status.peers {
             println!(
                 "      node {}: {}, {} records behind{}",
@@ -129,6 +130,9 @@ pub(super) fn status(args: &StatusArgs) -> Result<Outcome> {
         println!("Members:");
         status.members.iter().for_each(|member| println!("      {member}"));
         println!("{}", status.verification);
+        if (1..status.matching_rules_max).contains(&status.matching_rules) {
+            println!("Newer matching rules are available: see `gavel cluster upgrade --help`.");
+        }
     }
     if let Some(status) = found.iter().flatten().max_by_key(|status| status.ack_since)
         && status.ack_since > 0

@@ -8,6 +8,7 @@ pub(crate) mod control;
 mod members;
 mod private;
 mod rule;
+mod upgrade;
 mod verify;
 
 pub use private::{ClusterSetup, NODES, PrivateCluster};
@@ -34,6 +35,8 @@ pub enum ClusterVerb {
     Rule(rule::RuleArgs),
     /// Compare digests of all members' state at one record.
     Verify(verify::VerifyArgs),
+    /// After a rolling upgrade: switch to the newest matching rules. This cannot be taken back.
+    Upgrade(control::StatusArgs),
     /// Change the members.
     #[command(flatten)]
     Members(members::MemberVerb),
@@ -50,7 +53,7 @@ impl ClusterVerb {
     /// True if standard output is to be one line of JSON.
     pub(crate) fn is_json(&self) -> bool {
         match self {
-            Self::Status(args) => args.json,
+            Self::Status(args) | Self::Upgrade(args) => args.json,
             Self::Transfer(args) => args.json,
             Self::Rule(args) => args.json,
             Self::Members(verb) => verb.is_json(),
@@ -96,6 +99,7 @@ pub fn run(verb: &ClusterVerb) -> Result<Outcome> {
         ClusterVerb::Rule(args) => rule::run(args),
         ClusterVerb::Members(verb) => members::run(verb),
         ClusterVerb::Verify(args) => verify::run(args),
+        ClusterVerb::Upgrade(args) => upgrade::run(args),
         ClusterVerb::Alone(args) => alone::run(args),
         ClusterVerb::Key { file } => {
             private::make_key(file)?;

@@ -35,7 +35,7 @@ pub(crate) fn operate(dir: &Path, words: &str) -> Value {
 }
 
 /// Runs it until it is refused for this reason.
-fn refused(dir: &Path, words: &str, reason: &str) {
+pub(crate) fn refused(dir: &Path, words: &str, reason: &str) {
     let args: Vec<_> = ["cluster"].into_iter().chain(words.split(' ')).collect();
     wait(reason, &mut || {
         let output = gavel(dir, &args);

@@ -3,6 +3,7 @@
 use crate::members::{operate, while_trading};
 use crate::rule::{WITHIN, cluster, connect, leader, status, wait};
 use crate::{gavel, gavel_json, place};
+use gavel_cli::cluster::PrivateCluster;
 use gavel_client::{Client, Limit};
 use gavel_types::{ClOrdId, Price, Qty, Side, SymbolId, TimeInForce};
 use std::os::unix::fs::FileExt;
@@ -10,12 +11,12 @@ use std::os::unix::fs::FileExt;
 /// A ClOrdID that is nowhere else in a node's memory.
 const NAME: u64 = 0x51C3_77A9_0BD4_E662;
 
-/// Flips a bit of the order's name in every book of a child process. Orders lie on cache lines of
-/// their own. Returns how many it changed.
-fn corrupt(process: u32) -> std::io::Result<usize> {
+/// A child's memory, and where its books have the order [`NAME`]: the executor's book last, because
+/// it was mapped first. Orders lie on cache lines of their own, in the order of their entry.
+fn find_order(process: u32) -> std::io::Result<(std::fs::File, Vec<u64>)> {
     let path = format!("/proc/{process}/mem");
     let memory = std::fs::OpenOptions::new().read(true).write(true).open(path)?;
-    let (maps, mut changed) = (std::fs::read_to_string(format!("/proc/{process}/maps"))?, 0);
+    let (maps, mut found) = (std::fs::read_to_string(format!("/proc/{process}/maps"))?, Vec::new());
     for line in maps.lines().filter(|line| line.contains(" rw-p ")) {
         let mut bounds = line.split(['-', ' ']).map(|hex| u64::from_str_radix(hex, 16).unwrap());
         let (begin, end) = (bounds.next().unwrap(), bounds.next().unwrap());
@@ -24,40 +25,88 @@ fn corrupt(process: u32) -> std::io::Result<usize> {
         for at in (0..read).step_by(64).filter(|at| bytes[*at] == NAME as u8) {
             // Price, quantity and the quantity left follow the name; no log record looks so.
             if bytes[at..at + 32] == [NAME, 1_000_000, 7, 7].map(u64::to_le_bytes).concat() {
-                memory.write_all_at(&(NAME ^ 1).to_le_bytes(), begin + at as u64)?;
-                changed += 1;
+                found.push(begin + at as u64);
             }
         }
     }
-    Ok(changed)
+    Ok((memory, found))
+}
+
+/// Enters the orders [`NAME`] and `NAME + 1` at one price.
+fn enter_orders(nodes: &PrivateCluster) -> Client {
+    let mut client = connect(nodes.addrs(), 1);
+    for name in [NAME, NAME + 1] {
+        let order = Limit {
+            cl_ord_id: ClOrdId(name),
+            symbol: SymbolId(2),
+            side: Side::Buy,
+            price: Price(1_000_000),
+            qty: Qty(7),
+            time_in_force: TimeInForce::Gtc,
+        };
+        client.submit(&order.into()).unwrap();
+    }
+    client.flush();
+    assert!(client.poll_until(WITHIN, &mut |_| {}, |it: &Client| it.in_flight() == 0).unwrap());
+    client
+}
+
+fn events(dir: &std::path::Path, node: u8) -> String {
+    String::from_utf8(gavel(dir, &["postmortem", &format!("nodes/node-{node}")]).stdout).unwrap()
+}
+
+// SAFETY 23.
+#[test]
+fn a_wrong_executor_is_repaired_in_place_on_standbys_and_on_the_primary() {
+    let place = place();
+    let (dir, nodes) = (place.path(), cluster(place.path(), "quorum"));
+    let _client = enter_orders(&nodes);
+    operate(dir, "verify nodes --wait 5");
+    let faults: [(&[(u64, u64)], &str); 3] = [
+        // A changed quantity, two orders that swapped their places, an order of which none is left.
+        (&[(24, 6)], "of symbol 2 at raw price 1000000"),
+        (&[(0, NAME + 1), (64, NAME)], "several orders"),
+        (&[(16, 0), (24, 0)], "of symbol 2 at raw price 1000000"),
+    ];
+    let mut victims: Vec<_> = nodes.nodes().collect();
+    victims.sort_by_cached_key(|node| node.1 == leader(&nodes));
+    while_trading(nodes.addrs(), || {
+        for ((id, _, _, process), (words, finding)) in victims.into_iter().zip(faults) {
+            let Ok((memory, found)) = find_order(process) else {
+                return eprintln!("SKIPPED: a child's memory cannot be written");
+            };
+            for (offset, word) in words {
+                memory.write_all_at(&word.to_le_bytes(), found.last().unwrap() + offset).unwrap();
+            }
+            let said = wait("the node is repaired", &mut || {
+                gavel(dir, &["cluster", "verify", "nodes", "--wait", "1"]);
+                // On a busy host an election may turn the repair into a restart.
+                Some(events(dir, id))
+                    .filter(|it| it.contains("shadow's state") || it.contains("restarts"))
+            });
+            assert!(said.contains(finding) || said.contains("restarts"), "{said}");
+            eprintln!("{said}");
+            operate(dir, "verify nodes --wait 5");
+        }
+    });
 }
 
 #[test]
 fn a_primary_with_corrupted_memory_is_voted_out_and_rebuilt() {
     let place = place();
     let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
-    let mut client = connect(nodes.addrs(), 1);
-    let order = Limit {
-        cl_ord_id: ClOrdId(NAME),
-        symbol: SymbolId(2),
-        side: Side::Buy,
-        price: Price(1_000_000),
-        qty: Qty(7),
-        time_in_force: TimeInForce::Gtc,
-    };
-    client.submit(&order.into()).unwrap();
-    client.flush();
-    assert!(client.poll_until(WITHIN, &mut |_| {}, |it: &Client| it.in_flight() == 0).unwrap());
+    let _client = enter_orders(&nodes);
     let report = operate(dir, "verify nodes/node-2");
     let digests = report["digests"].as_array().unwrap();
     assert!(digests.len() == 3 && digests.iter().all(|it| it["digest"] == digests[0]["digest"]));
 
     let primary = leader(&nodes);
     let (id, _, _, process) = nodes.nodes().find(|node| node.1 == primary).unwrap();
-    match corrupt(process) {
-        Ok(changed) => assert!(changed >= 2, "executor and shadow have the order"),
-        Err(error) => return eprintln!("SKIPPED: a child's memory cannot be written: {error}"),
-    }
+    let Ok((memory, found)) = find_order(process) else {
+        return eprintln!("SKIPPED: a child's memory cannot be written");
+    };
+    assert!(found.len() >= 2, "executor and shadow have the order");
+    found.iter().for_each(|at| memory.write_all_at(&(NAME ^ 4).to_le_bytes(), *at).unwrap());
     let other = format!("nodes/node-{}", 1 + id % 3);
     while_trading(nodes.addrs(), || {
         wait("the difference is found", &mut || {
@@ -66,9 +115,8 @@ fn a_primary_with_corrupted_memory_is_voted_out_and_rebuilt() {
         });
         operate(dir, &format!("verify {other} --wait 5"));
     });
-    let events = gavel(dir, &["postmortem", &format!("nodes/node-{id}")]).stdout;
-    let events = String::from_utf8(events).unwrap();
-    assert!(events.contains("This node is rebuilt"), "{events}");
+    let events = events(dir, id);
+    assert!(events.contains("This node repairs itself"), "{events}");
 
     nodes.kill(primary).unwrap();
     wait("a member that is down is named", &mut || {

@@ -7,6 +7,9 @@
 //! | copies | a released record is on as many disks as the rule asks; `local` keeps its bound |
 //! | archive | a released record is in the final log or in an archive |
 //! | members | a change rests on a roster that a majority stored; a new voter has the log |
+//! | sessions | no session is answered while one node alone has its beginning |
+//! | versions | the version of the matching rules never falls |
+//! | time | no record is stamped far in the future |
 //! | oracle | every member's state is what the naive machine makes of the committed log |
 //!
 //! Inputs -> outputs: a member after its replicator's turn, the venue at rest -> verdicts.
@@ -15,15 +18,18 @@
 use super::member::Process;
 use super::operator::place;
 use super::weather::Class;
-use super::world::World;
+use super::world::{DAWN, MS, World};
 use crate::check::{Oracle, Verdict, Violation, uuid};
 use crate::client::SimClient;
 use gavel_contract::CopyRule;
 use gavel_raft::limits::NODES_MAX;
 use gavel_raft::{LogId, NodeSet, Raft, Role};
-use gavel_replication::rule_of;
-use gavel_types::{Index, LogRecord, Term};
+use gavel_replication::{rule_of, rules_version_of};
+use gavel_types::{CommandKind, Index, LogRecord, RulesVersion, Term};
 use std::collections::BTreeMap;
+
+/// More than the small steps of clocks add up to.
+const AHEAD_NS_MAX: u64 = 10_000 * MS;
 
 /// What the cluster has decided and released.
 #[derive(Default)]
@@ -31,6 +37,8 @@ pub(super) struct History {
     committed: Vec<LogRecord>,
     /// The newest committed rule.
     rule: Option<CopyRule>,
+    /// The committed version of the matching rules.
+    pub(super) version: RulesVersion,
     leaders: BTreeMap<Term, usize>,
     /// Records that were released before they were committed.
     exposed: Vec<LogId>,
@@ -53,7 +61,12 @@ impl History {
         self.seen[at] = Seen::default();
     }
 
-    fn commit(&mut self, at: usize, process: &Process) -> Verdict {
+    /// True if this record is committed.
+    pub(super) fn has(&self, id: LogId) -> bool {
+        self.committed.get(id.index.0 as usize - 1).is_some_and(|it| LogId::from(it.stamp) == id)
+    }
+
+    fn commit(&mut self, at: usize, process: &Process, utc: u64) -> Verdict {
         let commit = process.replicator.raft().commit();
         for index in std::mem::replace(&mut self.seen[at].commit, commit).0 + 1..=commit.0 {
             let known = self.committed.get(index as usize - 1);
@@ -61,6 +74,13 @@ impl History {
                 (Some(known), record) if record.is_none_or(|record| record == known) => {}
                 (None, Some(record)) => {
                     self.rule = rule_of(record).map(|at| at.rule).or(self.rule);
+                    let version = rules_version_of(record).unwrap_or(self.version);
+                    if std::mem::replace(&mut self.version, version) > version {
+                        return fail("versions", format!("record {index} goes back to {version}"));
+                    }
+                    if record.stamp.time.0 > utc + AHEAD_NS_MAX {
+                        return fail("time", format!("record {index} is of the future"));
+                    }
                     self.committed.push(*record);
                 }
                 _ => {
@@ -86,14 +106,14 @@ fn id_at(raft: &Raft, index: Index) -> LogId {
 impl World {
     /// After a turn of this member's replicator.
     pub(super) fn check_member(&mut self, at: usize) -> Verdict {
-        let member = &mut self.members[at];
+        let (utc, member) = (DAWN + self.time(), &mut self.members[at]);
         let Some(process) = &member.process else { return Ok(()) };
         if let Some(fault) = process.replicator.fault() {
             return fail("agreement", format!("node {} stops: {fault:?}", member.id));
         }
         let raft = process.replicator.raft();
         member.durable = member.durable.max(id_at(raft, raft.durable().index));
-        self.history.commit(at, process)?;
+        self.history.commit(at, process, utc)?;
         if raft.role() != Role::Leader {
             return Ok(());
         }
@@ -106,6 +126,9 @@ impl World {
             let what = format!("node {} leads term {term}: {}", at + 1, raft.config());
             self.note(what);
             self.see("a new leader or new voters");
+            if self.history.leaders.is_empty() {
+                self.disturb_founding();
+            }
             if *self.history.leaders.entry(term).or_insert(at) != at {
                 return fail("leader", format!("two nodes lead in term {term}"));
             }
@@ -117,13 +140,33 @@ impl World {
         if let Some(other) = (0..self.members.len()).find(|it| *it != at && self.holds_lease(*it)) {
             return fail("leader", format!("nodes {} and {} hold a lease", at + 1, other + 1));
         }
+        self.check_sessions(at, released)?;
         if released > before.released { self.check_release(at, released) } else { Ok(()) }
+    }
+
+    fn check_sessions(&self, at: usize, released: Index) -> Verdict {
+        let Some(Process { replicator, .. }) = &self.members[at].process else { return Ok(()) };
+        let safe = replicator.raft().held().index.max(replicator.raft().commit());
+        let mut exposed = (safe.0 + 1..=released.0).filter_map(|it| replicator.record(Index(it)));
+        match exposed.find(|record| record.command.kind == CommandKind::Negotiate.code()) {
+            // A majority may have held it before a restart.
+            Some(record) if self.members.iter().all(|member| member.lives == 1) => fail(
+                "sessions",
+                format!("record {} begins one and may be lost", record.stamp.index),
+            ),
+            _ => Ok(()),
+        }
     }
 
     fn check_release(&mut self, at: usize, index: Index) -> Verdict {
         let Some(raft) = self.members[at].raft() else { return Ok(()) };
         let (record, commit) = (id_at(raft, index), raft.commit());
-        if record.term != raft.term() || self.profile.faults.contains(&Class::Members) {
+        let (held, durable) = (raft.held().index, raft.durable().index);
+        if record.term != raft.term() {
+            return Ok(());
+        }
+        self.begin_read(record);
+        if self.profile.faults.contains(&Class::Members) {
             return Ok(());
         }
         let rule = self.history.rule.unwrap_or(self.profile.rule);
@@ -131,10 +174,10 @@ impl World {
         if copies < rule.durable.among(self.members.len()) {
             return fail("copies", format!("record {index} is released on {copies} under {rule}"));
         }
-        if index > raft.held().index && index.0 > commit.0 + self.setting.cluster.bounds.records {
+        if index > held && index.0 > commit.0 + self.setting.cluster.bounds.records {
             return fail("copies", format!("record {index} is released, {commit} committed"));
         }
-        if index > commit && index <= raft.durable().index {
+        if index > commit && index <= durable {
             self.history.exposed.push(record);
         }
         Ok(())
@@ -185,6 +228,8 @@ impl World {
                 .replicas()
                 .all(|it| (it.applied(), it.replicator.raft().commit()) == (last, last))
             && self.clients.iter().all(|(client, _)| is_answered(client))
+            && self.replicas().all(|it| it.reads.is_empty())
+            && !self.can_upgrade()
             && self.is_whole()
     }
 

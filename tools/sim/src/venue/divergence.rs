@@ -42,12 +42,21 @@ impl World {
                 return fail("its wrong state was not rebuilt".to_owned());
             }
         }
-        if let Some(ShadowNews::Diverged { what, .. }) = node.handles.news.pop() {
-            if member.repaired_by.is_none() {
+        match node.handles.news.pop() {
+            Some(ShadowNews::Diverged { what, .. }) if member.repaired_by.is_none() => {
                 return fail(format!("false alarm: {what}"));
             }
-            self.see(if what.contains("majority") { "outvoted" } else { "an executor differs" });
-            self.note(what);
+            Some(ShadowNews::Diverged { what, .. }) => {
+                self.see(if what.contains("majority") {
+                    "outvoted"
+                } else {
+                    "an executor differs"
+                });
+                self.note(what);
+            }
+            Some(ShadowNews::PeerDiverged { .. }) => self.see("a peer's difference is located"),
+            Some(ShadowNews::Repaired { .. }) => self.see("repaired in place"),
+            _ => {}
         }
         Ok(())
     }

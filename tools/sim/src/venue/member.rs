@@ -21,9 +21,10 @@ use gavel_pipeline::{Assembly, Life, MemberRim, Ports, Supplier, Vouched, assemb
 use gavel_raft::{DiskId, Incarnation, LogId, NodeSet, Raft};
 use gavel_replication::memory::{Wire, roster_entry};
 use gavel_replication::state::member_state;
-use gavel_replication::{ControlEnds, ControlRequest, Replicator, Roster, RosterEnds};
-use gavel_types::{Index, LogRecord, Nanos, NodeId};
+use gavel_replication::{ControlEnds, ControlRequest, ReadTicket, Replicator, Roster, RosterEnds};
+use gavel_types::{Index, LogRecord, Nanos, NodeId, RulesVersion};
 use std::cell::{Cell, RefCell};
+use std::collections::VecDeque;
 use std::rc::Rc;
 
 /// Agents of a member, and the thread that stores the roster.
@@ -45,6 +46,8 @@ pub(super) struct Process {
     pub(super) control: ControlEnds,
     roster: RosterEnds,
     must_restart: Watermark,
+    /// Reads that wait, each with a record that was released before it.
+    pub(super) reads: VecDeque<(ReadTicket, LogId)>,
     pub(super) lease: Lease,
     pub(super) crash: CrashPoint,
     /// By agent: it gets no turn until then (ns).
@@ -71,6 +74,8 @@ pub(super) struct Member {
     /// Its state was made wrong, and must be right again by then (ns).
     pub(super) repaired_by: Option<u64>,
     pub(super) skew_ns: i64,
+    /// The newest matching rules of its build.
+    pub(super) rules_max: RulesVersion,
     /// It does nothing until then (ns).
     pub(super) paused_until: u64,
     /// When its next process starts (ns); never if None.
@@ -97,6 +102,7 @@ impl Member {
             is_damaged: false,
             repaired_by: None,
             skew_ns: 0,
+            rules_max: setting.cluster.rules_max,
             paused_until: 0,
             starts_at: None,
             lives: 0,
@@ -123,7 +129,12 @@ impl Member {
         self.lives += 1;
         let founder = |node| MemberPlan { node, disk: 1, role: Default::default() };
         let members = self.peers.iter().map(founder).collect();
-        let cluster = ClusterPlan { node: self.id, members, ..setting.cluster.clone() };
+        let cluster = ClusterPlan {
+            node: self.id,
+            members,
+            rules_max: self.rules_max,
+            ..setting.cluster.clone()
+        };
         let crash = CrashPoint::default();
         let (node, mut parts) = self.assemble(setting, &cluster, now, &crash)?;
         let vote = self.votes.borrow().stored.clone();
@@ -163,6 +174,7 @@ impl Member {
             control: parts.control,
             roster: parts.roster,
             must_restart: parts.must_restart,
+            reads: VecDeque::new(),
             lease,
             crash,
             asleep_until: [0; AGENTS],

@@ -13,10 +13,13 @@
 
 mod check;
 mod divergence;
+mod grey;
 mod member;
 mod operator;
 mod ports;
 mod profile;
+mod reads;
+mod upgrade;
 mod weather;
 mod world;
 

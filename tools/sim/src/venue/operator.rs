@@ -120,6 +120,7 @@ impl World {
         self.operator.repaired_at = self.time();
         for at in 0..self.members.len() {
             self.ask(at, ControlRequest::Maintenance(false));
+            self.members[at].skew_ns = 0;
         }
         let Some((at, primary)) = self.primary() else { return };
         let status = primary.replicator.status();
@@ -127,6 +128,8 @@ impl World {
         let gone = staying.iter().find(|node| self.members[place(*node)].starts_at.is_none());
         if status.rule.rule != self.profile.rule {
             self.ask(at, ControlRequest::Rule(self.profile.rule));
+        } else if self.can_upgrade() {
+            self.ask(at, ControlRequest::UpgradeRules);
         } else if let Some(node) = gone {
             self.ask(at, ControlRequest::Members(MemberChange::Remove(node)));
         }

@@ -67,6 +67,20 @@ pub const PROFILES: &[Profile] = &[
         rule: CopyRule::QUORUM,
         faults: &[Class::Single, Class::Divergence],
     },
+    Profile {
+        name: "venue-grey",
+        about: "the primary's disk stalls or its clock jumps by a day; it must be replaced",
+        voters: 3,
+        rule: CopyRule::QUORUM,
+        faults: &[Class::Grey],
+    },
+    Profile {
+        name: "venue-upgrade",
+        about: "as venue-quorum, while members get newer matching rules one by one",
+        voters: 3,
+        rule: CopyRule::QUORUM,
+        faults: &[Class::Single, Class::Correlated, Class::DiskLoss, Class::Upgrade],
+    },
 ];
 
 /// A bug of the replicator that can be planted.
@@ -101,4 +115,16 @@ pub const BUGS: &[Bug] = &[
     bug("roster-unconfirmed", "venue-members", Mutation::RosterUnconfirmed),
     bug("majority-unchecked", "venue-members", Mutation::MajorityUnchecked),
     bug("promoted-empty", "venue-members", Mutation::PromotedEmpty),
+    bug("reads-locally", "venue-quorum", Mutation::ReadsLocally),
+    bug("reads-miss-released", "venue-local", Mutation::ReadsMissReleased),
+    bug("reads-join-late", "venue-quorum", Mutation::ReadsJoinLate),
+    bug("opens-with-newest", "venue-upgrade", Mutation::OpensWithNewest),
+    bug("rules-forgotten", "venue-upgrade", Mutation::RulesForgotten),
+    bug("silence-supports", "venue-upgrade", Mutation::SilenceSupports),
+    bug("session-exposed", "venue-local", Mutation::SessionExposed),
+    bug("majority-of-few", "venue-five", Mutation::MajorityOfFew),
+    bug("clock-trusted", "venue-grey", Mutation::ClockTrusted),
+    bug("stall-ignored", "venue-grey", Mutation::StallIgnored),
+    bug("drains-forever", "venue-grey", Mutation::DrainsForever),
+    bug("repair-skipped", "venue-diverge", Mutation::RepairSkipped),
 ];

@@ -9,9 +9,10 @@
 
 use super::member::{AGENTS, Process};
 use super::world::{MS, World};
+use crate::check::Verdict;
 use gavel_contract::{CopyRule, FileName, LogReader, StoreFaultKind};
 use gavel_replication::ControlRequest;
-use gavel_types::Nanos;
+use gavel_types::{Nanos, Term};
 
 /// Longest fault, and longest time between two.
 const FAULT_NS: u64 = 3_000 * MS;
@@ -33,6 +34,10 @@ pub(super) enum Class {
     Members,
     /// A member's state goes wrong.
     Divergence,
+    /// The primary is impaired, and must be replaced.
+    Grey,
+    /// Members begin with the first matching rules.
+    Upgrade,
 }
 
 /// Something that happens later; numbers are places in the list of members.
@@ -44,6 +49,7 @@ pub(super) enum Timed {
     Resign(usize),
     End(usize),
     EndMaintenance(usize),
+    Replaced(usize, Term),
 }
 
 /// Whom a fault hits, and for how long.
@@ -95,6 +101,11 @@ const FAULTS: &[Fault] = &[
     ("rot", Class::DiskLoss, 4, World::rot_log),
     ("snapshot_rots", Class::DiskLoss, 2, World::rot_snapshot),
     ("diverge", Class::Divergence, 30, World::diverge),
+    ("impair", Class::Grey, 1, World::impair),
+    ("upgrade", Class::Upgrade, 10, World::upgrade_member),
+    ("upgrade_rules", Class::Upgrade, 30, |world, hit| {
+        world.ask(hit.at, ControlRequest::UpgradeRules)
+    }),
     ("destroy", Class::Members, 6, World::destroy),
     ("member_change", Class::Members, 50, World::change_members),
 ];
@@ -105,7 +116,7 @@ pub fn fault_names() -> impl Iterator<Item = &'static str> {
 }
 
 impl World {
-    pub(super) fn happen(&mut self, timed: Timed) {
+    pub(super) fn happen(&mut self, timed: Timed) -> Verdict {
         match timed {
             Timed::Fault => self.fault(),
             Timed::Reconnect(one, other) => self.setting.wires.set_cut(one + 1, other + 1, false),
@@ -117,7 +128,9 @@ impl World {
             Timed::Resign(at) => _ = self.ask(at, ControlRequest::Resign),
             Timed::End(at) => self.end(at, 100 * MS),
             Timed::EndMaintenance(at) => _ = self.ask(at, ControlRequest::Maintenance(false)),
+            Timed::Replaced(at, term) => return self.check_replaced(at, term),
         }
+        Ok(())
     }
 
     fn fault(&mut self) {
@@ -139,6 +152,17 @@ impl World {
             self.faults_end = self.faults_end.max(hit.until + 500 * MS);
             self.forecast.befell(number, name);
             self.note(format!("fault {number}: {name}, node {}, {} ms", at + 1, ns / MS));
+        }
+    }
+
+    /// Now and then a minority stands still for longer than a new cluster waits for it.
+    pub(super) fn disturb_founding(&mut self) {
+        if self.profile.faults.contains(&Class::Correlated) && self.random.one_in(8) {
+            let (until, voters) = (self.time() + 2 * FAULT_NS, self.profile.voters);
+            for member in self.members.iter_mut().take(voters).skip(voters / 2 + 1) {
+                member.paused_until = member.paused_until.max(until);
+            }
+            self.note("a minority pauses while the cluster is founded".into());
         }
     }
 
@@ -217,7 +241,7 @@ impl World {
         Some(())
     }
 
-    fn set_stalled(&self, at: usize, is_stalled: bool) {
+    pub(super) fn set_stalled(&self, at: usize, is_stalled: bool) {
         self.members[at].disk.set_stalled(is_stalled);
         self.members[at].votes.borrow_mut().is_stalled = is_stalled;
     }

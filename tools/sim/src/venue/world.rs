@@ -23,7 +23,7 @@ use gavel_journal::memory::Random as DiskRandom;
 use gavel_raft::NodeSet;
 use gavel_replication::Mutation;
 use gavel_replication::memory::Net as Wires;
-use gavel_types::{Nanos, NodeId};
+use gavel_types::{Nanos, NodeId, RulesVersion};
 use std::rc::Rc;
 
 pub(super) const MS: u64 = 1_000_000;
@@ -44,7 +44,7 @@ const HOSTS: usize = 6;
 const ROUND_NS: u64 = 100_000;
 const JUMP_NS: u64 = 30 * MS;
 /// UTC when the world begins.
-const DAWN: u64 = 1_700_000_000_000_000_000;
+pub(super) const DAWN: u64 = 1_700_000_000_000_000_000;
 
 /// What all members are made with.
 pub(super) struct Setting {
@@ -75,11 +75,11 @@ pub(super) struct World {
     pub(super) rounds: u64,
     pub(super) submitted: u64,
     began: u64,
-    is_storm: bool,
+    pub(super) is_storm: bool,
 }
 
 /// Slower than production, so that a minute has few heartbeats and many faults.
-fn cluster_plan(rule: CopyRule) -> ClusterPlan {
+fn cluster_plan(profile: &Profile, retain_bytes: u64) -> ClusterPlan {
     ClusterPlan {
         node: NodeId(0),
         members: Vec::new(),
@@ -88,13 +88,19 @@ fn cluster_plan(rule: CopyRule) -> ClusterPlan {
             election_max_ns: 900 * MS,
             heartbeat_ns: 50 * MS,
             lease_ns: 250 * MS,
+            clock_offset_max_ns: 1_000 * MS,
             ..ClusterTiming::default()
         },
-        ack: rule,
+        ack: profile.rule,
         bounds: AckBounds { records: 40, age_ns: 150 * MS },
         window_records: 2_048,
         verify: VerifyPlan { every_ns: 1_000 * MS, every_records: 0 },
         trusts_refusal: true,
+        retain_bytes,
+        rules_max: match profile.faults.contains(&Class::Upgrade) {
+            true => RulesVersion::FIRST,
+            false => RulesVersion::CURRENT,
+        },
     }
 }
 
@@ -112,7 +118,8 @@ impl World {
         let connections = plan.session.connections_max as usize;
         let limits = NetLimits { connections, socket_bytes: node.socket_bytes(&mut random) };
         checkers.borrow_mut().ledger.may_roll_back = profile.rule == CopyRule::LOCAL;
-        let (cluster, wires) = (cluster_plan(profile.rule), Wires::new(random.word()));
+        let retain_bytes = [0, 2, 64][random.place(3)] * plan.journal.segment_bytes;
+        let (cluster, wires) = (cluster_plan(profile, retain_bytes), Wires::new(random.word()));
         let began = wires.now.get();
         let setting = Setting { plan, cluster, wires, checkers, mutation };
         let voters = Less::of(less.nodes, profile.voters);
@@ -141,7 +148,7 @@ impl World {
             history: History::default(),
             operator: Operator::new(founders),
             forecast: Forecast::new(trial.seed, &less),
-            agenda: vec![(began + random.below(2_000 * MS), Timed::Fault)],
+            agenda: vec![(began + (random.below(2_000 * MS) >> random.below(2)), Timed::Fault)],
             faults_end: 0,
             client_random: random.split(),
             disk_random: DiskRandom::new(random.word()),
@@ -234,7 +241,7 @@ impl World {
         self.setting.checkers.borrow_mut().timeline.at(self.rounds, elapsed);
         while let Some(at) = self.agenda.iter().position(|(due, _)| *due <= time) {
             let (_, timed) = self.agenda.swap_remove(at);
-            self.happen(timed);
+            self.happen(timed)?;
         }
         let mut worked = false;
         for at in 0..self.members.len() {
@@ -275,6 +282,7 @@ impl World {
             worked |= member.turn(agent, now, &self.setting);
             if agent == REPLICATOR {
                 self.check_member(at)?;
+                self.check_reads(at)?;
                 self.hear_findings(at)?;
                 self.hear_answer(at);
             }

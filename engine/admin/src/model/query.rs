@@ -1,0 +1,67 @@
+//! Reads of a book, an order or the sessions, on any node.
+
+use super::Session;
+
+/// Most price levels of one side that a read returns.
+pub const DEPTH_MAX: u8 = 64;
+
+documents! {
+    /// The top of a symbol's book.
+    pub struct Book {
+        /// The last record of the log that the answer reflects.
+        pub index: u64,
+        /// The symbol's id.
+        pub symbol: u32,
+        /// Best first.
+        pub bids: Vec<Level>,
+        /// Best first.
+        pub asks: Vec<Level>,
+    }
+
+    /// A price level.
+    pub struct Level {
+        /// A decimal string.
+        pub price: String,
+        /// The displayed quantity.
+        pub qty: u64,
+    }
+
+    /// An order as it stands, or as it ended.
+    pub struct Order {
+        /// The last record of the log that the answer reflects.
+        pub index: u64,
+        /// Tag 37.
+        pub order_id: u64,
+        /// Tag 11; after a replace, the newest.
+        pub cl_ord_id: u64,
+        /// The symbol's id.
+        pub symbol: u32,
+        /// buy or sell.
+        pub side: String,
+        /// new, partially_filled, filled, canceled or expired.
+        pub status: String,
+        /// A decimal string; null without a limit.
+        pub price: Option<String>,
+        /// Tag 38.
+        pub qty: u64,
+        /// Tag 151.
+        pub leaves_qty: u64,
+        /// Tag 14.
+        pub cum_qty: u64,
+    }
+
+    /// The sessions. Each is read at one moment, and the list over several.
+    pub struct Sessions {
+        /// By slot.
+        pub sessions: Vec<Session>,
+    }
+}
+
+/// What a read promises.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Consistency {
+    /// It shows everything that was acknowledged before it, and only what is committed.
+    Linearizable,
+    /// It shows what this node has executed, and needs no other node.
+    Stale,
+}

@@ -1,0 +1,37 @@
+//! Finds a tile that stands still while others run. Its node would send heartbeats and answer no
+//! order.
+//!
+//! Not here: a process that stands still as a whole, which the other members notice.
+
+/// Looks in a row, each a tenth of a second.
+const STALL_LOOKS: u32 = 6;
+
+/// Each tile's rounds at the last look, and the looks at which only others had run.
+#[derive(Default)]
+pub(crate) struct Stalls(Vec<(u32, u32)>);
+
+impl Stalls {
+    /// True if a tile has stalled.
+    pub(crate) fn look(&mut self, rounds: impl Iterator<Item = u32>) -> bool {
+        let rounds: Vec<u32> = rounds.collect();
+        self.0.resize(rounds.len(), (0, 0));
+        let any_ran = self.0.iter().zip(&rounds).any(|(seen, now)| seen.0 != *now);
+        for (seen, now) in self.0.iter_mut().zip(rounds) {
+            *seen = (now, if seen.0 == now { seen.1 + u32::from(any_ran) } else { 0 });
+        }
+        self.0.iter().any(|(_, looks)| *looks >= STALL_LOOKS)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_tile_stalls_only_beside_one_that_runs() {
+        let mut stalls = Stalls::default();
+        assert!((0..20).all(|_| !stalls.look([1, 1].into_iter())));
+        assert_eq!((1..20).find(|look| stalls.look([1, 1 + look].into_iter())), Some(STALL_LOOKS));
+        assert!(!stalls.look([2, 30].into_iter()));
+    }
+}

@@ -1,0 +1,53 @@
+//! Compaction waits for members that are behind, within a bound.
+//!
+//! Inputs -> outputs: the first segment that snapshots need, the one that members need -> the
+//! first segment that the journal keeps.
+//! Invariants: that never falls, and is never above what snapshots need.
+//! Limits: `retain_bytes`. A restart gives up what was kept for members.
+
+use gavel_contract::{ClusterPlan, Plan, SegmentNo};
+use gavel_link::{Counter, CounterWriter, counter};
+
+pub(crate) struct Retention {
+    of_snapshots: Counter<SegmentNo>,
+    floor: CounterWriter<SegmentNo>,
+    segments_max: u64,
+}
+
+impl Retention {
+    /// Puts itself between the shadow and the journal's `floor`.
+    pub(crate) fn before(floor: &mut Counter<SegmentNo>, plan: &Plan, of: &ClusterPlan) -> Self {
+        let (writer, reader) = counter();
+        let segments_max = of.retain_bytes / plan.journal.segment_bytes;
+        Self { of_snapshots: core::mem::replace(floor, reader), floor: writer, segments_max }
+    }
+
+    /// The first segment that is kept.
+    pub(super) fn floor(&self) -> SegmentNo {
+        self.floor.at()
+    }
+
+    pub(super) fn keep_from(&mut self, needed: SegmentNo) {
+        let most = self.of_snapshots.read().0;
+        let floor = SegmentNo(needed.0.clamp(most.saturating_sub(self.segments_max), most));
+        if floor > self.floor() {
+            self.floor.raise(floor);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slow_member_holds_the_log_back_by_the_bound_at_most() {
+        let (mut shadow, of_snapshots) = counter();
+        let mut retention = Retention { of_snapshots, floor: counter().0, segments_max: 4 };
+        for (snapshots, needed, floor) in [(5, 3, 3), (9, 3, 5), (9, 12, 9), (10, 1, 9)] {
+            shadow.raise(SegmentNo(snapshots));
+            retention.keep_from(SegmentNo(needed));
+            assert_eq!(retention.floor(), SegmentNo(floor));
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! Read indexes: how much of the log a node must apply before a read is linearizable.
+//!
+//! ```text
+//! reader: ask -> ticket          the leader answers by its lease, a standby asks the leader
+//!         poll(ticket) -> index  committed here; read once it is applied
+//! ```
+//!
+//! Inputs -> outputs: tickets of any number of threads -> one question at a time -> an index.
+//! Invariants: a ticket is answered by a question that began after it. The index covers every
+//! report that had left by then, also under `local` and `held`. A diverged node answers nothing.
+//! Limits: a refused or lost question is repeated until it is answered; readers set deadlines.
+//! Not here: the read itself.
+//! Source: Raft thesis 6.4; SAFETY 9.
+
+use crate::builds::READS_PINGS;
+use crate::replicator::{Replicator, planted};
+use alloc::sync::Arc;
+use core::sync::atomic::{AtomicU64, Ordering::SeqCst};
+use gavel_contract::{AckRule, Peers, TailArchive, VoteStore};
+use gavel_raft::{Input, NodeSet, ReadKind, Role};
+use gavel_types::{Index, Nanos, Term};
+
+/// Between a refused question and the next.
+const RETRY_NS: u64 = 1_000_000;
+
+/// Asks a replicator for read indexes, from any thread.
+#[derive(Clone, Debug, Default)]
+pub struct ReadIndex(Arc<Shared>);
+
+/// One request. A ticket is answered no later than any higher one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ReadTicket(u64);
+
+#[derive(Debug, Default)]
+#[repr(align(128))]
+struct Shared {
+    asked: AtomicU64,
+    answered: AtomicU64,
+    index: AtomicU64,
+}
+
+impl ReadIndex {
+    /// One ticket serves all reads that arrived before this call.
+    #[must_use]
+    pub fn ask(&self) -> ReadTicket {
+        ReadTicket(self.0.asked.fetch_add(1, SeqCst) + 1)
+    }
+
+    /// The record that must be applied before the read, once that is known.
+    #[must_use]
+    pub fn poll(&self, ticket: ReadTicket) -> Option<Index> {
+        (self.0.answered.load(SeqCst) >= ticket.0).then(|| Index(self.0.index.load(SeqCst)))
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Question {
+    ticket: u64,
+    term: Term,
+    index: Option<Index>,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Reads {
+    handle: ReadIndex,
+    answered: u64,
+    question: Option<Question>,
+    /// Questions so far; the core knows the newest by this number.
+    count: u64,
+    retry_at: Nanos,
+}
+
+impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
+    /// The handle for readers.
+    #[must_use]
+    pub fn read_index(&self) -> ReadIndex {
+        self.reads.handle.clone()
+    }
+
+    /// Asks for the tickets that wait.
+    #[inline]
+    pub(crate) fn take_reads(&mut self) -> usize {
+        let ticket = self.reads.handle.0.asked.load(SeqCst);
+        let is_idle = ticket == self.reads.answered || self.reads.question.is_some();
+        if is_idle || self.mono < self.reads.retry_at || self.has_diverged() {
+            return 0;
+        }
+        // An older leader's index leaves out what it released ahead of `commit`.
+        let current = self.builds.reading(READS_PINGS).or(NodeSet::one(self.raft.id()));
+        if self.promise() < AckRule::Quorum && !self.raft.leader().is_some_and(|it| current.has(it))
+        {
+            return 0;
+        }
+        // The lease must hold after the ticket was drawn.
+        self.look_at_clocks();
+        self.reads.count += 1;
+        self.step(Input::Read { context: self.reads.count, kind: ReadKind::Lease });
+        if self.out.refused.is_some() {
+            self.reads.retry_at = Nanos(self.mono.0 + RETRY_NS);
+            return 0;
+        }
+        let index = planted!(self, ReadsLocally).then(|| self.raft.commit());
+        self.reads.question = Some(Question { ticket, term: self.raft.term(), index });
+        1
+    }
+
+    /// The core's read index, raised to the reports that left ahead of `commit`. None if this node
+    /// has stopped leading since, and no longer knows them.
+    pub(crate) fn covering_released(&self, index: Index) -> Option<Index> {
+        let released = if planted!(self, ReadsMissReleased) { index } else { self.released };
+        self.raft.is_open().then_some(index.max(released))
+    }
+
+    /// Takes the core's answer, and publishes it once its record is committed.
+    #[inline]
+    pub(crate) fn answer_reads(&mut self) {
+        let Some(mut question) = self.reads.question.take() else { return };
+        if let Some(answer) = self.out.reads.iter().find(|it| it.context == self.reads.count) {
+            let is_remote = self.raft.role() != Role::Leader && self.raft.leader().is_some();
+            question.index = match is_remote {
+                true => answer.index,
+                false => answer.index.and_then(|index| self.covering_released(index)),
+            };
+            if question.index.is_none() {
+                self.reads.retry_at = Nanos(self.mono.0 + RETRY_NS);
+                return;
+            }
+        }
+        // The next leader may lack the record that is waited for.
+        if question.term != self.raft.term() {
+            return;
+        }
+        let Some(index) = question.index.filter(|index| *index <= self.links.commit.at().index)
+        else {
+            self.reads.question = Some(question);
+            return;
+        };
+        let shared = &self.reads.handle.0;
+        self.reads.answered = match planted!(self, ReadsJoinLate) {
+            true => shared.asked.load(SeqCst),
+            false => question.ticket,
+        };
+        shared.index.fetch_max(index.0, SeqCst);
+        shared.answered.store(self.reads.answered, SeqCst);
+    }
+}
