@@ -92,6 +92,8 @@ impl Verb {
             Self::Cluster(verb) => verb.is_json(),
             Self::Drill(DrillVerb::Watch(args)) => args.json,
             Self::Drill(DrillVerb::Failover(args)) => args.json,
+            Self::Drill(DrillVerb::Storm(args)) => args.json,
+            Self::Drill(DrillVerb::Reader { .. }) => false,
             Self::Drill(DrillVerb::Steady(args)) => args.json,
         }
     }

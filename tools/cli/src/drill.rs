@@ -15,6 +15,7 @@ mod fault;
 mod flow;
 mod report;
 mod steady;
+mod storm;
 mod watch;
 
 pub use fault::Kill;
@@ -35,6 +36,9 @@ use std::time::Duration;
 /// Sessions that trade.
 const SESSIONS: usize = 2;
 
+/// Without frequent snapshots, each trial would wait longer than the last for a node to restart.
+const DEFAULT_CONFIG: &str = "[snapshots]\nevery_records = 10_000\n";
+
 /// Subcommands of `gavel drill`.
 #[derive(Clone, Debug, clap::Subcommand)]
 pub enum DrillVerb {
@@ -42,6 +46,11 @@ pub enum DrillVerb {
     Failover(DrillArgs),
     /// Overcommit the CPUs of a cluster under load, and count false failovers.
     Steady(SteadyArgs),
+    /// Inflict random faults of processes, networks, disks and members, and judge the history.
+    Storm(storm::StormArgs),
+    /// Read the book of a storm's node.
+    #[command(hide = true)]
+    Reader { data: PathBuf },
     /// Keep a running venue under load while a command runs, and report what its clients saw.
     Watch(watch::WatchArgs),
 }
@@ -96,6 +105,9 @@ impl ClusterArgs {
     fn start(&self, hosts: Option<Hosts>, keys: &str) -> Result<(PrivateCluster, Flow)> {
         let settings = journal::settings(self.config.as_deref())?;
         let Self { nodes, ack, config, .. } = self.clone();
+        let default = tempfile::NamedTempFile::new()?;
+        std::fs::write(&default, DEFAULT_CONFIG)?;
+        let config = config.or_else(|| Some(default.path().into()));
         let setup = ClusterSetup { nodes, ack, dir: None, config };
         let cluster = PrivateCluster::start_on(&setup, hosts, &(self.keys() + keys))?;
         let mut fleet = Fleet::new(&settings.plan, cluster.addrs(), SESSIONS, 1)?;
@@ -124,6 +136,8 @@ pub(crate) fn run(verb: &DrillVerb) -> Result<Outcome> {
     let args = match verb {
         DrillVerb::Failover(args) => args,
         DrillVerb::Steady(args) => return steady::run(args),
+        DrillVerb::Storm(args) => return storm::run(args),
+        DrillVerb::Reader { data } => return storm::readers::serve(data),
         DrillVerb::Watch(args) => return watch::run(args),
     };
     if args.kill == Kill::Partition {

@@ -52,13 +52,13 @@ impl Net {
     }
 
     /// An address in the benchmarking range (RFC 2544), which is not routed.
-    fn address(self, host: u8) -> Ipv4Addr {
+    pub(crate) fn address(self, host: u8) -> Ipv4Addr {
         Ipv4Addr::new(198, 18, self as u8, host)
     }
 }
 
-/// Moves this process into a network namespace of its own, by running its command line again there.
-/// Returns if it has moved in already.
+/// Moves this process into network and mount namespaces of its own, by running its command line
+/// again there. Returns if it has moved in already.
 ///
 /// # Errors
 /// If a tool is missing, or this user may not make namespaces.
@@ -76,7 +76,7 @@ pub(crate) fn move_in() -> Result<()> {
         );
     }
     // Without root, try a user namespace.
-    let ways = [&["--net"][..], &["--user", "--map-root-user", "--net"]];
+    let ways = [&["--net", "--mount"][..], &["--user", "--map-root-user", "--net", "--mount"]];
     let works = |way: &&&[&str]| {
         let mut command = Command::new("unshare");
         command.args(**way).args(["ip", "link", "add", "orders", "type", "bridge"]);
@@ -131,9 +131,7 @@ impl Hosts {
                 inside += &format!("address add {address}/24 dev {name}\nlink set {name} up\n");
             }
             batch(&mut Command::new("ip"), &outside)?;
-            let mut entrance = hosts.entrance(host).into_iter();
-            let program = entrance.next().context("a host has an entrance")?;
-            batch(Command::new(program).args(entrance).arg("ip"), &inside)?;
+            batch(hosts.command(host).arg("ip"), &inside)?;
         }
         Ok(hosts)
     }
@@ -149,6 +147,29 @@ impl Hosts {
     pub(crate) fn entrance(&self, host: u8) -> Vec<OsString> {
         let process = self.keepers[usize::from(host) - 1].id();
         vec!["nsenter".into(), format!("--net=/proc/{process}/ns/net").into(), "--".into()]
+    }
+
+    /// Runs the program that its further arguments name on a host.
+    pub(crate) fn command(&self, host: u8) -> Command {
+        let entrance = self.entrance(host);
+        let mut command = Command::new(&entrance[0]);
+        command.args(&entrance[1..]);
+        command
+    }
+
+    /// From now on a host drops the packets of other nodes that match this nftables expression;
+    /// without one, none.
+    ///
+    /// # Errors
+    /// If the system refuses.
+    pub(crate) fn drop_incoming(&self, host: u8, matching: Option<&str>) -> Result<()> {
+        let mut rules = "add table faults; add chain faults in { type filter hook input \
+                         priority 0; }; flush table faults"
+            .to_owned();
+        rules.extend(matching.map(|it| format!("; add rule faults in iifname peers {it} drop")));
+        let status = self.command(host).args(["nft", &rules]).status()?;
+        ensure!(status.success(), "this user may not make packet filters here: install nftables");
+        Ok(())
     }
 
     /// From now on nothing comes through these links of a host, in either direction.

@@ -19,6 +19,8 @@ struct SystemRun {
     command: &'static str,
     /// It reads recorded data, and is SKIPPED without.
     needs_data: bool,
+    /// It needs root and features of the kernel, and is SKIPPED if it could not run (status 2).
+    needs_host: bool,
 }
 
 /// The operator's command line, built if it is not.
@@ -57,6 +59,7 @@ const SYSTEM_RUNS: &[SystemRun] = &[
     with_data("day-killed", day!("--kill-at 30 --kill-at 60")),
     with_data("day-cluster", day!("--nodes 3 --ack quorum --kill-at 50")),
     always("failover", gavel!("drill failover --trials 5 --json")),
+    with_host("cluster-storm", gavel!("drill storm --seconds 0")),
     always("demo-cluster", "cargo xtask demo cluster"),
     always("storm", gavel!("storm --kills 20 --over-snapshots")),
     always("demo", "cargo xtask demo --orders 20000"),
@@ -71,11 +74,15 @@ const BUILT: &[(&str, &str)] = &[
 ];
 
 const fn always(name: &'static str, command: &'static str) -> SystemRun {
-    SystemRun { name, command, needs_data: false }
+    SystemRun { name, command, needs_data: false, needs_host: false }
 }
 
 const fn with_data(name: &'static str, command: &'static str) -> SystemRun {
-    SystemRun { name, command, needs_data: true }
+    SystemRun { needs_data: true, ..always(name, command) }
+}
+
+const fn with_host(name: &'static str, command: &'static str) -> SystemRun {
+    SystemRun { needs_host: true, ..always(name, command) }
 }
 
 /// Runs everything.
@@ -119,9 +126,15 @@ impl SystemRun {
         if self.needs_data && data.is_none() {
             return Ok(Outcome::Skipped(format!("{DATA_VARIABLE} is not set")));
         }
-        workspace
-            .succeeds(self.command(workspace, data).envs(BUILT.iter().copied()))
-            .map(Outcome::of)
+        let mut command = self.command(workspace, data);
+        command.envs(BUILT.iter().copied());
+        if !self.needs_host {
+            return workspace.succeeds(&mut command).map(Outcome::of);
+        }
+        Ok(match command.status()?.code() {
+            Some(2) => Outcome::Skipped("it could not run here".into()),
+            code => Outcome::of(code == Some(0)),
+        })
     }
 
     fn command(&self, workspace: &Workspace, data: Option<&str>) -> Command {
@@ -145,8 +158,7 @@ impl SystemRun {
 mod tests {
     use super::*;
 
-    const WITH_DATA: SystemRun =
-        SystemRun { name: "replay", command: "test -d {GAVEL_DATA}", needs_data: true };
+    const WITH_DATA: SystemRun = with_data("replay", "test -d {GAVEL_DATA}");
 
     #[test]
     fn a_run_without_its_data_is_skipped_not_passed() {

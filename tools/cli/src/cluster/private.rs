@@ -246,7 +246,8 @@ impl PrivateCluster {
         hosts.mend(id)
     }
 
-    fn host(&self, addr: SocketAddr) -> Result<(&Hosts, u8)> {
+    /// The hosts, and which of them has this order address.
+    pub(crate) fn host(&self, addr: SocketAddr) -> Result<(&Hosts, u8)> {
         let member = self.members.iter().find(|member| member.node.addr() == addr);
         let id = member.with_context(|| format!("no node serves {addr}"))?.id;
         Ok((self.hosts.as_ref().context("all nodes are on one host")?, id))

@@ -116,7 +116,7 @@ pub(super) fn calm(cluster: &PrivateCluster, flow: &mut Flow) -> Result<()> {
 }
 
 /// True if every node follows the one that leads, and has on its disk what that had committed.
-fn is_whole(cluster: &PrivateCluster) -> bool {
+pub(super) fn is_whole(cluster: &PrivateCluster) -> bool {
     let status = |addr: &SocketAddr| cluster.data(*addr).and_then(status_of);
     let addrs = cluster.addrs();
     let Some(leader) = addrs.iter().filter_map(status).find(|node| node.serves) else {
