@@ -9,6 +9,7 @@
 #![forbid(unsafe_code)]
 
 pub mod disk;
+pub mod echo;
 pub mod figures;
 pub mod matching;
 pub mod network;

@@ -5,7 +5,7 @@
 //! at a time, a single client; where their time goes; and orders pipelined.
 #![forbid(unsafe_code)]
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use clap::Parser;
 use gavel_benches::disk::Disk;
 use gavel_benches::figures::Times;
@@ -77,14 +77,14 @@ struct Found {
 }
 
 fn measure(args: &Args) -> Result<bool> {
-    let directory = folder(args)?;
-    let place = args.data.clone().unwrap_or_else(|| directory.path().into());
+    let directory = node::folder(args.data.as_deref(), "floor-")?;
+    let place = directory.path();
     let trace = place.join("trace.csv");
     let mut options = args.node.clone();
     options.extend([OsString::from("--trace"), trace.clone().into()]);
 
     let (mut write, mut round_trip, mut order) = (Times::new(), Times::new(), Times::new());
-    let mut disk = Disk::new(&place)?;
+    let mut disk = Disk::new(place)?;
     let mut echo = Echo::new()?;
     // The traced node is for the stages only: what is compared with the floor is a node as it
     // ships.
@@ -111,15 +111,9 @@ fn measure(args: &Args) -> Result<bool> {
     }
     drop(flow);
     plain.stop()?;
-    let (stages, inside) = traced(args, &place, &options, &trace)?;
+    let (stages, inside) = traced(args, place, &options, &trace)?;
     let found = Found { write, round_trip, order, stages, inside, pipelined_per_s };
     print(args, &found)
-}
-
-fn folder(args: &Args) -> Result<tempfile::TempDir> {
-    let parent = args.data.clone().unwrap_or_else(|| "target".into());
-    std::fs::create_dir_all(&parent)?;
-    tempfile::Builder::new().prefix("floor-").tempdir_in(parent).context("a temporary folder")
 }
 
 fn traced(

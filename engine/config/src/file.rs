@@ -27,6 +27,14 @@ section!(Orders {
     listen: String = "127.0.0.1:9010".into(),
     connections_max: u32 = 2048,
     establish_timeout_ms: u32 = 10_000,
+    receive: String = "epoll".into(),
+});
+section!(Xdp {
+    orders: String = String::new(),
+    peers: String = String::new(),
+    helper: String = "/run/gavel-xdp/socket".into(),
+    required: bool = false,
+    buffer_kib: usize = 32,
 });
 section!(Admin {
     listen: String = String::new(),
@@ -116,6 +124,7 @@ section!(
     File {
         node: Node = Node::default(),
         orders: Orders = Orders::default(),
+        xdp: Xdp = Xdp::default(),
         admin: Admin = Admin::default(),
         sessions: Sessions = Sessions::default(),
         retransmit: Retransmit = Retransmit::default(),

@@ -20,6 +20,7 @@ mod path;
 mod settings;
 mod text;
 mod topology;
+mod transport;
 
 pub use admin::{AdminListen, AdminSettings, effective_keys};
 pub use changes::changes;
@@ -32,6 +33,7 @@ pub use path::{NoPath, expand};
 pub use settings::{DurableMode, HotAlloc, STP_NAMES, Settings};
 pub use text::{FILE_BYTES_MAX, decode};
 pub use topology::{AGENTS, Host, Idle, Tile, TileCpu, Topology};
+pub use transport::TransportSettings;
 
 /// The manual: every key at its default.
 pub const DEFAULT_TOML: &str = include_str!("../default.toml");

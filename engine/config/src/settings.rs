@@ -59,6 +59,7 @@ pub struct Settings {
     pub hot_alloc: HotAlloc,
     /// Where clients connect.
     pub listen: SocketAddr,
+    pub transport: crate::TransportSettings,
     pub admin: crate::AdminSettings,
     /// How blocks are made durable.
     pub durable_mode: DurableMode,
@@ -194,6 +195,7 @@ impl Check<'_> {
             topology: raw.node.topology.clone(),
             hot_alloc,
             listen,
+            transport: self.transport(raw)?,
             admin: self.admin(raw)?,
             durable_mode,
             files_bytes_per_s_max: u64::from(raw.snapshots.write_mib_per_s_max) * MIB as u64,

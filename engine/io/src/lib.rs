@@ -21,12 +21,14 @@ pub mod files;
 pub mod gauges;
 pub mod hot_alloc;
 mod huge;
+mod mapping;
 pub mod memory;
 pub mod memory_holder;
 pub mod peers;
 pub mod signals;
 pub mod storage;
 pub mod transport;
+pub mod xdp;
 
 pub use transport::tcp;
 

@@ -16,6 +16,7 @@ use crate::signals::{Signal, Signals};
 use crate::store::{Silenced, silenced};
 use crate::supervisor::Supervisor;
 use crate::trace::Trace;
+use crate::transport::{self, Transport};
 use crate::watch::Watch;
 use crate::{
     alone, authenticator, background, control, events, exit, fits, say, tile, tuned, written_under,
@@ -29,7 +30,7 @@ use gavel_io::credentials::Ed25519;
 use gavel_io::doorbell::Sleeper;
 use gavel_io::files::DataFiles;
 use gavel_io::storage::{self, FileLogStore, LogDirectory, StoreOptions, TailingReader};
-use gavel_io::tcp::{self, TcpEgress, TcpIngress};
+use gavel_io::tcp::{TcpEgress, TcpIngress};
 use gavel_io::{cpu, hot_alloc, memory};
 use gavel_journal::Journal;
 use gavel_pipeline::{Assembly, Authenticator, AuthenticatorLinks, Handles, Ports};
@@ -113,12 +114,9 @@ pub fn serve(start: Start) -> Result<(), Failure> {
     notes.extend(medium.remark);
     let mode = say::Mode { name: name(store.mode()), notes, keeps: medium.keeps };
     let clock = SystemClock::new();
-    let (ingress, egress) =
-        tcp::listen(settings.listen, settings.plan.session.connections(), &clock)
-            .map_err(|fault| Failure::new(exit::ADDRESS, fault))?;
+    let Transport { ingress, egress, peers, mut readiness } = transport::open(&start, &clock)?;
     let address = ingress.local_address();
     let admin = admin::listen(&start)?;
-    let mut readiness = vec![ingress.readiness()];
     readiness.extend(store.readiness());
     let (store, full_disk) = silenced(store);
     let ports = Ports {
@@ -141,7 +139,7 @@ pub fn serve(start: Start) -> Result<(), Failure> {
             let supply =
                 directory.tailing_reader().map_err(|f| Failure::new(exit::DIRECTORY, f))?;
             let of = (settings.data_dir.as_path(), &settings.plan);
-            let logs = (&mut log, supply);
+            let (logs, ports) = ((&mut log, supply), (ports, peers));
             let made = member::assemble(cluster, of, make, logs, incarnation, &clock, ports)?;
             (made.0, Some(made.1))
         }

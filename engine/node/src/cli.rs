@@ -52,6 +52,9 @@ pub(crate) struct Args {
     /// Knobs that this host is allowed to leave untuned (`gavel-tune explain` lists them).
     #[arg(long, value_name = "KNOB", value_delimiter = ',', value_parser = crate::tuned::knob)]
     pub(crate) skip_tuning: Vec<String>,
+    /// Run the privileged AF_XDP helper for a node with this configuration, in place of the node.
+    #[arg(long, conflicts_with = "ready_file")]
+    xdp_helper: bool,
     /// Validate the configuration and the topology, then exit.
     #[arg(long)]
     check: bool,
@@ -80,6 +83,7 @@ A node on defaults: data in ./gavel-data, orders on 127.0.0.1:9010. Stop it with
 #[derive(Clone, Debug)]
 pub struct Start {
     pub(crate) admin: crate::admin::Loaded,
+    pub(crate) redirects: Vec<gavel_io::xdp::Redirect>,
     pub(crate) config_file: Option<PathBuf>,
     /// The configuration keys that flags override, with their values.
     pub(crate) flags: Vec<(&'static str, String)>,
@@ -175,11 +179,12 @@ fn serve(mut args: Args, life: impl FnOnce(Start) -> Result<(), boot::Failure>) 
             Err(error) => return refuse(&error),
         }
     }
+    let is_helper = args.xdp_helper;
     let start = match prepare(args, notes) {
         Ok(start) => start,
         Err(error) => return refuse(&error),
     };
-    match life(start) {
+    match if is_helper { crate::transport::run_helper(&start) } else { life(start) } {
         Ok(()) => exit::OK,
         Err(failure) => {
             say::event!(Failed, "{}", failure.what);

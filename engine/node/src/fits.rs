@@ -46,7 +46,7 @@ pub(crate) fn look(start: &Start) -> Verdict {
     let tiles = &start.topology.tiles;
     let plan = &start.settings.plan;
     let needs = Needs {
-        memory_bytes: memory_bytes(plan),
+        memory_bytes: memory_bytes(plan) + crate::transport::memory_bytes(&start.settings),
         threads: tiles.len() as u64 + OTHER_THREADS,
         busy: tiles.iter().filter(|tile| tile.idle != Idle::Park).count() as u64,
         segment_bytes: plan.journal.segment_bytes,

@@ -30,6 +30,7 @@ pub mod stored;
 mod supervisor;
 pub mod tile;
 mod trace;
+mod transport;
 mod tuned;
 pub mod verification;
 mod watch;

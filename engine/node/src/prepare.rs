@@ -197,21 +197,13 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
         None => key("node.topology"),
     };
     let topology = topology(&asked, &settings.topology, &mut notes)?;
-    let trace = match &args.trace {
-        Some(written) => {
-            let path = flag_path("--trace", written, &mut notes)?;
-            if !whole(&path).parent().is_some_and(Path::is_dir) {
-                let what = format!("names {}, and there is no such folder", path.display());
-                return Err(Asked::flag("--trace").refuse(&what, "Make the folder first"));
-            }
-            Some(path)
-        }
-        None => None,
-    };
+    let trace = args.trace.as_ref().map(|written| trace_path(written, &mut notes)).transpose()?;
+    settings.transport.helper = key("xdp.helper").path(&settings.transport.helper, &mut notes)?;
     let cpus = gavel_io::cpu::allowed_cpus();
     let Args { ready_file, quiet, require_tuning, skip_tuning, .. } = args;
     Ok(Start {
         admin: crate::admin::load(&settings.admin, &keys, (&file, &text))?,
+        redirects: crate::transport::redirects(&settings, &topology, (&file, &text))?,
         config_file: args.config.map(|_| whole(Path::new(&file))),
         flags,
         settings,
@@ -226,6 +218,15 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
         skip_tuning,
         notes,
     })
+}
+
+fn trace_path(written: &Path, notes: &mut Vec<String>) -> Result<PathBuf, ConfigError> {
+    let path = flag_path("--trace", written, notes)?;
+    if !whole(&path).parent().is_some_and(Path::is_dir) {
+        let what = format!("names {}, and there is no such folder", path.display());
+        return Err(Asked::flag("--trace").refuse(&what, "Make the folder first"));
+    }
+    Ok(path)
 }
 
 /// Lets flags override the configuration, and returns the keys that they stand for.

@@ -13,6 +13,8 @@
 //! Limits: Linux, with `ip`, `bridge`, `unshare` and `nsenter`; without root, user namespaces.
 //! Not here: the nodes (cluster/private.rs).
 
+mod xdp;
+
 use anyhow::{Context, Result, bail, ensure};
 use std::ffi::OsString;
 use std::io::{Read, Write};
@@ -62,17 +64,17 @@ impl Net {
 ///
 /// # Errors
 /// If a tool is missing, or this user may not make namespaces.
-pub(crate) fn move_in() -> Result<()> {
+pub fn move_in() -> Result<()> {
     if std::env::var_os(INSIDE).is_some() {
-        return Ok(());
+        return batch(&mut Command::new("ip"), "link set lo up\n");
     }
     for (tool, package) in TOOLS {
         let mut command = Command::new(tool);
         let found = command.arg("-V").stdout(Stdio::null()).stderr(Stdio::null()).status();
         ensure!(
             found.is_ok_and(|status| status.success()),
-            "to cut a node off, each gets a network namespace, for which `{tool}` is missing: \
-             install {package}, or try --kill host"
+            "each node gets a network namespace, for which `{tool}` is missing: \
+             install {package}, or try --kill host in a drill"
         );
     }
     // Without root, try a user namespace.
@@ -85,8 +87,8 @@ pub(crate) fn move_in() -> Result<()> {
     };
     let Some(way) = ways.iter().find(works) else {
         bail!(
-            "to cut a node off, each gets a network namespace, which this user may not make here: \
-             run it as root, or try --kill host"
+            "each node gets a network namespace, which this user may not make here: \
+             run it as root, or try --kill host in a drill"
         );
     };
     let own = std::env::current_exe().context("cannot find the path of this executable")?;
@@ -97,9 +99,12 @@ pub(crate) fn move_in() -> Result<()> {
 
 /// See the module.
 #[derive(Debug)]
-pub(crate) struct Hosts {
+pub struct Hosts {
     /// A process in each namespace, which keeps it while no node runs there.
     keepers: Vec<Child>,
+    /// The nodes that start from now on use AF_XDP.
+    pub uses_xdp: bool,
+    helpers: Vec<(Child, tempfile::TempDir)>,
 }
 
 impl Hosts {
@@ -107,9 +112,10 @@ impl Hosts {
     ///
     /// # Errors
     /// If the system refuses, with what `ip` said about it on standard error.
-    pub(crate) fn new(count: u8) -> Result<Self> {
-        let mut hosts = Self { keepers: Vec::new() };
-        let mut bridges = "link set lo up\n".to_owned();
+    pub fn new(count: u8) -> Result<Self> {
+        ensure!(std::env::var_os(INSIDE).is_some(), "hosts are made in a namespace of their own");
+        let mut hosts = Self { keepers: Vec::new(), uses_xdp: false, helpers: Vec::new() };
+        let mut bridges = String::new();
         for net in Net::ALL {
             let (name, address) = (net.name(), net.address(254));
             bridges +=
@@ -137,14 +143,14 @@ impl Hosts {
     }
 
     /// Where each host's node is found by the other nodes, and by clients.
-    pub(crate) fn addresses(&self) -> Vec<(SocketAddr, SocketAddr)> {
+    pub fn addresses(&self) -> Vec<(SocketAddr, SocketAddr)> {
         let at = |net: Net, host, port| SocketAddr::from((net.address(host), port));
         let hosts = 1..=self.keepers.len() as u8;
         hosts.map(|host| (at(Net::Peers, host, 9_020), at(Net::Orders, host, 9_010))).collect()
     }
 
     /// The beginning of a command line that runs on a host; hosts count from 1.
-    pub(crate) fn entrance(&self, host: u8) -> Vec<OsString> {
+    pub fn entrance(&self, host: u8) -> Vec<OsString> {
         let process = self.keepers[usize::from(host) - 1].id();
         vec!["nsenter".into(), format!("--net=/proc/{process}/ns/net").into(), "--".into()]
     }
@@ -191,7 +197,16 @@ impl Hosts {
 
 impl Drop for Hosts {
     fn drop(&mut self) {
-        for keeper in &mut self.keepers {
+        // The kernel removes a namespace's links in the background; the next hosts need the names.
+        let mut links = String::new();
+        for name in Net::ALL.map(Net::name) {
+            links.extend(
+                (1..=self.keepers.len()).map(|host| format!("link delete {name}-{host}\n")),
+            );
+            links += &format!("link delete {name}\n");
+        }
+        let _ = batch(Command::new("ip").arg("-force").stderr(Stdio::null()), &links);
+        for keeper in self.helpers.iter_mut().map(|helper| &mut helper.0).chain(&mut self.keepers) {
             // It may have exited already.
             let _ = keeper.kill();
             let _ = keeper.wait();

@@ -20,7 +20,7 @@ pub mod cluster;
 pub mod demo;
 pub mod drill;
 mod execution;
-mod hosts;
+pub mod hosts;
 pub mod journal;
 mod ladder;
 pub mod load;

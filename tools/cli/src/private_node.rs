@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 pub const VERB: &str = "node";
 
 /// Set for a private node, whose standard input closes when its parent exits for any reason.
-const PARENT: &str = "GAVEL_PRIVATE";
+pub(crate) const PARENT: &str = "GAVEL_PRIVATE";
 
 /// Gives a private node an admin port that the system chooses, unless `args` name one. On a
 /// loopback address of its own it cannot take a port that is set aside for a node that is down.

@@ -42,6 +42,9 @@ pub(crate) struct Scenario {
     /// A cluster's acknowledgement rule: local, held, quorum or durable=D,held=H.
     #[arg(long, default_value = "quorum", value_name = "RULE")]
     pub(crate) ack: String,
+    /// How clients and nodes are connected.
+    #[arg(long, value_enum, default_value = "loopback")]
+    pub(crate) network: Network,
     /// The nodes' configuration file, without a [cluster] section.
     #[arg(long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
@@ -81,6 +84,22 @@ pub(crate) struct Scenario {
     /// Where the report and the results go. Files of an earlier run are replaced.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: PathBuf,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum Network {
+    Loopback,
+    /// Each node in a network namespace of its own, on kernel sockets.
+    Veth,
+    /// The same with AF_XDP for orders and peers. It needs root.
+    Xdp,
+}
+
+impl Network {
+    /// The first call for a network of namespaces runs the command line again in a new one.
+    pub(crate) fn enter(self) -> anyhow::Result<()> {
+        if self == Self::Loopback { Ok(()) } else { gavel_cli::hosts::move_in() }
+    }
 }
 
 /// Faults that are planted in a run, to see what the report makes of them.

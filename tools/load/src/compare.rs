@@ -3,7 +3,7 @@
 //! A pair of runs is the unit that is resampled: samples within one run are not independent.
 //! Source: Efron's percentile bootstrap.
 
-use crate::args::{RATE_MAX, Scenario, up_to};
+use crate::args::{Network, RATE_MAX, Scenario, up_to};
 use crate::measure::measure_in;
 use crate::report::{Page, Table};
 use crate::results::{self, Percentiles, Summary};
@@ -36,6 +36,9 @@ pub(crate) struct CompareArgs {
     /// B's acknowledgement rule, if it is not A's.
     #[arg(long, value_name = "RULE")]
     b_ack: Option<String>,
+    /// B's network, if it is not A's.
+    #[arg(long, value_enum)]
+    b_network: Option<Network>,
     #[command(flatten)]
     scenario: Scenario,
 }
@@ -66,8 +69,10 @@ pub(crate) fn run(args: &CompareArgs) -> Result<Verdict> {
         binary: args.b_binary.clone().or_else(|| a.binary.clone()),
         config: args.b_config.clone().or_else(|| a.config.clone()),
         ack: args.b_ack.clone().unwrap_or_else(|| a.ack.clone()),
+        network: args.b_network.unwrap_or(a.network),
         ..a.clone()
     };
+    b.network.enter()?;
     let (mut pairs, mut sides) = (Vec::new(), [String::new(), String::new()]);
     for pair in 1..=args.pairs {
         let measure = |name, side| measure_in(&format!("{name}-{pair}"), side, args.rate);
@@ -82,10 +87,12 @@ pub(crate) fn run(args: &CompareArgs) -> Result<Verdict> {
     }
     let valid = || pairs.iter().filter(|[a, b]| a.valid && b.valid);
     let ratio = |(at, name): (usize, &'static str)| {
-        let each = valid().filter_map(|[a, b]| Some(b.response.all()[at]? / a.response.all()[at]?));
+        let figure = |run: &Summary| *run.response.all().get(at).unwrap_or(&run.cpu_us_per_message);
+        let each = valid().filter_map(|[a, b]| Some(figure(b)? / figure(a)?));
         bootstrap(name, each.collect())
     };
-    let ratios: Vec<_> = Percentiles::NAMES.into_iter().enumerate().filter_map(ratio).collect();
+    let ratios: Vec<_> =
+        Percentiles::NAMES.into_iter().chain(["CPU"]).enumerate().filter_map(ratio).collect();
     let (valid_pairs, is_good) = (valid().count(), !ratios.is_empty());
     let finding = ratios.first().map_or("too few valid runs", |ratio| ratio.verdict);
     let headline =

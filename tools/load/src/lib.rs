@@ -24,6 +24,7 @@ mod results;
 mod schedule;
 mod stalls;
 mod sweep;
+mod usage;
 mod validity;
 mod venue;
 

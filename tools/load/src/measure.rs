@@ -4,6 +4,7 @@ use crate::args::{Faults, RATE_MAX, Scenario, between, name_of, up_to};
 use crate::drive::{Recording, drive};
 use crate::results::{self, Histograms, Percentiles, Results, Stage, Summary};
 use crate::schedule::{Arrivals, Schedule, check_count};
+use crate::usage::Usage;
 use crate::validity::{self, Check};
 use crate::venue::{Counters, Venue};
 use crate::{Verdict, hlog, report, stalls};
@@ -46,6 +47,7 @@ pub(crate) fn run(args: &RunArgs) -> Result<Verdict> {
         faults.kill_at.is_none() || can_fail_over,
         "--kill-at needs --nodes 3 or more, and a rule that loses nothing: held or quorum"
     );
+    scenario.network.enter()?;
     let mut schedule = match &args.recorded {
         Some(path) => Schedule::recorded(path, args.speed, scenario.seconds)?,
         None => Schedule::of(scenario, args.rate.context("--rate is needed")?)?,
@@ -72,22 +74,27 @@ struct Observed {
     began: SystemTime,
     recording: Recording,
     counters: Option<Counters>,
+    /// Before and after.
+    usage: [Usage; 2],
     /// None if answers are missing, so that the books cannot be compared.
     correctness: Option<Check>,
 }
 
 fn measure(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> Result<Results> {
     ensure!(!schedule.due_ns.is_empty(), "no message is due in {} s", schedule.seconds);
+    scenario.network.enter()?;
     let out = &scenario.out;
     fs::create_dir_all(out).with_context(|| format!("making {}", out.display()))?;
     let words = describe(scenario, schedule, faults);
     eprintln!("{words}");
-    let Observed { began, recording, counters, correctness } = observe(scenario, schedule, faults)?;
+    let Observed { began, recording, counters, usage, correctness } =
+        observe(scenario, schedule, faults)?;
     let times = Histograms::of(&recording);
     let mut checks = validity::checks(scenario.host, schedule, &recording, &times);
     checks.extend(correctness);
     let percentiles = |times| Percentiles::of(times, scenario.host.thresholds().beyond_min);
     let per_message = |series| Some(counters.as_ref()?.value(series)? / recording.sent as f64);
+    let stalls = stalls::find(&recording);
     let results = Results {
         summary: Summary {
             valid: checks.iter().all(|check| check.passed),
@@ -97,6 +104,10 @@ fn measure(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> Result<
             achieved: validity::achieved(schedule, &recording),
             sent: recording.sent,
             lost: recording.sent - recording.samples.len(),
+            cpu_us_per_message: usage[1]
+                .cpu_us_since(usage[0])
+                .map(|us| us / recording.sent as f64),
+            steal_percent: usage[1].steal_percent_since(usage[0]),
             response: percentiles(&times.response),
         },
         scenario: words,
@@ -108,7 +119,8 @@ fn measure(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> Result<
         stages: waterfall(counters.as_ref().map(Counters::stages).unwrap_or_default(), &times),
         log_bytes_per_message: per_message("wal_durable_bytes_total"),
         report_bytes_per_message: per_message("net_transmit_bytes_total"),
-        stalls: stalls::find(&recording),
+        throttled: stalls::follow_a_quota(&stalls),
+        stalls,
         checks,
     };
     results::save(out, &results, report::run_page(&results, &recording, &times)?)?;
@@ -137,7 +149,9 @@ fn observe(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> Result<
     ensure!(fleet.waiting() == 0, "the node did not answer the warm-up");
     let primary = fleet.address().unwrap_or(primary);
     let (before, began) = (venue.counters(primary).ok(), SystemTime::now());
-    let recording = drive(&mut fleet, schedule, host, (faults, process(primary)?))?;
+    let (pid, used) = (process(primary)?, Usage::of(process(primary)?));
+    let recording = drive(&mut fleet, schedule, host, (faults, pid))?;
+    let usage = [used, Usage::of(pid)];
     let before = before.filter(|_| fleet.address() == Some(primary));
     let counters = before.and_then(|before| Some(venue.counters(primary).ok()?.since(&before)));
     let mut correctness = None;
@@ -150,7 +164,7 @@ fn observe(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> Result<
         let name = format!("differences from {book}");
         correctness = Some(Check::at_most(&name, different.len() as f64, 0.0));
     }
-    Ok(Observed { began, recording, counters, correctness })
+    Ok(Observed { began, recording, counters, usage, correctness })
 }
 
 /// The node's stages, between the parts that only the client sees.
@@ -171,6 +185,7 @@ fn describe(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> String
         schedule.closed.map_or("open loop".into(), |n| format!("CLOSED LOOP with {n} in flight")),
         format!("{:.0} messages/s ({}) for {} s", schedule.rate(), schedule.name, schedule.seconds),
         format!("{sessions} sessions, {} mix, seed {seed}", name_of(&scenario.mix)),
+        format!("over {}", name_of(&scenario.network)),
     ];
     parts.extend(scenario.symbols.map(|symbols| format!("{symbols} symbols")));
     let files = scenario.binary.iter().chain(&scenario.config).chain(&scenario.data);

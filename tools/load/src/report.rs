@@ -21,11 +21,17 @@ pub(crate) fn text(results: &Results, out: &Path) -> String {
     let tables = tables.iter().filter(|table| table.0.len() > 1);
     let tables: String = tables.map(|table| table.text() + "\n").collect();
     let page = out.join("report.html");
-    format!("{tables}{}\n{}\n{}\n", results.host, page.display(), headline(results))
+    format!(
+        "{tables}{}\n{}\n{}\n{}\n",
+        usage(results),
+        results.host,
+        page.display(),
+        headline(results)
+    )
 }
 
 pub(crate) fn run_page(results: &Results, run: &Recording, times: &Histograms) -> Result<String> {
-    let about = [results.scenario.as_str(), &results.host];
+    let about = [results.scenario.as_str(), &results.host, &usage(results)];
     let mut page = Page::new(results.summary.valid, &headline(results), &about);
     let times = [&times.response, &times.service, &times.slip, &times.jitter];
     let curves = chart::percentiles(std::array::from_fn(|at| (CURVES[at], times[at])))?;
@@ -52,6 +58,17 @@ pub(crate) fn run_page(results: &Results, run: &Recording, times: &Histograms) -
         &checks(results).html(),
     );
     Ok(page.finish())
+}
+
+fn usage(Results { summary, throttled, .. }: &Results) -> String {
+    let mut text = format!("CPU of the primary: {} a message.", time(summary.cpu_us_per_message));
+    if let Some(percent @ 0.05..) = summary.steal_percent {
+        text += &format!(" The hypervisor took {percent:.1} % of the CPUs' time.");
+    }
+    if *throttled {
+        text += " THROTTLED: the stalls end on a grid of 100 ms, the mark of a CPU quota.";
+    }
+    text
 }
 
 fn headline(results: &Results) -> String {

@@ -30,6 +30,8 @@ pub(crate) struct Results {
     pub(crate) log_bytes_per_message: Option<f64>,
     pub(crate) report_bytes_per_message: Option<f64>,
     pub(crate) stalls: Vec<Stall>,
+    /// Most stalls end at the same point of a period of 100 ms, as under a CPU quota.
+    pub(crate) throttled: bool,
     pub(crate) checks: Vec<Check>,
 }
 
@@ -47,6 +49,10 @@ pub(crate) struct Summary {
     pub(crate) sent: usize,
     /// Sent and never answered.
     pub(crate) lost: usize,
+    /// CPU time of all threads of the primary, polling included.
+    pub(crate) cpu_us_per_message: Option<f64>,
+    /// Share of this machine's CPU time that its hypervisor took.
+    pub(crate) steal_percent: Option<f64>,
     /// From the intended send to the answer.
     #[serde(flatten)]
     pub(crate) response: Percentiles,

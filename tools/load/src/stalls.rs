@@ -52,6 +52,24 @@ pub(crate) fn find(recording: &Recording) -> Vec<Stall> {
     stalls
 }
 
+/// True if most stalls end at the same point of the period of a CPU quota: on a container, or on a
+/// virtual machine, which cannot see its own.
+pub(crate) fn follow_a_quota(stalls: &[Stall]) -> bool {
+    const PERIOD_MS: f64 = 100.0;
+    const SPREAD_MS: f64 = 4.0;
+    const STALLS_MIN: usize = 8;
+    let ends = || stalls.iter().map(|stall| stall.at_s * 1e3 + stall.lasted_ms);
+    let most_in_phase = |period: f64| {
+        let with = |first| {
+            ends().filter(|end: &f64| f64::rem_euclid(end - first, period) < SPREAD_MS).count()
+        };
+        ends().map(|first: f64| with(first)).max().unwrap_or(0)
+    };
+    let in_phase = most_in_phase(PERIOD_MS);
+    // Something that happens once a second is in phase too.
+    in_phase >= STALLS_MIN.max(stalls.len() / 2).max(2 * most_in_phase(1e3))
+}
+
 /// True if one of the ascending `times` takes more than half of the silence.
 fn covers(times: &[Range<u64>], silence: &Range<u64>) -> bool {
     let later = &times[times.partition_point(|time| time.end <= silence.start)..];
@@ -65,6 +83,22 @@ fn covers(times: &[Range<u64>], silence: &Range<u64>) -> bool {
 mod tests {
     use super::*;
     use crate::drive::Sample;
+
+    #[test]
+    fn only_stalls_that_end_on_a_grid_of_100_ms_show_a_quota() {
+        let ending_every = |ms: u32| {
+            let stall = |n: u32| {
+                let lasted_ms = f64::from(5 + n * 7 % 15);
+                Stall {
+                    at_s: (f64::from(n * ms + n % 3) - lasted_ms) / 1e3,
+                    lasted_ms,
+                    cause: Cause::Node,
+                }
+            };
+            follow_a_quota(&(1..30).map(stall).collect::<Vec<_>>())
+        };
+        assert_eq!([100, 300, 137, 1_000].map(ending_every), [true, true, false, false]);
+    }
 
     #[test]
     fn a_stall_is_blamed_on_what_stood_still_and_an_idle_time_is_none() {

@@ -1,10 +1,11 @@
 //! The node or cluster under measurement: private processes, and their own counters.
 
-use crate::args::Scenario;
+use crate::args::{Network, Scenario};
 use crate::results::Stage;
 use anyhow::{Context, Result, anyhow};
 use gavel_admin::client::{Client, Credentials};
 use gavel_cli::cluster::{ClusterSetup, PrivateCluster};
+use gavel_cli::hosts::Hosts;
 use gavel_cli::private_node::{PrivateNode, Setup};
 use gavel_config::Settings;
 use rustix::process::Pid;
@@ -12,6 +13,7 @@ use std::collections::HashMap;
 use std::fs;
 use std::io::Read;
 use std::net::SocketAddr;
+use std::os::fd::AsFd;
 use toml::{Table, Value};
 
 /// The hops of an order, as the node's metrics name them.
@@ -26,6 +28,7 @@ pub(crate) struct Venue {
     nodes: Nodes,
     /// What the reference book matches under.
     pub(crate) settings: Settings,
+    _hosts: Option<Hosts>,
     _dir: tempfile::TempDir,
 }
 
@@ -48,15 +51,24 @@ impl Venue {
         let config = dir.path().join("nodes.toml");
         fs::write(&config, table.to_string())?;
         let binary = scenario.binary.clone().map_or_else(std::env::current_exe, Ok)?;
-        let (data, config) = (Some(dir.path().join("data")), Some(config));
+        let data = Some(dir.path().join("data"));
+        let has_hosts = scenario.network != Network::Loopback;
+        let mut hosts = has_hosts.then(|| Hosts::new(scenario.nodes)).transpose()?;
+        hosts.iter_mut().for_each(|hosts| hosts.uses_xdp = scenario.network == Network::Xdp);
         let nodes = if scenario.nodes == 1 {
-            Nodes::One(PrivateNode::start_as(binary, &Setup { data, config, ..Setup::default() })?)
+            let entrance = hosts.as_mut().map(|hosts| hosts.prepare_node(1, &binary, &config));
+            let entrance = entrance.transpose()?.unwrap_or_default();
+            let setup = Setup { data, config: Some(config), entrance, ..Setup::default() };
+            let address = hosts.as_ref().map(|hosts| hosts.addresses()[0].1);
+            let mut node = PrivateNode::spawn_as(binary, &setup, address)?;
+            node.wait_ready()?;
+            Nodes::One(node)
         } else {
             let (nodes, ack) = (scenario.nodes, scenario.ack.clone());
-            let setup = ClusterSetup { nodes, ack, dir: data, config };
-            Nodes::Cluster(PrivateCluster::start_as(&binary, &setup)?)
+            let setup = ClusterSetup { nodes, ack, dir: data, config: Some(config) };
+            Nodes::Cluster(PrivateCluster::start_with(&binary, &setup, hosts.take(), "")?)
         };
-        Ok(Self { nodes, settings, _dir: dir })
+        Ok(Self { nodes, settings, _hosts: hosts, _dir: dir })
     }
 
     pub(crate) fn addrs(&self) -> Vec<SocketAddr> {
@@ -81,9 +93,18 @@ impl Venue {
             Nodes::Cluster(cluster) => cluster.data(addr).context("no such node")?,
         };
         let url = fs::read_to_string(data.join(gavel_admin::URL_FILE))?;
-        let client = Client::new(&url, &Credentials::default());
-        let response = client.and_then(|client| client.send("GET /metrics", &[], ""));
-        let text = response.map_err(|error| anyhow!(error))?.body;
+        let process = self.process(addr).context("the node does not run")?;
+        let scrape = || {
+            if !addr.ip().is_loopback() {
+                let namespace = fs::File::open(format!("/proc/{process}/ns/net"))?;
+                rustix::thread::move_into_link_name_space(namespace.as_fd(), None)?;
+            }
+            let client = Client::new(&url, &Credentials::default());
+            let response = client.and_then(|client| client.send("GET /metrics", &[], ""));
+            response.map_err(|error| anyhow!(error))
+        };
+        let response = std::thread::scope(|scope| scope.spawn(scrape).join());
+        let text = response.ok().context("the scrape ended early")??.body;
         let series = text.lines().filter_map(|line| {
             let (name, value) = line.rsplit_once(' ')?;
             Some((name.to_owned(), value.parse().ok()?))
@@ -104,6 +125,8 @@ pub(crate) fn configuration(scenario: &Scenario) -> Result<Table> {
         // Errors name the user's own lines.
         Settings::parse(&name, &text)?;
         table = text.parse()?;
+        // It names the interfaces of a real host; --network chooses here.
+        table.remove("xdp");
     }
     if let Some(symbols) = scenario.symbols {
         let symbol = |id: i64| {

@@ -89,6 +89,24 @@ fn a_cluster_loses_nothing_when_its_primary_is_killed() {
 }
 
 #[test]
+fn nodes_on_af_xdp_match_the_reference_alone_and_through_a_failover() {
+    if !Command::new("unshare").args(["--net", "true"]).status().is_ok_and(|it| it.success()) {
+        return eprintln!("SKIPPED: AF_XDP needs root");
+    }
+    for nodes in ["1", "3 --kill-at 50"] {
+        let run = Run::of(&format!("run --network xdp --rate 1000 --seconds 2 --nodes {nodes}"));
+        assert_eq!(
+            (&run.line["sent"], &run.line["lost"]),
+            (&2_000.into(), &0.into()),
+            "{}",
+            run.line
+        );
+        assert!(run.matches_the_reference());
+        assert_eq!(run.list("stages").is_empty(), nodes != "1");
+    }
+}
+
+#[test]
 fn a_sweep_without_a_good_rate_has_no_knee() {
     let run = Run::of("sweep --rates 2000,1000 --seconds 1 --p99-us 1");
     assert_eq!((run.status, &run.line["knee"]), (1, &Value::Null), "{}", run.line);

@@ -16,6 +16,7 @@ const PROGRAMS: [&str; 3] = ["gaveld", "gavel", "gavel-tune"];
 /// Files and folders of the checkout, and where they are installed.
 const FILES: &[(&str, &str)] = &[
     ("tools/package/gavel.service", "lib/systemd/system/gavel.service"),
+    ("tools/package/gavel-xdp.service", "lib/systemd/system/gavel-xdp.service"),
     ("tools/package/gavel.toml", "etc/gavel/gavel.toml"),
     ("tools/package/sysusers.conf", "usr/lib/sysusers.d/gavel.conf"),
     ("tools/package/tmpfiles.conf", "usr/lib/tmpfiles.d/gavel.conf"),

@@ -6,12 +6,14 @@
 //! Not here: authentication (seal.rs).
 
 use super::compression::{Compressor, decompress};
+use super::express::{DEFERRAL, EXPRESS, Merger};
 use super::seal::{DATAGRAM_HEAD_BYTES, DatagramHead, FRAME_HEAD_BYTES, FrameHead, Session};
 use super::{OUT_BYTES, io_bytes};
 use gavel_contract::{DATAGRAM_BYTES_MAX, PEER_FRAME_BYTES_MAX};
 use gavel_types::NodeId;
 use std::io::{Read, Write};
 use std::net::TcpStream;
+use std::time::Instant;
 use zerocopy::{FromBytes, IntoBytes};
 
 /// Bytes that are read at one time, at most.
@@ -28,6 +30,8 @@ pub(super) struct Outgoing {
     sent: usize,
     end: usize,
     compressor: Compressor,
+    /// Set while every waiting frame has gone ahead as a datagram.
+    deferred_until: Option<Instant>,
     pub(super) is_writable: bool,
     /// The connection broke.
     pub(super) is_over: bool,
@@ -38,7 +42,16 @@ impl Outgoing {
         // Written once, so that no page is touched first on the hot path.
         let buffer = vec![0xA5; OUT_BYTES].into();
         let compressor = Compressor::new();
-        Self { link: None, buffer, sent: 0, end: 0, compressor, is_writable: false, is_over: false }
+        Self {
+            link: None,
+            buffer,
+            sent: 0,
+            end: 0,
+            compressor,
+            deferred_until: None,
+            is_writable: false,
+            is_over: false,
+        }
     }
 
     pub(super) fn connect(&mut self, stream: TcpStream, session: Session) {
@@ -82,12 +95,43 @@ impl Outgoing {
         let frame = &frame[..compressed.unwrap_or(bytes)];
         before.copy_from_slice(session.seal_frame(frame, compressed.is_some()).as_bytes());
         self.end += FRAME_HEAD_BYTES + frame.len();
+        self.deferred_until = None;
+        true
+    }
+
+    /// As [`Outgoing::push`], and gives a short frame to `send` as a datagram.
+    pub(super) fn push_express(
+        &mut self,
+        own: NodeId,
+        (head, body): (&[u8], &[u8]),
+        send: impl FnOnce(&[u8]) -> bool,
+    ) -> bool {
+        let waiting = self.end - self.sent;
+        let until =
+            if waiting == 0 { Some(Instant::now() + DEFERRAL) } else { self.deferred_until };
+        if !self.push(head, body) {
+            return false;
+        }
+        let queued = &self.buffer[self.sent + waiting..self.end];
+        let (sealed, frame) = FrameHead::ref_from_prefix(queued).expect("a frame has a head");
+        let is_short = sealed.is_compressed == 0 && frame.len() <= DATAGRAM_BYTES_MAX;
+        if let Some((_, session)) = self.link.as_ref().filter(|_| is_short && until.is_some()) {
+            let count = session.stream_frames.into();
+            let head = DatagramHead { from: own.0 | EXPRESS, count, tag: sealed.tag };
+            let mut room = [0; DATAGRAM_HEAD_BYTES + DATAGRAM_BYTES_MAX];
+            let bytes = join(&[head.as_bytes(), frame], &mut room);
+            self.deferred_until = until.filter(|_| send(&room[..bytes]));
+        }
         true
     }
 
     /// Hands to the socket what it takes.
     pub(super) fn flush(&mut self) {
         let Some((stream, _)) = &mut self.link else { return };
+        self.deferred_until.take_if(|until| *until <= Instant::now());
+        if self.deferred_until.is_some() {
+            return;
+        }
         while self.is_writable && self.sent < self.end && !self.is_over {
             match io_bytes(stream.write(&self.buffer[self.sent..self.end])) {
                 Ok(Some(bytes)) => self.sent += bytes,
@@ -116,19 +160,23 @@ impl Outgoing {
         let bytes = head.len() + body.len();
         assert!(bytes <= DATAGRAM_BYTES_MAX, "what is longer travels on the stream");
         let datagram_head = session.seal_datagram(own, head, body);
-        let mut at = 0;
-        for part in [datagram_head.as_bytes(), head, body] {
-            into[at..at + part.len()].copy_from_slice(part);
-            at += part.len();
-        }
-        Some(at)
+        Some(join(&[datagram_head.as_bytes(), head, body], into))
     }
+}
+
+/// Copies the parts one behind the other, and returns their length.
+fn join(parts: &[&[u8]], into: &mut [u8]) -> usize {
+    parts.iter().fold(0, |at, part| {
+        into[at..at + part.len()].copy_from_slice(part);
+        at + part.len()
+    })
 }
 
 /// What another node sends to this one.
 pub(super) struct Incoming {
     link: Link,
     buffer: Box<[u8]>,
+    merger: Merger,
     taken: usize,
     end: usize,
     pub(super) is_readable: bool,
@@ -140,12 +188,21 @@ pub(super) struct Incoming {
 impl Incoming {
     pub(super) fn new() -> Self {
         let buffer = vec![0xA5; IN_BYTES].into();
-        Self { link: None, buffer, taken: 0, end: 0, is_readable: false, is_ending: false }
+        Self {
+            link: None,
+            buffer,
+            merger: Merger::new(),
+            taken: 0,
+            end: 0,
+            is_readable: false,
+            is_ending: false,
+        }
     }
 
     /// A new connection takes the place of an older one: its sender has let go of that.
     pub(super) fn connect(&mut self, stream: TcpStream, session: Session) {
         self.link = Some((stream, session));
+        self.merger.reset();
         (self.taken, self.end) = (0, 0);
         (self.is_readable, self.is_ending) = (true, false);
     }
@@ -156,6 +213,15 @@ impl Incoming {
 
     pub(super) fn opens_datagram(&mut self, head: &DatagramHead, frame: &[u8]) -> bool {
         self.link.as_mut().is_some_and(|(_, session)| session.opens_datagram(head, frame))
+    }
+
+    /// Keeps a frame of the stream that came as a datagram; false if it is not the sender's.
+    pub(super) fn accept_express(&mut self, head: &DatagramHead, frame: &[u8]) -> bool {
+        let is_good = self.link.as_ref().is_some_and(|(_, it)| it.opens_express(head, frame));
+        if is_good {
+            self.merger.on_datagram(head.count.get(), frame);
+        }
+        is_good
     }
 
     /// The next whole frame's length; its bytes are put into `into`. None if there is none now.
@@ -188,21 +254,28 @@ impl Incoming {
 
     fn take(&mut self, into: &mut [u8]) -> Result<Option<usize>, bool> {
         let Some((_, session)) = &mut self.link else { return Ok(None) };
-        let waiting = &self.buffer[self.taken..self.end];
-        let Ok((head, rest)) = FrameHead::ref_from_prefix(waiting) else { return Ok(None) };
-        let bytes = head.bytes.get() as usize;
-        if bytes > PEER_FRAME_BYTES_MAX {
-            return Err(true);
+        if let Some(frame) = self.merger.next() {
+            return Ok(Some(join(&[frame], into)));
         }
-        let Some(frame) = rest.get(..bytes) else { return Ok(None) };
-        if !session.opens_frame(head, frame) {
-            return Err(true);
-        }
-        self.taken += FRAME_HEAD_BYTES + bytes;
+        let (head, frame) = loop {
+            let waiting = &self.buffer[self.taken..self.end];
+            let Ok((head, rest)) = FrameHead::ref_from_prefix(waiting) else { return Ok(None) };
+            let bytes = head.bytes.get() as usize;
+            if bytes > PEER_FRAME_BYTES_MAX {
+                return Err(true);
+            }
+            let Some(frame) = rest.get(..bytes) else { return Ok(None) };
+            if !session.opens_frame(head, frame) {
+                return Err(true);
+            }
+            self.taken += FRAME_HEAD_BYTES + bytes;
+            if self.merger.on_stream(session.stream_frames) {
+                break (head, frame);
+            }
+        };
         if head.is_compressed != 0 {
             return decompress(frame, into).map(Some).ok_or(true);
         }
-        into[..bytes].copy_from_slice(frame);
-        Ok(Some(bytes))
+        Ok(Some(join(&[frame], into)))
     }
 }

@@ -90,6 +90,7 @@ pub enum PeerFault {
 }
 
 /// What the threads tell the hot half.
+#[expect(clippy::large_enum_variant, reason = "a box would be freed on the hot thread")]
 pub(super) enum News {
     /// Buffers for a node that was not configured at the start.
     Added(Peer),

@@ -17,6 +17,8 @@
 
 mod buffer;
 mod compression;
+mod datagrams;
+mod express;
 mod keeper;
 mod refusal;
 mod seal;
@@ -28,7 +30,11 @@ pub use refusal::{PeerCounts, Refusal, Stranger};
 pub use seal::{ClusterKey, KeyFault};
 
 use crate::clock::lease_clocks;
+use crate::xdp::Device;
+use crate::xdp::packet::Route;
 use buffer::{Incoming, Outgoing};
+use datagrams::Datagrams;
+use express::EXPRESS;
 use gavel_contract::{
     DATAGRAM_BYTES_MAX, Lane, LeaseClocks, PEER_FRAME_BYTES_MAX, PeerEvent, Peers,
 };
@@ -38,7 +44,7 @@ use mio::unix::SourceFd;
 use mio::{Events, Interest, Poll, Token};
 use seal::{DATAGRAM_HEAD_BYTES, DatagramHead};
 use std::io;
-use std::net::{SocketAddr, UdpSocket};
+use std::net::SocketAddr;
 use std::os::fd::{AsRawFd, RawFd};
 use std::time::Duration;
 
@@ -77,6 +83,8 @@ struct Peer {
     id: NodeId,
     /// Where it was last dialled.
     address: Option<SocketAddr>,
+    /// Known while its datagrams arrive through AF_XDP.
+    route: Option<Route>,
     out: Outgoing,
     into: Incoming,
     /// It was said to be up.
@@ -85,7 +93,14 @@ struct Peer {
 
 impl Peer {
     fn new(id: NodeId) -> Self {
-        Self { id, address: None, out: Outgoing::new(), into: Incoming::new(), is_up: false }
+        Self {
+            id,
+            address: None,
+            route: None,
+            out: Outgoing::new(),
+            into: Incoming::new(),
+            is_up: false,
+        }
     }
 }
 
@@ -94,9 +109,7 @@ pub struct PeerNet {
     peers: Vec<Peer>,
     /// By id: the place in `peers`.
     places: [Option<u8>; NODES_MAX],
-    udp: UdpSocket,
-    /// Until a read finds none: no further edge tells of those that a round left.
-    has_datagrams: bool,
+    udp: Datagrams,
     datagrams_left: usize,
     datagram: [u8; DATAGRAM_HEAD_BYTES + DATAGRAM_BYTES_MAX],
     keeper: Keeper,
@@ -140,8 +153,7 @@ impl PeerNet {
         Ok(Self {
             peers,
             places,
-            udp,
-            has_datagrams: false,
+            udp: Datagrams::new(udp),
             datagrams_left: 0,
             datagram: [0; DATAGRAM_HEAD_BYTES + DATAGRAM_BYTES_MAX],
             keeper,
@@ -150,6 +162,15 @@ impl PeerNet {
             is_in_round: false,
             cursor: 0,
         })
+    }
+
+    /// Sends and receives datagrams and short frames through `device` where it can.
+    ///
+    /// # Panics
+    /// If it does not listen on an IPv4 address.
+    pub fn bypass(&mut self, device: Device) {
+        let SocketAddr::V4(own) = self.local_address() else { panic!("AF_XDP serves IPv4") };
+        self.udp.bypass = Some((device, own));
     }
 
     /// Where it listens: with port 0, the port that the system chose.
@@ -203,6 +224,7 @@ impl PeerNet {
                     self.watch(stream.as_raw_fd(), Token(place * 2));
                     self.peers[place].out.connect(stream, session);
                     self.peers[place].address = Some(address);
+                    self.peers[place].route = None;
                     self.peers[place].is_up = true;
                     return Some(PeerEvent::Up(node));
                 }
@@ -234,7 +256,7 @@ impl PeerNet {
         let _ = self.poll.poll(&mut self.events, Some(Duration::ZERO));
         for event in &self.events {
             match event.token() {
-                UDP => self.has_datagrams = true,
+                UDP => self.udp.is_readable = true,
                 Token(name) if name % 2 == 1 => {
                     let into = &mut self.peers[name / 2].into;
                     into.is_readable = true;
@@ -262,26 +284,26 @@ impl PeerNet {
     }
 
     fn next_datagram(&mut self, into: &mut [u8]) -> Option<PeerEvent> {
-        while self.has_datagrams && self.datagrams_left > 0 {
+        while self.datagrams_left > 0 {
             self.datagrams_left -= 1;
-            let Ok((bytes, _)) = self.udp.recv_from(&mut self.datagram) else {
-                self.has_datagrams = false;
-                return None;
+            let Some((bytes, route)) = self.udp.receive(&mut self.datagram) else {
+                self.datagrams_left = 0;
+                break;
             };
-            let whole = &self.datagram[..bytes];
-            let Some((head, frame)) = DatagramHead::split(whole) else {
-                self.keeper.count_forged();
-                continue;
-            };
-            let opened = self.place(NodeId(head.from));
-            let opened =
-                opened.is_some_and(|place| self.peers[place].into.opens_datagram(head, frame));
-            if !opened {
-                self.keeper.count_forged();
-                continue;
+            let split = DatagramHead::split(&self.datagram[..bytes]);
+            let place = split.and_then(|(head, _)| self.place(NodeId(head.from & !EXPRESS)));
+            if let Some(((head, frame), place)) = split.zip(place) {
+                let (peer, is_express) = (&mut self.peers[place], head.from & EXPRESS != 0);
+                if is_express && peer.into.accept_express(head, frame) {
+                    continue;
+                }
+                if !is_express && peer.into.opens_datagram(head, frame) {
+                    peer.route = route;
+                    into[..frame.len()].copy_from_slice(frame);
+                    return Some(PeerEvent::Frame { from: peer.id, bytes: frame.len() });
+                }
             }
-            into[..frame.len()].copy_from_slice(frame);
-            return Some(PeerEvent::Frame { from: NodeId(head.from), bytes: frame.len() });
+            self.keeper.count_forged();
         }
         None
     }
@@ -318,7 +340,12 @@ impl Peers for PeerNet {
         let Some(place) = self.place(to) else { return false };
         let peer = &mut self.peers[place];
         match lane {
-            Lane::Stream => peer.out.push(head, body),
+            Lane::Stream => match peer.address.filter(|_| peer.route.is_some()) {
+                Some(to) => peer.out.push_express(self.keeper.id(), (head, body), |datagram| {
+                    self.udp.send(to, peer.route, datagram)
+                }),
+                None => peer.out.push(head, body),
+            },
             Lane::Datagram => {
                 let own = self.keeper.id();
                 let mut datagram = [0; DATAGRAM_HEAD_BYTES + DATAGRAM_BYTES_MAX];
@@ -326,12 +353,13 @@ impl Peers for PeerNet {
                 // What the network does not take now is lost, as anything on this lane may be.
                 sealed
                     .zip(peer.address)
-                    .is_some_and(|(bytes, to)| self.udp.send_to(&datagram[..bytes], to).is_ok())
+                    .is_some_and(|(bytes, to)| self.udp.send(to, peer.route, &datagram[..bytes]))
             }
         }
     }
 
     fn flush(&mut self) {
+        self.udp.flush();
         self.peers.iter_mut().for_each(|peer| peer.out.flush());
     }
 

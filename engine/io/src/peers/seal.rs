@@ -223,7 +223,7 @@ fn name_digest(cluster: &str) -> [u8; 16] {
 #[derive(Clone)]
 pub(super) struct Session {
     key: [u8; 32],
-    stream_frames: u64,
+    pub(super) stream_frames: u64,
     datagrams: u64,
 }
 
@@ -281,6 +281,11 @@ impl Session {
     /// True of the stream's next frame, as its sender sealed it.
     pub(super) fn opens_frame(&mut self, head: &FrameHead, frame: &[u8]) -> bool {
         self.seal_frame(frame, head.is_compressed != 0).tag == head.tag
+    }
+
+    /// True of an uncompressed frame of the stream that came as a datagram.
+    pub(super) fn opens_express(&self, head: &DatagramHead, frame: &[u8]) -> bool {
+        self.tag(0, head.count.get(), frame, &[0]) == head.tag
     }
 
     pub(super) fn seal_datagram(&mut self, from: NodeId, head: &[u8], body: &[u8]) -> DatagramHead {

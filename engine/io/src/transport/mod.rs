@@ -1,4 +1,4 @@
-//! Transports for clients. Today: TCP over non-blocking sockets.
+//! TCP for clients: the kernel's, read through epoll or io_uring, and a stack over AF_XDP.
 //!
 //! Inputs -> outputs: `gavel_contract::Ingress` and `Egress`.
 //! Invariants: a connection's name is never used again; no byte reaches a client that it was not
@@ -7,4 +7,7 @@
 //! Not here: frames, sessions.
 
 mod slots;
+mod stack;
 pub mod tcp;
+
+pub use stack::stack_bytes;

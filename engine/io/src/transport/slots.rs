@@ -77,6 +77,15 @@ impl SlotOwner {
         assert_eq!(was, conn.0, "a connection is closed once");
     }
 
+    /// Closes a connection that has no descriptor, and frees its slot. A call of the writing half
+    /// on it, if there is one, has a few instructions left.
+    pub(super) fn free(&mut self, conn: ConnId) {
+        self.close(conn);
+        while !self.reclaim(conn) {
+            std::hint::spin_loop();
+        }
+    }
+
     /// Takes the slot back from a closed connection, unless the writing half is in a call on it at
     /// this moment. Once this says true the descriptor may be closed.
     #[must_use]

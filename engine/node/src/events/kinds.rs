@@ -48,6 +48,7 @@ kinds! {
     Panic "panic" Error,
     Stalled "stalled" Error,
     HostLimit "host_limit" Warning,
+    TransportFallback "transport_fallback" Warning,
     PathAmbiguous "path_ambiguous" Warning,
     ConfigSuspect "config_suspect" Warning,
     NotDurable "not_durable" Warning,

@@ -68,7 +68,7 @@ pub(crate) fn assemble<M: Machine, I: Ingress, E: Egress>(
     (log, supply): (&mut impl LogReader, TailingReader),
     incarnation: u64,
     clock: &SystemClock,
-    ports: NodePorts<I, E>,
+    (ports, xdp): (NodePorts<I, E>, Option<gavel_io::xdp::Device>),
 ) -> Result<(Node<M, I, E>, Member), Failure> {
     let key = ClusterKey::read(&cluster.key).map_err(|error| Failure::new(exit::USAGE, error))?;
     let (votes, vote) = votes::open(data).map_err(|fault| Failure::new(exit::DIRECTORY, fault))?;
@@ -87,8 +87,9 @@ pub(crate) fn assemble<M: Machine, I: Ingress, E: Egress>(
         Failure::new(exit::RECOVERY, what)
     })?;
     let configuration = Given::of(plan).instruments();
-    let peers = PeerNet::new(&peer_options(cluster, &roster, key, configuration))
+    let mut peers = PeerNet::new(&peer_options(cluster, &roster, key, configuration))
         .map_err(|fault| Failure::new(exit::ADDRESS, fault))?;
+    xdp.into_iter().for_each(|device| peers.bypass(device));
     // A restored directory founds its cluster above the terms of the one that it comes from.
     let former = read_vouched(data, crate::alone::VOTE);
     if let Some(former) = former.map_err(|what| Failure::new(exit::DIRECTORY, what))? {

@@ -21,3 +21,4 @@ mod rules;
 mod session;
 mod snapshot;
 mod support;
+mod transport;

@@ -85,7 +85,11 @@ impl PrivateCluster {
         Self::start_with(&binary, setup, hosts, keys)
     }
 
-    fn start_with(
+    /// The general form of the above.
+    ///
+    /// # Errors
+    /// As for [`PrivateCluster::start`].
+    pub fn start_with(
         binary: &Path,
         setup: &ClusterSetup,
         hosts: Option<Hosts>,
@@ -129,8 +133,9 @@ impl PrivateCluster {
             cluster.timing = settings.cluster.context("it has a [cluster] section")?.plan.timing;
             fs::write(&config, text).with_context(|| format!("writing {}", config.display()))?;
             let data = Some(dir.join(format!("node-{id}")));
-            let entrance = cluster.hosts.as_ref().map(|hosts| hosts.entrance(id));
-            let entrance = entrance.unwrap_or_default();
+            let entrance =
+                cluster.hosts.as_mut().map(|hosts| hosts.prepare_node(id, binary, &config));
+            let entrance = entrance.transpose()?.unwrap_or_default();
             let setup = Setup { data, config: Some(config), goes_on: true, entrance };
             let node = PrivateNode::spawn_as(binary.to_owned(), &setup, Some(*orders))?;
             cluster.members.push(Member { id, peers: *peers, node });

@@ -1,6 +1,7 @@
 //! The writing half.
 
 use super::super::slots::SlotUser;
+use super::super::stack::SharedStack;
 use crate::clock::SystemClock;
 use gavel_contract::{Deadline, Egress, Sent};
 use gavel_types::ConnId;
@@ -11,11 +12,12 @@ use std::os::fd::RawFd;
 pub struct TcpEgress {
     slots: SlotUser,
     clock: SystemClock,
+    pub(super) stack: Option<SharedStack>,
 }
 
 impl TcpEgress {
     pub(super) fn new(slots: SlotUser, clock: SystemClock) -> Self {
-        Self { slots, clock }
+        Self { slots, clock, stack: None }
     }
 }
 
@@ -23,19 +25,16 @@ impl Egress for TcpEgress {
     /// A deadline is on the monotone scale of the clock that the transport was made with.
     fn send(&mut self, conn: ConnId, bytes: &[u8], not_after: Deadline) -> Sent {
         assert!(!bytes.is_empty(), "who sends has something to send");
-        let clock = &self.clock;
-        let sent = self.slots.with(conn, |fd| {
-            if let Deadline::At(moment) = not_after
-                && clock.latest() > moment
-            {
-                return Sent::TooLate;
-            }
-            send(fd, bytes)
-        });
-        sent.unwrap_or(Sent::Closed)
+        let is_late = || matches!(not_after, Deadline::At(moment) if self.clock.latest() > moment);
+        let by_kernel = |fd| if is_late() { Sent::TooLate } else { send(fd, bytes) };
+        let sent = self.stack.as_ref().and_then(|stack| stack.lock().send(conn, bytes, is_late));
+        sent.or_else(|| self.slots.with(conn, by_kernel)).unwrap_or(Sent::Closed)
     }
 
     fn finish(&mut self, conn: ConnId) {
+        if self.stack.as_ref().and_then(|stack| stack.lock().finish(conn)).is_some() {
+            return;
+        }
         // SAFETY: the descriptor stays open for the call; no memory is named. A connection that the
         // peer reset is finished already: the result tells nothing that the reading half will not.
         self.slots.with(conn, |fd| unsafe { libc::shutdown(fd, libc::SHUT_WR) });

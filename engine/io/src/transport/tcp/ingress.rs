@@ -1,6 +1,8 @@
 //! The reading half: accepts, reads, closes.
 
 use super::super::slots::{SlotOwner, slot_of};
+use super::super::stack::SharedStack;
+use super::multishot::Multishot;
 use super::readiness::Readiness;
 use gavel_contract::{Ingress, IngressEvent, Now, Received};
 use gavel_types::{ConnId, Nanos};
@@ -32,6 +34,9 @@ pub(super) const LINGERING_MAX: usize = 32;
 
 /// No connection has this name: slots are numbered from 0, and a name's low half is its slot.
 const LISTENER: Token = Token(usize::MAX);
+
+/// Stands in the slot of a connection of the stack.
+const NO_DESCRIPTOR: RawFd = -1;
 
 /// What happened since the start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -81,6 +86,9 @@ pub struct TcpIngress {
     lingering: VecDeque<Lingering>,
     now: Nanos,
     counters: IngressCounters,
+    /// Reads the sockets in place of epoll and recv.
+    multishot: Option<Multishot>,
+    pub(super) stack: Option<SharedStack>,
 }
 
 impl TcpIngress {
@@ -107,7 +115,29 @@ impl TcpIngress {
             lingering: VecDeque::with_capacity(connections_max as usize + LINGERING_MAX),
             now: Nanos(0),
             counters: IngressCounters::default(),
+            multishot: None,
+            stack: None,
         })
+    }
+
+    /// Receives through io_uring from now on. Returns a descriptor that is readable when a client
+    /// has sent something.
+    ///
+    /// # Errors
+    /// If the kernel refuses; the transport then works as before.
+    ///
+    /// # Panics
+    /// If a client has connected already.
+    pub fn use_io_uring(&mut self) -> io::Result<RawFd> {
+        assert_eq!(
+            self.counters.accepted, 0,
+            "the way to receive is chosen before the first client"
+        );
+        Ok(self.multishot.insert(Multishot::new(self.clients.len())?).readiness())
+    }
+
+    pub(super) fn connections_max(&self) -> u32 {
+        self.clients.len() as u32
     }
 
     /// Where it listens.
@@ -143,9 +173,10 @@ impl TcpIngress {
         }
     }
 
-    /// The next connection that epoll named and that is still of interest.
+    /// The next connection that epoll or io_uring named and that is still of interest.
     fn next_told(&mut self) -> Option<ConnId> {
-        while let Some(conn) = self.told.pop() {
+        while let Some(conn) = self.told.pop().or_else(|| self.multishot.as_mut()?.next_readable())
+        {
             if self.client(conn).is_some_and(|client| !client.over) {
                 return Some(conn);
             }
@@ -179,8 +210,12 @@ impl TcpIngress {
         let conn = self.slots.open(socket.as_raw_fd());
         let fd = socket.as_raw_fd();
         let token = Token(conn.0 as usize);
-        let watched = self.poll.registry().register(&mut SourceFd(&fd), token, Interest::READABLE);
-        if watched.is_err() {
+        let is_watched = if let Some(multishot) = &mut self.multishot {
+            multishot.open(conn, fd)
+        } else {
+            self.poll.registry().register(&mut SourceFd(&fd), token, Interest::READABLE).is_ok()
+        };
+        if !is_watched {
             self.counters.accept_faults += 1;
             self.slots.close(conn);
             let alone = self.slots.reclaim(conn);
@@ -219,7 +254,16 @@ impl TcpIngress {
         if !self.lingering.is_empty() {
             self.close_lingering();
         }
-        if self.readiness.begin_round() {
+        self.multishot.iter_mut().for_each(Multishot::begin_round);
+        if let Some(stack) = &self.stack {
+            stack.lock().begin_round(self.now, || {
+                let conn = self.slots.any_free().then(|| self.slots.open(NO_DESCRIPTOR));
+                self.counters.accepted += u64::from(conn.is_some());
+                self.counters.refused += u64::from(conn.is_none());
+                conn
+            });
+        }
+        if self.readiness.begin_round(self.stack.is_some() || self.multishot.is_some()) {
             self.ask_epoll();
         }
     }
@@ -231,6 +275,9 @@ impl Ingress for TcpIngress {
         self.now = now.mono;
         if !self.in_round {
             self.begin_round();
+        }
+        if let Some(event) = self.stack.as_ref().and_then(|stack| stack.lock().next_event()) {
+            return Some(event);
         }
         if let Some(conn) = self.readiness.next(self.now) {
             let client = self.client(conn).expect("a busy connection is open");
@@ -249,9 +296,18 @@ impl Ingress for TcpIngress {
 
     fn recv(&mut self, conn: ConnId, into: &mut [u8]) -> Received {
         assert!(!into.is_empty(), "who reads has room");
-        let Some(client) = self.client(conn) else { return Received::Closed };
+        let client = self.clients.get_mut(slot_of(conn)).and_then(Option::as_mut);
+        let Some(client) = client.filter(|client| client.conn == conn) else {
+            let received = self.stack.as_ref().and_then(|stack| stack.lock().recv(conn, into));
+            return received.unwrap_or(Received::Closed);
+        };
         if client.over {
             return Received::Closed;
+        }
+        if let Some(multishot) = &mut self.multishot {
+            let received = multishot.recv(conn, client.socket.as_raw_fd(), into);
+            client.over = received == Received::Closed;
+            return received;
         }
         if client.emptied {
             return Received::Empty;
@@ -273,8 +329,12 @@ impl Ingress for TcpIngress {
     }
 
     fn release(&mut self, conn: ConnId) {
+        if self.stack.as_ref().and_then(|stack| stack.lock().release(conn)).is_some() {
+            return self.slots.free(conn);
+        }
         let client = self.clients[slot_of(conn)].take_if(|client| client.conn == conn);
         let client = client.expect("a connection is released once");
+        self.multishot.iter_mut().for_each(|multishot| multishot.release(conn));
         self.readiness.forget(conn);
         self.slots.close(conn);
         let until = Nanos(self.now.0 + LINGER_NS);
@@ -282,7 +342,7 @@ impl Ingress for TcpIngress {
     }
 }
 
-fn receive(fd: RawFd, into: &mut [u8]) -> Received {
+pub(super) fn receive(fd: RawFd, into: &mut [u8]) -> Received {
     // SAFETY: the kernel writes at most the bytes named, borrowed for the call.
     let got = unsafe { libc::recv(fd, into.as_mut_ptr().cast(), into.len(), libc::MSG_DONTWAIT) };
     match usize::try_from(got) {

@@ -9,13 +9,16 @@
 
 mod egress;
 mod ingress;
+mod multishot;
 mod readiness;
 
 pub use egress::TcpEgress;
 pub use ingress::{IngressCounters, TcpIngress};
 
 use super::slots;
+use super::stack::SharedStack;
 use crate::clock::SystemClock;
+use crate::xdp::Device;
 use std::io;
 use std::net::SocketAddr;
 
@@ -103,6 +106,23 @@ pub fn listen(
     let ingress = TcpIngress::new(listener, bound, owner, connections_max)
         .map_err(system("setting epoll up"))?;
     Ok((ingress, TcpEgress::new(user, clock.clone())))
+}
+
+/// Serves the clients whose frames reach `device` by a TCP stack in this process, with a buffer of
+/// `buffer_bytes` in each direction. The kernel goes on serving all others, within the same limit on
+/// connections. Both halves should now run on one thread.
+///
+/// # Panics
+/// If the transport does not listen on an IPv4 address.
+pub fn bypass(
+    ingress: &mut TcpIngress,
+    egress: &mut TcpEgress,
+    device: Device,
+    buffer_bytes: usize,
+) {
+    let SocketAddr::V4(address) = ingress.local_address() else { panic!("AF_XDP serves IPv4") };
+    let stack = SharedStack::new(device, address, ingress.connections_max(), buffer_bytes);
+    (ingress.stack, egress.stack) = (Some(stack.clone()), Some(stack));
 }
 
 /// Raises the soft limit on open files to what the connections need.

@@ -55,11 +55,11 @@ impl Readiness {
         None
     }
 
-    /// Begins a round. True if epoll is to be asked in it.
-    pub(super) fn begin_round(&mut self) -> bool {
+    /// Begins a round. True if epoll is to be asked in it. `has_rings`: most bytes come past epoll.
+    pub(super) fn begin_round(&mut self, has_rings: bool) -> bool {
         self.cursor = 0;
         self.rounds = self.rounds.wrapping_add(1);
-        let any = self.busy.iter().any(Option::is_some);
+        let any = has_rings || self.busy.iter().any(Option::is_some);
         !any || self.rounds.is_multiple_of(EPOLL_EVERY)
     }
 
@@ -109,7 +109,7 @@ mod tests {
     const A: ConnId = ConnId(1 << 32);
 
     fn round(readiness: &mut Readiness, now: u64) -> (bool, Vec<ConnId>) {
-        let epoll = readiness.begin_round();
+        let epoll = readiness.begin_round(false);
         (epoll, std::iter::from_fn(|| readiness.next(Nanos(now))).collect())
     }
 

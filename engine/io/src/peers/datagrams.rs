@@ -1,0 +1,57 @@
+//! The UDP port of the peer network: the kernel's socket, and an AF_XDP device beside it.
+//!
+//! Invariants: the device is used towards a peer only while that peer's datagrams arrive through
+//! it; they supply the route.
+
+use crate::xdp::packet::{Packet, Route};
+use crate::xdp::{Device, Frame};
+use std::net::{SocketAddr, SocketAddrV4, UdpSocket};
+
+pub(super) struct Datagrams {
+    socket: UdpSocket,
+    /// Until a read finds none: no further edge tells of those that a round left.
+    pub(super) is_readable: bool,
+    pub(super) bypass: Option<(Device, SocketAddrV4)>,
+    frame: Box<Frame>,
+}
+
+impl Datagrams {
+    pub(super) fn new(socket: UdpSocket) -> Self {
+        Self { socket, is_readable: false, bypass: None, frame: Box::new(Frame::EMPTY) }
+    }
+
+    /// The length of the next datagram, 0 for a malformed one, and the route to its sender.
+    pub(super) fn receive(&mut self, into: &mut [u8]) -> Option<(usize, Option<Route>)> {
+        if self.is_readable {
+            match self.socket.recv(into) {
+                Ok(bytes) => return Some((bytes, None)),
+                Err(_) => self.is_readable = false,
+            }
+        }
+        if !self.bypass.as_ref()?.0.lock().receive_udp(&mut self.frame) {
+            return None;
+        }
+        let parsed = Packet::parse(self.frame.bytes()).and_then(|packet| {
+            let payload = packet.udp_payload()?;
+            into.get_mut(..payload.len())?.copy_from_slice(payload);
+            Some((payload.len(), Some(packet.route)))
+        });
+        Some(parsed.unwrap_or_default())
+    }
+
+    /// Through the device, a datagram leaves with the next flush.
+    pub(super) fn send(&self, to: SocketAddr, route: Option<Route>, datagram: &[u8]) -> bool {
+        if let (Some((device, own)), Some(route), SocketAddr::V4(to)) = (&self.bypass, route, to)
+            && device.lock().transmit_udp(route, (*own, to), datagram)
+        {
+            return true;
+        }
+        self.socket.send_to(datagram, to).is_ok()
+    }
+
+    pub(super) fn flush(&self) {
+        if let Some((device, _)) = &self.bypass {
+            device.lock().flush();
+        }
+    }
+}

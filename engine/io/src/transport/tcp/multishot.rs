@@ -1,0 +1,194 @@
+//! Receives through io_uring: a multishot request and a ring of provided buffers a connection.
+//!
+//! With one ring for all, a client that is not being read would use up the others' buffers. A
+//! connection that fills its own is read by recv(2) until it is empty, and then armed again.
+//!
+//! Invariants: a socket is read directly only when no request is armed and no buffer is unread.
+//! Limits: Linux 6.0; [`BUFFERS`] of [`BUFFER_BYTES`] a connection; 65,536 connections.
+//! Source: io_uring_prep_recv_multishot(3), io_uring_register_buf_ring(3).
+
+use super::super::slots::slot_of;
+use super::ingress::receive;
+use crate::mapping::Mapping;
+use gavel_contract::Received;
+use gavel_types::ConnId;
+use io_uring::types::{BufRingEntry, CancelBuilder, Fd};
+use io_uring::{IoUring, cqueue, opcode};
+use std::collections::VecDeque;
+use std::io;
+use std::ops::Range;
+use std::os::fd::{AsRawFd, RawFd};
+use std::sync::atomic::{AtomicU16, Ordering};
+
+const BUFFERS: u16 = 8;
+const BUFFER_BYTES: usize = 496;
+/// A connection's page begins with its ring; the buffers fill the rest.
+const RING_BYTES: usize = BUFFERS as usize * size_of::<BufRingEntry>();
+const TAIL_OFFSET: usize = 14;
+const SUBMISSIONS: u32 = 256;
+
+const _: () = assert!(RING_BYTES + BUFFERS as usize * BUFFER_BYTES <= 4_096);
+
+struct Group {
+    conn: Option<ConnId>,
+    is_armed: bool,
+    /// Buffers that hold received bytes, and which of those are unread.
+    filled: VecDeque<(u16, Range<usize>)>,
+    tail: u16,
+}
+
+pub(super) struct Multishot {
+    ring: IoUring,
+    pages: Mapping,
+    page_bytes: usize,
+    groups: Box<[Group]>,
+}
+
+impl Multishot {
+    pub(super) fn new(connections_max: usize) -> io::Result<Self> {
+        let last = u16::try_from(connections_max - 1);
+        let last = last.map_err(|_| io::Error::other("it serves 65,536 connections at most"))?;
+        let completions = SUBMISSIONS + connections_max as u32 * u32::from(BUFFERS);
+        let mut builder = IoUring::builder();
+        builder.setup_coop_taskrun().setup_taskrun_flag().setup_cqsize(completions).setup_clamp();
+        let ring = builder.build(SUBMISSIONS)?;
+        // It came with multishot receive, for which there is no probe.
+        cancel(&ring, CancelBuilder::any())?;
+        // SAFETY: takes no memory.
+        let page_bytes = unsafe { libc::sysconf(libc::_SC_PAGESIZE) } as usize;
+        let pages = Mapping::anonymous(connections_max * page_bytes)?;
+        let filled = || VecDeque::with_capacity(BUFFERS.into());
+        let group = |_| Group { conn: None, is_armed: false, filled: filled(), tail: 0 };
+        let mut made = Self { ring, pages, page_bytes, groups: (0..=last).map(group).collect() };
+        for slot in 0..=last {
+            let page = made.pages.at::<u8>(usize::from(slot) * page_bytes) as u64;
+            // SAFETY: the page is unmapped only after every request was cancelled (`drop`).
+            unsafe { made.ring.submitter().register_buf_ring_with_flags(page, BUFFERS, slot, 0) }?;
+            (0..BUFFERS).for_each(|buffer| made.provide(slot.into(), buffer));
+        }
+        Ok(made)
+    }
+
+    pub(super) fn readiness(&self) -> RawFd {
+        self.ring.as_raw_fd()
+    }
+
+    /// False if the kernel takes no request.
+    pub(super) fn open(&mut self, conn: ConnId, fd: RawFd) -> bool {
+        self.groups[slot_of(conn)].conn = Some(conn);
+        self.arm(conn, fd)
+    }
+
+    /// Makes a system call only if there is something to submit or to complete.
+    pub(super) fn begin_round(&mut self) {
+        let queue = self.ring.submission();
+        let has_work = !queue.is_empty() || queue.taskrun() || queue.cq_overflow();
+        drop(queue);
+        if has_work {
+            // After a failure the work is still there for the next round.
+            let _ = self.ring.submit();
+        }
+    }
+
+    pub(super) fn next_readable(&mut self) -> Option<ConnId> {
+        loop {
+            let done = self.ring.completion().next()?;
+            let (conn, bytes) = (ConnId(done.user_data()), done.result().max(0) as usize);
+            let group = &mut self.groups[slot_of(conn)];
+            let is_open = group.conn == Some(conn);
+            // Whatever ended the request, a direct read finds it again.
+            group.is_armed &= !is_open || cqueue::more(done.flags());
+            match cqueue::buffer_select(done.flags()) {
+                Some(buffer) if is_open && bytes > 0 => group.filled.push_back((buffer, 0..bytes)),
+                Some(buffer) => self.provide(slot_of(conn), buffer),
+                None => {}
+            }
+            if is_open {
+                return Some(conn);
+            }
+        }
+    }
+
+    pub(super) fn recv(&mut self, conn: ConnId, fd: RawFd, into: &mut [u8]) -> Received {
+        let (slot, mut taken) = (slot_of(conn), 0);
+        while taken < into.len()
+            && let Some((buffer, unread)) = self.groups[slot].filled.pop_front()
+        {
+            let bytes = unread.len().min(into.len() - taken);
+            let from = self.offset(slot, buffer) + unread.start;
+            // SAFETY: a completed buffer is ours until it is provided again.
+            into[taken..][..bytes].copy_from_slice(unsafe { self.pages.slice(from, bytes) });
+            taken += bytes;
+            if bytes < unread.len() {
+                self.groups[slot].filled.push_front((buffer, unread.start + bytes..unread.end));
+            } else {
+                self.provide(slot, buffer);
+            }
+        }
+        match taken {
+            1.. => Received::Bytes(taken),
+            0 if self.groups[slot].is_armed => Received::Empty,
+            0 => match receive(fd, into) {
+                Received::Empty if !self.arm(conn, fd) => Received::Closed,
+                received => received,
+            },
+        }
+    }
+
+    /// Call it before the descriptor is closed.
+    pub(super) fn release(&mut self, conn: ConnId) {
+        let slot = slot_of(conn);
+        self.groups[slot].conn = None;
+        if std::mem::take(&mut self.groups[slot].is_armed) {
+            // A request that is still queued would name the next owner of the descriptor.
+            while !self.ring.submission().is_empty() && self.ring.submit().is_ok() {}
+            // If it stays armed, its completions are discarded until the client closes.
+            let _ = cancel(&self.ring, CancelBuilder::user_data(conn.0));
+        }
+        while let Some((buffer, _)) = self.groups[slot].filled.pop_front() {
+            self.provide(slot, buffer);
+        }
+    }
+
+    fn arm(&mut self, conn: ConnId, fd: RawFd) -> bool {
+        if self.ring.submission().is_full() {
+            self.begin_round();
+        }
+        let request = opcode::RecvMulti::new(Fd(fd), slot_of(conn) as u16).build();
+        // SAFETY: it names only the group's buffers, which outlive it (`drop`).
+        let is_armed = unsafe { self.ring.submission().push(&request.user_data(conn.0)) }.is_ok();
+        self.groups[slot_of(conn)].is_armed = is_armed;
+        is_armed
+    }
+
+    fn offset(&self, slot: usize, buffer: u16) -> usize {
+        slot * self.page_bytes + RING_BYTES + usize::from(buffer) * BUFFER_BYTES
+    }
+
+    fn provide(&mut self, slot: usize, buffer: u16) {
+        let (page, tail) = (slot * self.page_bytes, self.groups[slot].tail);
+        let entry = page + usize::from(tail % BUFFERS) * size_of::<BufRingEntry>();
+        // SAFETY: the ring has an entry for each buffer, and this buffer is not in it.
+        let entry = unsafe { &mut *self.pages.at::<BufRingEntry>(entry) };
+        entry.set_addr(self.pages.at::<u8>(self.offset(slot, buffer)) as u64);
+        entry.set_len(BUFFER_BYTES as u32);
+        entry.set_bid(buffer);
+        self.groups[slot].tail = tail.wrapping_add(1);
+        // SAFETY: it is mapped, and the kernel only loads it.
+        let shared = unsafe { AtomicU16::from_ptr(self.pages.at(page + TAIL_OFFSET)) };
+        shared.store(self.groups[slot].tail, Ordering::Release);
+    }
+}
+
+impl Drop for Multishot {
+    fn drop(&mut self) {
+        cancel(&self.ring, CancelBuilder::any()).expect("no request outlives its buffers");
+    }
+}
+
+fn cancel(ring: &IoUring, which: CancelBuilder) -> io::Result<()> {
+    match ring.submitter().register_sync_cancel(None, which) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        cancelled => cancelled,
+    }
+}

@@ -1,0 +1,61 @@
+//! AF_XDP: frames between a network interface and this process, past the kernel's IP stack.
+//!
+//! ```text
+//! helper (privileged)   attaches the program; creates, binds and registers the sockets
+//! node (unprivileged)   gives the sockets their memory and rings; reads and writes frames
+//! ```
+//!
+//! Inputs -> outputs: [`Redirect`]s and the helper's socket -> a [`Device`] for each interface.
+//! Invariants: without a node or without the helper, every frame goes to the kernel.
+//! Limits: Linux 5.9, Ethernet, IPv4 without options or fragments; [`QUEUES_MAX`] queues.
+//! Not here: TCP (transport/stack), what peers send (peers/); ARP and ICMP (the kernel).
+//! Source: Linux, Documentation/networking/af_xdp.rst.
+
+mod device;
+mod handover;
+mod helper;
+mod interface;
+pub(crate) mod packet;
+mod program;
+mod socket;
+
+pub use device::Device;
+pub(crate) use device::{Frame, Link};
+pub use handover::{Attachment, HelperLink, attach};
+pub use helper::Helper;
+
+use std::fmt;
+use std::io;
+use std::net::SocketAddrV4;
+
+/// Most receive queues of an interface; each gets a socket.
+pub const QUEUES_MAX: usize = 128;
+
+/// The traffic of one interface that goes to the node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Redirect {
+    pub interface: String,
+    pub tcp: Option<SocketAddrV4>,
+    pub udp: Option<SocketAddrV4>,
+}
+
+impl fmt::Display for Redirect {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.tcp.iter().try_for_each(|address| write!(f, "TCP {address} "))?;
+        self.udp.iter().try_for_each(|address| write!(f, "UDP {address} "))?;
+        write!(f, "on {}", self.interface)
+    }
+}
+
+/// Puts the failed step before an error's text.
+fn doing<E: Into<io::Error>>(step: impl fmt::Display) -> impl FnOnce(E) -> io::Error {
+    move |error| {
+        let error = error.into();
+        io::Error::new(error.kind(), format!("{step}: {error}"))
+    }
+}
+
+/// The result of a system call that returns -1 and sets errno.
+fn checked(result: i32) -> io::Result<i32> {
+    if result < 0 { Err(io::Error::last_os_error()) } else { Ok(result) }
+}

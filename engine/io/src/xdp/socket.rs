@@ -1,0 +1,179 @@
+//! One AF_XDP socket: its frame memory (UMEM) and four rings.
+//!
+//! Invariants: a frame belongs to the kernel from the fill or transmit ring until the receive or
+//! completion ring returns it. Each ring holds all frames of its direction, so no push fails.
+//! Limits: [`FRAMES`] frames of [`FRAME_BYTES`] in each direction.
+
+use super::{checked, doing};
+use crate::mapping::Mapping;
+use libc::{xdp_desc, xdp_ring_offset};
+use std::io;
+use std::marker::PhantomData;
+use std::os::fd::{AsRawFd, OwnedFd, RawFd};
+use std::sync::atomic::{AtomicU32, Ordering};
+
+pub(super) const FRAME_BYTES: usize = 2_048;
+const FRAMES: usize = 2_048;
+/// Frames that one system call sends in copy mode.
+const SEND_BATCH: usize = 32;
+
+pub(super) struct Socket {
+    fill: Ring<u64>,
+    receive: Ring<xdp_desc>,
+    transmit: Ring<xdp_desc>,
+    completion: Ring<u64>,
+    fd: OwnedFd,
+    frames: Mapping,
+    /// Offsets of the transmit frames that are ours.
+    free: Vec<u64>,
+}
+
+impl Socket {
+    /// Sets up a socket that is not bound yet. This needs no capability.
+    pub(super) fn new(fd: OwnedFd) -> io::Result<Self> {
+        let (raw, bytes) = (fd.as_raw_fd(), 2 * FRAMES * FRAME_BYTES);
+        let frames = Mapping::anonymous(bytes)?;
+        let region = [frames.at::<u8>(0) as u64, bytes as u64, FRAME_BYTES as u64];
+        set_option(raw, libc::XDP_UMEM_REG, &region)
+            .map_err(doing("locking 8 MiB for each queue (raise LimitMEMLOCK, ulimit -l)"))?;
+        let mut offsets = [xdp_ring_offset { producer: 0, consumer: 0, desc: 0, flags: 0 }; 4];
+        let (into, mut length) = (offsets.as_mut_ptr().cast(), size_of_val(&offsets) as u32);
+        // SAFETY: the kernel writes at most `length` bytes, which are ours.
+        checked(unsafe {
+            libc::getsockopt(raw, libc::SOL_XDP, libc::XDP_MMAP_OFFSETS, into, &raw mut length)
+        })?;
+        let [receive, transmit, fill, completion] = offsets;
+        let fill_page = libc::XDP_UMEM_PGOFF_FILL_RING as i64;
+        let completion_page = libc::XDP_UMEM_PGOFF_COMPLETION_RING as i64;
+        let offset = |frame| (frame * FRAME_BYTES) as u64;
+        let mut socket = Self {
+            fill: Ring::new(raw, libc::XDP_UMEM_FILL_RING, fill_page, fill)?,
+            receive: Ring::new(raw, libc::XDP_RX_RING, libc::XDP_PGOFF_RX_RING, receive)?,
+            transmit: Ring::new(raw, libc::XDP_TX_RING, libc::XDP_PGOFF_TX_RING, transmit)?,
+            completion: Ring::new(
+                raw,
+                libc::XDP_UMEM_COMPLETION_RING,
+                completion_page,
+                completion,
+            )?,
+            fd,
+            frames,
+            free: (FRAMES..2 * FRAMES).map(offset).collect(),
+        };
+        (0..FRAMES).for_each(|frame| socket.fill.push(offset(frame)));
+        Ok(socket)
+    }
+
+    pub(super) fn readiness(&self) -> RawFd {
+        self.fd.as_raw_fd()
+    }
+
+    /// The oldest received frame.
+    pub(super) fn peek(&mut self) -> Option<&[u8]> {
+        let Some(frame) = self.receive.peek() else {
+            if self.fill.needs_wakeup() {
+                // SAFETY: no memory is named. A failure leaves the flag set for the next call.
+                unsafe {
+                    libc::recv(self.readiness(), std::ptr::null_mut(), 0, libc::MSG_DONTWAIT)
+                };
+            }
+            return None;
+        };
+        // SAFETY: the frame is ours until `consume` puts it into the fill ring.
+        Some(unsafe { self.frames.slice(frame.addr as usize, frame.len as usize) })
+    }
+
+    pub(super) fn consume(&mut self) {
+        let frame = self.receive.pop().expect("a frame is peeked at before it is consumed");
+        self.fill.push(frame.addr & !(FRAME_BYTES as u64 - 1));
+    }
+
+    pub(super) fn can_transmit(&mut self) -> bool {
+        while let Some(offset) = self.completion.pop() {
+            self.free.push(offset);
+        }
+        !self.free.is_empty()
+    }
+
+    /// Queues a frame, after [`Socket::can_transmit`].
+    pub(super) fn transmit<R>(&mut self, bytes: usize, write: impl FnOnce(&mut [u8]) -> R) -> R {
+        assert!(bytes <= FRAME_BYTES, "a packet fits in a frame");
+        let addr = self.free.pop().expect("the caller has checked for a free frame");
+        // SAFETY: a free frame is in no ring.
+        let written = write(unsafe { self.frames.slice(addr as usize, bytes) });
+        self.transmit.push(xdp_desc { addr, len: bytes as u32, options: 0 });
+        written
+    }
+
+    /// Has the kernel send what is queued. What it does not take waits for the next call.
+    pub(super) fn flush(&mut self) {
+        for _ in 0..self.transmit.len().div_ceil(SEND_BATCH) {
+            if self.transmit.needs_wakeup() {
+                // SAFETY: no memory is named.
+                unsafe { libc::send(self.readiness(), std::ptr::null(), 0, libc::MSG_DONTWAIT) };
+            }
+        }
+    }
+}
+
+/// This process is either the ring's only producer or its only consumer.
+struct Ring<T> {
+    memory: Mapping,
+    offsets: xdp_ring_offset,
+    entries: PhantomData<T>,
+}
+
+impl<T: Copy> Ring<T> {
+    fn new(fd: RawFd, option: i32, page: i64, offsets: xdp_ring_offset) -> io::Result<Self> {
+        set_option(fd, option, &(FRAMES as u32)).map_err(doing("creating a ring"))?;
+        let memory = Mapping::of(fd, page, offsets.desc as usize + FRAMES * size_of::<T>());
+        Ok(Self { memory: memory.map_err(doing("mapping a ring"))?, offsets, entries: PhantomData })
+    }
+
+    fn word(&self, offset: u64) -> &AtomicU32 {
+        // SAFETY: it is mapped while `self` lives, and the kernel accesses it atomically too.
+        unsafe { AtomicU32::from_ptr(self.memory.at(offset as usize)) }
+    }
+
+    fn load(&self, offset: u64) -> u32 {
+        self.word(offset).load(Ordering::Acquire)
+    }
+
+    fn advance(&mut self, cursor: u64) {
+        self.word(cursor).store(self.load(cursor).wrapping_add(1), Ordering::Release);
+    }
+
+    fn entry(&self, cursor: u64) -> *mut T {
+        let index = self.load(cursor) as usize % FRAMES;
+        self.memory.at(self.offsets.desc as usize + index * size_of::<T>())
+    }
+
+    fn len(&self) -> usize {
+        self.load(self.offsets.producer).wrapping_sub(self.load(self.offsets.consumer)) as usize
+    }
+
+    fn needs_wakeup(&self) -> bool {
+        self.load(self.offsets.flags) & libc::XDP_RING_NEED_WAKEUP != 0
+    }
+
+    fn push(&mut self, entry: T) {
+        // SAFETY: we hold one of the ring's frames, so the kernel has read this entry's last value.
+        unsafe { self.entry(self.offsets.producer).write(entry) };
+        self.advance(self.offsets.producer);
+    }
+
+    fn peek(&self) -> Option<T> {
+        // SAFETY: the kernel has published the entry and leaves it until the consumer advances.
+        (self.len() > 0).then(|| unsafe { self.entry(self.offsets.consumer).read() })
+    }
+
+    fn pop(&mut self) -> Option<T> {
+        self.peek().inspect(|_| self.advance(self.offsets.consumer))
+    }
+}
+
+fn set_option<T>(fd: RawFd, option: i32, value: &T) -> io::Result<()> {
+    let (at, bytes) = (std::ptr::from_ref(value).cast(), size_of::<T>() as u32);
+    // SAFETY: the kernel reads the value, which is borrowed for the call.
+    checked(unsafe { libc::setsockopt(fd, libc::SOL_XDP, option, at, bytes) }).map(drop)
+}

@@ -1,0 +1,95 @@
+//! The peer network between a node with AF_XDP and one without.
+
+use crate::network::{CLIENT, Network, ORDERS, bypass, can_bypass, kernel_count, run};
+use crate::server::PATIENCE;
+use gavel_contract::{Clock, Ingress, Lane, PEER_FRAME_BYTES_MAX, PeerEvent, Peers};
+use gavel_io::clock::SystemClock;
+use gavel_io::peers::{ClusterKey, PeerNet, PeerOptions};
+use gavel_io::tcp::{self, TcpIngress};
+use gavel_types::NodeId;
+use std::net::SocketAddrV4;
+use std::time::Instant;
+
+const AT: [SocketAddrV4; 2] =
+    [SocketAddrV4::new(*ORDERS.ip(), 9_020), SocketAddrV4::new(CLIENT, 9_020)];
+
+fn node(place: usize) -> PeerNet {
+    let options = PeerOptions {
+        id: NodeId(1 + place as u8),
+        listen: AT[place].into(),
+        others: vec![(NodeId(2 - place as u8), AT[1 - place].into())],
+        cluster: "venue".into(),
+        key: ClusterKey::new([7; 32]),
+        configuration: 5,
+        refused: |_| {},
+    };
+    PeerNet::new(&options).unwrap()
+}
+
+struct Pair {
+    nodes: [PeerNet; 2],
+    /// It shares the first node's device.
+    orders: TcpIngress,
+    clock: SystemClock,
+    room: Vec<u8>,
+    began: Instant,
+}
+
+impl Pair {
+    /// The frames that each node gets in a round.
+    fn round(&mut self) -> [Vec<Vec<u8>>; 2] {
+        assert!(self.began.elapsed() < PATIENCE, "frames are missing");
+        assert_eq!(self.orders.poll(self.clock.now()), None);
+        self.nodes.each_mut().map(|node| {
+            let mut frames = Vec::new();
+            while let Some(event) = node.poll(&mut self.room) {
+                if let PeerEvent::Frame { bytes, .. } = event {
+                    frames.push(self.room[..bytes].to_vec());
+                }
+            }
+            frames
+        })
+    }
+
+    /// Short frames with long ones between them.
+    fn stream(&mut self) {
+        for batch in 0..20 {
+            let frames = [1, 1_200, 70, 1_201, 9].map(|bytes| vec![batch; bytes]);
+            let frames = &frames[..=usize::from(batch) % frames.len()];
+            assert!(frames.iter().all(|it| self.nodes[0].send(NodeId(2), Lane::Stream, it, &[])));
+            let mut got = Vec::new();
+            while got.len() < frames.len() {
+                got.append(&mut self.round()[1]);
+            }
+            assert_eq!(got, frames);
+        }
+    }
+}
+
+#[test]
+fn short_frames_go_past_the_kernel_and_arrive_once_even_if_every_datagram_is_lost() {
+    let Some(network) = can_bypass().then(Network::new) else { return };
+    let clock = SystemClock::new();
+    let (_helper, first, orders) = network.on_server(|| {
+        let ((helper, device), mut first) = (bypass(Some(ORDERS), Some(AT[0])), node(0));
+        let (mut orders, mut egress) = tcp::listen(ORDERS.into(), 1, &clock).unwrap();
+        tcp::bypass(&mut orders, &mut egress, device.clone(), 4_096);
+        first.bypass(device);
+        (helper, first, orders)
+    });
+    let (room, began) = (vec![0; PEER_FRAME_BYTES_MAX], Instant::now());
+    let mut pair = Pair { nodes: [first, node(1)], orders, clock, room, began };
+    while pair.round()[0].is_empty() || pair.nodes[0].room_bytes(NodeId(2)) == 0 {
+        pair.nodes[1].send(NodeId(1), Lane::Datagram, b"heartbeat", &[]);
+    }
+    pair.stream();
+    let by_kernel = || ["InDatagrams", "OutDatagrams"].map(|name| kernel_count("Udp:", name));
+    assert_eq!(network.on_server(by_kernel), [0, 0]);
+    assert!(by_kernel()[0] >= 20, "each batch begins with a short frame");
+    run("ip rule add priority 2 table local");
+    run("ip rule add priority 1 ipproto udp blackhole");
+    run("ip rule delete priority 0");
+    let before = by_kernel()[0];
+    pair.stream();
+    assert!(by_kernel()[0] < before + 20, "the datagrams were lost");
+}

@@ -1,0 +1,186 @@
+//! A transport of each kind, and what a gateway does with it.
+
+use crate::network::{Network, ORDERS, bypass};
+use gavel_contract::{Clock, Deadline, Egress, Ingress, IngressEvent, Now, Received, Sent};
+use gavel_io::clock::SystemClock;
+use gavel_io::doorbell::Sleeper;
+use gavel_io::hot_alloc::{self, HotMode};
+use gavel_io::tcp::{self, IngressCounters, TcpEgress, TcpIngress};
+use gavel_types::ConnId;
+use std::net::{SocketAddr, TcpStream};
+use std::sync::{Arc, Mutex, mpsc};
+use std::time::{Duration, Instant};
+
+pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Kind {
+    Epoll,
+    IoUring,
+    Xdp,
+}
+
+pub(crate) fn has_multishot() -> bool {
+    let release = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap();
+    let major: u32 = release.split('.').next().unwrap().parse().unwrap();
+    let has = major >= 6 && io_uring::IoUring::new(2).is_ok();
+    if !has {
+        eprintln!("SKIPPED: this needs io_uring of Linux 6.0");
+    }
+    has
+}
+
+/// The reading half. An allocation in it ends the process.
+pub(crate) struct Reader {
+    ingress: Arc<Mutex<TcpIngress>>,
+    /// The stack works only while it is polled, so a thread polls it while a test's client blocks.
+    polled: Option<mpsc::Receiver<IngressEvent>>,
+}
+
+fn hot<T>(ingress: &Mutex<TcpIngress>, act: impl FnOnce(&mut TcpIngress) -> T) -> T {
+    hot_alloc::set_mode(HotMode::Abort);
+    hot_alloc::mark_hot();
+    let done = act(&mut ingress.lock().unwrap());
+    hot_alloc::mark_cold();
+    done
+}
+
+impl Reader {
+    pub(crate) fn local_address(&self) -> SocketAddr {
+        self.ingress.lock().unwrap().local_address()
+    }
+
+    pub(crate) fn counters(&self) -> IngressCounters {
+        self.ingress.lock().unwrap().counters()
+    }
+
+    fn poll_in_background(&mut self, mut sleeper: Sleeper, clock: SystemClock) {
+        let (ingress, (events, polled)) = (Arc::downgrade(&self.ingress), mpsc::channel());
+        self.polled = Some(polled);
+        std::thread::spawn(move || {
+            while let Some(ingress) = ingress.upgrade() {
+                while let Some(event) = hot(&ingress, |ingress| ingress.poll(clock.now())) {
+                    let _ = events.send(event);
+                }
+                sleeper.sleep(Duration::from_millis(1));
+            }
+        });
+    }
+}
+
+impl Ingress for Reader {
+    fn poll(&mut self, now: Now) -> Option<IngressEvent> {
+        match &self.polled {
+            Some(polled) => polled.recv_timeout(Duration::from_millis(1)).ok(),
+            None => hot(&self.ingress, |ingress| ingress.poll(now)),
+        }
+    }
+
+    fn recv(&mut self, conn: ConnId, into: &mut [u8]) -> Received {
+        hot(&self.ingress, |ingress| ingress.recv(conn, into))
+    }
+
+    fn release(&mut self, conn: ConnId) {
+        self.ingress.lock().unwrap().release(conn);
+    }
+}
+
+pub(crate) struct Server {
+    pub(crate) ingress: Reader,
+    pub(crate) egress: TcpEgress,
+    pub(crate) clock: SystemClock,
+    pub(crate) network: Option<Network>,
+}
+
+impl Server {
+    pub(crate) fn new(kind: Kind, connections_max: u32) -> Self {
+        let clock = SystemClock::new();
+        let listen = |address| tcp::listen(address, connections_max, &clock).unwrap();
+        let (mut network, mut sleeper) = ((kind == Kind::Xdp).then(Network::new), None);
+        let (mut ingress, mut egress) = match &network {
+            Some(network) => network.on_server(|| listen(ORDERS.into())),
+            None => listen(([127, 0, 0, 1], 0).into()),
+        };
+        if let Some(network) = &mut network {
+            let (helper, device) = network.on_server(|| bypass(Some(ORDERS), None));
+            (network.helper, sleeper) = (Some(helper), Sleeper::new(&device.readiness()).ok());
+            tcp::bypass(&mut ingress, &mut egress, device, 16 << 10);
+        }
+        if kind == Kind::IoUring {
+            ingress.use_io_uring().unwrap();
+        }
+        let mut ingress = Reader { ingress: Arc::new(Mutex::new(ingress)), polled: None };
+        sleeper.into_iter().for_each(|sleeper| ingress.poll_in_background(sleeper, clock.clone()));
+        Self { ingress, egress, clock, network }
+    }
+
+    pub(crate) fn connect(&self) -> TcpStream {
+        connect(self.ingress.local_address())
+    }
+
+    pub(crate) fn next(&mut self) -> IngressEvent {
+        next(&mut self.ingress, &self.clock)
+    }
+
+    pub(crate) fn opened(&mut self) -> ConnId {
+        loop {
+            if let IngressEvent::Opened(conn) = self.next() {
+                return conn;
+            }
+        }
+    }
+
+    /// Reads on, as a gateway does, until `enough` bytes of this connection came or it closed.
+    pub(crate) fn read(&mut self, conn: ConnId, enough: usize) -> (Vec<u8>, bool) {
+        let mut got = Vec::new();
+        while got.len() < enough {
+            if self.next() == IngressEvent::Readable(conn)
+                && !drain(&mut self.ingress, conn, &mut got)
+            {
+                return (got, false);
+            }
+        }
+        (got, true)
+    }
+}
+
+pub(crate) fn connect(address: SocketAddr) -> TcpStream {
+    let stream = TcpStream::connect_timeout(&address, PATIENCE).unwrap();
+    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_nodelay(true).unwrap();
+    stream
+}
+
+pub(crate) fn next(ingress: &mut Reader, clock: &SystemClock) -> IngressEvent {
+    let since = Instant::now();
+    loop {
+        if let Some(event) = ingress.poll(clock.now()) {
+            return event;
+        }
+        assert!(since.elapsed() < PATIENCE, "nothing happens");
+    }
+}
+
+/// False once the connection is over.
+pub(crate) fn drain(ingress: &mut Reader, conn: ConnId, into: &mut Vec<u8>) -> bool {
+    let mut piece = [0; 1500];
+    loop {
+        match ingress.recv(conn, &mut piece) {
+            Received::Bytes(bytes) => into.extend_from_slice(&piece[..bytes]),
+            Received::Empty => return true,
+            Received::Closed => return false,
+        }
+    }
+}
+
+pub(crate) fn send_all(egress: &mut TcpEgress, conn: ConnId, mut bytes: &[u8]) {
+    let since = Instant::now();
+    while !bytes.is_empty() {
+        match egress.send(conn, bytes, Deadline::Never) {
+            Sent::Bytes(sent) => bytes = &bytes[sent..],
+            Sent::Full => std::thread::yield_now(),
+            other => panic!("{other:?}"),
+        }
+        assert!(since.elapsed() < PATIENCE, "nothing is sent");
+    }
+}

@@ -1,0 +1,202 @@
+//! What only AF_XDP has to bear: raw frames, loss, and its helper.
+
+use crate::network::{CLIENT, ETHERNET, Network, ORDERS, can_bypass, kernel_count, run};
+use crate::server::{Kind, Server, connect, send_all};
+use gavel_io::xdp::{self, Helper, Redirect};
+use gavel_types::ConnId;
+use smoltcp::wire::{IpProtocol, Ipv4Packet, TcpPacket, TcpSeqNumber};
+use std::fs::File;
+use std::io::{ErrorKind, Read, Write};
+use std::net::{SocketAddrV4, TcpStream};
+use std::os::fd::FromRawFd;
+use std::os::unix::fs::PermissionsExt;
+
+const SYN: u8 = 2;
+const RST: u8 = 4;
+
+fn connected() -> Option<(Server, TcpStream, ConnId)> {
+    let mut server = can_bypass().then(|| Server::new(Kind::Xdp, 4))?;
+    let (client, conn) = (server.connect(), server.opened());
+    Some((server, client, conn))
+}
+
+fn echo(server: &mut Server, client: &mut TcpStream, conn: ConnId) {
+    client.write_all(b"order").unwrap();
+    assert_eq!(server.read(conn, 5), (b"order".into(), true));
+    send_all(&mut server.egress, conn, b"report");
+    let mut back = [0; 6];
+    client.read_exact(&mut back).unwrap();
+    assert_eq!(&back, b"report");
+}
+
+fn on_server<T: Send>(server: &Server, act: impl FnOnce() -> T + Send) -> T {
+    server.network.as_ref().unwrap().on_server(act)
+}
+
+/// Writes whole frames to the client's end of the test's own link.
+fn raw_socket() -> File {
+    // SAFETY: the name ends with a zero.
+    let sll_ifindex = unsafe { libc::if_nametoindex(c"wire".as_ptr()) } as i32;
+    // SAFETY: all zeros is a valid address.
+    let zero = unsafe { std::mem::zeroed() };
+    let address = libc::sockaddr_ll { sll_family: libc::AF_PACKET as u16, sll_ifindex, ..zero };
+    // SAFETY: takes no memory.
+    let fd = unsafe { libc::socket(libc::AF_PACKET, libc::SOCK_RAW | libc::SOCK_CLOEXEC, 0) };
+    // SAFETY: the kernel reads the address, which is ours.
+    let failed =
+        unsafe { libc::bind(fd, (&raw const address).cast(), size_of_val(&address) as u32) };
+    assert_eq!(failed, 0);
+    // SAFETY: the descriptor is open and has no other owner.
+    unsafe { File::from_raw_fd(fd) }
+}
+
+/// A segment with 20 bytes of options; `spoil` changes its TCP bytes before the checksum is made.
+fn segment(from: SocketAddrV4, flags: u8, spoil: impl FnOnce(&mut [u8])) -> Vec<u8> {
+    let mut ip = Ipv4Packet::new_unchecked([0; 60]);
+    ip.set_version(4);
+    ip.set_header_len(20);
+    ip.set_total_len(60);
+    ip.set_next_header(IpProtocol::Tcp);
+    ip.set_src_addr(*from.ip());
+    ip.set_dst_addr(*ORDERS.ip());
+    ip.fill_checksum();
+    ip.payload_mut()[12..14].copy_from_slice(&[0xA0, flags]);
+    spoil(ip.payload_mut());
+    let mut tcp = TcpPacket::new_unchecked(ip.payload_mut());
+    tcp.set_src_port(from.port());
+    tcp.set_dst_port(ORDERS.port());
+    tcp.fill_checksum(&(*from.ip()).into(), &(*ORDERS.ip()).into());
+    [&ETHERNET[..], &ip.into_inner()].concat()
+}
+
+/// An address on the test's link that no host has.
+fn absent(port: u16) -> SocketAddrV4 {
+    SocketAddrV4::new([198, 18, 0, 99].into(), port)
+}
+
+#[test]
+fn the_kernel_sees_no_segment_and_still_serves_local_clients() {
+    let Some((mut server, mut client, conn)) = connected() else { return };
+    echo(&mut server, &mut client, conn);
+    run("ethtool -K wire tx off");
+    echo(&mut server, &mut client, conn);
+    assert_eq!(on_server(&server, || kernel_count("Tcp:", "InSegs")), 0);
+    let (mut local, conn) = (on_server(&server, || connect(ORDERS.into())), server.opened());
+    echo(&mut server, &mut local, conn);
+    let other_port = TcpStream::connect((*ORDERS.ip(), ORDERS.port() + 1));
+    assert_eq!(other_port.unwrap_err().kind(), ErrorKind::ConnectionRefused);
+}
+
+#[test]
+fn malformed_frames_and_a_flood_of_handshakes_take_no_slot_and_end_no_connection() {
+    let Some((mut server, mut client, conn)) = connected() else { return };
+    let (mut raw, mut noise) = (raw_socket(), blake3::Hasher::new().finalize_xof());
+    for port in 0..3_000 {
+        let syn = segment(absent(port), SYN, |_| {});
+        let (at, mut flipped) = (14 + usize::from(port) % 60, syn.clone());
+        flipped[at] ^= 1 << (port / 60 % 8);
+        let options = segment(absent(!port), SYN, |tcp| {
+            noise.fill(&mut tcp[20..]);
+            tcp[20..].iter_mut().for_each(|byte| *byte %= 11);
+        });
+        let random = segment(absent(port), 0, |tcp| noise.fill(tcp));
+        // Sequence numbers that wrap.
+        let far = segment(absent(port), port as u8, |tcp| tcp[4..12].fill(0x7F + (port % 2) as u8));
+        for frame in [&flipped, &syn[..at], &syn, &options, &random, &far] {
+            // A full queue drops it.
+            let _ = raw.write(frame);
+        }
+        if port % 20 == 0 {
+            echo(&mut server, &mut client, conn);
+        }
+    }
+    let (mut next, conn) = (server.connect(), server.opened());
+    echo(&mut server, &mut next, conn);
+    assert_eq!(server.ingress.counters().accepted, 2);
+}
+
+#[test]
+fn a_reset_outside_the_window_or_with_a_bad_checksum_is_ignored() {
+    let Some((mut server, mut client, conn)) = connected() else { return };
+    let from = SocketAddrV4::new(CLIENT, client.local_addr().unwrap().port());
+    let reset = |number| {
+        segment(from, RST, |tcp| TcpPacket::new_unchecked(tcp).set_seq_number(TcpSeqNumber(number)))
+    };
+    let (mut raw, next) = (raw_socket(), next_sequence_number(&client));
+    let mut damaged = reset(next);
+    damaged[14 + 20 + 14] ^= 1;
+    raw.write_all(&damaged).unwrap();
+    for distance in [1 << 20, -1 << 20, i32::MAX, i32::MIN] {
+        raw.write_all(&reset(next.wrapping_add(distance))).unwrap();
+    }
+    echo(&mut server, &mut client, conn);
+    raw.write_all(&reset(next_sequence_number(&client))).unwrap();
+    assert_eq!(server.read(conn, 1), (vec![], false), "a true reset ends it");
+}
+
+/// By TCP_REPAIR, tcp(7).
+fn next_sequence_number(client: &TcpStream) -> i32 {
+    const SEND_QUEUE: i32 = 2;
+    let fd = std::os::fd::AsRawFd::as_raw_fd(client);
+    let set = |name, value: i32| {
+        // SAFETY: the kernel reads one int, which is ours.
+        let failed =
+            unsafe { libc::setsockopt(fd, libc::SOL_TCP, name, (&raw const value).cast(), 4) };
+        assert_eq!(failed, 0);
+    };
+    set(libc::TCP_REPAIR, 1);
+    set(libc::TCP_REPAIR_QUEUE, SEND_QUEUE);
+    let (mut number, mut length) = (0_i32, 4);
+    let into = (&raw mut number).cast();
+    // SAFETY: the kernel writes one int, which is ours.
+    unsafe { libc::getsockopt(fd, libc::SOL_TCP, libc::TCP_QUEUE_SEQ, into, &raw mut length) };
+    set(libc::TCP_REPAIR, 0);
+    number
+}
+
+#[test]
+fn a_lost_segment_is_sent_again() {
+    let Some((mut server, mut client, conn)) = connected() else { return };
+    run("ip link set wire address 02:00:00:00:00:09");
+    send_all(&mut server.egress, conn, b"lost");
+    run("ip link set wire address 02:00:00:00:00:02");
+    let mut back = [0; 4];
+    client.read_exact(&mut back).unwrap();
+    assert_eq!(&back, b"lost");
+}
+
+#[test]
+fn without_the_helper_clients_are_reset_and_come_back_through_the_kernel() {
+    let Some((mut server, mut client, _)) = connected() else { return };
+    let helper = server.network.as_mut().unwrap().helper.take().unwrap().hang_up();
+    client.write_all(b"order").unwrap();
+    assert_eq!(client.read(&mut [0]).unwrap_err().kind(), ErrorKind::ConnectionReset);
+    drop(helper);
+    let (mut client, conn) = (server.connect(), server.opened());
+    echo(&mut server, &mut client, conn);
+}
+
+#[test]
+fn a_helper_serves_one_node_after_another_and_names_what_is_wrong() {
+    let Some(_network) = can_bypass().then(Network::new) else { return };
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("socket");
+    let on = |name: &str| [Redirect { interface: name.into(), tcp: Some(ORDERS), udp: None }];
+    let refusal = |name| Helper::start(&path, &on(name)).err().unwrap().to_string();
+    assert!(refusal("absent").starts_with("interface absent: finding it"));
+    assert!(refusal("lo").contains("not an Ethernet interface"));
+    // It leaves its socket behind, as one that was killed.
+    let earlier = std::os::unix::net::UnixListener::bind(&path).unwrap();
+    rustix::net::shutdown(&earlier, rustix::net::Shutdown::Both).unwrap();
+    let helper = Helper::start(&path, &on("wire")).unwrap();
+    assert!(refusal("wire").contains("an interface takes only one"));
+    assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, 0o660);
+    let serving = std::thread::spawn(move || [(); 3].map(|()| helper.serve_one().unwrap().is_ok()));
+    let refused = xdp::attach(&path, &on("lo")).err().unwrap().to_string();
+    assert!(refused.contains("it redirects TCP 198.18.0.1:9010 on wire"), "{refused}");
+    for _ in 0..2 {
+        let (_link, attachments) = xdp::attach(&path, &on("wire")).unwrap();
+        assert_eq!(attachments[0].mode, "native, copy mode, queues: 2");
+    }
+    assert_eq!(serving.join().unwrap(), [false, true, true]);
+}

@@ -1,0 +1,52 @@
+//! AF_XDP on a private host: its helper, and a node without the helper's capabilities.
+
+use super::{Hosts, Net};
+use crate::private_node::{PARENT, VERB};
+use anyhow::{Context, Result, ensure};
+use gavel_config::Settings;
+use std::ffi::OsString;
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+const UNPRIVILEGED: [&str; 3] =
+    ["setpriv", "--inh-caps=-all", "--bounding-set=-net_admin,-net_raw,-bpf,-sys_admin"];
+
+impl Hosts {
+    /// The beginning of the command line of a host's node. With AF_XDP it adds `[xdp]` to the
+    /// node's configuration file and starts the helper.
+    ///
+    /// # Errors
+    /// If the helper does not start, with what it said on standard error.
+    pub fn prepare_node(
+        &mut self,
+        host: u8,
+        binary: &Path,
+        config: &Path,
+    ) -> Result<Vec<OsString>> {
+        let mut entrance = self.entrance(host);
+        if !self.uses_xdp {
+            return Ok(entrance);
+        }
+        let text = fs::read_to_string(config)?;
+        let is_member = Settings::parse(&config.display().to_string(), &text)?.cluster.is_some();
+        let (orders, peers) = (Net::Orders.name(), if is_member { Net::Peers.name() } else { "" });
+        // The path of a socket has 107 bytes at most, so it is not beside the configuration.
+        let folder = tempfile::tempdir()?;
+        let socket = folder.path().join("socket");
+        let keys = format!("orders = {orders:?}\npeers = {peers:?}\nhelper = {socket:?}");
+        fs::write(config, format!("{text}\n[xdp]\nrequired = true\n{keys}\n"))?;
+        let listen = self.addresses()[usize::from(host) - 1].1.to_string();
+        let mut command = Command::new(&entrance[0]);
+        command.args(&entrance[1..]).arg(binary).args([VERB, "--xdp-helper", "--listen", &listen]);
+        command.arg("--config").arg(config).env(PARENT, "stdin");
+        let mut helper = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
+        let output = helper.stdout.as_mut().context("its output was asked for")?;
+        let said = BufReader::new(output).read_line(&mut String::new());
+        self.helpers.push((helper, folder));
+        ensure!(said? > 0, "the AF_XDP helper did not start; it needs root");
+        entrance.extend(UNPRIVILEGED.map(OsString::from));
+        Ok(entrance)
+    }
+}
