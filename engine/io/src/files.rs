@@ -28,8 +28,8 @@ use std::time::{Duration, Instant};
 
 /// Most files that are kept open for reading.
 pub const READERS_MAX: usize = 8;
-/// Appended bytes after which the disk is set to work on them.
-const PIECE_BYTES: u64 = 4 << 20;
+/// Appended bytes after which the disk is set to work on them. The log's next flush waits for them.
+const PIECE_BYTES: u64 = 128 << 10;
 
 /// A file that is being written.
 #[derive(Debug)]
