@@ -22,7 +22,7 @@ use crate::{
     alone, authenticator, background, control, events, exit, fits, say, tile, tuned, written_under,
 };
 use gavel_book::Book;
-use gavel_config::{DurableMode, Host, HotAlloc, Idle};
+use gavel_config::{DurableMode, Host, HotAlloc};
 use gavel_contract::{Agent, Clock, LogReader, LogStore, Now, StoreFault};
 use gavel_io::clock::SystemClock;
 use gavel_io::codec::Zstd;
@@ -216,11 +216,8 @@ pub(crate) fn store_options(start: &Start) -> StoreOptions {
     );
     options.housekeeping_cpus.clone_from(&start.topology.housekeeping);
     match settings.durable_mode {
-        // One wake-up less than with fdatasync. But a kernel worker on the tile's CPU completes
-        // such a write, and would wait behind a tile that spins.
-        DurableMode::Auto if start.topology.tiles.iter().all(|tile| tile.idle == Idle::Park) => {
-            options.mode = storage::DurableMode::UringDsync;
-        }
+        // Not uring-dsync, which saves a wake-up: its completion runs in a kernel worker that is
+        // bound to one CPU, and waits a scheduler tick whenever a thread spins there.
         DurableMode::Auto => {}
         DurableMode::UringDsync => options.mode = storage::DurableMode::UringDsync,
         DurableMode::UringFdatasync => options.mode = storage::DurableMode::UringFdatasync,
