@@ -12,6 +12,8 @@ use std::mem::MaybeUninit;
 /// Most CPUs that the system interface can name.
 pub const CPUS_MAX: usize = libc::CPU_SETSIZE as usize;
 
+const SHORT_SLICE_NS: u64 = 100_000;
+
 /// A fault of pinning or scheduling.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CpuFault {
@@ -158,6 +160,26 @@ pub fn step_back() -> Result<(), CpuFault> {
     Err(CpuFault::System { doing: "lowering a thread's priority".to_owned(), why })
 }
 
+/// Asks for the shortest time slice, which threads started from this one inherit. The thread's share
+/// of a CPU stays the same, but it gets the CPU sooner when it wakes and gives it back sooner. It
+/// needs no privilege, and does nothing before Linux 6.12 or outside the ordinary class.
+pub fn shorten_slice() {
+    if let Some(now) = attributes().filter(|now| now.sched_policy == libc::SCHED_OTHER as u32) {
+        let wanted = libc::sched_attr { sched_runtime: SHORT_SLICE_NS, ..now };
+        // SAFETY: the kernel reads the attributes, which are ours. A refusal changes nothing.
+        unsafe { libc::syscall(libc::SYS_sched_setattr, 0, &raw const wanted, 0) };
+    }
+}
+
+fn attributes() -> Option<libc::sched_attr> {
+    // SAFETY: it consists of integers.
+    let mut found: libc::sched_attr = unsafe { std::mem::zeroed() };
+    let bytes = size_of_val(&found);
+    // SAFETY: the kernel writes at most so many bytes, which are ours.
+    let failed = unsafe { libc::syscall(libc::SYS_sched_getattr, 0, &raw mut found, bytes, 0) };
+    (failed == 0).then_some(found)
+}
+
 /// The calling thread's scheduling policy.
 ///
 /// # Errors
@@ -262,6 +284,18 @@ mod tests {
             }
             set_policy(Policy::Normal).unwrap();
             assert_eq!(policy(), Ok(Policy::Normal));
+        });
+        done.join().unwrap();
+    }
+
+    #[test]
+    fn a_short_slice_keeps_the_priority() {
+        let done = std::thread::spawn(|| {
+            step_back().unwrap();
+            let has_slices = attributes().unwrap().sched_runtime > 0;
+            shorten_slice();
+            let after = attributes().unwrap();
+            assert_eq!((after.sched_nice, after.sched_runtime == SHORT_SLICE_NS), (19, has_slices));
         });
         done.join().unwrap();
     }

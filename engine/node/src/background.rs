@@ -45,6 +45,8 @@ pub(crate) fn start(
             // If it is refused, the thread has an ordinary share: slower for others, not wrong.
             let _ = cpu::step_back();
         }
+        // With the default slice, a tile on the same CPU waits up to a scheduler tick.
+        cpu::shorten_slice();
         while !stop.load(Ordering::Acquire) {
             if agent.duty_cycle(clock.now()) == 0 {
                 thread::park_timeout(REST);

@@ -77,6 +77,7 @@ pub fn start(
         if !seated {
             return;
         }
+        cpu::shorten_slice();
         let _end = AbortOnPanic;
         hot_alloc::mark_hot();
         run(&mut agents, &clock, &mut idler, &stop, &published);

@@ -228,6 +228,7 @@ pub fn demo(
     };
     let latencies = Latencies { before: histogram()?, after: histogram()?, delayed: histogram()? };
     let mut demo = Demo { node, fleet, latencies, death: None, is_returning: false };
+    gavel_io::cpu::shorten_slice();
     demo.fleet.establish()?;
     bar.set_message("trading");
     demo.trade(args, &bar)?;

@@ -83,13 +83,18 @@ pub(crate) fn drive(
     let (sent, control, planted) = thread::scope(|scope| {
         let control = scope.spawn(|| run.control());
         let planted = scope.spawn(|| run.each_second(faults, primary));
-        let sent = run.send(fleet, host, &mut recording);
+        // On a thread of its own, so that no node inherits the slice.
+        let sender = scope.spawn(|| {
+            gavel_io::cpu::shorten_slice();
+            run.send(fleet, host, &mut recording)
+        });
+        let sent = sender.join();
         run.is_over.store(true, Ordering::Relaxed);
         planted.thread().unpark();
         (sent, control.join(), planted.join())
     });
     rustix::thread::set_current_timer_slack(None)?;
-    sent?;
+    sent.ok().context("the sender ended early")??;
     planted.ok().context("the thread of faults ended early")??;
     recording.control = control.ok().context("the control thread ended early")?;
     Ok(recording)

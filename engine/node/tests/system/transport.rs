@@ -44,7 +44,8 @@ fn without_a_helper_a_node_falls_back_unless_af_xdp_is_required() {
         let (text, socket) = (Config::default().text(), place.path().join("socket"));
         let keys = format!("orders = \"lo\"\nhelper = {socket:?}\nrequired = {required}");
         place.configure(&format!("{text}\n[xdp]\n{keys}\n"));
-        let script = "ip link set lo up && ip address add 198.18.0.1 dev lo && exec \"$0\" \"$@\" >&2";
+        let script =
+            "ip link set lo up && ip address add 198.18.0.1 dev lo && exec \"$0\" \"$@\" >&2";
         let mut command = Command::new("unshare");
         command.args(["--net", "sh", "-c", script, env!("CARGO_BIN_EXE_gaveld")]);
         command.args(["--listen", "198.18.0.1:9010", "--config"]).arg(place.config());
