@@ -5,7 +5,7 @@ use gavel_contract::{Clock, Deadline, Egress, Ingress, IngressEvent, Received, S
 use gavel_io::clock::SystemClock;
 use gavel_io::doorbell::Sleeper;
 use gavel_io::tcp;
-use gavel_io::xdp::{self, Helper, Redirect};
+use gavel_io::xdp::{self, Loader, Redirect};
 use std::ffi::OsString;
 use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -13,7 +13,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// First argument that makes a program the server; transport, address and helper socket follow.
+/// First argument that makes a program the server; transport, address and loader socket follow.
 pub const VERB: &str = "echo";
 pub const CONNECTIONS: usize = 1_000;
 const MESSAGE_BYTES: usize = 64;
@@ -35,8 +35,8 @@ pub fn serve(transport: &str, address: SocketAddr, socket: &Path) -> Result<()> 
         ("io_uring", _) => readiness.push(ingress.use_io_uring()?),
         ("xdp", SocketAddr::V4(address)) => {
             let wanted = [Redirect { interface: "orders".into(), tcp: Some(address), udp: None }];
-            let helper = Helper::start(socket, &wanted)?;
-            std::thread::spawn(move || helper.serve_one());
+            let loader = Loader::start(socket, &wanted)?;
+            std::thread::spawn(move || loader.serve_one());
             let (link, mut attachments) = xdp::attach(socket, &wanted)?;
             std::thread::spawn(|| link.wait());
             readiness.extend(attachments[0].device.readiness());

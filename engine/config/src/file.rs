@@ -32,7 +32,7 @@ section!(Orders {
 section!(Xdp {
     orders: String = String::new(),
     peers: String = String::new(),
-    helper: String = "/run/gavel-xdp/socket".into(),
+    loader: String = "/run/gavel-xdp/socket".into(),
     required: bool = false,
     buffer_kib: usize = 32,
 });

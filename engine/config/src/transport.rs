@@ -16,7 +16,7 @@ pub struct TransportSettings {
     pub uses_io_uring: bool,
     pub orders_interface: Option<String>,
     pub peers_interface: Option<String>,
-    pub helper: PathBuf,
+    pub loader: PathBuf,
     pub requires_xdp: bool,
     pub buffer_bytes: usize,
 }
@@ -49,7 +49,7 @@ impl Check<'_> {
             uses_io_uring: receive == "io_uring",
             orders_interface: interface("orders", &xdp.orders)?,
             peers_interface: interface("peers", &xdp.peers)?,
-            helper: xdp.helper.clone().into(),
+            loader: xdp.loader.clone().into(),
             requires_xdp: xdp.required,
             buffer_bytes: self.range(("xdp", "buffer_kib"), xdp.buffer_kib, (4, 1_024))? << 10,
         })

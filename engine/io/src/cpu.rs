@@ -160,9 +160,9 @@ pub fn step_back() -> Result<(), CpuFault> {
     Err(CpuFault::System { doing: "lowering a thread's priority".to_owned(), why })
 }
 
-/// Asks for the shortest time slice, which threads started from this one inherit. The thread's share
-/// of a CPU stays the same, but it gets the CPU sooner when it wakes and gives it back sooner. It
-/// needs no privilege, and does nothing before Linux 6.12 or outside the ordinary class.
+/// Asks for the shortest time slice, which threads started from this one inherit. The thread's
+/// share of a CPU stays the same, but it gets the CPU sooner when it wakes and gives it back
+/// sooner. It needs no privilege, and does nothing before Linux 6.12 or outside the ordinary class.
 pub fn shorten_slice() {
     if let Some(now) = attributes().filter(|now| now.sched_policy == libc::SCHED_OTHER as u32) {
         let wanted = libc::sched_attr { sched_runtime: SHORT_SLICE_NS, ..now };

@@ -52,9 +52,9 @@ pub(crate) struct Args {
     /// Knobs that this host is allowed to leave untuned (`gavel-tune explain` lists them).
     #[arg(long, value_name = "KNOB", value_delimiter = ',', value_parser = crate::tuned::knob)]
     pub(crate) skip_tuning: Vec<String>,
-    /// Run the privileged AF_XDP helper for a node with this configuration, in place of the node.
+    /// Run the privileged AF_XDP loader for a node with this configuration, in place of the node.
     #[arg(long, conflicts_with = "ready_file")]
-    xdp_helper: bool,
+    xdp_loader: bool,
     /// Validate the configuration and the topology, then exit.
     #[arg(long)]
     check: bool,
@@ -179,12 +179,12 @@ fn serve(mut args: Args, life: impl FnOnce(Start) -> Result<(), boot::Failure>) 
             Err(error) => return refuse(&error),
         }
     }
-    let is_helper = args.xdp_helper;
+    let is_loader = args.xdp_loader;
     let start = match prepare(args, notes) {
         Ok(start) => start,
         Err(error) => return refuse(&error),
     };
-    match if is_helper { crate::transport::run_helper(&start) } else { life(start) } {
+    match if is_loader { crate::transport::run_loader(&start) } else { life(start) } {
         Ok(()) => exit::OK,
         Err(failure) => {
             say::event!(Failed, "{}", failure.what);

@@ -198,7 +198,7 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
     };
     let topology = topology(&asked, &settings.topology, &mut notes)?;
     let trace = args.trace.as_ref().map(|written| trace_path(written, &mut notes)).transpose()?;
-    settings.transport.helper = key("xdp.helper").path(&settings.transport.helper, &mut notes)?;
+    settings.transport.loader = key("xdp.loader").path(&settings.transport.loader, &mut notes)?;
     let cpus = gavel_io::cpu::allowed_cpus();
     let Args { ready_file, quiet, require_tuning, skip_tuning, .. } = args;
     Ok(Start {

@@ -1,4 +1,4 @@
-//! Opens the order port with the configured transport, and runs the AF_XDP helper.
+//! Opens the order port with the configured transport, and runs the AF_XDP loader.
 //!
 //! Invariants: the kernel always listens too, so it serves whatever AF_XDP does not.
 //! Not here: the transports (gavel-io).
@@ -11,7 +11,7 @@ use crate::{exit, say};
 use gavel_config::{ConfigError, Settings, Topology, line_of};
 use gavel_io::clock::SystemClock;
 use gavel_io::tcp::{self, TcpEgress, TcpIngress};
-use gavel_io::xdp::{self, Attachment, Device, Helper, Redirect};
+use gavel_io::xdp::{self, Attachment, Device, Loader, Redirect};
 use std::io;
 use std::net::SocketAddr;
 use std::os::fd::RawFd;
@@ -118,31 +118,31 @@ fn attach(start: &Start) -> io::Result<Vec<Attachment>> {
     if start.redirects.is_empty() {
         return Ok(Vec::new());
     }
-    let (link, attachments) = xdp::attach(&start.settings.transport.helper, &start.redirects)?;
+    let (link, attachments) = xdp::attach(&start.settings.transport.loader, &start.redirects)?;
     std::thread::Builder::new().name("gavel-xdp".into()).spawn(move || {
         link.wait();
         say::event!(
             TransportFallback,
-            "the AF_XDP helper has ended, and clients reconnect through the kernel. To use AF_XDP \
-             again, start the helper and restart the node"
+            "the AF_XDP loader has ended, and clients reconnect through the kernel. To use AF_XDP \
+             again, start the loader and restart the node"
         );
     })?;
     Ok(attachments)
 }
 
-/// `gaveld --xdp-helper`: runs until it is killed.
-pub(crate) fn run_helper(start: &Start) -> Result<(), Failure> {
-    let failure = |error| Failure::new(exit::ADDRESS, format!("AF_XDP helper: {error}"));
+/// `gaveld --xdp-loader`: runs until it is killed.
+pub(crate) fn run_loader(start: &Start) -> Result<(), Failure> {
+    let failure = |error| Failure::new(exit::ADDRESS, format!("AF_XDP loader: {error}"));
     if start.redirects.is_empty() {
-        return Err(Failure::new(exit::USAGE, "--xdp-helper needs xdp.orders or xdp.peers"));
+        return Err(Failure::new(exit::USAGE, "--xdp-loader needs xdp.orders or xdp.peers"));
     }
-    let path = &start.settings.transport.helper;
-    let helper = Helper::start(path, &start.redirects).map_err(failure)?;
-    events::announce(Kind::Serving, &format!("AF_XDP helper at {}", path.display()));
+    let path = &start.settings.transport.loader;
+    let loader = Loader::start(path, &start.redirects).map_err(failure)?;
+    events::announce(Kind::Serving, &format!("AF_XDP loader at {}", path.display()));
     // A service manager that hears nothing acts on its own timeouts.
     let _ = sd_notify::notify(&[sd_notify::NotifyState::Ready]);
     loop {
-        if let Err(error) = helper.serve_one().map_err(failure)? {
+        if let Err(error) = loader.serve_one().map_err(failure)? {
             say::event!(TransportFallback, "a node got no AF_XDP sockets: {error}");
         }
     }

@@ -104,7 +104,7 @@ pub struct Hosts {
     keepers: Vec<Child>,
     /// The nodes that start from now on use AF_XDP.
     pub uses_xdp: bool,
-    helpers: Vec<(Child, tempfile::TempDir)>,
+    loaders: Vec<(Child, tempfile::TempDir)>,
 }
 
 impl Hosts {
@@ -114,7 +114,7 @@ impl Hosts {
     /// If the system refuses, with what `ip` said about it on standard error.
     pub fn new(count: u8) -> Result<Self> {
         ensure!(std::env::var_os(INSIDE).is_some(), "hosts are made in a namespace of their own");
-        let mut hosts = Self { keepers: Vec::new(), uses_xdp: false, helpers: Vec::new() };
+        let mut hosts = Self { keepers: Vec::new(), uses_xdp: false, loaders: Vec::new() };
         let mut bridges = String::new();
         for net in Net::ALL {
             let (name, address) = (net.name(), net.address(254));
@@ -206,7 +206,7 @@ impl Drop for Hosts {
             links += &format!("link delete {name}\n");
         }
         let _ = batch(Command::new("ip").arg("-force").stderr(Stdio::null()), &links);
-        for keeper in self.helpers.iter_mut().map(|helper| &mut helper.0).chain(&mut self.keepers) {
+        for keeper in self.loaders.iter_mut().map(|loader| &mut loader.0).chain(&mut self.keepers) {
             // It may have exited already.
             let _ = keeper.kill();
             let _ = keeper.wait();

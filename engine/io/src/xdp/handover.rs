@@ -1,11 +1,11 @@
-//! How a node gets its sockets from the helper. For each interface, in turns:
+//! How a node gets its sockets from the loader. For each interface, in turns:
 //!
 //! ```text
-//! node:   what it wants redirected     helper: an unbound socket for each queue
-//! node:   the rings are set up         helper: the sockets are bound, and in which mode
+//! node:   what it wants redirected     loader: an unbound socket for each queue
+//! node:   the rings are set up         loader: the sockets are bound, and in which mode
 //! ```
 //!
-//! Invariants: the helper compares the request with its own configuration and parses nothing.
+//! Invariants: the loader compares the request with its own configuration and parses nothing.
 //! Limits: a message has [`MESSAGE_BYTES`]; an answer is awaited for [`PATIENCE`].
 
 use super::interface::Interface;
@@ -36,16 +36,16 @@ pub struct Attachment {
     pub mode: String,
 }
 
-/// The connection between node and helper. Frames are redirected while it lasts.
-pub struct HelperLink(UnixStream);
+/// The connection between node and loader. Frames are redirected while it lasts.
+pub struct LoaderLink(UnixStream);
 
-/// Gets the sockets of each redirect from the helper that listens at `path`.
+/// Gets the sockets of each redirect from the loader that listens at `path`.
 ///
 /// # Errors
-/// If there is no helper, it refuses, or the sockets' memory cannot be locked.
-pub fn attach(path: &Path, redirects: &[Redirect]) -> io::Result<(HelperLink, Vec<Attachment>)> {
-    let at = format!("connecting to the helper at {}", path.display());
-    let link = HelperLink::new(UnixStream::connect(path).map_err(doing(at))?)?;
+/// If there is no loader, it refuses, or the sockets' memory cannot be locked.
+pub fn attach(path: &Path, redirects: &[Redirect]) -> io::Result<(LoaderLink, Vec<Attachment>)> {
+    let at = format!("connecting to the loader at {}", path.display());
+    let link = LoaderLink::new(UnixStream::connect(path).map_err(doing(at))?)?;
     let attach_one = |redirect: &Redirect| {
         link.send(&request(redirects), &[])?;
         let sockets = link.receive()?.1.into_iter().map(Socket::new);
@@ -66,7 +66,7 @@ pub(super) fn request(redirects: &[Redirect]) -> String {
     redirects.iter().map(Redirect::to_string).collect::<Vec<_>>().join(", ")
 }
 
-impl HelperLink {
+impl LoaderLink {
     pub(super) fn new(stream: UnixStream) -> io::Result<Self> {
         stream.set_read_timeout(Some(PATIENCE))?;
         Ok(Self(stream))
@@ -95,14 +95,14 @@ impl HelperLink {
         match retry_on_intr(|| recvmsg(&self.0, into, &mut control, RecvFlags::CMSG_CLOEXEC)) {
             Ok(received) if received.bytes == MESSAGE_BYTES => {}
             Err(rustix::io::Errno::AGAIN) => {
-                let what = format!("no answer in {PATIENCE:?}; a helper serves one node at a time");
+                let what = format!("no answer in {PATIENCE:?}; a loader serves one node at a time");
                 return Err(io::Error::new(io::ErrorKind::TimedOut, what));
             }
-            _ => return Err(io::Error::other("the connection between node and helper broke")),
+            _ => return Err(io::Error::other("the connection between node and loader broke")),
         }
         let text = String::from_utf8_lossy(message.trim_ascii_end()).into_owned();
         if text.starts_with(REFUSED) {
-            return Err(io::Error::other(format!("the helper {}", text.escape_debug())));
+            return Err(io::Error::other(format!("the loader {}", text.escape_debug())));
         }
         match control.drain().next() {
             Some(RecvAncillaryMessage::ScmRights(sockets)) => Ok((text, sockets.collect())),

@@ -1,28 +1,28 @@
 //! AF_XDP: frames between a network interface and this process, past the kernel's IP stack.
 //!
 //! ```text
-//! helper (privileged)   attaches the program; creates, binds and registers the sockets
+//! loader (privileged)   attaches the program; creates, binds and registers the sockets
 //! node (unprivileged)   gives the sockets their memory and rings; reads and writes frames
 //! ```
 //!
-//! Inputs -> outputs: [`Redirect`]s and the helper's socket -> a [`Device`] for each interface.
-//! Invariants: without a node or without the helper, every frame goes to the kernel.
+//! Inputs -> outputs: [`Redirect`]s and the loader's socket -> a [`Device`] for each interface.
+//! Invariants: without a node or without the loader, every frame goes to the kernel.
 //! Limits: Linux 5.9, Ethernet, IPv4 without options or fragments; [`QUEUES_MAX`] queues.
 //! Not here: TCP (transport/stack), what peers send (peers/); ARP and ICMP (the kernel).
 //! Source: Linux, Documentation/networking/af_xdp.rst.
 
 mod device;
 mod handover;
-mod helper;
 mod interface;
+mod loader;
 pub(crate) mod packet;
 mod program;
 mod socket;
 
 pub use device::Device;
 pub(crate) use device::{Frame, Link};
-pub use handover::{Attachment, HelperLink, attach};
-pub use helper::Helper;
+pub use handover::{Attachment, LoaderLink, attach};
+pub use loader::Loader;
 
 use std::fmt;
 use std::io;

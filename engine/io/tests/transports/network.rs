@@ -1,7 +1,7 @@
 //! Two new network namespaces and a veth pair between them. The calling thread moves into the
 //! client's; both vanish with the test.
 
-use gavel_io::xdp::{self, Device, Helper, HelperLink, Redirect};
+use gavel_io::xdp::{self, Device, Loader, LoaderLink, Redirect};
 use std::fs::{self, File};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::fd::AsRawFd;
@@ -43,14 +43,14 @@ pub(crate) fn kernel_count(protocol: &str, name: &str) -> u64 {
 
 pub(crate) struct Network {
     server: File,
-    pub(crate) helper: Option<Running>,
+    pub(crate) loader: Option<Running>,
 }
 
 impl Network {
     pub(crate) fn new() -> Self {
         assert!(unshare());
         let network =
-            Self { server: File::open("/proc/thread-self/ns/net").unwrap(), helper: None };
+            Self { server: File::open("/proc/thread-self/ns/net").unwrap(), loader: None };
         assert!(unshare());
         let end =
             |host| format!("name wire address 02:00:00:00:00:0{host} numrxqueues 2 numtxqueues 2");
@@ -76,12 +76,12 @@ impl Network {
     }
 }
 
-/// A helper that serves one node.
-pub(crate) struct Running(HelperLink, JoinHandle<Helper>);
+/// A loader that serves one node.
+pub(crate) struct Running(LoaderLink, JoinHandle<Loader>);
 
 impl Running {
-    /// Ends the node's connection, and returns the helper with its program still attached.
-    pub(crate) fn hang_up(self) -> Helper {
+    /// Ends the node's connection, and returns the loader with its program still attached.
+    pub(crate) fn hang_up(self) -> Loader {
         drop(self.0);
         self.1.join().unwrap()
     }
@@ -92,10 +92,10 @@ pub(crate) fn bypass(tcp: Option<SocketAddrV4>, udp: Option<SocketAddrV4>) -> (R
     let (folder, redirects) =
         (tempfile::tempdir().unwrap(), [Redirect { interface: "wire".into(), tcp, udp }]);
     let path = folder.path().join("socket");
-    let helper = Helper::start(&path, &redirects).unwrap();
+    let loader = Loader::start(&path, &redirects).unwrap();
     let serving = thread::spawn(move || {
-        helper.serve_one().unwrap().unwrap();
-        helper
+        loader.serve_one().unwrap().unwrap();
+        loader
     });
     let (link, mut attachments) = xdp::attach(&path, &redirects).unwrap();
     (Running(link, serving), attachments.remove(0).device)

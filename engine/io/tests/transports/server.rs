@@ -102,8 +102,8 @@ impl Server {
             None => listen(([127, 0, 0, 1], 0).into()),
         };
         if let Some(network) = &mut network {
-            let (helper, device) = network.on_server(|| bypass(Some(ORDERS), None));
-            (network.helper, sleeper) = (Some(helper), Sleeper::new(&device.readiness()).ok());
+            let (loader, device) = network.on_server(|| bypass(Some(ORDERS), None));
+            (network.loader, sleeper) = (Some(loader), Sleeper::new(&device.readiness()).ok());
             tcp::bypass(&mut ingress, &mut egress, device, 16 << 10);
         }
         if kind == Kind::IoUring {

@@ -1,8 +1,8 @@
-//! What only AF_XDP has to bear: raw frames, loss, and its helper.
+//! What only AF_XDP has to bear: raw frames, loss, and its loader.
 
 use crate::network::{CLIENT, ETHERNET, Network, ORDERS, can_bypass, kernel_count, run};
 use crate::server::{Kind, Server, connect, send_all};
-use gavel_io::xdp::{self, Helper, Redirect};
+use gavel_io::xdp::{self, Loader, Redirect};
 use gavel_types::ConnId;
 use smoltcp::wire::{IpProtocol, Ipv4Packet, TcpPacket, TcpSeqNumber};
 use std::fs::File;
@@ -166,32 +166,32 @@ fn a_lost_segment_is_sent_again() {
 }
 
 #[test]
-fn without_the_helper_clients_are_reset_and_come_back_through_the_kernel() {
+fn without_the_loader_clients_are_reset_and_come_back_through_the_kernel() {
     let Some((mut server, mut client, _)) = connected() else { return };
-    let helper = server.network.as_mut().unwrap().helper.take().unwrap().hang_up();
+    let loader = server.network.as_mut().unwrap().loader.take().unwrap().hang_up();
     client.write_all(b"order").unwrap();
     assert_eq!(client.read(&mut [0]).unwrap_err().kind(), ErrorKind::ConnectionReset);
-    drop(helper);
+    drop(loader);
     let (mut client, conn) = (server.connect(), server.opened());
     echo(&mut server, &mut client, conn);
 }
 
 #[test]
-fn a_helper_serves_one_node_after_another_and_names_what_is_wrong() {
+fn a_loader_serves_one_node_after_another_and_names_what_is_wrong() {
     let Some(_network) = can_bypass().then(Network::new) else { return };
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("socket");
     let on = |name: &str| [Redirect { interface: name.into(), tcp: Some(ORDERS), udp: None }];
-    let refusal = |name| Helper::start(&path, &on(name)).err().unwrap().to_string();
+    let refusal = |name| Loader::start(&path, &on(name)).err().unwrap().to_string();
     assert!(refusal("absent").starts_with("interface absent: finding it"));
     assert!(refusal("lo").contains("not an Ethernet interface"));
     // It leaves its socket behind, as one that was killed.
     let earlier = std::os::unix::net::UnixListener::bind(&path).unwrap();
     rustix::net::shutdown(&earlier, rustix::net::Shutdown::Both).unwrap();
-    let helper = Helper::start(&path, &on("wire")).unwrap();
+    let loader = Loader::start(&path, &on("wire")).unwrap();
     assert!(refusal("wire").contains("an interface takes only one"));
     assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, 0o660);
-    let serving = std::thread::spawn(move || [(); 3].map(|()| helper.serve_one().unwrap().is_ok()));
+    let serving = std::thread::spawn(move || [(); 3].map(|()| loader.serve_one().unwrap().is_ok()));
     let refused = xdp::attach(&path, &on("lo")).err().unwrap().to_string();
     assert!(refused.contains("it redirects TCP 198.18.0.1:9010 on wire"), "{refused}");
     for _ in 0..2 {

@@ -35,14 +35,14 @@ fn a_node_that_receives_through_io_uring_answers_every_order() {
 }
 
 #[test]
-fn without_a_helper_a_node_falls_back_unless_af_xdp_is_required() {
+fn without_a_loader_a_node_falls_back_unless_af_xdp_is_required() {
     if !Command::new("unshare").args(["--net", "true"]).status().is_ok_and(|it| it.success()) {
         return eprintln!("SKIPPED: a network namespace needs root");
     }
     let place = Place::new(&Config::default());
     let node = |required: bool| {
         let (text, socket) = (Config::default().text(), place.path().join("socket"));
-        let keys = format!("orders = \"lo\"\nhelper = {socket:?}\nrequired = {required}");
+        let keys = format!("orders = \"lo\"\nloader = {socket:?}\nrequired = {required}");
         place.configure(&format!("{text}\n[xdp]\n{keys}\n"));
         let script =
             "ip link set lo up && ip address add 198.18.0.1 dev lo && exec \"$0\" \"$@\" >&2";
@@ -52,6 +52,6 @@ fn without_a_helper_a_node_falls_back_unless_af_xdp_is_required() {
         command.arg("--data").arg(place.data());
         command
     };
-    run(node(true)).assert(5, &["AF_XDP is required: connecting to the helper"]);
+    run(node(true)).assert(5, &["AF_XDP is required: connecting to the loader"]);
     assert!(run_until_said(node(false), &place, "198.18.0.1:9010").is_none());
 }

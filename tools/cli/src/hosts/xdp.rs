@@ -1,4 +1,4 @@
-//! AF_XDP on a private host: its helper, and a node without the helper's capabilities.
+//! AF_XDP on a private host: its loader, and a node without the loader's capabilities.
 
 use super::{Hosts, Net};
 use crate::private_node::{PARENT, VERB};
@@ -15,10 +15,10 @@ const UNPRIVILEGED: [&str; 3] =
 
 impl Hosts {
     /// The beginning of the command line of a host's node. With AF_XDP it adds `[xdp]` to the
-    /// node's configuration file and starts the helper.
+    /// node's configuration file and starts the loader.
     ///
     /// # Errors
-    /// If the helper does not start, with what it said on standard error.
+    /// If the loader does not start, with what it said on standard error.
     pub fn prepare_node(
         &mut self,
         host: u8,
@@ -35,17 +35,17 @@ impl Hosts {
         // The path of a socket has 107 bytes at most, so it is not beside the configuration.
         let folder = tempfile::tempdir()?;
         let socket = folder.path().join("socket");
-        let keys = format!("orders = {orders:?}\npeers = {peers:?}\nhelper = {socket:?}");
+        let keys = format!("orders = {orders:?}\npeers = {peers:?}\nloader = {socket:?}");
         fs::write(config, format!("{text}\n[xdp]\nrequired = true\n{keys}\n"))?;
         let listen = self.addresses()[usize::from(host) - 1].1.to_string();
         let mut command = Command::new(&entrance[0]);
-        command.args(&entrance[1..]).arg(binary).args([VERB, "--xdp-helper", "--listen", &listen]);
+        command.args(&entrance[1..]).arg(binary).args([VERB, "--xdp-loader", "--listen", &listen]);
         command.arg("--config").arg(config).env(PARENT, "stdin");
-        let mut helper = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
-        let output = helper.stdout.as_mut().context("its output was asked for")?;
+        let mut loader = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
+        let output = loader.stdout.as_mut().context("its output was asked for")?;
         let said = BufReader::new(output).read_line(&mut String::new());
-        self.helpers.push((helper, folder));
-        ensure!(said? > 0, "the AF_XDP helper did not start; it needs root");
+        self.loaders.push((loader, folder));
+        ensure!(said? > 0, "the AF_XDP loader did not start; it needs root");
         entrance.extend(UNPRIVILEGED.map(OsString::from));
         Ok(entrance)
     }

@@ -30,7 +30,10 @@ const SLEEPERS: &[(&str, &str)] = &[
     ("engine/io/examples/durable_modes.rs", "a nap is one of the idle strategies that it measures"),
     ("tools/cli/src/pause.rs", "the pause of a driver that polls; its head says where and why"),
     ("engine/io/src/files.rs", "a bound on speed, if the operator set one; nothing to wait on"),
-    ("engine/io/tests/tcp.rs", "real time between a real socket's events is what is tested"),
+    (
+        "engine/io/tests/transports/conformance.rs",
+        "real time between a real socket's events is what is tested",
+    ),
     ("tuning/src/measure/probe.rs", "a sleep and an idle connection are what it measures"),
     ("tools/xtask/src/hosts/mod.rs", "the interval at which a condition on a host is polled"),
     ("tools/client/src/client.rs", "the pause between two attempts to connect; nothing to wait on"),

@@ -3,8 +3,8 @@
 //! Inputs -> outputs: frames -> events and bytes of connections; bytes -> frames.
 //! Invariants: the cost of a segment does not depend on the number of connections. A connection
 //! gets a name only after its handshake.
-//! Limits: [`FRAMES_PER_ROUND`], [`HANDSHAKE_NS`], [`LINGER_NS`]. No congestion control: at most one
-//! buffer of a connection is in flight.
+//! Limits: [`FRAMES_PER_ROUND`], [`HANDSHAKE_NS`], [`LINGER_NS`]. No congestion control: at most
+//! one buffer of a connection is in flight.
 //! Not here: connections that the kernel accepts on the same port (tcp/).
 
 mod table;

@@ -109,8 +109,8 @@ pub fn listen(
 }
 
 /// Serves the clients whose frames reach `device` by a TCP stack in this process, with a buffer of
-/// `buffer_bytes` in each direction. The kernel goes on serving all others, within the same limit on
-/// connections. Both halves should now run on one thread.
+/// `buffer_bytes` in each direction. The kernel goes on serving all others, within the same limit
+/// on connections. Both halves should now run on one thread.
 ///
 /// # Panics
 /// If the transport does not listen on an IPv4 address.

@@ -1,10 +1,10 @@
 //! The privileged side: attaches the programs, and gives sockets to one node after another.
 //!
 //! Invariants: programs stay attached between nodes, because attaching resets the link on many
-//! cards. The helper never reads a frame.
+//! cards. The loader never reads a frame.
 //! Limits: [`BUSY_PATIENCE`].
 
-use super::handover::{HelperLink, REFUSED, request};
+use super::handover::{LoaderLink, REFUSED, request};
 use super::interface::Interface;
 use super::program::Program;
 use super::{Redirect, doing};
@@ -24,13 +24,13 @@ const BUSY_PATIENCE: Duration = Duration::from_secs(10);
 const BUSY_RETRY: Duration = Duration::from_millis(5);
 
 /// Needs CAP_BPF, CAP_NET_ADMIN and CAP_NET_RAW.
-pub struct Helper {
+pub struct Loader {
     listener: UnixListener,
     redirects: Vec<Redirect>,
     programs: Vec<Program>,
 }
 
-impl Helper {
+impl Loader {
     /// Attaches the programs and listens at `path`, for the process's own user and group.
     ///
     /// # Errors
@@ -51,7 +51,7 @@ impl Helper {
     /// # Errors
     /// If no connection can be accepted.
     pub fn serve_one(&self) -> io::Result<io::Result<()>> {
-        let link = HelperLink::new(self.listener.accept()?.0)?;
+        let link = LoaderLink::new(self.listener.accept()?.0)?;
         let mut each = self.redirects.iter().zip(&self.programs);
         let served =
             each.try_for_each(|(redirect, program)| self.hand_over(&link, redirect, program));
@@ -66,7 +66,7 @@ impl Helper {
 
     fn hand_over(
         &self,
-        link: &HelperLink,
+        link: &LoaderLink,
         redirect: &Redirect,
         program: &Program,
     ) -> io::Result<()> {
@@ -115,7 +115,7 @@ fn bind(socket: &OwnedFd, address: &SocketAddrXdp) -> Result<(), Errno> {
     }
 }
 
-/// Replaces the socket of a helper that has ended, and no other file.
+/// Replaces the socket of a loader that has ended, and no other file.
 fn listen(path: &Path) -> io::Result<UnixListener> {
     let is_socket = fs::symlink_metadata(path).is_ok_and(|file| file.file_type().is_socket());
     let is_refused = |error: io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
