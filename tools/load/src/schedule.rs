@@ -5,7 +5,7 @@ use anyhow::{Result, ensure};
 use gavel_cli::load::{Random, recorded_times};
 use std::path::Path;
 
-/// Most messages of one run. Each takes about 400 bytes until the run has been checked.
+/// Most messages of one run. Each stays in memory until the run has been checked.
 pub(crate) const MESSAGES_MAX: usize = 30_000_000;
 
 const MICROBURST: usize = 64;
