@@ -39,7 +39,8 @@ pub use transport::TransportSettings;
 pub const DEFAULT_TOML: &str = include_str!("../default.toml");
 
 /// The built-in topologies: (name, text).
-pub const TOPOLOGIES: [(&str, &str); 2] = [
+pub const TOPOLOGIES: [(&str, &str); 3] = [
     ("shared", include_str!("../topologies/shared.toml")),
     ("pinned", include_str!("../topologies/pinned.toml")),
+    ("two-cores", include_str!("../topologies/two-cores.toml")),
 ];

@@ -294,6 +294,9 @@ mod tests {
 
     #[test]
     fn the_built_in_topologies_are_valid_where_they_fit() {
+        let two =
+            Topology::parse("two", Topology::built_in("two-cores").unwrap(), &host(2)).unwrap();
+        assert_eq!((two.tiles[0].cpu, two.housekeeping), (TileCpu::Cpu(1), vec![0]));
         assert_eq!(Topology::parse("shared", &shared(), &host(1)).unwrap().tiles.len(), 1);
         assert_eq!(Topology::parse("pinned", &pinned(), &host(8)).unwrap().tiles.len(), 5);
     }

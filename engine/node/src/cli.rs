@@ -30,7 +30,7 @@ pub(crate) struct Args {
     /// Address of the admin API, the metrics and the status page (admin.listen).
     #[arg(long, value_name = "IP:PORT|off", overrides_with = "admin")]
     pub(crate) admin: Option<String>,
-    /// "shared", "pinned" or a file (node.topology).
+    /// "shared", "pinned", "two-cores" or a file (node.topology).
     #[arg(long, value_name = "NAME|FILE")]
     pub(crate) topology: Option<String>,
     /// While serving, keep the order address in this file (one line, IP:PORT). It is removed at
