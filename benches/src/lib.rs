@@ -10,15 +10,14 @@
 
 pub mod disk;
 pub mod echo;
-pub mod figures;
-pub mod matching;
 pub mod network;
 pub mod node;
 pub mod open_loop;
 pub mod orders;
 pub mod replicated;
 pub mod stages;
-pub mod workload;
+
+pub use gavel_matching::{figures, matching, workload};
 
 /// gaveld's allocator, which puts large arrays on huge pages: nodes and books that are measured run
 /// in these binaries.

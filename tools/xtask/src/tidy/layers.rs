@@ -95,6 +95,7 @@ const ROOMS: &[Room] = &[
     room("tools/client", Layer::Tool, ANYTHING),
     room("tools/cli", Layer::Tool, ANYTHING),
     room("tools/load", Layer::Tool, ANYTHING),
+    room("benches/matching", Layer::Tool, ANYTHING),
     room("benches", Layer::Tool, ANYTHING),
 ];
 

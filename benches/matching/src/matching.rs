@@ -124,6 +124,16 @@ pub fn run<S: Sink>(prepared: &Prepared, plan: &BookPlan, how: How, sink: S) -> 
     running.ended(cpu_ns)
 }
 
+/// Runs a workload once without the clock, which rustix cannot read under valgrind 3.19.
+///
+/// # Errors
+/// If the machine's answers make no sense.
+pub fn run_untimed(prepared: &Prepared, plan: &BookPlan, how: How, sink: impl Sink) -> Result<Run> {
+    let mut running = Running { clock: || 0, ..Running::new(plan, how, prepared.uid_max(), sink) };
+    running.whole(&prepared.steps);
+    running.ended(0)
+}
+
 /// Runs a workload once, each operation timed by itself (wall time).
 ///
 /// # Errors
@@ -186,6 +196,7 @@ struct Running<S> {
     maker: Maker,
     how: How,
     sink: S,
+    clock: fn() -> u64,
     records: Vec<LogRecord>,
 }
 
@@ -204,7 +215,7 @@ impl<S: Sink> Running<S> {
     fn new(plan: &BookPlan, how: How, uid_max: u16, sink: S) -> Self {
         let (machine, maker) = (Book::new(plan), Maker::new(how.by_handle, how.checks));
         let records = Vec::with_capacity(BLOCK);
-        let mut running = Self { machine, maker, how, sink, records };
+        let mut running = Self { machine, maker, how, sink, clock: thread_cpu_ns, records };
         let opening = running.maker.opening();
         running.machine.apply_whole(&opening, &mut running.sink);
         if how.checks {
@@ -225,10 +236,10 @@ impl<S: Sink> Running<S> {
             self.records.extend(block.iter().map(|step| self.maker.record(step)));
             let mut place = Place::default();
             loop {
-                let began = thread_cpu_ns();
-                let is_done = self.go_on(&mut place);
+                let began = (self.clock)();
+                let is_done = self.apply_block(&mut place);
                 self.sink.publish();
-                cpu_ns += thread_cpu_ns() - began;
+                cpu_ns += (self.clock)() - began;
                 self.sink.drain();
                 if is_done {
                     break;
@@ -239,8 +250,9 @@ impl<S: Sink> Running<S> {
     }
 
     /// Applies records of the block until it is done (true) or the sink is to be drained first.
-    #[inline]
-    fn go_on(&mut self, place: &mut Place) -> bool {
+    /// `instructions` counts this function by its name.
+    #[inline(never)]
+    fn apply_block(&mut self, place: &mut Place) -> bool {
         let Self { machine, sink, records, how, .. } = self;
         let expects = how.expecting == Expecting::Always;
         while place.is_paused {

@@ -1,0 +1,101 @@
+//! `instructions`: counts what the matching core executes, under callgrind, against a baseline.
+//!
+//! Counts do not depend on the machine's load, but on compiler and profile: the baseline names
+//! those, and another build is checked for system calls only.
+//! Not here: allocations (engine/book/tests/no_alloc.rs).
+#![forbid(unsafe_code)]
+
+use anyhow::{Context, Result, ensure};
+use clap::Parser;
+use gavel_matching::matching::{self, Expecting, How, Prepared, Ring};
+use gavel_matching::workload::{Shape, generate};
+use serde_json::{Value, json};
+use std::fs;
+use std::process::{Command, ExitCode};
+
+const BASELINE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/instructions.json");
+const CASES: [&str; 4] = ["w1", "w2", "w2 --checks", "sparse"];
+const OPERATIONS: usize = 100_000;
+const GROWTH_MAX: f64 = 1.01;
+
+/// Fails if matching takes over 1 % more instructions than its baseline, or makes a system call.
+#[derive(Debug, Parser)]
+#[command(name = "instructions")]
+struct Args {
+    /// Make this build's counts the baseline.
+    #[arg(long)]
+    accept: bool,
+    /// Run this workload and print its number of operations.
+    #[arg(hide = true)]
+    workload: Option<Shape>,
+    #[arg(long, hide = true)]
+    checks: bool,
+}
+
+fn main() -> ExitCode {
+    let args = Args::parse();
+    match args.workload.map_or_else(|| compare(args.accept), |shape| run(shape, args.checks)) {
+        Ok(is_good) => ExitCode::from(u8::from(!is_good)),
+        Err(error) => {
+            eprintln!("instructions: {error:#}");
+            ExitCode::from(2)
+        }
+    }
+}
+
+fn run(shape: Shape, checks: bool) -> Result<bool> {
+    let prepared = Prepared::new(&generate(shape, shape.seed(), OPERATIONS))?;
+    let plan = matching::plan(&prepared, prepared.orders_max(), checks);
+    let how = How { by_handle: false, expecting: Expecting::Always, ahead: 32, checks };
+    matching::run_untimed(&prepared, &plan, how, Ring::new(4_096))?;
+    print!("{}", prepared.steps.len());
+    Ok(true)
+}
+
+fn compare(accepts: bool) -> Result<bool> {
+    let baseline: Value = serde_json::from_slice(&fs::read(BASELINE).context(BASELINE)?)?;
+    let (mut found, mut is_good) = (json!({ "build": build()? }), true);
+    let is_comparable = !accepts && found["build"] == baseline["build"];
+    for case in CASES {
+        let (each, calls) = count(case)?;
+        let is_within = baseline[case].as_f64().is_some_and(|base| each <= base * GROWTH_MAX);
+        let passes = calls == 0 && (is_within || !is_comparable);
+        let (base, verdict) = (&baseline[case], if passes { "" } else { ": FAILED" });
+        println!(
+            "{case:<12} {each:.1} an operation (baseline {base}), {calls} system calls{verdict}"
+        );
+        found[case] = ((each * 10.0).round() / 10.0).into();
+        is_good &= passes;
+    }
+    if accepts {
+        fs::write(BASELINE, format!("{found:#}\n"))?;
+    } else if !is_comparable {
+        println!("SKIPPED: the baseline is of {}, not {}", baseline["build"], found["build"]);
+    }
+    Ok(is_good)
+}
+
+fn build() -> Result<String> {
+    let compiler = String::from_utf8(Command::new("rustc").arg("-V").output()?.stdout)?;
+    let lto = option_env!("CARGO_PROFILE_RELEASE_LTO").unwrap_or("default");
+    let units = option_env!("CARGO_PROFILE_RELEASE_CODEGEN_UNITS").unwrap_or("default");
+    Ok(format!("{}, {}, lto {lto}, codegen-units {units}", compiler.trim(), std::env::consts::ARCH))
+}
+
+/// Instructions an operation, and system calls in all.
+fn count(case: &str) -> Result<(f64, u64)> {
+    let (profile, mut command) = (tempfile::NamedTempFile::new()?, Command::new("valgrind"));
+    command.args(["--tool=callgrind", "--collect-systime=yes", "--toggle-collect=*apply_block*"]);
+    command.arg(format!("--callgrind-out-file={}", profile.path().display()));
+    let ran = command.arg(std::env::current_exe()?).args(case.split(' ')).output();
+    let ran = ran.context("valgrind cannot be run: install it")?;
+    ensure!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
+    let operations: f64 = String::from_utf8(ran.stdout)?.parse()?;
+    let text = fs::read_to_string(profile.path())?;
+    let totals =
+        text.lines().find_map(|line| line.strip_prefix("totals: ")).context("no totals")?;
+    // callgrind leaves out trailing zeros.
+    let mut totals = totals.split(' ').flat_map(str::parse::<u64>);
+    let instructions = totals.next().filter(|count| *count > 0).context("nothing was counted")?;
+    Ok((instructions as f64 / operations, totals.next().unwrap_or(0)))
+}
