@@ -39,8 +39,12 @@ pub(crate) struct Outbox {
     pub(crate) joined: Vec<LogRecord>,
     /// The term and the durable index of the last acknowledgement that was sent.
     pub(crate) acknowledged: (Term, Index),
-    /// By id: the last commit index that was sent for a read.
+    /// By id: the last commit index that was announced.
     pub(crate) announced: [Index; NODES_MAX],
+    /// Standbys are told of every commit at once.
+    pub(crate) announces_all: bool,
+    /// If so, the last append, whose sender and term an announcement takes over.
+    pub(crate) last_append: Option<Message>,
     pub(crate) dropped: u64,
 }
 
@@ -60,6 +64,8 @@ impl Outbox {
             joined: Vec::with_capacity(RECORDS_PER_APPEND),
             acknowledged: (Term(0), Index(0)),
             announced: [Index(0); NODES_MAX],
+            announces_all: false,
+            last_append: None,
             dropped: 0,
         }
     }

@@ -46,6 +46,12 @@ impl ReadIndex {
         ReadTicket(self.0.asked.fetch_add(1, SeqCst) + 1)
     }
 
+    /// How many tickets are answered. When it grows, a reader that sleeps should be woken.
+    #[must_use]
+    pub fn answered(&self) -> u64 {
+        self.0.answered.load(SeqCst)
+    }
+
     /// The record that must be applied before the read, once that is known.
     #[must_use]
     pub fn poll(&self, ticket: ReadTicket) -> Option<Index> {

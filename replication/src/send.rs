@@ -48,7 +48,18 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         for node in self.outbox.parked_for().iter() {
             self.ship_parked(node);
         }
+        if let Some(append) = self.outbox.last_append {
+            for to in self.raft.config().members().iter() {
+                self.announce_commit(&Message { to, ..append });
+            }
+        }
         self.peers.flush();
+    }
+
+    /// From now on standbys learn of each commit at once, and not with the next append or
+    /// heartbeat. For clusters whose standbys serve clients.
+    pub fn announce_commits(&mut self) {
+        self.outbox.announces_all = true;
     }
 
     /// True of an acknowledgement that a later one makes redundant: the next message of this cycle,
@@ -72,6 +83,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     fn post(&mut self, msg: &Message) {
         match &msg.body {
             Body::Append(append) if append.last > append.prev.index => {
+                if self.outbox.announces_all {
+                    self.outbox.last_append = Some(*msg);
+                }
                 let is_first = !self.outbox.parked_for().has(msg.to);
                 if self.is_current(msg) && !(is_first && self.ship(msg, append) == Shipped::Sent) {
                     self.outbox.park(*msg);

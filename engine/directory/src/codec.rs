@@ -84,6 +84,14 @@ pub fn take_frame<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
     Some(frame)
 }
 
+/// The same for a gRPC message: a flag, its length (32 bits, big endian), its bytes.
+pub fn take_grpc_message<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
+    let ([_, len @ ..], rest) = bytes.split_first_chunk::<5>()?;
+    let (message, rest) = rest.split_at_checked(u32::from_be_bytes(*len) as usize)?;
+    *bytes = rest;
+    Some(message)
+}
+
 /// A type that a field can have.
 pub trait Field: Default {
     const KIND: Kind;

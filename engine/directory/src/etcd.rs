@@ -133,7 +133,6 @@ messages! {
         7 raft_applied_index "raftAppliedIndex": u64,
         8 errors: Vec<String>,
         9 db_size_in_use "dbSizeInUse": i64,
-        10 is_learner "isLearner": bool,
     }
     pub struct Member {
         1 id "ID": u64,
@@ -224,9 +223,30 @@ impl Compare {
 }
 
 impl TxnRequest {
+    pub(crate) fn appends(&self) -> bool {
+        self.success.iter().chain(&self.failure).any(|op| match op {
+            Op::Put(put) => put.append,
+            Op::Txn(txn) => txn.appends(),
+            _ => false,
+        })
+    }
+
     /// Runs the operations if the condition holds.
     pub fn when(condition: Compare, success: impl Into<Vec<Op>>) -> Self {
         Self { compare: [condition].into(), success: success.into(), failure: Vec::new() }
+    }
+}
+
+impl TxnResponse {
+    /// The keys that its ranges found.
+    #[must_use]
+    pub fn into_kvs(self) -> Vec<KeyValue> {
+        let found = self.responses.into_iter().flat_map(|response| match response {
+            OpResponse::Range(range) => range.kvs,
+            OpResponse::Txn(txn) => txn.into_kvs(),
+            _ => Vec::new(),
+        });
+        found.collect()
     }
 }
 

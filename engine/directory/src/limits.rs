@@ -1,7 +1,9 @@
 //! The directory's fixed limits. Those that the machine applies are part of the log's meaning.
 
-/// Largest encoded request, as in etcd. Appends cannot make a value longer than this either.
+/// Largest encoded request, as in etcd.
 pub const REQUEST_BYTES_MAX: usize = 3 << 19;
+/// Largest key and value that appends may make, or a shard may have: it still fits a request.
+pub const MOVABLE_BYTES_MAX: usize = 1 << 20;
 /// Largest frame or gRPC message that a node reads.
 pub const FRAME_BYTES_MAX: usize = 2 << 20;
 /// Most bytes of keys and values in one reply.

@@ -140,6 +140,13 @@ methods! {
 }
 
 impl Call {
+    /// True if it has an append, which etcd lacks.
+    #[must_use]
+    pub fn appends(&self) -> bool {
+        matches!(self, Self::Put(put) if put.append)
+            || matches!(self, Self::Txn(txn) if txn.appends())
+    }
+
     /// True if applying it twice could differ from applying it once.
     #[must_use]
     pub fn needs_session(&self) -> bool {

@@ -19,7 +19,8 @@ use crate::trace::Trace;
 use crate::transport::{self, Transport};
 use crate::watch::Watch;
 use crate::{
-    alone, authenticator, background, control, events, exit, fits, say, tile, tuned, written_under,
+    alone, authenticator, background, control, events, exit, fits, hosted, say, tile, tuned,
+    written_under,
 };
 use gavel_book::Book;
 use gavel_config::{DurableMode, Host, HotAlloc};
@@ -96,7 +97,7 @@ pub fn serve(start: Start) -> Result<(), Failure> {
     if let Some(refusal) = verdict.refusal.or_else(|| tuned::look(&start)) {
         return Err(Failure::new(exit::USAGE, refusal));
     }
-    if let Some(what) = in_the_way(&settings.data_dir) {
+    if let Some(what) = in_the_way(&settings.data_dir).or(hosted::foreign(&settings.data_dir)) {
         return Err(Failure::new(exit::DIRECTORY, what));
     }
     let mut directory = LogDirectory::open(&settings.data_dir)
@@ -449,7 +450,7 @@ pub(crate) fn no_thread(error: std::io::Error) -> Failure {
 }
 
 /// Starts the tiles, one after the other, each with its agents; every one is in its place then.
-pub(crate) fn seat(
+fn seat(
     start: &Start,
     mut agents: Vec<Box<dyn Agent + Send>>,
     mut sleeper: Option<Sleeper>,

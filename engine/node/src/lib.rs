@@ -17,6 +17,7 @@ pub mod control;
 pub mod events;
 pub mod exit;
 pub mod fits;
+pub mod hosted;
 mod idle;
 mod member;
 pub mod members;

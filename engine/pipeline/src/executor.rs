@@ -131,6 +131,10 @@ impl<M: Machine> Executor<M> {
         !self.paused
     }
 
+    pub(crate) fn inner_mut(&mut self) -> &mut M {
+        self.machine.machine_mut()
+    }
+
     /// Occupancy of the ring to egress.
     #[must_use]
     pub fn occupancy(&self) -> crate::Occupancy {

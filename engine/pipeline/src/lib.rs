@@ -25,6 +25,7 @@ mod gateway;
 #[cfg(feature = "mutate")]
 mod mutation;
 mod repair;
+mod replica;
 mod restart;
 mod sequencer;
 pub mod session;
@@ -56,6 +57,7 @@ pub use gateway::{
 };
 #[cfg(feature = "mutate")]
 pub use mutation::Mutation;
+pub use replica::{NoOrders, Replica, ReplicaParts};
 pub use restart::{Loaded, PassedOver, Restart, StartRefusal, StartTimes, Vouched, load};
 pub use sequencer::{
     COMMANDS_PER_CYCLE, MemberLinks, MemberTail, NextRecord, RestartCause, Sequencer,

@@ -121,6 +121,17 @@ impl Sequencer {
         Self { member, ..Self::new(links, end) }
     }
 
+    /// The last record that the executor was given.
+    #[must_use]
+    pub fn given(&self) -> Index {
+        self.member.as_ref().map_or(self.progress().0, |member| member.given.index)
+    }
+
+    /// The executor gets committed records only, also while this node leads.
+    pub(crate) fn execute_committed_only(&mut self) {
+        self.member.as_mut().expect("a member's sequencer").executes_ahead = false;
+    }
+
     /// The index of the last record, and how many entries were taken from the gateway's ring.
     #[must_use]
     #[inline]

@@ -66,6 +66,9 @@ pub(crate) enum Verb {
     /// Run a local cluster, or inspect and operate a cluster's members.
     #[command(subcommand)]
     Cluster(ClusterVerb),
+    /// Run the directory, which speaks etcd's API, or use its maps of symbols and shards.
+    #[command(subcommand)]
+    Directory(crate::directory::DirectoryVerb),
     /// Inject failures into a cluster, and measure the effect on clients.
     #[command(subcommand)]
     Drill(DrillVerb),
@@ -89,6 +92,7 @@ impl Verb {
             Self::Restore(args) => args.json,
             Self::Trade(_) | Self::Completions(_) | Self::Man(_) => false,
             Self::Steer(args) => args.json,
+            Self::Directory(verb) => verb.is_json(),
             Self::Cluster(verb) => verb.is_json(),
             Self::Drill(DrillVerb::Watch(args)) => args.json,
             Self::Drill(DrillVerb::Failover(args)) => args.json,

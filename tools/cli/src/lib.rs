@@ -18,6 +18,7 @@ pub mod cases;
 mod closed_pipe;
 pub mod cluster;
 pub mod demo;
+pub mod directory;
 pub mod drill;
 mod execution;
 pub mod hosts;
@@ -84,6 +85,8 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
         Verb::Man(args) => manual::pages(args),
         Verb::Steer(args) => steer::run(args),
         Verb::Cluster(verb) => cluster::run(verb),
+        Verb::Directory(directory::DirectoryVerb::Serve(args)) => return directory::serve(args),
+        Verb::Directory(directory::DirectoryVerb::Client(verb)) => directory::run(verb),
         Verb::Drill(verb) => drill::run(verb),
     };
     done.unwrap_or_else(|error| {

@@ -71,6 +71,7 @@ pub struct Setup {
 #[derive(Debug)]
 pub struct PrivateNode {
     binary: PathBuf,
+    verb: Vec<String>,
     data: PathBuf,
     config: Option<PathBuf>,
     entrance: Vec<OsString>,
@@ -108,6 +109,16 @@ impl PrivateNode {
     /// # Errors
     /// If the process cannot be made.
     pub fn spawn_as(binary: PathBuf, setup: &Setup, addr: Option<SocketAddr>) -> Result<Self> {
+        Self::spawn_verb(binary, vec![VERB.into()], setup, addr)
+    }
+
+    /// As [`PrivateNode::spawn_as`], for any subcommand that takes gaveld's flags.
+    pub(crate) fn spawn_verb(
+        binary: PathBuf,
+        verb: Vec<String>,
+        setup: &Setup,
+        addr: Option<SocketAddr>,
+    ) -> Result<Self> {
         let scratch = scratch_dir()?;
         let data = setup.data.clone().unwrap_or_else(|| scratch.path().join("data"));
         let holds_log = !setup.goes_on
@@ -118,7 +129,7 @@ impl PrivateNode {
             data.display()
         );
         let Setup { config, entrance, .. } = setup.clone();
-        let mut node = Self { binary, data, config, entrance, scratch, addr, child: None };
+        let mut node = Self { binary, verb, data, config, entrance, scratch, addr, child: None };
         node.spawn()?;
         Ok(node)
     }
@@ -292,7 +303,7 @@ impl PrivateNode {
         let line = [&self.entrance[..], &[self.binary.clone().into()]].concat();
         let mut command = Command::new(&line[0]);
         command.args(&line[1..]);
-        command.arg(VERB).arg("--quiet").arg("--listen").arg(listen);
+        command.args(&self.verb).arg("--quiet").arg("--listen").arg(listen);
         command.arg("--data").arg(&self.data).arg("--ready-file").arg(ready);
         if let Some(config) = &self.config {
             command.arg("--config").arg(config);

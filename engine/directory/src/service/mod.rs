@@ -219,6 +219,10 @@ impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
     pub fn poll(&mut self, now: Now, outlet: &mut dyn Outlet) -> usize {
         self.now_ms = now.mono.0 / 1_000_000;
         let mut work = self.log.poll(now);
+        if self.log.machine().origin.replace(self.identity.origin).is_none() {
+            // A repair has put the shadow's copy in its place, and results may have been skipped.
+            self.writes.mark_all_logged();
+        }
         let out = &mut Responder { outlet, header: self.header() };
         while let Some(notice) = self.log.machine().notices.pop_front() {
             match notice {

@@ -70,6 +70,11 @@ impl Writes {
         }
     }
 
+    /// None of them is sent again.
+    pub(super) fn mark_all_logged(&mut self) {
+        self.pending.iter_mut().flatten().for_each(|pending| pending.is_logged = true);
+    }
+
     pub(super) fn finish(
         &mut self,
         number: u64,

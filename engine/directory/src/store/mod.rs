@@ -15,7 +15,7 @@ pub(crate) use state::{SavedLease, SavedStore};
 
 use crate::etcd::*;
 use crate::keys::{SERVING, shard_state_key};
-use crate::limits::{REPLY_BYTES_MAX, REQUEST_BYTES_MAX};
+use crate::limits::{MOVABLE_BYTES_MAX, REPLY_BYTES_MAX};
 use crate::protocol::{Call, Reply};
 use crate::validate::require;
 use crate::{Bytes, Error, Quota};
@@ -137,7 +137,8 @@ impl Store {
         require(put.lease == 0 || self.leases.exists(put.lease), Error::LeaseNotFound)?;
         if put.append {
             let before = self.versions.live(&put.key).map_or(0, |it| it.value.len());
-            require(before + put.value.len() <= REQUEST_BYTES_MAX, Error::RequestTooLarge)?;
+            let after = put.key.len() + before + put.value.len();
+            require(after <= MOVABLE_BYTES_MAX, Error::RequestTooLarge)?;
         }
         Ok(put.key.len() + put.value.len() + VERSION_OVERHEAD_BYTES)
     }

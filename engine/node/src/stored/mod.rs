@@ -74,6 +74,7 @@ impl StoredLog {
     /// # Errors
     /// If it cannot be read, or holds no log.
     pub fn open(directory: &Path) -> Result<Self> {
+        crate::hosted::foreign(directory).map_or(Ok(()), |why| Err(anyhow!(why)))?;
         let name = directory.display();
         let segment_bytes = usual_bytes(&TailingReader::new(directory)?.segments()?)
             .with_context(|| format!("{name} holds no log: name a node's data directory"))?;

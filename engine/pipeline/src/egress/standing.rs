@@ -62,6 +62,11 @@ pub(super) fn addresses(configured: &[MemberAddress]) -> Vec<MemberAddress> {
 }
 
 impl<P: Port> Egress<P> {
+    /// A member's links, for a service that replaces egress.
+    pub(crate) fn into_speaker(self) -> SpeakerLinks {
+        self.links.speaker.expect("a member's egress")
+    }
+
     /// Takes leadership changes. Call it after reading `release` and before sending the reports
     /// that it covers.
     #[inline]

@@ -65,6 +65,11 @@ impl Place {
 }
 
 impl<P: Ingress> Gateway<P> {
+    /// The ring to the sequencer, for a service that replaces the gateway.
+    pub(crate) fn into_commands(self) -> gavel_link::Writer<gavel_types::Command> {
+        self.links.commands
+    }
+
     /// Takes leadership changes while the sequencer's ring has room for them.
     pub(super) fn follow_standing(&mut self, now: Nanos) {
         while self.links.commands.has_room(1) {

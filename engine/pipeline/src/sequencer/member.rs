@@ -124,7 +124,7 @@ pub(super) struct Member {
     /// The newest records of the log: those that the executor was not given.
     tail: VecDeque<LogRecord>,
     /// The last that it was given.
-    given: Stamp,
+    pub(super) given: Stamp,
     /// Records that were put into the journal's ring.
     journaled: u64,
     limits: TailLimits,
@@ -134,6 +134,8 @@ pub(super) struct Member {
     /// What was read of `commit`, and how many inputs that were said before are still to be taken.
     heard: Option<(Index, usize)>,
     is_over: bool,
+    /// As leader it lets records be executed before they commit.
+    pub(super) executes_ahead: bool,
 }
 
 impl Member {
@@ -154,6 +156,7 @@ impl Member {
             commit,
             heard: None,
             is_over: false,
+            executes_ahead: true,
         }
     }
 
@@ -282,8 +285,8 @@ impl Member {
     /// Gives the executor what it may have of the tail, as far as there is room.
     fn give(&mut self, log: &mut Sequencer) -> usize {
         let limit = match self.role {
-            Role::Follows => self.commit,
-            Role::Begins | Role::Leads => LogPosition::INDEX_MAX,
+            Role::Begins | Role::Leads if self.executes_ahead => LogPosition::INDEX_MAX,
+            _ => self.commit,
         };
         let mut given = 0;
         while let Some(record) = self.tail.front().filter(|record| record.stamp.index <= limit)
@@ -317,7 +320,7 @@ impl Member {
         log.links.journal.push(record);
         self.journaled += 1;
         self.links.replicator.records.push(record);
-        if self.tail.is_empty() && self.can_hand(log) {
+        if self.executes_ahead && self.tail.is_empty() && self.can_hand(log) {
             self.hand(&record, log);
         } else {
             self.tail.push_back(record);
@@ -343,7 +346,7 @@ impl Member {
 
     fn keeps_up(&self, log: &Sequencer) -> bool {
         self.has_room(log)
-            && self.tail.is_empty()
+            && (self.tail.is_empty() || !self.executes_ahead)
             && self.can_hand(log)
             && log.end.next.0 <= self.commit.0 + self.limits.uncommitted_max
     }

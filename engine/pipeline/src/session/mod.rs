@@ -236,6 +236,10 @@ impl<M: Machine> Sessioned<M> {
         &self.machine
     }
 
+    pub(crate) fn machine_mut(&mut self) -> &mut M {
+        &mut self.machine
+    }
+
     /// The book digest: equal for two runs of the same commands, and silent on whatever differs
     /// between them (index, term, time, OrderID).
     #[must_use]

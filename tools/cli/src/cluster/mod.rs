@@ -6,7 +6,7 @@
 mod alone;
 pub(crate) mod control;
 mod members;
-mod private;
+pub(crate) mod private;
 mod rule;
 mod upgrade;
 mod verify;

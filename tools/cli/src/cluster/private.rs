@@ -306,7 +306,7 @@ impl PrivateCluster {
 ///
 /// # Errors
 /// If the file is there already, or cannot be written.
-pub(super) fn make_key(path: &Path) -> Result<()> {
+pub(crate) fn make_key(path: &Path) -> Result<()> {
     let mut bytes = [0; 32];
     std::io::Read::read_exact(&mut fs::File::open("/dev/urandom")?, &mut bytes)
         .context("cannot read random bytes from the system")?;
@@ -323,7 +323,7 @@ pub(super) fn make_key(path: &Path) -> Result<()> {
 }
 
 /// The addresses of a directory's cluster: as they were the last time, else free ones.
-fn addresses(dir: &Path, nodes: u8) -> Result<Vec<(SocketAddr, SocketAddr)>> {
+pub(crate) fn addresses(dir: &Path, nodes: u8) -> Result<Vec<(SocketAddr, SocketAddr)>> {
     let path = dir.join("addresses");
     if let Ok(text) = fs::read_to_string(&path) {
         let parse = |line: &str| {
@@ -359,7 +359,12 @@ fn addresses(dir: &Path, nodes: u8) -> Result<Vec<(SocketAddr, SocketAddr)>> {
 }
 
 /// The `[cluster]` section of one node.
-fn section(id: u8, ack: &str, key: &Path, addresses: &[(SocketAddr, SocketAddr)]) -> String {
+pub(crate) fn section(
+    id: u8,
+    ack: &str,
+    key: &Path,
+    addresses: &[(SocketAddr, SocketAddr)],
+) -> String {
     let mut text = format!(
         "[cluster]\nname = \"private\"\nnode = {id}\nkey = {:?}\nack = {ack:?}\npeers = [\n",
         key.display().to_string()

@@ -64,6 +64,7 @@ const NODE: &[&str] = &[
     "admin",
     "tuning",
 ];
+const DIRECTORY_SERVER: &[&str] = &["contract", "directory", "pipeline", "io", "node"];
 const TUNING: &[&str] = &["types", "contract", "config", "io"];
 /// Tools and benches may know every room, and each other.
 const ANYTHING: &[&str] = &["*"];
@@ -89,10 +90,12 @@ const ROOMS: &[Room] = &[
     room("engine/io", Layer::Rim, &["types", "contract"]),
     room("engine/admin", Layer::Rim, &[]),
     room("engine/node", Layer::Node, NODE),
+    room("engine/directory-server", Layer::Node, DIRECTORY_SERVER),
     room("tuning", Layer::Node, TUNING),
     room("tools/xtask", Layer::Tool, ANYTHING),
     room("tools/sim", Layer::Tool, ANYTHING),
     room("tools/client", Layer::Tool, ANYTHING),
+    room("tools/directory-client", Layer::Tool, ANYTHING),
     room("tools/cli", Layer::Tool, ANYTHING),
     room("tools/load", Layer::Tool, ANYTHING),
     room("benches/matching", Layer::Tool, ANYTHING),

@@ -1,0 +1,109 @@
+//! Transcodes between JSON and Protocol Buffers as etcd's gateway does: bytes in base64, 64-bit
+//! numbers as strings, default values left out, unknown fields ignored.
+
+use base64::Engine;
+use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD, URL_SAFE_NO_PAD};
+use gavel_directory::codec::{Descriptor, Kind, Raw};
+use serde_json::Value;
+use std::fmt::Write;
+
+/// The fields of the message that `tag` holds.
+pub(crate) fn fields_of(parent: &[Descriptor], tag: u64) -> &'static [Descriptor] {
+    match parent.iter().find(|field| field.tag == tag).map(|field| field.kind) {
+        Some(Kind::Message(fields)) => fields(),
+        _ => &[],
+    }
+}
+
+/// `range_end` and `rangeEnd` are the same name.
+fn letters(name: &str) -> impl Iterator<Item = u8> {
+    name.bytes().filter(|byte| *byte != b'_').map(|byte| byte.to_ascii_lowercase())
+}
+
+pub(crate) fn to_protobuf(value: &Value, fields: &[Descriptor]) -> Result<Vec<u8>, String> {
+    let mut out = Vec::new();
+    for (name, value) in value.as_object().ok_or("expected an object")? {
+        let Some(field) = fields.iter().find(|it| letters(it.name).eq(letters(name))) else {
+            continue;
+        };
+        let values = match value {
+            Value::Null => &[],
+            Value::Array(values) if field.is_repeated => &values[..],
+            value => std::slice::from_ref(value),
+        };
+        for value in values {
+            put(value, field, &mut out).map_err(|what| format!("{}: {what}", field.name))?;
+        }
+    }
+    Ok(out)
+}
+
+fn put(value: &Value, field: &Descriptor, out: &mut Vec<u8>) -> Result<(), String> {
+    let text = value.as_str().ok_or("expected a string");
+    let bytes;
+    let raw = match field.kind {
+        Kind::Bool => Raw::Varint(value.as_bool().ok_or("expected true or false")?.into()),
+        Kind::Signed => {
+            let number = value.as_i64().or_else(|| text.ok()?.parse().ok());
+            Raw::Varint(number.ok_or("expected a 64-bit integer")? as u64)
+        }
+        Kind::Unsigned => {
+            let number = value.as_u64().or_else(|| text.ok()?.parse().ok());
+            Raw::Varint(number.ok_or("expected an unsigned 64-bit integer")?)
+        }
+        Kind::Enum(names) => {
+            let named = names.iter().position(|name| text == Ok(name)).map(|at| at as u64);
+            let number = named.or(value.as_u64());
+            Raw::Varint(number.ok_or_else(|| format!("expected one of {}", names.join(", ")))?)
+        }
+        Kind::Text => Raw::Bytes(text?.as_bytes()),
+        Kind::Bytes => {
+            let text = text?.replace(['\r', '\n'], "");
+            let text = text.trim_end_matches('=');
+            let decoded = STANDARD_NO_PAD.decode(text).or_else(|_| URL_SAFE_NO_PAD.decode(text));
+            bytes = decoded.map_err(|error| format!("illegal base64 data: {error}"))?;
+            Raw::Bytes(&bytes)
+        }
+        Kind::Message(fields) => {
+            bytes = to_protobuf(value, fields())?;
+            Raw::Bytes(&bytes)
+        }
+    };
+    raw.put(field.tag, out);
+    Ok(())
+}
+
+/// `bytes` come from our own encoder, which keeps a repeated field's values together.
+pub(crate) fn from_protobuf(mut bytes: &[u8], fields: &[Descriptor], out: &mut String) {
+    let mut values = std::iter::from_fn(|| Raw::take(&mut bytes).ok()).peekable();
+    out.push('{');
+    while let Some((tag, raw)) = values.next() {
+        let field = fields.iter().find(|it| it.tag == tag).expect("the encoder has these fields");
+        out.extend(["\"", field.name, if field.is_repeated { "\":[" } else { "\":" }]);
+        write_value(raw, field, out);
+        while let Some((_, raw)) = values.next_if(|next| next.0 == tag) {
+            out.push(',');
+            write_value(raw, field, out);
+        }
+        out.extend(field.is_repeated.then_some(']'));
+        out.extend(values.peek().map(|_| ','));
+    }
+    out.push('}');
+}
+
+fn write_value(raw: Raw<'_>, field: &Descriptor, out: &mut String) {
+    let written = match (raw, field.kind) {
+        (Raw::Bytes(bytes), Kind::Message(fields)) => return from_protobuf(bytes, fields(), out),
+        (Raw::Bytes(bytes), Kind::Text) => {
+            write!(out, "{}", Value::from(String::from_utf8_lossy(bytes)))
+        }
+        (Raw::Bytes(bytes), _) => write!(out, "\"{}\"", STANDARD.encode(bytes)),
+        (Raw::Varint(number), Kind::Bool) => write!(out, "{}", number != 0),
+        (Raw::Varint(number), Kind::Enum(names)) => write!(out, "\"{}\"", names[number as usize]),
+        (Raw::Varint(number), Kind::Signed) => write!(out, "\"{}\"", number as i64),
+        // The API's only 32-bit field.
+        (Raw::Varint(number), _) if field.name == "hash" => write!(out, "{number}"),
+        (Raw::Varint(number), _) => write!(out, "\"{number}\""),
+    };
+    written.expect("a string takes any text");
+}

@@ -1,0 +1,108 @@
+//! A private directory: child nodes on this machine.
+//!
+//! Invariants: no process outlives it; a folder keeps its addresses from one run to the next.
+
+use crate::cluster::private::{addresses, make_key, section};
+use crate::private_node::{PrivateNode, READY_MAX, Setup};
+use anyhow::{Context, Result, ensure};
+use gavel_directory_client::{Config, Directory};
+use gavel_node::control::{Answer, Request, ask};
+use std::fs;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+#[derive(Clone, Debug, Default)]
+pub struct DirectorySetup {
+    pub nodes: u8,
+    /// For all nodes' files; existing data is reused.
+    pub dir: PathBuf,
+    /// The client addresses of the first nodes; others get free ports.
+    pub listen: Vec<SocketAddr>,
+    /// Every node's configuration, without a `[cluster]` section.
+    pub config: String,
+    /// Further flags of `gavel directory serve`.
+    pub flags: Vec<String>,
+}
+
+#[derive(Debug)]
+pub struct PrivateDirectory {
+    /// By id, from 1.
+    pub nodes: Vec<PrivateNode>,
+}
+
+impl PrivateDirectory {
+    /// Starts the nodes with this `gavel` binary, and waits until each answers a read.
+    ///
+    /// # Errors
+    /// If one does not start; its own message is on standard error.
+    pub fn start(binary: &Path, setup: &DirectorySetup) -> Result<Self> {
+        let dir = &std::path::absolute(&setup.dir)?;
+        fs::create_dir_all(dir).with_context(|| format!("{} cannot be made", dir.display()))?;
+        let (key, addresses) = (dir.join("cluster.key"), choose_addresses(setup)?);
+        if !key.exists() {
+            make_key(&key)?;
+        }
+        let verb = [vec!["directory".into(), "serve".into()], setup.flags.clone()].concat();
+        let (mut nodes, is_founding) = (Vec::new(), is_new(dir));
+        for (id, (_, clients)) in (1..).zip(&addresses) {
+            let (config, data) =
+                (dir.join(format!("node-{id}.toml")), dir.join(format!("node-{id}")));
+            let text = format!("{}\n{}", setup.config, section(id, "quorum", &key, &addresses));
+            fs::write(&config, text).with_context(|| format!("writing {}", config.display()))?;
+            let node =
+                Setup { data: Some(data), config: Some(config), goes_on: true, ..Setup::default() };
+            nodes.push(PrivateNode::spawn_verb(
+                binary.into(),
+                verb.clone(),
+                &node,
+                Some(*clients),
+            )?);
+        }
+        nodes.iter_mut().try_for_each(PrivateNode::wait_ready)?;
+        for node in &nodes {
+            let mut config = Config::new([node.addr()]);
+            config.timeout = READY_MAX;
+            Directory::new(config).get("health")?;
+            // Until then, the loss of one node could stop a new cluster.
+            let began = Instant::now();
+            while is_founding
+                && !matches!(ask(node.data(), Request::Status), Ok(Answer::Status(it)) if it.voters == nodes.len())
+            {
+                ensure!(began.elapsed() < READY_MAX, "not all nodes have become voters");
+                crate::pause::pause(Duration::from_millis(2));
+            }
+        }
+        Ok(Self { nodes })
+    }
+
+    #[must_use]
+    pub fn endpoints(&self) -> Vec<SocketAddr> {
+        self.nodes.iter().map(PrivateNode::addr).collect()
+    }
+}
+
+/// True until a node has run in this folder.
+pub(super) fn is_new(dir: &Path) -> bool {
+    !dir.join("node-1").exists()
+}
+
+fn choose_addresses(setup: &DirectorySetup) -> Result<Vec<(SocketAddr, SocketAddr)>> {
+    ensure!(setup.listen.len() <= setup.nodes.into(), "--listen names more addresses than nodes");
+    let (mut chosen, dir) = (addresses(&setup.dir, setup.nodes)?, setup.dir.display());
+    for ((_, clients), wanted) in chosen.iter_mut().zip(&setup.listen).filter(|it| it.1.port() != 0)
+    {
+        let is_free = is_new(&setup.dir) || clients == wanted;
+        ensure!(
+            is_free,
+            "a node in {dir} listens on {clients}: leave out --listen, or use another --dir"
+        );
+        std::net::TcpListener::bind(wanted)
+            .with_context(|| format!("cannot listen on {wanted}"))?;
+        *clients = *wanted;
+    }
+    let text: String =
+        chosen.iter().map(|(peers, clients)| format!("{peers} {clients}\n")).collect();
+    fs::write(setup.dir.join("addresses"), text).with_context(|| format!("writing in {dir}"))?;
+    Ok(chosen)
+}

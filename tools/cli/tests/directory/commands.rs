@@ -1,0 +1,94 @@
+//! `gavel directory`, and etcd's public clients against what it starts.
+
+use crate::{GAVEL, PATIENCE, Running, SMALL, client, folder, is_installed, start, until};
+use gavel_cli::private_node::{PrivateNode, Setup};
+use gavel_client::Client;
+use gavel_types::{SessionUuid, SymbolId};
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+fn gavel(line: &str) -> Command {
+    let mut command = Command::new(GAVEL);
+    command.args(line.split(' '));
+    command
+}
+
+fn succeed(command: &mut Command) -> String {
+    let output = command.stderr(Stdio::inherit()).output().unwrap();
+    let text = String::from_utf8(output.stdout).unwrap();
+    assert!(output.status.success(), "{command:?}: {text}");
+    text
+}
+
+/// Returns the endpoints of the directory, without its groups.
+fn up(dir: &Path, flags: &str) -> (Running, String) {
+    std::fs::write(dir.join("small.toml"), format!("\u{feff}{SMALL}")).unwrap();
+    let line =
+        format!("directory up --listen 127.0.0.1:0 --config small.toml --ready-file ready {flags}");
+    let process = Running(gavel(&line).current_dir(dir).env("TMPDIR", dir).spawn().unwrap());
+    let ready = until("the ready file", || std::fs::read_to_string(dir.join("ready")).ok());
+    let endpoints = ready.lines().filter_map(|line| line.rsplit(' ').next()?.strip_prefix("etcd="));
+    (process, endpoints.collect::<Vec<_>>().join(","))
+}
+
+#[test]
+fn etcdctl_and_python_clients_work_on_one_node_and_on_three() {
+    let Some(python) = std::env::var_os("GAVEL_PYTHON").filter(|_| is_installed("etcdctl")) else {
+        return println!("SKIPPED: needs etcdctl, and GAVEL_PYTHON, which `cargo xtask test` sets");
+    };
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/directory/etcd_clients.py");
+    for flags in ["--nodes 1", "--nodes 3"] {
+        let dir = folder();
+        let (_process, endpoints) = up(dir.path(), flags);
+        succeed(Command::new(&python).arg(script).env("ETCDCTL_ENDPOINTS", endpoints));
+    }
+}
+
+#[test]
+fn shards_and_measurements_run_from_the_command_line() {
+    let dir = folder();
+    let (_process, endpoints) = up(dir.path(), "--groups 2");
+    let run = |line| succeed(&mut gavel(&format!("directory {line} --endpoints {endpoints}")));
+    run("shards join 1");
+    run("shards put k v");
+    assert_eq!(run("shards join 2 --json"), "{\"moved\":32}\n");
+    run("shards move 1 2");
+    assert!(run("shards map").starts_with("1 2\n2 1\n"));
+    run("shards leave 1");
+    assert_eq!(run("shards get k"), "v\n");
+    assert!(run("scale watchers 100 --json").contains("\"events\":10000"));
+    assert!(run("scale keys 3000 --json").contains("\"keys\":3000"));
+    assert!(run("bench batch --seconds 1 --json").contains("\"failed\":0"));
+}
+
+#[test]
+fn a_client_finds_the_registered_cluster_of_its_symbol() {
+    let (dir, cluster) = start(1);
+    let (at, config) = (cluster.nodes[0].addr(), dir.path().join("engine.toml"));
+    std::fs::write(&config, format!("{SMALL}[book]\norders_max = 65536\n")).unwrap();
+    let setup =
+        Setup { config: Some(config), data: Some(dir.path().join("engine")), ..Setup::default() };
+    let mut engine = PrivateNode::start_as(GAVEL.into(), &setup).unwrap();
+    let line = format!("directory register east {} --ttl-ms 1000 --endpoints {at}", engine.addr());
+    let _register = Running(gavel(&line).spawn().unwrap());
+    succeed(&mut gavel(&format!("directory symbols assign 1 east --endpoints {at}")));
+    let mut directory = client(&[at]);
+    let found =
+        until("a registration", || directory.locate(SymbolId(1), SessionUuid([1; 16])).ok());
+    let mut orders = Client::connect(found).unwrap();
+    assert!(orders.poll_until(PATIENCE, &mut |_| {}, Client::is_established).unwrap());
+    engine.kill().unwrap();
+    let mut map = gavel(&format!("directory symbols map --endpoints {at}"));
+    until("the lease's end", || (succeed(&mut map) == "1 east \n").then_some(()));
+
+    // Neither kind of node starts on the other's data.
+    for (line, words) in [
+        ("node --data node-1", "the log of a directory node"),
+        ("directory serve --config node-1.toml --data engine", "a matching engine's log"),
+    ] {
+        let output =
+            gavel(&format!("{line} --listen 127.0.0.1:0")).current_dir(&dir).output().unwrap();
+        assert_eq!(output.status.code(), Some(3));
+        assert!(String::from_utf8_lossy(&output.stderr).contains(words), "{output:?}");
+    }
+}

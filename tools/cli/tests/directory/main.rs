@@ -1,0 +1,88 @@
+//! The directory as its users meet it: real nodes, the SDK, etcd's clients, and etcd itself.
+#![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
+
+mod beside_etcd;
+mod commands;
+mod sdk;
+mod shards;
+
+use gavel_cli::directory::{DirectorySetup, PrivateDirectory};
+use gavel_directory_client::{Api, Config, Directory};
+use std::io::{Read, Write};
+use std::net::{SocketAddr, TcpStream};
+use std::process::{Child, Command};
+use std::time::{Duration, Instant};
+use tempfile::TempDir;
+
+const GAVEL: &str = env!("CARGO_BIN_EXE_gavel");
+const PATIENCE: Duration = Duration::from_secs(60);
+const SMALL: &str = "[journal]\nsegment_mib = 4\n[snapshots]\nevery_records = 20000\n";
+
+fn folder() -> TempDir {
+    tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap()
+}
+
+/// The nodes are dropped before their folder.
+fn start(nodes: u8) -> (TempDir, PrivateDirectory) {
+    let dir = folder();
+    let setup = DirectorySetup {
+        nodes,
+        dir: dir.path().into(),
+        config: SMALL.into(),
+        ..Default::default()
+    };
+    (dir, PrivateDirectory::start(GAVEL.as_ref(), &setup).unwrap())
+}
+
+fn config(endpoints: &[SocketAddr], api: Api) -> Config {
+    let mut config = Config::new(endpoints);
+    (config.api, config.timeout, config.silence) = (api, PATIENCE, PATIENCE / 4);
+    config
+}
+
+fn client(endpoints: &[SocketAddr]) -> Directory {
+    Directory::new(config(endpoints, Api::Binary))
+}
+
+fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
+    let began = Instant::now();
+    loop {
+        if let Some(found) = look() {
+            return found;
+        }
+        assert!(began.elapsed() < PATIENCE, "timed out: {what}");
+        std::thread::park_timeout(Duration::from_millis(5));
+    }
+}
+
+/// The leader's place among the nodes.
+fn leader(cluster: &PrivateDirectory) -> usize {
+    let mut client = client(&cluster.endpoints());
+    until("a leader", || (client.status().unwrap().leader as usize).checked_sub(1))
+}
+
+fn metric(node: SocketAddr, name: &str) -> Option<u64> {
+    let (mut stream, mut text) = (TcpStream::connect(node).unwrap(), String::new());
+    stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").unwrap();
+    stream.read_to_string(&mut text).unwrap();
+    text.lines()
+        .find_map(|line| line.strip_prefix(&format!("gavel_directory_{name} "))?.parse().ok())
+}
+
+fn is_installed(program: &str) -> bool {
+    let found = Command::new(program).arg("--help").output().is_ok();
+    if !found {
+        println!("SKIPPED: no {program}; Debian has it in etcd-client or etcd-server");
+    }
+    found
+}
+
+/// A process that ends with its test.
+struct Running(Child);
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}

@@ -1,0 +1,225 @@
+//! Requests under way, and the change to another node when one fails.
+
+use crate::binary::BinaryLink;
+use crate::cache::Cache;
+use crate::grpc::GrpcLink;
+use crate::watches::Watches;
+use crate::{Api, ClientError, Config, Result};
+use gavel_directory::Error;
+use gavel_directory::codec::Message;
+use gavel_directory::limits::{REQUEST_BYTES_MAX, SESSION_IDLE_MS};
+use gavel_directory::protocol::{Call, Reply, Request, Response};
+use std::collections::{BTreeMap, VecDeque};
+use std::io;
+use std::net::TcpStream;
+use std::time::{Duration, Instant};
+
+/// A write is repeated only while the directory is sure to remember its session.
+pub(crate) const TIMEOUT_MAX: Duration = Duration::from_millis(SESSION_IDLE_MS / 2);
+/// Longest wait without a look at the deadlines.
+pub(crate) const WAIT_MAX: Duration = Duration::from_millis(50);
+
+/// One connection to one node.
+pub(crate) trait Link: Send {
+    /// Queues a request.
+    fn send(&mut self, request: &Request);
+
+    /// Writes, and reads for at most so long. True if anything arrived.
+    fn exchange(&mut self, wait: Duration, into: &mut Vec<Response>) -> io::Result<bool>;
+}
+
+struct Pending {
+    request: Request,
+    deadline: Instant,
+    /// False of the client's own requests, whose results the application does not see.
+    is_awaited: bool,
+}
+
+/// A client of the directory. It connects with its first call.
+pub struct Directory {
+    pub(crate) config: Config,
+    pub(crate) link: Option<Box<dyn Link>>,
+    pub(crate) watches: Watches,
+    pub(crate) cache: Cache,
+    /// Since when the node owes an answer, or when it last gave one.
+    pub(crate) heard_at: Instant,
+    endpoint: usize,
+    failures: usize,
+    last_failure: String,
+    session: u64,
+    last_id: u64,
+    pending: BTreeMap<u64, Pending>,
+    finished: VecDeque<(u64, Result<Reply>)>,
+    responses: Vec<Response>,
+    scratch: Vec<u8>,
+}
+
+impl Directory {
+    #[must_use]
+    pub fn new(config: Config) -> Self {
+        Self {
+            config,
+            link: None,
+            watches: Watches::default(),
+            cache: Cache::default(),
+            heard_at: Instant::now(),
+            endpoint: 0,
+            failures: 0,
+            last_failure: "timed out".into(),
+            session: crate::random_name(),
+            last_id: 0,
+            pending: BTreeMap::new(),
+            finished: VecDeque::new(),
+            responses: Vec::new(),
+            scratch: Vec::new(),
+        }
+    }
+
+    /// Makes a call and waits for its reply.
+    ///
+    /// # Errors
+    /// [`ClientError`], as for every method here.
+    pub fn call(&mut self, call: Call) -> Result<Reply> {
+        let id = self.submit(call);
+        self.wait_for(id)
+    }
+
+    /// Queues a call without waiting, and returns its id for [`Directory::receive`]. A read may
+    /// overtake a write that is still under way.
+    pub fn submit(&mut self, call: Call) -> u64 {
+        self.begin(call, true)
+    }
+
+    /// The result of any submitted call; None if none is under way.
+    pub fn receive(&mut self) -> Option<(u64, Result<Reply>)> {
+        while self.finished.is_empty() && !self.is_idle() {
+            self.pump(WAIT_MAX);
+        }
+        self.finished.pop_front()
+    }
+
+    pub(crate) fn is_idle(&self) -> bool {
+        self.pending.is_empty()
+    }
+
+    pub(crate) fn begin(&mut self, call: Call, is_awaited: bool) -> u64 {
+        self.last_id += 1;
+        let mut request = Request { id: self.last_id, ..call.into() };
+        if request.call.needs_session() {
+            request.session = self.session;
+            request.first_unanswered = *self.pending.keys().next().unwrap_or(&request.id);
+        }
+        self.enqueue(request, is_awaited);
+        self.last_id
+    }
+
+    pub(crate) fn enqueue(&mut self, request: Request, is_awaited: bool) {
+        self.scratch.clear();
+        request.call.encode(&mut self.scratch);
+        if self.scratch.len() > REQUEST_BYTES_MAX {
+            return self.finished.push_back((request.id, Err(Error::RequestTooLarge.into())));
+        }
+        let now = Instant::now();
+        if self.is_idle() {
+            self.heard_at = now;
+        }
+        self.link.iter_mut().for_each(|link| link.send(&request));
+        let deadline = now + self.config.timeout.min(TIMEOUT_MAX);
+        self.pending.insert(request.id, Pending { request, deadline, is_awaited });
+    }
+
+    pub(crate) fn wait_for(&mut self, id: u64) -> Result<Reply> {
+        while self.pending.contains_key(&id) {
+            self.pump(WAIT_MAX);
+        }
+        let at = self.finished.iter().rposition(|finished| finished.0 == id);
+        at.and_then(|at| self.finished.remove(at)).expect("an awaited request has a result").1
+    }
+
+    /// One round of I/O.
+    pub(crate) fn pump(&mut self, wait: Duration) {
+        if let Err(error) = self.exchange(wait) {
+            self.fail_over(&error);
+        }
+        let now = Instant::now();
+        while let Some((&id, _)) = self.pending.first_key_value().filter(|it| it.1.deadline <= now)
+        {
+            self.finish(id, Err(ClientError::Unavailable(self.last_failure.clone())));
+        }
+    }
+
+    fn exchange(&mut self, wait: Duration) -> io::Result<()> {
+        let Some(link) = &mut self.link else { return self.connect() };
+        let mut responses = std::mem::take(&mut self.responses);
+        let heard = link.exchange(wait, &mut responses);
+        responses.drain(..).try_for_each(|response| self.take(response))?;
+        self.responses = responses;
+        if heard? {
+            self.heard_at = Instant::now();
+        } else if !self.is_idle() && self.heard_at.elapsed() > self.config.silence {
+            return Err(io::Error::other("the node is silent, or has no leader"));
+        }
+        Ok(())
+    }
+
+    fn connect(&mut self) -> io::Result<()> {
+        let address = self.config.endpoints.get(self.endpoint);
+        let address = address.ok_or_else(|| io::Error::other("no endpoint is configured"))?;
+        let stream = TcpStream::connect_timeout(address, self.config.silence)?;
+        stream.set_nodelay(true)?;
+        stream.set_nonblocking(true)?;
+        let link = self.link.insert(match self.config.api {
+            Api::Binary => BinaryLink::open(stream)?,
+            Api::Etcd => GrpcLink::open(stream)?,
+        });
+        self.watches.resume(link.as_mut());
+        self.pending.values().for_each(|pending| link.send(&pending.request));
+        self.heard_at = Instant::now();
+        Ok(())
+    }
+
+    fn fail_over(&mut self, error: &io::Error) {
+        let address = self.config.endpoints.get(self.endpoint).map(|it| format!("{it}: "));
+        self.last_failure = format!("{}{error}", address.unwrap_or_default());
+        self.cache = Cache::default();
+        if self.link.take().is_some() && self.config.api == Api::Etcd {
+            let writes = self.pending.values().filter(|it| it.request.session != 0);
+            for id in writes.map(|it| it.request.id).collect::<Vec<_>>() {
+                self.finish(id, Err(ClientError::Unavailable(self.last_failure.clone())));
+            }
+        }
+        self.endpoint = (self.endpoint + 1) % self.config.endpoints.len().max(1);
+        self.failures += 1;
+        if self.failures >= self.config.endpoints.len() {
+            crate::back_off();
+        }
+    }
+
+    fn take(&mut self, response: Response) -> io::Result<()> {
+        let id = response.id;
+        self.cache.saw_hot_key |= response.is_hot;
+        match (id, response.into_result()) {
+            (0, Err(error)) | (_, Err(error @ (Error::Timeout | Error::NoLeader))) => {
+                return Err(io::Error::other(error));
+            }
+            (0, Ok(Reply::Watch(response))) => self.take_events(response),
+            (0, Ok(Reply::Release(recall))) => self.release(recall.key),
+            (_, result) => {
+                match (self.pending.get(&id).map(|it| &it.request.call), &result) {
+                    (Some(call), Ok(Reply::Watch(created))) => self.watches.add(call, created),
+                    (Some(Call::Hold(hold)), Ok(Reply::Hold(held))) => self.cache.add(hold, held),
+                    _ => {}
+                }
+                self.finish(id, result.map_err(ClientError::from));
+            }
+        }
+        self.failures = 0;
+        Ok(())
+    }
+
+    fn finish(&mut self, id: u64, result: Result<Reply>) {
+        if self.pending.remove(&id).is_some_and(|pending| pending.is_awaited) {
+            self.finished.push_back((id, result));
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! A key space that is spread over several directories, called groups. One directory keeps the
+//! [`ShardMap`]. Keys have versions; revisions, transactions and watches do not span groups.
+//!
+//! Invariants: at most one group serves a shard; a write is applied once, also if its shard moves
+//! between two attempts.
+
+mod controller;
+mod map;
+
+pub use map::{Change, GroupId, ShardMap};
+
+use crate::connection::TIMEOUT_MAX;
+use crate::{Bytes, Call, ClientError, Config, Directory, Error, Reply, Result};
+use gavel_directory::etcd::{DeleteRequest, KeyValue, PutRequest, RangeRequest};
+use gavel_directory::keys::{shard_of, shard_prefix};
+use gavel_directory::limits::MOVABLE_BYTES_MAX;
+use gavel_directory::protocol::Request;
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::time::Instant;
+
+/// A client of the sharded key space.
+pub struct Sharded {
+    root: Directory,
+    map: ShardMap,
+    groups: BTreeMap<Vec<SocketAddr>, Directory>,
+    session: u64,
+    last_id: u64,
+}
+
+impl Sharded {
+    /// `root` keeps the map.
+    #[must_use]
+    pub fn new(root: Directory) -> Self {
+        let (map, session) = (ShardMap::default(), crate::random_name());
+        Self { root, map, groups: BTreeMap::new(), session, last_id: 0 }
+    }
+
+    /// Of the result, the value and the version count. Its revisions change when the shard moves.
+    pub fn get(&mut self, key: impl AsRef<[u8]>) -> Result<Option<KeyValue>> {
+        match self.call(key.as_ref(), |key| Call::Range(RangeRequest::key(key)))? {
+            Reply::Range(mut found) => {
+                Ok(found.kvs.pop().map(|kv| KeyValue { key: Bytes::new(key), ..kv }))
+            }
+            _ => Err(Error::Malformed.into()),
+        }
+    }
+
+    pub fn put(&mut self, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Result<()> {
+        if key.as_ref().len() + value.as_ref().len() > MOVABLE_BYTES_MAX {
+            return Err(Error::RequestTooLarge.into());
+        }
+        self.call(key.as_ref(), |key| Call::Put(PutRequest::new(key, value))).map(drop)
+    }
+
+    pub fn append(&mut self, key: impl AsRef<[u8]>, tail: impl AsRef<[u8]>) -> Result<()> {
+        let append = |key| Call::Put(PutRequest { append: true, ..PutRequest::new(key, tail) });
+        self.call(key.as_ref(), append).map(drop)
+    }
+
+    pub fn delete(&mut self, key: impl AsRef<[u8]>) -> Result<()> {
+        self.call(key.as_ref(), |key| Call::Delete(DeleteRequest::key(key))).map(drop)
+    }
+
+    fn call(&mut self, key: &[u8], make: impl FnOnce(Vec<u8>) -> Call) -> Result<Reply> {
+        self.last_id += 1;
+        let (id, shard, began) = (self.last_id, shard_of(key), Instant::now());
+        let call = make([shard_prefix(shard).as_bytes(), key].concat());
+        let request = Request { id, call, session: self.session, first_unanswered: id, shard };
+        let (silence, mut cause) = (self.root.config.silence, String::from("no group has joined"));
+        while began.elapsed() < self.root.config.timeout.min(TIMEOUT_MAX) {
+            for endpoints in self.map.candidates(shard) {
+                let config =
+                    || Config { timeout: silence * 3 / 2, silence, ..Config::new(endpoints) };
+                let group =
+                    self.groups.entry(endpoints.into()).or_insert_with(|| Directory::new(config()));
+                group.enqueue(request.clone(), true);
+                match group.wait_for(id) {
+                    Err(ClientError::Refused(Error::WrongShard)) => cause = "it is moving".into(),
+                    Err(ClientError::Unavailable(why)) => cause = why,
+                    result => return result,
+                }
+            }
+            let map = self.root.shard_map()?;
+            if std::mem::replace(&mut self.map, map) == self.map {
+                crate::back_off();
+            }
+        }
+        Err(ClientError::Unavailable(format!("shard {shard}: {cause}")))
+    }
+}

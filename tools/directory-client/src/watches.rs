@@ -1,0 +1,109 @@
+//! Watches that go on at another node where they left off.
+//!
+//! Limits: [`UNREAD_BYTES_MAX`].
+
+use crate::connection::{Link, WAIT_MAX};
+use crate::{Call, ClientError, Directory, Result};
+use gavel_directory::etcd::{RangeRequest, WatchCancel, WatchCreate, WatchRequest, WatchResponse};
+use std::collections::{BTreeMap, VecDeque};
+use std::time::{Duration, Instant};
+
+/// Past so many bytes of events that the application has not taken, watches are cancelled.
+const UNREAD_BYTES_MAX: usize = 256 << 20;
+
+#[derive(Default)]
+pub(crate) struct Watches {
+    /// Each with the revision from which it goes on.
+    active: BTreeMap<i64, WatchCreate>,
+    last_id: i64,
+    unread: VecDeque<WatchResponse>,
+    unread_bytes: usize,
+}
+
+fn size_bytes(response: &WatchResponse) -> usize {
+    let kvs = response.events.iter().flat_map(|event| event.prev_kv.iter().chain([&event.kv]));
+    size_of::<WatchResponse>() + kvs.map(|kv| kv.size_bytes()).sum::<usize>()
+}
+
+impl Watches {
+    pub(crate) fn add(&mut self, call: &Call, created: &WatchResponse) {
+        if let (Call::Watch(WatchRequest::Create(request)), false) = (call, created.canceled) {
+            let mut request = WatchCreate { watch_id: created.watch_id, ..request.clone() };
+            if request.start_revision == 0 {
+                request.start_revision = created.header.revision + 1;
+            }
+            self.active.insert(created.watch_id, request);
+        }
+    }
+
+    pub(crate) fn resume(&self, link: &mut dyn Link) {
+        for request in self.active.values() {
+            link.send(&Call::Watch(WatchRequest::Create(request.clone())).into());
+        }
+    }
+}
+
+impl Directory {
+    /// Starts a watch, and returns the id that its responses have.
+    pub fn watch(&mut self, request: WatchCreate) -> Result<i64> {
+        self.watches.last_id += 1;
+        let request = WatchCreate { watch_id: self.watches.last_id, fragment: false, ..request };
+        let created = call!(self, Watch(WatchRequest::Create(request)))?;
+        if created.canceled {
+            return Err(ClientError::Invalid(created.cancel_reason));
+        }
+        Ok(created.watch_id)
+    }
+
+    /// Ends a watch. Events that have arrived are still delivered.
+    pub fn cancel_watch(&mut self, watch_id: i64) {
+        if let (Some(_), Some(link)) = (self.watches.active.remove(&watch_id), &mut self.link) {
+            link.send(&Call::Watch(WatchRequest::Cancel(WatchCancel { watch_id })).into());
+        }
+    }
+
+    /// The next events of any watch, or None after the timeout. A response with `canceled` is a
+    /// watch's last: read the keys again, and watch from there.
+    pub fn next_events(&mut self, timeout: Duration) -> Option<WatchResponse> {
+        let began = Instant::now();
+        while self.watches.unread.is_empty() {
+            // A node that is cut off would look like one without events.
+            if self.is_idle() && self.heard_at.elapsed() > self.config.silence {
+                self.begin(Call::Range(RangeRequest::key("health")), false);
+            }
+            self.pump(timeout.saturating_sub(began.elapsed()).min(WAIT_MAX));
+            if began.elapsed() >= timeout {
+                break;
+            }
+        }
+        self.watches.unread.pop_front().inspect(|it| self.watches.unread_bytes -= size_bytes(it))
+    }
+
+    pub(crate) fn take_events(&mut self, mut response: WatchResponse) {
+        if response.created {
+            if response.canceled {
+                // This node refuses to resume a watch, and does not say which: all of them end.
+                for watch_id in self.watches.active.keys().copied().collect::<Vec<_>>() {
+                    self.take_events(WatchResponse {
+                        watch_id,
+                        created: false,
+                        ..response.clone()
+                    });
+                }
+            }
+            return;
+        }
+        let Some(request) = self.watches.active.get_mut(&response.watch_id) else { return };
+        let seen = response.events.last().map_or(response.header.revision, |it| it.kv.mod_revision);
+        request.start_revision = request.start_revision.max(seen + 1);
+        if self.watches.unread_bytes > UNREAD_BYTES_MAX {
+            response.canceled = true;
+            response.cancel_reason = "the application does not take its events".into();
+        }
+        if response.canceled {
+            self.cancel_watch(response.watch_id);
+        }
+        self.watches.unread_bytes += size_bytes(&response);
+        self.watches.unread.push_back(response);
+    }
+}
