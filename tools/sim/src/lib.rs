@@ -24,6 +24,7 @@ pub mod client;
 pub mod cluster;
 pub mod countdown;
 pub mod crash;
+pub mod directory;
 pub mod faults;
 pub mod flow;
 pub mod forecast;

@@ -9,7 +9,7 @@ use crate::countdown::FailCall;
 use crate::faults::FaultCounts;
 use crate::forecast::{self, Befell};
 use crate::less::Less;
-use crate::{Mutation, Profile, cluster, venue};
+use crate::{Mutation, Profile, cluster, directory, venue};
 use gavel_types::Nanos;
 use std::collections::BTreeMap;
 
@@ -22,6 +22,8 @@ pub enum Kind {
     Cluster(&'static cluster::Profile),
     /// Production's members and their clients.
     Venue(&'static venue::Profile),
+    /// Directory nodes and their clients.
+    Directory,
 }
 
 impl Kind {
@@ -30,7 +32,11 @@ impl Kind {
     pub fn all() -> Vec<Self> {
         let nodes = crate::PROFILES.iter().map(Self::Node);
         let clusters = cluster::PROFILES.iter().map(Self::Cluster);
-        nodes.chain(clusters).chain(venue::PROFILES.iter().map(Self::Venue)).collect()
+        nodes
+            .chain(clusters)
+            .chain(venue::PROFILES.iter().map(Self::Venue))
+            .chain([Self::Directory])
+            .collect()
     }
 
     /// The one of that name.
@@ -58,6 +64,7 @@ impl Kind {
             Self::Node(profile) => profile.name,
             Self::Cluster(profile) => profile.name,
             Self::Venue(profile) => profile.name,
+            Self::Directory => directory::NAME,
         }
     }
 
@@ -68,6 +75,7 @@ impl Kind {
             Self::Node(profile) => profile.about,
             Self::Cluster(profile) => profile.about,
             Self::Venue(profile) => profile.about,
+            Self::Directory => directory::ABOUT,
         }
     }
 
@@ -84,6 +92,7 @@ impl Kind {
             Self::Node(_) => "node-all",
             Self::Cluster(_) => "cluster-all",
             Self::Venue(_) => "venue-all",
+            Self::Directory => directory::NAME,
         }
     }
 
@@ -92,6 +101,7 @@ impl Kind {
     pub fn is_fault(kinds: &[Self], name: &str) -> bool {
         kinds.iter().any(|kind| match kind {
             Self::Node(_) => crate::Fault::ALL.iter().any(|fault| fault.name() == name),
+            Self::Directory => directory::FAULTS.contains(&name),
             Self::Venue(_) => venue::fault_names().any(|fault| fault == name),
             Self::Cluster(_) => cluster::Fault::ALL.iter().any(|fault| fault.name() == name),
         })
@@ -107,6 +117,8 @@ pub enum Bug {
     Cluster(cluster::Mutation),
     /// Of the replicator.
     Venue(&'static venue::Bug),
+    /// Of the directory.
+    Directory(&'static directory::Bug),
 }
 
 impl Bug {
@@ -115,7 +127,11 @@ impl Bug {
     pub fn all() -> Vec<Self> {
         let nodes = Mutation::ALL.into_iter().map(Self::Node);
         let clusters = cluster::Mutation::all().into_iter().map(Self::Cluster);
-        nodes.chain(clusters).chain(venue::BUGS.iter().map(Self::Venue)).collect()
+        nodes
+            .chain(clusters)
+            .chain(venue::BUGS.iter().map(Self::Venue))
+            .chain(directory::BUGS.iter().map(Self::Directory))
+            .collect()
     }
 
     /// The one of that name.
@@ -131,6 +147,7 @@ impl Bug {
             Self::Node(mutation) => mutation.name().to_owned(),
             Self::Cluster(mutation) => mutation.name(),
             Self::Venue(bug) => bug.name.to_owned(),
+            Self::Directory((name, _)) => (*name).to_owned(),
         }
     }
 
@@ -144,6 +161,7 @@ impl Bug {
             Self::Node(mutation) => mutation.profile(),
             Self::Cluster(mutation) => mutation.profile(),
             Self::Venue(bug) => bug.profile,
+            Self::Directory(_) => directory::NAME,
         };
         Kind::named(name).expect("a mutation's profile is there")
     }
@@ -269,6 +287,8 @@ impl Trial {
             }
             (Kind::Venue(profile), None) => venue::run(self, profile, None),
             (Kind::Venue(profile), Some(Bug::Venue(bug))) => venue::run(self, profile, Some(bug)),
+            (Kind::Directory, None) => directory::run(self, None),
+            (Kind::Directory, Some(Bug::Directory(bug))) => directory::run(self, Some(bug.1)),
             _ => panic!("a bug is planted in a world of its kind"),
         }
     }
@@ -325,8 +345,8 @@ mod tests {
             assert_eq!(Bug::named(&bug.name()), Some(bug));
             assert_eq!(bug.kind().is_cluster(), !matches!(bug, Bug::Node(_)));
         }
-        let sizes =
-            ["node-all", "cluster-all", "venue-all"].map(|name| Kind::chosen(name).unwrap().len());
+        let sizes = ["node-all", "cluster-all", "venue-all", "directory"]
+            .map(|name| Kind::chosen(name).unwrap().len());
         assert_eq!(Kind::all().len(), sizes.iter().sum::<usize>());
     }
 }

@@ -16,12 +16,12 @@ mod divergence;
 mod grey;
 mod member;
 mod operator;
-mod ports;
+pub(crate) mod ports;
 mod profile;
 mod reads;
 mod upgrade;
 mod weather;
-mod world;
+pub(crate) mod world;
 
 pub use profile::{BUGS, Bug, PROFILES, Profile};
 pub use weather::fault_names;
@@ -36,7 +36,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use world::World;
 
 thread_local! {
-    static RUNNING: RefCell<Option<(Trial, Shared)>> = const { RefCell::new(None) };
+    pub(crate) static RUNNING: RefCell<Option<(Trial, Shared)>> = const { RefCell::new(None) };
 }
 
 /// Runs one world.

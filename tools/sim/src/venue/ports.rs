@@ -19,7 +19,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 /// Time stands still while a process starts.
-pub(super) struct StartClock(pub(super) Now);
+pub(crate) struct StartClock(pub(crate) Now);
 
 impl Clock for StartClock {
     fn now(&self) -> Now {
@@ -28,7 +28,7 @@ impl Clock for StartClock {
 }
 
 /// A port that ends with its process.
-pub(super) struct Mortal<T>(pub(super) T, pub(super) CrashPoint);
+pub(crate) struct Mortal<T>(pub(crate) T, pub(crate) CrashPoint);
 
 impl LogStore for Mortal<MemoryStore> {
     fn buffer_bytes(&self) -> usize {
@@ -87,10 +87,10 @@ impl Peers for Mortal<Wire> {
 }
 
 /// Sends to clients while the lease holds.
-pub(super) struct LeasedEgress {
-    pub(super) net: Net,
-    pub(super) mono: Rc<Cell<Nanos>>,
-    pub(super) crash: CrashPoint,
+pub(crate) struct LeasedEgress {
+    pub(crate) net: Net,
+    pub(crate) mono: Rc<Cell<Nanos>>,
+    pub(crate) crash: CrashPoint,
 }
 
 impl Egress for LeasedEgress {
@@ -111,31 +111,31 @@ impl Egress for LeasedEgress {
 
 /// One write of the vote file.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Vote {
-    pub(super) seq: u64,
-    pub(super) mark: DurableMark,
-    pub(super) body: Vec<u8>,
+pub(crate) struct Vote {
+    pub(crate) seq: u64,
+    pub(crate) mark: DurableMark,
+    pub(crate) body: Vec<u8>,
 }
 
 /// The term that a vote begins with.
-pub(super) fn term(body: &[u8]) -> u64 {
+pub(crate) fn term(body: &[u8]) -> u64 {
     body.first_chunk().map_or(0, |term| u64::from_le_bytes(*term))
 }
 
 #[derive(Debug, Default)]
-pub(super) struct VoteFile {
-    pub(super) stored: Vote,
-    pub(super) writing: Option<Vote>,
-    pub(super) is_stalled: bool,
+pub(crate) struct VoteFile {
+    pub(crate) stored: Vote,
+    pub(crate) writing: Option<Vote>,
+    pub(crate) is_stalled: bool,
 }
 
-pub(super) struct Votes {
-    pub(super) file: Rc<RefCell<VoteFile>>,
-    pub(super) durable: Watermark,
-    pub(super) marks: Watermark,
-    pub(super) stored_term: Rc<Cell<u64>>,
-    pub(super) random: Random,
-    pub(super) crash: CrashPoint,
+pub(crate) struct Votes {
+    pub(crate) file: Rc<RefCell<VoteFile>>,
+    pub(crate) durable: Watermark,
+    pub(crate) marks: Watermark,
+    pub(crate) stored_term: Rc<Cell<u64>>,
+    pub(crate) random: Random,
+    pub(crate) crash: CrashPoint,
 }
 
 impl VoteStore for Votes {
@@ -157,10 +157,10 @@ impl VoteStore for Votes {
     }
 }
 
-pub(super) struct Archive {
-    pub(super) stored: Rc<RefCell<Vec<LogRecord>>>,
-    pub(super) writing: Vec<LogRecord>,
-    pub(super) random: Random,
+pub(crate) struct Archive {
+    pub(crate) stored: Rc<RefCell<Vec<LogRecord>>>,
+    pub(crate) writing: Vec<LogRecord>,
+    pub(crate) random: Random,
 }
 
 impl TailArchive for Archive {

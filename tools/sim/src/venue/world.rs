@@ -44,15 +44,15 @@ const HOSTS: usize = 6;
 const ROUND_NS: u64 = 100_000;
 const JUMP_NS: u64 = 30 * MS;
 /// UTC when the world begins.
-pub(super) const DAWN: u64 = 1_700_000_000_000_000_000;
+pub(crate) const DAWN: u64 = 1_700_000_000_000_000_000;
 
 /// What all members are made with.
-pub(super) struct Setting {
-    pub(super) plan: Plan,
-    pub(super) cluster: ClusterPlan,
-    pub(super) wires: Rc<Wires>,
-    pub(super) checkers: Shared,
-    pub(super) mutation: Option<Mutation>,
+pub(crate) struct Setting {
+    pub(crate) plan: Plan,
+    pub(crate) cluster: ClusterPlan,
+    pub(crate) wires: Rc<Wires>,
+    pub(crate) checkers: Shared,
+    pub(crate) mutation: Option<Mutation>,
 }
 
 pub(super) struct World {
@@ -79,7 +79,7 @@ pub(super) struct World {
 }
 
 /// Slower than production, so that a minute has few heartbeats and many faults.
-fn cluster_plan(profile: &Profile, retain_bytes: u64) -> ClusterPlan {
+pub(crate) fn cluster_plan(profile: &Profile, retain_bytes: u64) -> ClusterPlan {
     ClusterPlan {
         node: NodeId(0),
         members: Vec::new(),

@@ -1,0 +1,162 @@
+//! Clients that make one call at a time. One with a session repeats its call at any node until it
+//! is answered.
+
+use super::MS;
+use super::check::{Held, Operation};
+use super::host::{Host, Link};
+use super::world::Turn;
+use crate::random::Random;
+use gavel_directory::Error;
+use gavel_directory::etcd::{AtRevision, GrantRequest, LeaseId, PutRequest};
+use gavel_directory::protocol::{Call, HoldRequest, Reply, Request};
+use gavel_directory::random_calls::RandomCalls;
+
+pub(super) const LEASE_MS: u64 = 700;
+const HOLD_MS: u64 = 100;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Role {
+    /// Ranges, puts, appends, deletes, transactions and compactions.
+    Any,
+    /// Puts unique values as an etcd client does, and never repeats one.
+    Sessionless,
+    /// Takes a lease, puts a key on it, renews it for a while.
+    Lessee,
+    /// Holds keys.
+    Cacher,
+}
+
+pub(super) struct Client {
+    role: Role,
+    session: u64,
+    link: Link,
+    calls: RandomCalls,
+    /// The operation under way, and when it was first sent.
+    open: Option<(usize, u64)>,
+    next: Option<Call>,
+    /// When it gives up waiting, or makes its next call.
+    due: u64,
+}
+
+impl Client {
+    pub(super) fn new(role: Role, hosts: &[Host], random: &mut Random) -> Self {
+        let session = if role == Role::Sessionless { 0 } else { random.word() | 1 };
+        let calls = RandomCalls { seed: random.word(), revision: 1, leases: 0 };
+        Self {
+            role,
+            session,
+            link: Link::open(hosts, random),
+            calls,
+            open: None,
+            next: None,
+            due: 0,
+        }
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        self.open.is_none()
+    }
+
+    /// True if it sent something.
+    pub(super) fn turn(&mut self, turn: &mut Turn<'_>) -> bool {
+        let Some((at, sent_at)) = self.open else {
+            if !turn.is_storm || turn.time < self.due {
+                return false;
+            }
+            let (at, call) = (turn.history.operations.len(), self.choose(turn));
+            let floor = turn.history.revision();
+            turn.history.operations.push(Operation { call, floor, ceiling: floor, result: None });
+            self.open = Some((at, turn.time));
+            return self.send(at, turn);
+        };
+        let process = self.link.process(turn.hosts);
+        let response = process.and_then(|it| it.receive(self.link.channel)).filter(|it| it.id != 0);
+        let result = response.map(|it| it.into_result()).filter(|it| *it != Err(Error::Timeout));
+        // One reply in thirty is lost.
+        match result.filter(|_| !turn.random.one_in(30)) {
+            Some(result) => {
+                if let Ok(reply) = &result {
+                    self.take(at, reply, sent_at, turn);
+                }
+                turn.history.operations[at].ceiling = turn.history.revision();
+                turn.history.operations[at].result = Some(result);
+                let rest_ms =
+                    if matches!(self.role, Role::Lessee | Role::Cacher) { 300 } else { 50 };
+                (self.open, self.due) = (None, turn.time + turn.random.below(rest_ms * MS));
+            }
+            None if turn.time < self.due => {}
+            None if self.session == 0 => self.open = None,
+            None => {
+                turn.history.sights.see("a call is repeated");
+                return self.send(at, turn);
+            }
+        }
+        false
+    }
+
+    fn send(&mut self, at: usize, turn: &mut Turn<'_>) -> bool {
+        self.link = Link::open(turn.hosts, turn.random);
+        let Some(process) = self.link.process(turn.hosts) else { return false };
+        let (id, call) = (at as u64 + 1, turn.history.operations[at].call.clone());
+        let request = Request { id, call, session: self.session, first_unanswered: id, shard: 0 };
+        process.submit(self.link.channel, request);
+        let patience_ms = [30, 100, 300, 1_500][turn.random.place(4)];
+        self.due = turn.time + turn.random.below(patience_ms * MS);
+        true
+    }
+
+    fn choose(&mut self, turn: &mut Turn<'_>) -> Call {
+        let unique = turn.history.operations.len() as u64 + 1;
+        self.calls.revision = turn.history.revision();
+        match (self.next.take(), self.role) {
+            (Some(call), _) => {
+                turn.history.held.take_if(|_| matches!(call, Call::Release(_)));
+                call
+            }
+            (_, Role::Any) => match self.calls.call() {
+                // The audit must be able to go on after a restart.
+                Call::Compact(at) => {
+                    let revision = at.revision.min(self.calls.revision);
+                    turn.history.compacted = turn.history.compacted.max(revision);
+                    Call::Compact(AtRevision { revision })
+                }
+                call => call,
+            },
+            (_, Role::Sessionless) => {
+                Call::Put(PutRequest::new(self.calls.key(), unique.to_string()))
+            }
+            (_, Role::Lessee) => {
+                Call::Grant(GrantRequest { id: unique as i64, ttl: 0, ttl_ms: LEASE_MS })
+            }
+            (_, Role::Cacher) => {
+                Call::Hold(HoldRequest { key: self.calls.key(), holder: unique, ttl_ms: HOLD_MS })
+            }
+        }
+    }
+
+    fn take(&mut self, at: usize, reply: &Reply, sent_at: u64, turn: &mut Turn<'_>) {
+        let history = &mut *turn.history;
+        let renew = |id| Some(Call::KeepAlive(LeaseId { id, keys: false }));
+        self.next = match (&history.operations[at].call, reply) {
+            (_, Reply::Grant(it)) => {
+                history.renewed_at.insert(it.id, sent_at);
+                Some(Call::Put(PutRequest {
+                    lease: it.id,
+                    ..PutRequest::new(format!("l{}", it.id), "")
+                }))
+            }
+            (Call::Put(put), _) if put.lease != 0 => renew(put.lease),
+            (_, Reply::KeepAlive(it)) if it.ttl > 0 => {
+                history.renewed_at.insert(it.id, sent_at);
+                renew(it.id).filter(|_| !turn.random.one_in(3))
+            }
+            (Call::Hold(hold), Reply::Hold(it)) => {
+                let until = sent_at + it.ttl_ms * MS * 99 / 100;
+                history.held =
+                    Some(Held { key: hold.key.clone(), revision: it.header.revision, until });
+                turn.random.one_in(2).then(|| Call::Release(hold.clone()))
+            }
+            _ => None,
+        };
+    }
+}

@@ -1,0 +1,269 @@
+//! One host: its disk, and the directory node that recovery makes on it.
+
+use super::NODES;
+use crate::check::{Verdict, Violation};
+use crate::countdown::Countdown;
+use crate::crash::CrashPoint;
+use crate::ports::{Rim, SimFiles};
+use crate::random::Random;
+use crate::venue::ports::{Archive, Mortal, StartClock, VoteFile, Votes, term};
+use crate::venue::world::Setting;
+use gavel_contract::{Agent, ClusterPlan, MemberPlan, Now};
+use gavel_directory::protocol::{Forward, Request, Response};
+use gavel_directory::service::{Channel, Identity, Outlet, Service};
+use gavel_directory::{Directory, Mutation, Quota};
+use gavel_journal::memory::{MemoryDisk, MemoryReader, MemoryStore};
+use gavel_link::Watermark;
+use gavel_pipeline::snapshot::Plain;
+use gavel_pipeline::{Handles, Life, MemberAssembled, MemberRim, NoOrders, Ports, Replica};
+use gavel_pipeline::{Vouched, assemble_member};
+use gavel_raft::{DiskId, Incarnation};
+use gavel_replication::memory::{Wire, roster_entry};
+use gavel_replication::state::member_state;
+use gavel_replication::{Replicator, Roster, RosterEnds};
+use gavel_types::NodeId;
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, VecDeque};
+use std::net::SocketAddr;
+use std::rc::Rc;
+
+/// A channel with so many unread responses has no room.
+const UNREAD_MAX: usize = 3;
+
+#[derive(Default)]
+pub(super) struct Mailboxes {
+    unread: BTreeMap<Channel, VecDeque<Response>>,
+    /// The connection to the leader: each write with the place of its host.
+    pub(super) uplink: VecDeque<(usize, Forward)>,
+}
+
+impl Outlet for Mailboxes {
+    fn send(&mut self, to: Channel, response: Response) {
+        self.unread.entry(to).or_default().push_back(response);
+    }
+
+    fn has_room(&self, to: Channel) -> bool {
+        to == super::check::AUDIT
+            || self.unread.get(&to).is_none_or(|unread| unread.len() < UNREAD_MAX)
+    }
+
+    fn spare_bytes(&self) -> usize {
+        usize::MAX
+    }
+
+    fn forward(&mut self, leader: SocketAddr, forward: Forward) {
+        let to = (0..NODES).find(|at| roster_entry(*at as u8 + 1).orders == leader);
+        self.uplink.push_back((to.expect("a leader is a member"), forward));
+    }
+}
+
+pub(super) struct Process {
+    pub(super) service: Service<Replica<Directory>>,
+    pub(super) mailboxes: Mailboxes,
+    pub(super) crash: CrashPoint,
+    pub(super) handles: Handles,
+    pub(super) must_restart: Watermark,
+    pub(super) replicator: Replicator<Mortal<Wire>, Votes, Archive>,
+    agents: [Box<dyn Agent>; 4],
+    roster: RosterEnds,
+}
+
+impl Process {
+    pub(super) fn submit(&mut self, channel: Channel, request: impl Into<Request>) {
+        self.service.submit(channel, request.into(), &mut self.mailboxes);
+    }
+
+    pub(super) fn receive(&mut self, channel: Channel) -> Option<Response> {
+        self.mailboxes.unread.get_mut(&channel)?.pop_front()
+    }
+
+    pub(super) fn break_uplink(&mut self) {
+        self.mailboxes.uplink.clear();
+        self.service.resend();
+    }
+}
+
+pub(super) struct Host {
+    pub(super) process: Option<Process>,
+    pub(super) lives: u64,
+    /// Until these times (ns) it does not run, its service does not, and its disk does not.
+    pub(super) paused_until: u64,
+    pub(super) busy_until: u64,
+    pub(super) stalled_until: u64,
+    pub(super) disk: MemoryDisk,
+    id: u8,
+    votes: Rc<RefCell<VoteFile>>,
+    roster: Roster,
+    mutation: Option<Mutation>,
+    random: Random,
+}
+
+type Make = Box<dyn FnMut() -> Directory>;
+type Assembled = MemberAssembled<
+    Directory,
+    Mortal<MemoryStore>,
+    NoOrders,
+    NoOrders,
+    MemoryReader,
+    SimFiles,
+    Plain,
+    Make,
+>;
+
+impl Host {
+    pub(super) fn new(
+        id: u8,
+        setting: &Setting,
+        mutation: Option<Mutation>,
+        random: Random,
+    ) -> Self {
+        Self {
+            process: None,
+            lives: 0,
+            paused_until: 0,
+            busy_until: 0,
+            stalled_until: 0,
+            disk: MemoryDisk::new(setting.plan.journal.segment_bytes),
+            votes: Rc::default(),
+            roster: (1..=NODES as u8).map(roster_entry).collect(),
+            id,
+            mutation,
+            random,
+        }
+    }
+
+    fn assemble(
+        &self,
+        setting: &Setting,
+        cluster: &ClusterPlan,
+        now: Now,
+        crash: &CrashPoint,
+    ) -> Assembled {
+        let (countdown, checkers) = (Countdown::new(None), setting.checkers.clone());
+        let rim = Rim { crash: crash.clone(), countdown, checkers, mutation: None };
+        let (disk, plan, mutation) = (&self.disk, &setting.plan, self.mutation);
+        let store = disk.store(plan.journal.blocks_in_flight_max + 1, plan.journal.block_bytes_max);
+        let (store, files) = (Mortal(store, crash.clone()), SimFiles::new(disk, rim.clone()));
+        let (log, ingress, egress) = (disk.reader(), NoOrders, NoOrders);
+        let ports = Ports { store, log, files, codec: Plain, ingress, egress };
+        let stored = &self.votes.borrow().stored;
+        let vote = member_state(&stored.body).filter(|_| stored.seq > 0);
+        let vote = vote.map(|(hard, _)| Vouched { mark: stored.mark, term: hard.term });
+        let files = SimFiles::new(disk, rim);
+        let rim = MemberRim { supply: disk.reader(), files, codec: Plain, vote };
+        let make: Make = Box::new(move || Directory::planted(mutation));
+        let (log, clock) = (&mut disk.reader(), &StartClock(now));
+        assemble_member((plan, cluster), make, log, self.lives, clock, ports, rim)
+    }
+
+    pub(super) fn start(&mut self, setting: &Setting, now: Now) -> Verdict {
+        self.lives += 1;
+        let founder = |id| MemberPlan { node: NodeId(id), disk: 1, role: Default::default() };
+        let members = (1..=NODES as u8).map(founder).collect();
+        let cluster = ClusterPlan { node: NodeId(self.id), members, ..setting.cluster.clone() };
+        let crash = CrashPoint::default();
+        let assembled = self.assemble(setting, &cluster, now, &crash);
+        let (node, mut parts) =
+            assembled.map_err(|why| Violation::new("recovery", why.to_string()))?;
+        if let Some(bad) = node.handles.restart.passed_over.first() {
+            return Err(Violation::new("recovery", format!("a snapshot is unusable: {bad:?}")));
+        }
+        let vote = self.votes.borrow().stored.clone();
+        let disk = parts.found.belong(&vote.body).unwrap_or(DiskId(100 + u32::from(self.id)));
+        let (body, incarnation) = (parts.found.vote(&vote.body), Incarnation(self.lives as u32));
+        let (seed, roster) = (self.random.word(), &self.roster);
+        let life = Life { vote: &body, vote_seq: vote.seq, disk, incarnation, seed, roster };
+        let kept_term = Rc::new(Cell::new(term(&body)));
+        let votes = Votes {
+            file: Rc::clone(&self.votes),
+            durable: node.handles.durable.clone(),
+            marks: parts.marks,
+            stored_term: Rc::clone(&kept_term),
+            random: self.random.split(),
+            crash: crash.clone(),
+        };
+        let archive =
+            Archive { stored: Rc::default(), writing: vec![], random: self.random.split() };
+        let (id, net, lease) =
+            (self.id.into(), Rc::clone(&setting.wires), parts.links.lease.reader());
+        let wire = Mortal(Wire { id, net, lease, stale: Rc::default(), kept_term }, crash.clone());
+        let start = parts.found.start(&life);
+        let mut replicator = Replicator::new(&cluster, &start, parts.links, wire, votes, archive);
+        replicator.announce_commits();
+        let node = node.into_replica(replicator.read_index());
+        let (member_id, origin) = (self.id.into(), self.random.word());
+        let identity = Identity { cluster_id: 1, member_id, origin, quota: Quota::DEFAULT };
+        self.process = Some(Process {
+            service: Service::new(node.replica, identity, now),
+            mailboxes: Mailboxes::default(),
+            handles: node.handles,
+            must_restart: parts.must_restart,
+            replicator,
+            agents: [
+                Box::new(node.sequencer),
+                Box::new(node.journal),
+                Box::new(node.shadow),
+                Box::new(parts.supplier),
+            ],
+            roster: parts.roster,
+            crash,
+        });
+        setting.wires.set_life(id, true);
+        Ok(())
+    }
+
+    /// The process ends; any part of what was not durable may be lost.
+    pub(super) fn crash(&mut self, setting: &Setting) {
+        if self.process.take().is_some() {
+            setting.wires.set_life(self.id.into(), false);
+            self.disk = self.disk.crash(self.random.word());
+            let mut votes = self.votes.borrow_mut();
+            if let Some(vote) = votes.writing.take().filter(|_| self.random.one_in(2)) {
+                votes.stored = vote;
+            }
+        }
+    }
+
+    /// Each agent misses one turn in eight, so they run in any order over time.
+    pub(super) fn turn(&mut self, now: Now, time: u64) -> usize {
+        let Some(process) = &mut self.process else { return 0 };
+        self.disk.set_stalled(self.stalled_until > time);
+        let mut work = 0;
+        if self.busy_until <= time && !self.random.one_in(8) {
+            work += process.service.poll(now, &mut process.mailboxes);
+        }
+        let others = process.agents.iter_mut().map(Box::as_mut);
+        for agent in others.chain([&mut process.replicator as &mut dyn Agent]) {
+            if !process.crash.is_dead() && !self.random.one_in(8) {
+                work += agent.duty_cycle(now);
+            }
+        }
+        if process.roster.stored.has_room(1)
+            && let Some(update) = process.roster.updates.pop()
+        {
+            self.roster = update.roster;
+            process.roster.stored.push(update.roster.version);
+        }
+        work
+    }
+}
+
+/// A client's connection: it lasts as long as the process at its other end.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Link {
+    pub(super) channel: Channel,
+    host: usize,
+    life: u64,
+}
+
+impl Link {
+    pub(super) fn open(hosts: &[Host], random: &mut Random) -> Self {
+        let host = random.place(hosts.len());
+        Self { channel: Channel(random.word() | 1), host, life: hosts[host].lives }
+    }
+
+    pub(super) fn process(self, hosts: &mut [Host]) -> Option<&mut Process> {
+        let host = &mut hosts[self.host];
+        host.process.as_mut().filter(|_| host.lives == self.life)
+    }
+}
