@@ -85,7 +85,8 @@ impl Config {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ClientError {
-    /// The request was not applied, unless this is [`Error::ReplyNotKept`].
+    /// This attempt was not applied. With [`Error::ReplyNotKept`] an earlier one was; with
+    /// [`Error::TooManyRequests`] or [`Error::NoSpace`], one at a node that failed may have been.
     #[error(transparent)]
     Refused(#[from] Error),
     /// No node answered in time. A write may have been applied.

@@ -277,6 +277,6 @@ impl Machine for Directory {
     }
 
     fn memory_bytes(&self) -> usize {
-        self.usage().live_bytes + self.usage().history_bytes
+        size_of::<Self>() + self.usage().live_bytes + self.usage().history_bytes
     }
 }

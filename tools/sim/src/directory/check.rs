@@ -126,7 +126,10 @@ impl History {
     }
 
     pub(super) fn judge(&self) -> Verdict {
-        let twin = self.replay()?;
+        let mut twin = self.replay()?;
+        // The twin keeps no history of leases, and puts on expired ones are asked again below.
+        let grants = self.operations.iter().filter(|it| matches!(it.call, Call::Grant(_)));
+        grants.for_each(|it| _ = twin.execute(&it.call));
         for operation in &self.operations {
             let Operation { call, floor, ceiling, result: Some(result) } = operation else {
                 continue;
