@@ -137,7 +137,9 @@ impl Refusal {
     /// The last line of a stream.
     fn line(&self) -> String {
         let (code, status) = (self.status().as_u16(), self.status().canonical_reason());
-        let error = json!({"grpc_code": self.0, "http_code": code, "message": self.1, "http_status": status});
+        let error = json!({
+            "grpc_code": self.0, "http_code": code, "message": self.1, "http_status": status,
+        });
         format!("{}\n", json!({"error": error}))
     }
 }

@@ -66,9 +66,7 @@ impl PrivateDirectory {
             Directory::new(config).get("health")?;
             // Until then, the loss of one node could stop a new cluster.
             let began = Instant::now();
-            while is_founding
-                && !matches!(ask(node.data(), Request::Status), Ok(Answer::Status(it)) if it.voters == nodes.len())
-            {
+            while is_founding && voters(node) < nodes.len() {
                 ensure!(began.elapsed() < READY_MAX, "not all nodes have become voters");
                 crate::pause::pause(Duration::from_millis(2));
             }
@@ -79,6 +77,13 @@ impl PrivateDirectory {
     #[must_use]
     pub fn endpoints(&self) -> Vec<SocketAddr> {
         self.nodes.iter().map(PrivateNode::addr).collect()
+    }
+}
+
+fn voters(node: &PrivateNode) -> usize {
+    match ask(node.data(), Request::Status) {
+        Ok(Answer::Status(status)) => status.voters,
+        _ => 0,
     }
 }
 

@@ -84,9 +84,9 @@ fn watchers(directory: &mut Directory, count: u32) -> Result<Value> {
             wrong += u64::from(event.kv.version != *version);
         }
     }
-    Ok(
-        json!({"events": events, "wrong": wrong, "delivered_ms": began.elapsed().as_millis() as u64}),
-    )
+    Ok(json!({
+        "events": events, "wrong": wrong, "delivered_ms": began.elapsed().as_millis() as u64,
+    }))
 }
 
 fn leases(directory: &mut Directory, count: u32) -> Result<Value> {
@@ -118,7 +118,7 @@ fn keys(directory: &mut Directory, count: u32) -> Result<Value> {
         directory.range(RangeRequest { count_only: true, ..RangeRequest::prefix("/scale/k/") })?;
     let (wrong, counted_ms) =
         (found.count.abs_diff(count.into()), began.elapsed().as_millis() as u64);
-    Ok(
-        json!({"keys": found.count, "wrong": wrong, "written_ms": written_ms, "counted_ms": counted_ms}),
-    )
+    Ok(json!({
+        "keys": found.count, "wrong": wrong, "written_ms": written_ms, "counted_ms": counted_ms,
+    }))
 }

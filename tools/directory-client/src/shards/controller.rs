@@ -1,4 +1,4 @@
-//! Changes the map and moves shards: freeze at the old group, install at the new, delete at the old.
+//! Moves shards: freeze at the old group, install at the new, delete at the old.
 //!
 //! A group keeps each shard's state in a key whose value only grows: the change's number, then the
 //! step. Every write of a move is a transaction on that value. So any controller can finish what
