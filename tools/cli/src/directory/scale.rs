@@ -91,7 +91,7 @@ fn watchers(directory: &mut Directory, count: u32) -> Result<Value> {
 
 fn leases(directory: &mut Directory, count: u32) -> Result<Value> {
     let base = directory.grant(Duration::ZERO)? << 32 & i64::MAX;
-    let lead = Duration::from_secs(3) + Duration::from_micros(20) * count;
+    let lead = Duration::from_secs(3) + Duration::from_micros(200) * count;
     let moment = Instant::now() + lead;
     let calls = (0..count).flat_map(|number| {
         let ttl_ms = moment.saturating_duration_since(Instant::now()).as_millis() as u64 + 1;
@@ -100,7 +100,7 @@ fn leases(directory: &mut Directory, count: u32) -> Result<Value> {
     });
     let filters = vec![gavel_directory::etcd::Filter::NOPUT];
     directory.watch(WatchCreate { filters, ..WatchCreate::prefix("/scale/k/") })?;
-    pipeline(directory, calls)?;
+    pipeline(directory, calls).with_context(|| format!("granting all leases within {lead:?}"))?;
     let (mut ended, mut early) = (0, 0);
     while ended < count as usize {
         let events = directory.next_events(lead + PATIENCE).context("leases do not end")?.events;
