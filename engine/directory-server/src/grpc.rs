@@ -3,7 +3,7 @@
 //! Why not tonic: the mailboxes hold encoded messages already, which leaves a five-byte prefix and
 //! two trailers to do.
 //! Limits: [`STREAMS_MAX`]; a message above [`FRAME_BYTES_MAX`] is refused by its prefix.
-//! Source: the gRPC project's PROTOCOL-HTTP2.md.
+//! Source: the gRPC project's "gRPC over HTTP2".
 
 use crate::exchange::Exchange;
 use crate::hub::Hub;

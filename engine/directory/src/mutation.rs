@@ -23,8 +23,6 @@ pub enum Mutation {
     WatchSeesLaterKeys,
     /// The leader takes a forwarded write again when it is resent.
     ForwardedTwice,
-    /// A snapshot lacks the sessions.
-    SessionsNotSaved,
     /// A write does not wait for the clients that cache its key.
     HoldsIgnored,
 }

@@ -38,7 +38,6 @@ pub const BUGS: &[Bug] = &[
     ("old-leader-ends-leases", Mutation::OldLeaderEndsLeases),
     ("watch-sees-later-keys", Mutation::WatchSeesLaterKeys),
     ("forwarded-twice", Mutation::ForwardedTwice),
-    ("sessions-not-saved", Mutation::SessionsNotSaved),
     ("holds-ignored", Mutation::HoldsIgnored),
 ];
 

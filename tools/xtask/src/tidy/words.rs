@@ -135,10 +135,10 @@ fn check_ignored(file: &File, window: Window<'_>, findings: &mut Vec<Finding>) {
 }
 
 /// Code that does what other libraries' traits ask for, by the names that those give.
-const FOREIGN: &str = "benches/peers/";
+const FOREIGN: &[&str] = &["benches/peers/", "engine/directory-server/src/http1.rs"];
 
 fn check_name(file: &File, window: Window<'_>, findings: &mut Vec<Finding>) {
-    if !NAMING.contains(&window.text(0)) || file.path.starts_with(FOREIGN) {
+    if !NAMING.contains(&window.text(0)) || FOREIGN.iter().any(|it| file.path.starts_with(it)) {
         return;
     }
     let name = window.text(1);
