@@ -25,6 +25,9 @@ pub(crate) const WAITING_MAX: usize = SENDS_MAX;
 /// Appends that may wait for one node: all that are in flight, and a probe.
 pub(crate) const PARKED_MAX: usize = WINDOW_MAX + 1;
 
+/// Most records that are read from disk at once.
+const SHELF_RECORDS: usize = 8 * RECORDS_PER_APPEND;
+
 #[derive(Debug)]
 pub(crate) struct Outbox {
     waiting: VecDeque<Send>,
@@ -33,8 +36,8 @@ pub(crate) struct Outbox {
     pub(crate) shelf: Shelf,
     /// The nodes that have messages in `parked`.
     parked_for: NodeSet,
-    /// For whom the log on disk is read now.
-    reads_for: Option<NodeId>,
+    /// For which append the log on disk is read now.
+    reads_for: Option<Message>,
     /// Records that lie in two places of the window, in one.
     pub(crate) joined: Vec<LogRecord>,
     /// The term and the durable index of the last acknowledgement that was sent.
@@ -54,11 +57,7 @@ impl Outbox {
         Self {
             waiting: VecDeque::with_capacity(WAITING_MAX),
             parked: (0..NODES_MAX).map(queue).collect(),
-            shelf: Shelf {
-                records: Vec::with_capacity(RECORDS_PER_APPEND),
-                next: Index(0),
-                ends: None,
-            },
+            shelf: Shelf { records: Vec::with_capacity(SHELF_RECORDS), next: Index(0), ends: None },
             parked_for: NodeSet::EMPTY,
             reads_for: None,
             joined: Vec::with_capacity(RECORDS_PER_APPEND),
@@ -87,9 +86,11 @@ impl Outbox {
         self.waiting.remove(place).map(|send| send.msg)
     }
 
-    /// An append that cannot leave now.
+    /// An append that cannot leave now. The core repeats what it believes lost, which may still
+    /// wait here: each copy would make the disk's reader go back.
     pub(crate) fn park(&mut self, msg: Message) {
         let queue = &mut self.parked[usize::from(msg.to.0)];
+        while queue.pop_back_if(|older| span(older).1 > span(&msg).0).is_some() {}
         if queue.len() < PARKED_MAX {
             queue.push_back(msg);
             self.parked_for.insert(msg.to);
@@ -122,11 +123,14 @@ impl Outbox {
         self.parked_for = self.parked_for.without(NodeSet::one(node));
     }
 
-    /// Asks for the records of an append, unless others are on their way.
+    /// Asks for the records of an append and those behind it, unless others are on their way.
     pub(crate) fn ask(&mut self, links: &mut SupplyLinks, msg: &Message, append: &Append) {
         if !self.shelf.is_busy() && links.asks.has_room(1) {
-            self.shelf.ask(links, append.prev.index.next(), append.last);
-            self.reads_for = Some(msg.to);
+            let most = Index(append.prev.index.0 + SHELF_RECORDS as u64);
+            let lasts = self.parked[usize::from(msg.to.0)].iter().map(|it| span(it).1);
+            let last = lasts.filter(|last| *last <= most).fold(append.last, Index::max);
+            self.shelf.ask(links, append.prev.index.next(), last);
+            self.reads_for = Some(*msg);
         }
     }
 
@@ -135,15 +139,21 @@ impl Outbox {
         if !self.shelf.take(links) {
             return 0;
         }
-        if let Some(node) = self.reads_for.take()
-            && let Some(Message { body: Body::Append(append), .. }) = self.next_parked(node)
-            && self.shelf.between(append.prev.index.next(), append.last).is_none()
+        if let Some(msg) = self.reads_for.take()
+            && self.next_parked(msg.to).is_some_and(|next| span(&next) == span(&msg))
+            && self.shelf.between(span(&msg).0.next(), span(&msg).1).is_none()
         {
             self.dropped += 1;
-            self.unpark(node);
+            self.unpark(msg.to);
         }
         1
     }
+}
+
+/// The record before a parked append, and its last.
+fn span(msg: &Message) -> (Index, Index) {
+    let Body::Append(append) = &msg.body else { unreachable!("only appends are parked") };
+    (append.prev.index, append.last)
 }
 
 /// Records that were read from the log on disk.
@@ -193,5 +203,36 @@ impl Shelf {
             }
         }
         false
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gavel_raft::{DiskId, Incarnation, LogId, Runs};
+
+    fn append(after: u64) -> Message {
+        let (term, last) = (Term(1), Index(after + 500));
+        let prev = LogId { term, index: Index(after) };
+        Message {
+            from: NodeId(1),
+            to: NodeId(2),
+            generation: Default::default(),
+            disk: DiskId(1),
+            incarnation: Incarnation(1),
+            term,
+            body: Body::Append(Append { prev, last, runs: Runs::default(), commit: last }),
+        }
+    }
+
+    #[test]
+    fn appends_that_are_repeated_while_the_disk_is_read_wait_once_and_are_read_together() {
+        let (mut outbox, mut asks) = (Outbox::new(), gavel_link::ring(1));
+        [0, 500, 1_000, 0, 0, 500].map(append).into_iter().for_each(|msg| outbox.park(msg));
+        assert_eq!(outbox.parked[2], [0, 500].map(append));
+        let mut links = SupplyLinks { asks: asks.0, records: gavel_link::ring(1).1 };
+        let Body::Append(first) = append(0).body else { unreachable!() };
+        outbox.ask(&mut links, &append(0), &first);
+        assert_eq!(asks.1.pop(), Some(Supply { from: Index(1), count: 1_000 }));
     }
 }

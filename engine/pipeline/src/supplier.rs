@@ -29,6 +29,12 @@ use snapshots::Snapshots;
 /// Most blocks read in one duty cycle.
 const BLOCKS_PER_CYCLE: usize = 16;
 
+/// Places of the newest answers that are remembered, so that an append which is sent again, or a
+/// second peer, does not cost a segment's reading.
+const RECENT_MAX: usize = 1_024;
+/// Records between two of them, at least.
+const RECENT_STEP: u64 = 64;
+
 /// A request that is being answered.
 #[derive(Clone, Copy, Debug)]
 struct Answer {
@@ -50,6 +56,7 @@ pub struct Supplier<R, F, C> {
     segment_bytes: u64,
     /// Where reading can begin, by rising index: about one a segment.
     points: Vec<LogPoint>,
+    recent: VecDeque<LogPoint>,
     /// Records of the last block that was read.
     ready: VecDeque<LogRecord>,
     answer: Option<Answer>,
@@ -87,6 +94,7 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
             tail,
             segment_bytes,
             points,
+            recent: VecDeque::new(),
             ready: VecDeque::new(),
             answer: None,
             snapshots: Snapshots::new(ports, snapshot_links, given, newest),
@@ -112,7 +120,10 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
     fn begin(&mut self, ask: Supply) -> bool {
         let at = self.tail.point();
         let next = self.ready.front().map_or(at.last.index.next(), |record| record.stamp.index);
-        let before = self.points.iter().rev().find(|point| point.last.index < ask.from);
+        let oldest = self.points.first().map_or(ask.from, |point| point.last.index);
+        let known =
+            self.points.iter().chain(self.recent.iter().filter(|it| it.last.index > oldest));
+        let before = known.filter(|it| it.last.index < ask.from).max_by_key(|it| it.last.index);
         // Reading on is as good as beginning at the last place before.
         let is_on_the_way = next <= ask.from
             && at.next_segment(self.segment_bytes).0 >= self.retention.floor().0
@@ -140,6 +151,14 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
 
     /// Reads the next block. False if there is none.
     fn read(&mut self) -> bool {
+        let at = self.tail.point();
+        let is_far = |it: &LogPoint| it.last.index.0.abs_diff(at.last.index.0) >= RECENT_STEP;
+        if self.recent.back().is_none_or(is_far) {
+            if self.recent.len() == RECENT_MAX {
+                self.recent.pop_front();
+            }
+            self.recent.push_back(at);
+        }
         let ready = &mut self.ready;
         let read = self.tail.next(&mut |record| ready.push_back(*record));
         // What cannot be read was given up since, most likely. The shadow, which reads all of the
