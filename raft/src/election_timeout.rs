@@ -38,10 +38,12 @@ impl ElectionTimeout {
         if let Some(heard) = self.heard {
             // What asks for more than the longest timeout says no more than that.
             let most_ns = timing.election_max_ns.div_ceil(GAPS);
-            let gap_ns = now.least_since(heard).min(most_ns);
+            // A host that ticks often sends on time, so only the delay says anything.
+            let due_ns = if self.ticked.is_some() { timing.heartbeat_ns } else { 0 };
+            let gap_ns = now.least_since(heard).min(most_ns + due_ns);
             // By time and not by count: reads bring heartbeats closer together.
             let faded_ns = self.gap_ns.saturating_sub(gap_ns / FADES);
-            self.gap_ns = gap_ns.max(faded_ns);
+            self.gap_ns = gap_ns.saturating_sub(due_ns).max(faded_ns);
         }
         self.heard = Some(now);
     }
@@ -90,6 +92,19 @@ mod tests {
             timeout.hear(Now::same(Nanos(now)), timing);
         }
         timeout
+    }
+
+    #[test]
+    fn on_a_host_that_ticks_often_only_the_delay_of_a_heartbeat_counts() {
+        let timing =
+            Timing { heartbeat_ns: 10, election_ns: 85, election_max_ns: 600, ..Timing::default() };
+        let mut timeout = ElectionTimeout::default();
+        for (time, lasts_ns) in [(0, 85), (30, 85), (80, 160), (999, 600)] {
+            let now = Now::same(gavel_types::Nanos(time));
+            timeout.tick(now, &timing);
+            timeout.hear(now, &timing);
+            assert_eq!(timeout.lasts_ns(&timing), lasts_ns);
+        }
     }
 
     #[test]
