@@ -296,6 +296,9 @@ impl SimClient {
                 self.again = self.mutation == Some(Mutation::SdkRenumbers);
                 note(checkers, client, "is established");
             }
+            Event::Disconnected(_) if checkers.borrow().ledger.may_roll_back => {
+                checkers.borrow_mut().ledger.session(client).forget_from(self.delivery.next());
+            }
             Event::IntakeStopped(_) | Event::IntakeResumed | Event::Disconnected(_) => {}
         }
         Ok(())

@@ -156,6 +156,13 @@ impl SessionLedger {
         self.once.on_loss();
     }
 
+    /// Reports from this number on were never delivered: they came behind a gap, and the connection
+    /// ended. They can be rolled back without a word.
+    pub fn forget_from(&mut self, number: u64) {
+        self.roll_back(number - 1);
+        self.told.truncate(self.walked.max(number as usize - 1));
+    }
+
     /// The client was told that its reports after this number were rolled back.
     pub fn roll_back(&mut self, surviving: u64) {
         self.unconfirmed.retain(|number| *number <= surviving);
