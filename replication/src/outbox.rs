@@ -13,6 +13,7 @@
 
 use crate::RECORDS_PER_APPEND;
 use crate::links::{Supply, SupplyLinks};
+use crate::window::Window;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use gavel_raft::limits::{NODES_MAX, SENDS_MAX, WINDOW_MAX};
@@ -38,7 +39,7 @@ pub(crate) struct Outbox {
     parked_for: NodeSet,
     /// For which append the log on disk is read now.
     reads_for: Option<Message>,
-    /// Records that lie in two places of the window, in one.
+    /// Records that lie in several places, in one.
     pub(crate) joined: Vec<LogRecord>,
     /// The term and the durable index of the last acknowledgement that was sent.
     pub(crate) acknowledged: (Term, Index),
@@ -135,13 +136,13 @@ impl Outbox {
     }
 
     /// Takes what was read. An append whose records are not there any more is given up.
-    pub(crate) fn take_supply(&mut self, links: &mut SupplyLinks) -> usize {
+    pub(crate) fn take_supply(&mut self, links: &mut SupplyLinks, window: &Window) -> usize {
         if !self.shelf.take(links) {
             return 0;
         }
         if let Some(msg) = self.reads_for.take()
             && self.next_parked(msg.to).is_some_and(|next| span(&next) == span(&msg))
-            && self.shelf.between(span(&msg).0.next(), span(&msg).1).is_none()
+            && self.shelf.with(window, span(&msg).0.next(), span(&msg).1).is_none()
         {
             self.dropped += 1;
             self.unpark(msg.to);
@@ -167,12 +168,24 @@ pub(crate) struct Shelf {
 }
 
 impl Shelf {
-    /// These records, if they are here.
-    pub(crate) fn between(&self, from: Index, last: Index) -> Option<&[LogRecord]> {
-        let first = self.records.first()?.stamp.index;
-        let begin = from.0.checked_sub(first.0)? as usize;
-        let end = last.0.checked_sub(first.0)? as usize;
-        if self.ends.is_some() { None } else { self.records.get(begin..=end) }
+    /// These records in pieces, if the window and the shelf have them between them. The disk gives
+    /// only what is committed.
+    #[inline]
+    pub(crate) fn with<'a>(
+        &'a self,
+        window: &'a Window,
+        from: Index,
+        last: Index,
+    ) -> Option<[&'a [LogRecord]; 3]> {
+        if let Some([begin, end]) = window.between(from, last) {
+            return Some([begin, end, &[]]);
+        }
+        let first = self.records.first().filter(|_| !self.is_busy())?.stamp.index;
+        let read = self.records.get(from.0.checked_sub(first.0)? as usize..)?;
+        match read.get(..=(last.0 - from.0) as usize) {
+            Some(all) => Some([all, &[], &[]]),
+            None => window.between(self.next, last).map(|[begin, end]| [read, begin, end]),
+        }
     }
 
     /// True while an answer is on its way.
@@ -223,6 +236,23 @@ mod tests {
             term,
             body: Body::Append(Append { prev, last, runs: Runs::default(), commit: last }),
         }
+    }
+
+    // After a restart the window begins at the snapshot, and the disk gives only committed records.
+    #[test]
+    fn an_append_may_begin_on_the_disk_and_end_in_memory() {
+        let record = |index| {
+            let stamp = gavel_types::Stamp { index: Index(index), ..Default::default() };
+            LogRecord { stamp, ..crate::END_OF_TERM }
+        };
+        let shelf = Shelf { records: (1..=5).map(record).collect(), next: Index(6), ends: None };
+        let mut window = Window::new(8, Index(4));
+        (5..=9).for_each(|index| window.push(&record(index)));
+        for (from, last) in [(2, 3), (2, 9), (6, 9)] {
+            let found = shelf.with(&window, Index(from), Index(last)).unwrap().concat();
+            assert_eq!(found, (from..=last).map(record).collect::<Vec<_>>());
+        }
+        assert_eq!(shelf.with(&window, Index(2), Index(10)), None);
     }
 
     #[test]

@@ -146,19 +146,15 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// Sends an append with its records, where they lie.
     fn ship(&mut self, msg: &Message, append: &Append) -> Shipped {
         let (from, last) = (append.prev.index.next(), append.last);
-        let records: &[LogRecord] = match self.window.between(from, last) {
-            Some([all, []]) => all,
-            Some([begin, end]) => {
+        let records: &[LogRecord] = match self.outbox.shelf.with(&self.window, from, last) {
+            Some([all, [], []]) => all,
+            Some(pieces) => {
                 let joined = &mut self.outbox.joined;
                 joined.clear();
-                joined.extend_from_slice(begin);
-                joined.extend_from_slice(end);
+                pieces.iter().for_each(|piece| joined.extend_from_slice(piece));
                 joined
             }
-            None => match self.outbox.shelf.between(from, last) {
-                Some(records) => records,
-                None => return Shipped::NoRecords,
-            },
+            None => return Shipped::NoRecords,
         };
         let is_ours = |record: &LogRecord| {
             self.raft.log().term_at(record.stamp.index) == Some(record.stamp.term)
@@ -195,6 +191,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// Takes what was read from the log on disk for a node that is far behind.
     pub(crate) fn take_supply(&mut self) -> usize {
-        self.outbox.take_supply(&mut self.links.supply)
+        self.outbox.take_supply(&mut self.links.supply, &self.window)
     }
 }
