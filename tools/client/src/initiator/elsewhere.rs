@@ -36,12 +36,14 @@ pub(crate) enum Finding {
 
 impl Initiator {
     /// True if the node at the other end owes an answer: to messages that were sent, or to the
-    /// Establish of a session that it knows.
+    /// handshake of a session that it knows.
     #[must_use]
     pub(crate) fn awaits_answer(&self) -> bool {
         match self.state {
             State::Established { .. } => self.pending.sent() > 0,
-            State::Establishing { .. } => self.standing == Standing::Known,
+            State::Unchallenged { .. } | State::Establishing { .. } => {
+                self.standing == Standing::Known
+            }
             _ => false,
         }
     }

@@ -133,3 +133,13 @@ fn a_client_that_reconnects_to_a_stopped_standby_goes_back_to_its_leader() {
     assert_eq!(find(&session, &inquiry, &ack(2, NOW.utc)), Finding::Leads);
     assert_eq!(find(&session, &inquiry, &ack(1, NOW.utc)), Finding::Nothing, "a deposed leader");
 }
+
+/// A node that is still recovering its log sends no challenge.
+#[test]
+fn a_client_with_a_key_asks_elsewhere_while_it_waits_for_the_challenge() {
+    let mut session = served();
+    session.config.key = Some(crate::Key::from_seed(&[1; 32]));
+    session.on_disconnected(crate::DisconnectReason::PeerClosed);
+    session.on_connected(NOW);
+    assert!(session.awaits_answer());
+}
