@@ -11,6 +11,7 @@ use crate::workspace::Workspace;
 use crate::{check, doctor, test};
 use anyhow::Result;
 use std::process::Command;
+use std::time::{Duration, Instant};
 
 /// One short run of the whole system.
 struct SystemRun {
@@ -43,14 +44,18 @@ macro_rules! day {
 }
 
 /// Short runs of the whole system, after the tests, in this order. In a command, `{GAVEL_DATA}`
-/// stands for the folder of recorded data. Add a line here to have CI run something.
+/// stands for the folder of recorded data, and `{RELEASE}` for that of release builds.
 const SYSTEM_RUNS: &[SystemRun] = &[
     always("ansible-lint", "cargo xtask ansible-lint"),
+    always("diagrams", "cargo xtask diagrams --check"),
     always("fuzz-short", "cargo xtask fuzz --seconds 2"),
     // Each as the steps below call it: all packages at one time have more features, and are another
     // build of most crates.
     always("build-sim", "cargo build --release --locked -p gavel-sim"),
-    always("build-gavel", "cargo build --release --locked -p gavel-cli -p gavel-node"),
+    always(
+        "build-gavel",
+        "cargo build --release --locked -p gavel-cli -p gavel-node -p gavel-tuning",
+    ),
     // Fresh seeds: the first is printed, and a failure prints how to replay it.
     always("sim-fresh", "cargo xtask sim --profile node-all --from fresh --minutes 0.5"),
     always("sim-clusters", "cargo xtask sim --profile cluster-all --from fresh --minutes 0.5"),
@@ -64,6 +69,13 @@ const SYSTEM_RUNS: &[SystemRun] = &[
     always("storm", gavel!("storm --kills 20 --over-snapshots")),
     always("demo", "cargo xtask demo --orders 20000"),
 ];
+
+/// Runs last, if [`OPS_TEST_BEGINS_BY`] has not passed: it builds a Debian image first.
+const OPS_TEST: SystemRun = always(
+    "ops-test",
+    "cargo xtask ops-test --short --only hosts,site,second-run,upgrade --binaries {RELEASE}",
+);
+const OPS_TEST_BEGINS_BY: Duration = Duration::from_secs(32 * 60);
 
 /// System runs use the release profile without its slowest optimisations. A step run on its own
 /// gets the shipped build.
@@ -97,6 +109,7 @@ pub(crate) fn run(workspace: &Workspace) -> Result<bool> {
 }
 
 fn run_steps(workspace: &Workspace, steps: &mut Steps) -> Result<bool> {
+    let began = Instant::now();
     if !steps.run("doctor", || doctor::run(workspace, false).map(Outcome::of))? {
         return Ok(failed("doctor", "cargo xtask doctor"));
     }
@@ -113,7 +126,11 @@ fn run_steps(workspace: &Workspace, steps: &mut Steps) -> Result<bool> {
             return Ok(failed(system_run.name, system_run.command));
         }
     }
-    Ok(true)
+    let ops_test = || match began.elapsed() < OPS_TEST_BEGINS_BY {
+        true => OPS_TEST.run(workspace, None),
+        false => Ok(Outcome::Skipped("too little of the 45 minutes is left".into())),
+    };
+    Ok(steps.run(OPS_TEST.name, ops_test)? || failed(OPS_TEST.name, OPS_TEST.command))
 }
 
 fn failed(name: &str, alone: &str) -> bool {
@@ -142,6 +159,8 @@ impl SystemRun {
             Some(data) => word.replace("{GAVEL_DATA}", data),
             None => word.to_owned(),
         });
+        let release = workspace.target().unwrap_or_default().join("release");
+        let filled = filled.map(|word| word.replace("{RELEASE}", &release.to_string_lossy()));
         let words: Vec<String> = filled.collect();
         match words[0].as_str() {
             "cargo" => workspace.cargo(&words[1..]),

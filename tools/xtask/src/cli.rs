@@ -63,6 +63,12 @@ enum Command {
     OpsTest(ops_test::OpsTestArgs),
     /// Check the playbooks without hosts: ansible-lint, and the tests of their filters.
     AnsibleLint,
+    /// Render the manual's PlantUML diagrams.
+    Diagrams {
+        /// Change nothing, and fail if a picture is out of date.
+        #[arg(long)]
+        check: bool,
+    },
     /// Show what Gavel does: hands over to `gavel demo`.
     Demo(Rest),
     /// What .ci/run runs: doctor, check, test, and short runs of the whole system.
@@ -142,6 +148,9 @@ fn run(command: Command) -> anyhow::Result<bool> {
         Command::Fuzz(args) => fuzz::run(&workspace, &args),
         Command::OpsTest(args) => {
             Steps::default().run("ops-test", || ops_test::run(&workspace, &args))
+        }
+        Command::Diagrams { check } => {
+            Steps::default().run("diagrams", || crate::diagrams::run(&workspace, check))
         }
         Command::AnsibleLint => crate::ansible::lint(&workspace),
         Command::Hosts(args) => hosts::run(&args),

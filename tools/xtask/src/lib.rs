@@ -13,6 +13,7 @@ mod ansible;
 mod check;
 mod ci;
 mod cli;
+mod diagrams;
 mod doctor;
 mod fuzz;
 mod hosts;

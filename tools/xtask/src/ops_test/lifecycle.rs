@@ -59,8 +59,8 @@ pub(super) fn configure(lab: &Lab) -> Result<()> {
     ensure!(lab.process_ids()? == processes, "a new client key restarted a node");
 
     let path = lab.inventory.join("hosts.yml");
-    let (text, rule) = (fs::read_to_string(&path)?, "cluster: { ack: quorum }");
-    fs::write(&path, text.replace(rule, &format!("{rule}\n      snapshots: {{ keep: 3 }}")))?;
+    let text = fs::read_to_string(&path)?;
+    fs::write(&path, text.replace("snapshots: {", "snapshots: { keep: 3,"))?;
     for rotated in ["metrics.token", "hosts/host1.crt"] {
         fs::remove_file(lab.inventory.join("secrets").join(rotated))?;
     }

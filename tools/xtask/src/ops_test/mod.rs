@@ -80,8 +80,9 @@ pub(crate) fn run(workspace: &Workspace, args: &OpsTestArgs) -> Result<Outcome> 
     let hosts = Hosts::named(&args.name)?;
     let is_fresh = args.only.is_empty();
     let failed_trial = || hosts.down().and_then(|()| hosts.up(1)).and_then(|()| hosts.down()).err();
+    let makes_hosts = is_fresh || args.only.iter().any(|only| only == "hosts");
     let obstacle = hosts::obstacle()
-        .or_else(|| is_fresh.then(failed_trial).flatten().map(|error| format!("{error:#}")));
+        .or_else(|| makes_hosts.then(failed_trial).flatten().map(|error| format!("{error:#}")));
     if let Some(obstacle) = obstacle {
         return Ok(Outcome::Skipped(format!("this machine cannot make hosts: {obstacle}")));
     }
