@@ -20,24 +20,28 @@ pub(super) struct StepGuard {
     step_max_ns: u64,
     hold_ns: u64,
     accepted: Option<Now>,
+    /// The first reading after the newest step that is held back. Each step gets a whole hold.
+    held: Option<Now>,
 }
 
 impl StepGuard {
     pub(super) fn new(timing: &ClusterTiming) -> Self {
         let hold_ns = HOLD_HEARTBEATS * timing.heartbeat_ns;
-        Self { step_max_ns: timing.clock_offset_max_ns, hold_ns, accepted: None }
+        Self { step_max_ns: timing.clock_offset_max_ns, hold_ns, accepted: None, held: None }
     }
 
     #[inline]
     pub(super) fn utc(&mut self, now: Now) -> Nanos {
-        if let Some(before) = self.accepted.filter(|_| self.step_max_ns > 0) {
-            let passed_ns = now.mono.since(before.mono);
-            let expected = before.utc.0 + passed_ns;
-            if now.utc.0 > expected + self.step_max_ns && passed_ns < self.hold_ns {
-                return Nanos(expected);
+        let expected = |before: Now| before.utc.0 + now.mono.since(before.mono);
+        let has_stepped = |before: &Now| now.utc.0 > expected(*before) + self.step_max_ns;
+        if let Some(before) = self.accepted.filter(|it| self.step_max_ns > 0 && has_stepped(it)) {
+            let held = self.held.filter(|it| !has_stepped(it)).unwrap_or(now);
+            if now.mono.since(held.mono) < self.hold_ns {
+                self.held = Some(held);
+                return Nanos(expected(before));
             }
         }
-        self.accepted = Some(now);
+        (self.accepted, self.held) = (Some(now), None);
         now.utc
     }
 }
@@ -48,14 +52,17 @@ mod tests {
 
     #[test]
     fn a_large_step_counts_only_once_it_has_lasted() {
-        let mut guard = StepGuard { step_max_ns: 5, hold_ns: 100, accepted: None };
+        let mut guard = StepGuard { step_max_ns: 5, hold_ns: 100, accepted: None, held: None };
         let readings = [
             (0, 70, 70),
             (10, 85, 85),
             (20, 900, 95),
             (30, 105, 105),
             (129, 990, 204),
-            (130, 991, 991),
+            // A second step, just before the first would count.
+            (228, 5_000, 303),
+            (327, 5_099, 402),
+            (328, 5_100, 5_100),
         ];
         for (mono, utc, taken) in readings {
             assert_eq!(guard.utc(Now { mono: Nanos(mono), utc: Nanos(utc) }), Nanos(taken));
