@@ -491,7 +491,9 @@ impl Node {
     fn supply(&mut self) {
         let Some(process) = &mut self.process else { return };
         process.wanted = process.wanted.or_else(|| process.asks.pop());
-        let Some(Supply { from, count }) = process.wanted else { return };
+        let Some(Supply { from, count: asked }) = process.wanted else { return };
+        // An answer may be longer than the ring.
+        let count = asked.min(512);
         let has_room = process.supply.has_room(count as usize);
         if has_room && self.random.one_in(4) {
             process.wanted = None;
@@ -504,6 +506,9 @@ impl Node {
             }
             if sent < count {
                 process.supply.push(END_OF_TERM);
+            } else if count < asked {
+                let from = Index(from.0 + u64::from(count));
+                process.wanted = Some(Supply { from, count: asked - count });
             }
         }
     }
