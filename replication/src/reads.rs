@@ -37,6 +37,8 @@ struct Shared {
     asked: AtomicU64,
     answered: AtomicU64,
     index: AtomicU64,
+    /// 0 if there is none.
+    under_lease: AtomicU64,
 }
 
 impl ReadIndex {
@@ -50,6 +52,13 @@ impl ReadIndex {
     #[must_use]
     pub fn answered(&self) -> u64 {
         self.0.answered.load(SeqCst)
+    }
+
+    /// The read index for a caller that has just found this node's lease valid. It covers
+    /// committed records only, and needs [`Replicator::announce_commits`].
+    #[must_use]
+    pub fn under_lease(&self) -> Option<Index> {
+        Some(Index(self.0.under_lease.load(SeqCst))).filter(|index| index.0 > 0)
     }
 
     /// The record that must be applied before the read, once that is known.
@@ -81,6 +90,18 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     #[must_use]
     pub fn read_index(&self) -> ReadIndex {
         self.reads.handle.clone()
+    }
+
+    /// Runs before the lease is published, and before any peer hears of `commit`.
+    #[inline]
+    pub(crate) fn publish_read_index(&self) {
+        if self.outbox.announces_all {
+            let commit = self.raft.commit();
+            // Thesis 6.4: a leader knows what is committed once a record of its own term is.
+            let knows = self.raft.log().term_at(commit) == Some(self.raft.term());
+            let index = if knows && !self.has_diverged() { commit.0 } else { 0 };
+            self.reads.handle.0.under_lease.store(index, SeqCst);
+        }
     }
 
     /// Asks for the tickets that wait.

@@ -17,12 +17,16 @@ pub enum Mutation {
     RevisionFalls,
     /// A read uses an earlier read's index.
     ReadIndexReused,
+    /// A leader that was paused reads by a lease that has run out.
+    ReadsByExpiredLease,
     /// The time that an old leader counted ends leases under the new one.
     OldLeaderEndsLeases,
     /// A watch of one key sees all keys after it.
     WatchSeesLaterKeys,
     /// The leader takes a forwarded write again when it is resent.
     ForwardedTwice,
+    /// A snapshot lacks the sessions.
+    SessionsNotSaved,
     /// A write does not wait for the clients that cache its key.
     HoldsIgnored,
 }

@@ -40,7 +40,9 @@ impl Directory {
         put(Item::Term(self.term));
         put(Item::Partial(Bytes::new(&self.partial)));
         self.store.save(put);
-        self.sessions.save(put);
+        if !planted!(self.store, SessionsNotSaved) {
+            self.sessions.save(put);
+        }
         self.holds.save(put);
         put(Item::Unset);
     }

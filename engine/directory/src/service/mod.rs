@@ -23,6 +23,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::net::SocketAddr;
 use gavel_contract::{Now, ReplicatedLog};
+use gavel_types::Nanos;
 use proposer::Proposer;
 use reads::Reads;
 use watches::Watches;
@@ -215,10 +216,11 @@ impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
     }
 
     /// Does what can be done now, and returns how much that was. `now` must be read after the
-    /// requests were submitted, or leases could end early.
+    /// requests were submitted, or leases could end early and reads be stale.
     pub fn poll(&mut self, now: Now, outlet: &mut dyn Outlet) -> usize {
         self.now_ms = now.mono.0 / 1_000_000;
-        let mut work = self.log.poll(now);
+        let is_blind = planted!(self.log.machine().store, ReadsByExpiredLease);
+        let mut work = self.log.poll(if is_blind { Now { mono: Nanos(0), ..now } } else { now });
         if self.log.machine().origin.replace(self.identity.origin).is_none() {
             // A repair has put the shadow's copy in its place, and results may have been skipped.
             self.writes.mark_all_logged();

@@ -24,6 +24,8 @@ pub(super) enum Role {
     Lessee,
     /// Holds keys.
     Cacher,
+    /// Appends, loses many replies, and repeats so late that snapshots and restarts come between.
+    Straggler,
 }
 
 pub(super) struct Client {
@@ -72,8 +74,8 @@ impl Client {
         let process = self.link.process(turn.hosts);
         let response = process.and_then(|it| it.receive(self.link.channel)).filter(|it| it.id != 0);
         let result = response.map(|it| it.into_result()).filter(|it| *it != Err(Error::Timeout));
-        // One reply in thirty is lost.
-        match result.filter(|_| !turn.random.one_in(30)) {
+        let loses_one_in = if self.role == Role::Straggler && turn.is_storm { 2 } else { 30 };
+        match result.filter(|_| !turn.random.one_in(loses_one_in)) {
             Some(result) => {
                 if let Ok(reply) = &result {
                     self.take(at, reply, sent_at, turn);
@@ -100,7 +102,10 @@ impl Client {
         let (id, call) = (at as u64 + 1, turn.history.operations[at].call.clone());
         let request = Request { id, call, session: self.session, first_unanswered: id, shard: 0 };
         process.submit(self.link.channel, request);
-        let patience_ms = [30, 100, 300, 1_500][turn.random.place(4)];
+        let patience_ms = match self.role {
+            Role::Straggler if turn.is_storm => 8_000,
+            _ => [30, 100, 300, 1_500][turn.random.place(4)],
+        };
         self.due = turn.time + turn.random.below(patience_ms * MS);
         true
     }
@@ -124,6 +129,9 @@ impl Client {
             },
             (_, Role::Sessionless) => {
                 Call::Put(PutRequest::new(self.calls.key(), unique.to_string()))
+            }
+            (_, Role::Straggler) => {
+                Call::Put(PutRequest { append: true, ..PutRequest::new(self.calls.key(), "s") })
             }
             (_, Role::Lessee) => {
                 Call::Grant(GrantRequest { id: unique as i64, ttl: 0, ttl_ms: LEASE_MS })

@@ -20,7 +20,7 @@ use gavel_pipeline::{Vouched, assemble_member};
 use gavel_raft::{DiskId, Incarnation};
 use gavel_replication::memory::{Wire, roster_entry};
 use gavel_replication::state::member_state;
-use gavel_replication::{Replicator, Roster, RosterEnds};
+use gavel_replication::{ControlEnds, ControlRequest, Replicator, Roster, RosterEnds};
 use gavel_types::NodeId;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
@@ -66,6 +66,7 @@ pub(super) struct Process {
     pub(super) replicator: Replicator<Mortal<Wire>, Votes, Archive>,
     agents: [Box<dyn Agent>; 4],
     roster: RosterEnds,
+    control: ControlEnds,
 }
 
 impl Process {
@@ -75,6 +76,13 @@ impl Process {
 
     pub(super) fn receive(&mut self, channel: Channel) -> Option<Response> {
         self.mailboxes.unread.get_mut(&channel)?.pop_front()
+    }
+
+    pub(super) fn hand_over(&mut self) {
+        while self.control.answers.pop().is_some() {}
+        if self.control.requests.has_room(1) {
+            self.control.requests.push(ControlRequest::Transfer(None));
+        }
     }
 
     pub(super) fn break_uplink(&mut self) {
@@ -206,6 +214,7 @@ impl Host {
                 Box::new(parts.supplier),
             ],
             roster: parts.roster,
+            control: parts.control,
             crash,
         });
         setting.wires.set_life(id, true);

@@ -2,7 +2,7 @@
 
 use super::check::History;
 use super::clients::{Client, Role};
-use super::host::Host;
+use super::host::{Host, Process};
 use super::watchers::Watcher;
 use super::{MS, NODES};
 use crate::check::{Shared, Verdict, Violation};
@@ -19,8 +19,8 @@ use gavel_pipeline::ShadowNews;
 use gavel_replication::memory::Net;
 use gavel_types::Nanos;
 
-pub(crate) const FAULTS: [&str; 7] =
-    ["crash", "crash_all", "pause", "service_busy", "partition", "disk_stall", "lossy"];
+pub(crate) const FAULTS: [&str; 8] =
+    ["crash", "crash_all", "pause", "service_busy", "partition", "disk_stall", "lossy", "transfer"];
 
 const STORM_NS: u64 = 20_000 * MS;
 /// Time in which the cluster must come to rest afterwards.
@@ -60,8 +60,15 @@ impl World {
         let setting = Setting { plan, cluster, wires, checkers, mutation: None };
         let host = |id| Host::new(id, &setting, mutation, random.split());
         let hosts: Vec<_> = (1..=NODES as u8).map(host).collect();
-        let roles =
-            [Role::Any, Role::Sessionless, Role::Any, Role::Lessee, Role::Cacher, Role::Any];
+        let roles = [
+            Role::Any,
+            Role::Sessionless,
+            Role::Any,
+            Role::Lessee,
+            Role::Cacher,
+            Role::Any,
+            Role::Straggler,
+        ];
         let roles = &roles[..Less::of(trial.less.clients, roles.len())];
         Self {
             clients: roles.iter().map(|role| Client::new(*role, &hosts, &mut random)).collect(),
@@ -136,7 +143,7 @@ impl World {
         };
         let (any, wants_leader) = (random.place(NODES), random.one_in(2));
         let at = self.hosts.iter_mut().position(leads).filter(|_| wants_leader).unwrap_or(any);
-        let kind = FAULTS[random.weighted(&[5, 1, 3, 2, 3, 2, 1])];
+        let kind = FAULTS[random.weighted(&[5, 1, 3, 2, 3, 2, 1, 2])];
         let (until, pause_ns) = (self.time() + random.below(2_500 * MS), random.below(3_000 * MS));
         if !self.less.has_fault(number, kind) {
             return pause_ns;
@@ -150,6 +157,7 @@ impl World {
             "pause" => host.paused_until = until,
             "service_busy" => host.busy_until = until,
             "disk_stall" => host.stalled_until = until,
+            "transfer" => host.process.iter_mut().for_each(Process::hand_over),
             "lossy" => wires.set_lossy(at + 1, until),
             _ => (1..=NODES).for_each(|other| {
                 wires.block(at + 1, other, until);
