@@ -223,3 +223,17 @@ fn a_write_waits_until_every_hold_is_released_or_over() {
     assert_eq!((rig.clock(50), rig.value("k")), (0, None));
     assert_eq!((rig.clock(51), rig.value("k")), (1, Some(Bytes::new("v"))));
 }
+
+#[test]
+fn a_write_does_not_overtake_an_earlier_one_of_its_session_that_waits_for_a_hold() {
+    let mut rig = Rig::default();
+    for (key, ttl_ms) in [("limits", 50), ("other", 10)] {
+        rig.call(Call::Hold(HoldRequest { key: Bytes::new(key), holder: 1, ttl_ms })).unwrap();
+    }
+    let write = |id, key| entry(Request { id, session: 9, ..put(key, "v").into() });
+    assert_eq!(rig.log(&write(1, "limits")), []);
+    rig.restart();
+    assert_eq!(rig.log(&write(2, "ready")), []);
+    rig.call(put("of another client", "v")).unwrap();
+    assert_eq!((rig.clock(20), rig.clock(51)), (0, 2));
+}

@@ -2,7 +2,7 @@
 //!
 //! A write to a held key is parked until every holder has released it or timed out.
 //! Invariants: a key gets no new hold while a write waits for it, so a write waits at most
-//! [`HOLD_MS_MAX`].
+//! [`HOLD_MS_MAX`]; the later writes of its session wait behind it.
 //! Limits: [`HOLDS_MAX`], [`PARKED_MAX`], [`PARKED_BYTES_MAX`].
 
 use super::{Entry, Item, Notice};
@@ -10,7 +10,7 @@ use crate::codec::Message;
 use crate::keys::Span;
 use crate::limits::{EXPIRIES_PER_ENTRY, HOLD_MS_MAX, HOLDS_MAX, HOT_KEY_BYTES_MAX};
 use crate::limits::{PARKED_BYTES_MAX, PARKED_MAX};
-use crate::protocol::{Call, HoldRequest};
+use crate::protocol::{HoldRequest, Request};
 use crate::validate::{may_write, require};
 use crate::{Bytes, Error};
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -31,6 +31,7 @@ pub(super) struct Holds {
     deadlines: BTreeSet<(u64, Bytes, u64)>,
     parked: Vec<Entry>,
     parked_bytes: usize,
+    parked_sessions: BTreeSet<u64>,
     /// A key lost its last hold in the entry that is being applied.
     has_freed: bool,
 }
@@ -44,8 +45,9 @@ impl Holds {
         self.by_key.range::<[u8], _>(span.bounds()).next().is_some()
     }
 
-    pub(super) fn blocks(&self, call: &Call) -> bool {
-        !self.by_key.is_empty() && may_write(call, &mut |span| self.covers(span))
+    pub(super) fn blocks(&self, Request { call, session, .. }: &Request) -> bool {
+        let is_behind = || self.parked_sessions.contains(session) && call.needs_session();
+        !self.by_key.is_empty() && (is_behind() || may_write(call, &mut |span| self.covers(span)))
     }
 
     /// Returns the time granted, which is 0 if the key cannot be held now.
@@ -100,6 +102,12 @@ impl Holds {
 
     pub(super) fn enqueue(&mut self, entry: Entry) {
         self.parked_bytes += entry.to_vec().len();
+        self.keep(entry);
+    }
+
+    fn keep(&mut self, entry: Entry) {
+        self.parked_sessions
+            .extend(entry.request.iter().map(|it| it.session).filter(|it| *it != 0));
         self.parked.push(entry);
     }
 
@@ -108,10 +116,14 @@ impl Holds {
         if !core::mem::take(&mut self.has_freed) {
             return Vec::new();
         }
-        let parked = core::mem::take(&mut self.parked).into_iter();
-        let (blocked, free): (Vec<_>, _) =
-            parked.partition(|entry| writes(entry, &mut |span| self.covers(span)));
-        self.parked = blocked;
+        self.parked_sessions.clear();
+        let mut free = Vec::new();
+        for entry in core::mem::take(&mut self.parked) {
+            match entry.request.as_ref().is_some_and(|request| self.blocks(request)) {
+                true => self.keep(entry),
+                false => free.push(entry),
+            }
+        }
         self.parked_bytes -= free.iter().map(|entry| entry.to_vec().len()).sum::<usize>();
         free
     }

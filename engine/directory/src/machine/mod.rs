@@ -122,7 +122,7 @@ impl Directory {
 
     fn apply_entry(&mut self, entry: Entry) {
         match &entry.request {
-            Some(request) if self.is_blocked(&request.call) => self.park(entry),
+            Some(request) if self.is_blocked(request) => self.park(entry),
             Some(_) => self.run(&entry),
             None => {
                 if let Some(quota) = entry.quota {
@@ -138,8 +138,8 @@ impl Directory {
         }
     }
 
-    fn is_blocked(&self, call: &Call) -> bool {
-        self.holds.blocks(call) && !planted!(self.store, HoldsIgnored)
+    fn is_blocked(&self, request: &Request) -> bool {
+        self.holds.blocks(request) && !planted!(self.store, HoldsIgnored)
     }
 
     fn park(&mut self, entry: Entry) {
