@@ -127,6 +127,7 @@ impl Directory {
             None => {
                 if let Some(quota) = entry.quota {
                     self.store.quota = quota;
+                    self.store.seed_lease_ids(entry.origin);
                 }
                 self.store.advance(entry.clock_ms);
                 self.sessions.expire(self.store.clock_ms);

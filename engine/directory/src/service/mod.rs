@@ -6,6 +6,7 @@
 //! Not here: status, members, locks and elections (gavel-directory-server).
 
 mod hot_keys;
+mod lease_clock;
 mod proposer;
 mod reads;
 mod watcher;
@@ -240,14 +241,14 @@ impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
         let log: &mut Log = &mut self.log;
         self.writes.expire(self.now_ms, out);
         work += self.writes.send(log, &mut self.proposer, out);
-        work += self.proposer.poll(log, &self.identity.quota, self.now_ms);
+        work += self.proposer.poll(log, &self.identity, self.now_ms);
         work += self.reads.poll(log, self.now_ms, out);
         work + self.watches.poll(&log.machine().store, self.now_ms, out)
     }
 
     /// How long until the leader's next timer (ms).
     pub fn next_timer_ms(&mut self) -> u64 {
-        let clock_ms = self.proposer.clock_ms(self.now_ms);
+        let clock_ms = self.proposer.clock_ms();
         clock_ms.map_or(u64::MAX, |clock_ms| self.log.machine().due_ms().saturating_sub(clock_ms))
     }
 }

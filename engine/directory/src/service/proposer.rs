@@ -1,13 +1,10 @@
 //! The leader's side of the log: entries and the lease clock, as a stream of Fragment commands.
 //!
-//! The lease clock goes on from the last logged value at the speed of the leader's monotonic
-//! clock. It stands still between leaders, so it never runs faster than real time.
-//!
 //! Invariants: an entry follows a clock that was read after the entry arrived.
 //! Limits: [`QUEUED_BYTES_MAX`], [`ORIGINS_MAX`].
 
-use super::Log;
-use crate::Quota;
+use super::lease_clock::LeaseClock;
+use super::{Identity, Log};
 use crate::codec::{Message, Raw};
 use crate::limits::PENDING_BYTES_MAX;
 use crate::machine::Entry;
@@ -27,8 +24,8 @@ const REQUEST_TAG: u64 = 3;
 pub(super) struct Proposer {
     /// The term in which this node leads.
     term: Option<Term>,
-    /// The lease clock and the monotonic clock when the term's first record was applied.
-    began_ms: Option<(u64, u64)>,
+    /// From when the term's first record was applied.
+    clock: Option<LeaseClock>,
     logged_ms: u64,
     /// By origin: the lowest number that was not taken in this term.
     expected: BTreeMap<u64, u64>,
@@ -70,19 +67,20 @@ impl Proposer {
     }
 
     /// The lease clock, if this node keeps it.
-    pub(super) fn clock_ms(&self, now_ms: u64) -> Option<u64> {
-        self.began_ms.map(|(clock_ms, mono_ms)| clock_ms + now_ms.saturating_sub(mono_ms))
+    pub(super) fn clock_ms(&self) -> Option<u64> {
+        self.clock.map(|clock| clock.clock_ms)
     }
 
     /// Returns the number of commands appended.
-    pub(super) fn poll(&mut self, log: &mut Log, quota: &Quota, now_ms: u64) -> usize {
+    pub(super) fn poll(&mut self, log: &mut Log, identity: &Identity, now_ms: u64) -> usize {
         self.follow(log);
-        if self.began_ms.is_none() && self.term == Some(log.applied().0) {
+        if self.clock.is_none() && self.term == Some(log.applied().0) {
             self.logged_ms = log.machine().store.clock_ms;
-            self.began_ms = Some((self.logged_ms, now_ms));
-            Entry { quota: Some(quota.clone()), ..Entry::default() }.frame(&mut self.stream);
+            self.clock = Some(LeaseClock { clock_ms: self.logged_ms, polled_ms: now_ms });
+            let (origin, quota) = (identity.origin, Some(identity.quota.clone()));
+            Entry { origin, quota, ..Entry::default() }.frame(&mut self.stream);
         }
-        let Some(clock_ms) = self.clock_ms(now_ms) else { return 0 };
+        let Some(clock_ms) = self.clock.as_mut().map(|it| it.advance(now_ms)) else { return 0 };
         if self.appended == self.stream.len() {
             self.stream.clear();
             self.appended = 0;

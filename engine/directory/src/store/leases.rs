@@ -93,6 +93,13 @@ impl Store {
         }
     }
 
+    /// A client that outlives a directory must not renew a lease of the next one by the same id.
+    pub(crate) fn seed_lease_ids(&mut self, random: u64) {
+        if self.leases.picked == 0 {
+            self.leases.picked = (random >> 16) as i64;
+        }
+    }
+
     pub(super) fn grant(&mut self, request: &GrantRequest) -> Result<LeaseResponse, Error> {
         let ttl_ms = match request.ttl_ms {
             0 => (request.ttl.max(0) as u64).saturating_mul(1_000).max(ETCD_TTL_MS_MIN),

@@ -136,3 +136,11 @@ fn a_frame_that_is_too_large_or_malformed_is_refused_before_the_log() {
     assert_eq!(client(&[node]).put("k", vec![0; 1_600_000]), Err(Error::RequestTooLarge.into()));
     assert_eq!(metric(node, "writes_total"), Some(0));
 }
+
+#[test]
+fn a_lease_id_of_one_directory_means_nothing_in_another() {
+    let directories = [1; 2].map(start);
+    let [mut old, mut new] = directories.each_ref().map(|it| client(&it.1.endpoints()));
+    new.grant(PATIENCE).unwrap();
+    assert_eq!(new.keep_alive(old.grant(PATIENCE).unwrap()), Ok(false));
+}
