@@ -48,6 +48,8 @@ messages! {
         11 max_mod_revision: i64,
         12 min_create_revision: i64,
         13 max_create_revision: i64,
+        /// Stop counting past the limit, so that a page does not cost a pass over all later keys.
+        100 skip_count: bool,
     }
     pub struct RangeResponse { 1 header: Header, 2 kvs: Vec<KeyValue>, 3 more: bool, 4 count: i64 }
     pub struct PutRequest {
@@ -203,6 +205,12 @@ macro_rules! ranged {
 }
 
 ranged!(RangeRequest, DeleteRequest, Compare, WatchCreate);
+
+impl RangeRequest {
+    pub(crate) fn is_in_key_order(&self) -> bool {
+        self.sort_target == SortTarget::KEY && self.sort_order != SortOrder::DESCEND
+    }
+}
 
 impl PutRequest {
     pub fn new(key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Self {

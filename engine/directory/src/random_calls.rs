@@ -68,6 +68,7 @@ impl RandomCalls {
             sort_order: SortOrder(self.below(3)),
             sort_target: SortTarget(self.below(5)),
             serializable: false,
+            skip_count: false,
             keys_only: self.one_in(6),
             count_only: self.one_in(10),
             min_mod_revision: self.near(10),

@@ -237,3 +237,26 @@ fn a_write_does_not_overtake_an_earlier_one_of_its_session_that_waits_for_a_hold
     rig.call(put("of another client", "v")).unwrap();
     assert_eq!((rig.clock(20), rig.clock(51)), (0, 2));
 }
+
+#[test]
+fn a_range_read_in_slices_is_of_one_revision_while_writes_go_on() {
+    let (mut rig, mut random) = (Rig::default(), RandomCalls { seed: 1, revision: 1, leases: 0 });
+    let mut compared = 0;
+    while compared < 300 {
+        let call = random.call();
+        let whole = rig.call(call.clone());
+        random.revision = rig.machine.usage().revision;
+        if let Call::Range(range) = call
+            && rig.machine.store.needs_scan(&range, 2)
+        {
+            let mut scan = rig.machine.store.scan(&range, usize::MAX);
+            let mut steps = core::iter::repeat_with(|| {
+                let step = scan.step(&rig.machine.store, 2);
+                rig.call(Call::Put(PutRequest::new(random.key(), "later"))).unwrap();
+                step
+            });
+            assert_eq!(steps.find_map(Result::transpose).unwrap().map(Reply::Range), whole);
+            compared += 1;
+        }
+    }
+}

@@ -1,11 +1,13 @@
 //! A node's unanswered reads. One read index serves all that came since the last poll.
 //!
+//! Invariants: long ranges are read a slice a poll, and one at a time, which bounds their memory.
 //! Limits: [`PENDING_BYTES_MAX`], [`KEYS_PER_POLL`].
 
 use super::hot_keys::HotKeys;
 use super::{Caller, Channel, Log, Responder};
 use crate::limits::{PENDING_BYTES_MAX, REPLY_BYTES_MAX};
 use crate::protocol::{Call, Reply, Request, Response};
+use crate::store::Scan;
 use crate::validate::require;
 use crate::{Directory, Error};
 use alloc::collections::{BTreeMap, VecDeque};
@@ -35,6 +37,9 @@ pub(super) struct Reads {
     /// Reads that wait only for their turn and for room. Channels take turns.
     ready: BTreeMap<Channel, VecDeque<Read>>,
     last_turn: Option<Channel>,
+    /// Long ranges that wait, and the one that is being read.
+    long: VecDeque<Read>,
+    scan: Option<(Read, Scan)>,
     bytes: usize,
     pub(super) served: u64,
     pub(super) hot_keys: HotKeys,
@@ -66,6 +71,11 @@ impl Reads {
     pub(super) fn close(&mut self, channel: Channel) {
         self.bytes -=
             self.ready.remove(&channel).iter().flatten().map(|it| it.bytes).sum::<usize>();
+        self.long.retain(|read| {
+            let is_closed = read.caller.channel == channel;
+            self.bytes -= if is_closed { read.bytes } else { 0 };
+            !is_closed
+        });
     }
 
     pub(super) fn poll(&mut self, log: &mut Log, now_ms: u64, out: &mut Responder<'_>) -> usize {
@@ -86,7 +96,7 @@ impl Reads {
         while let Some(batch) = self.batches.pop_front_if(is_current) {
             for read in batch.reads {
                 if work < KEYS_PER_POLL && out.outlet.has_room(read.caller.channel) {
-                    work += self.serve(&read, log.machine(), out);
+                    work += self.begin(read, log.machine(), out);
                 } else {
                     self.defer(read);
                 }
@@ -99,7 +109,7 @@ impl Reads {
                 out.answer(read.caller, Err(Error::Timeout));
             }
         }
-        work + self.take_turns(log.machine(), out)
+        work + self.take_turns(log.machine(), out) + self.scan_on(log.machine(), out)
     }
 
     fn take_turns(&mut self, machine: &Directory, out: &mut Responder<'_>) -> usize {
@@ -113,7 +123,7 @@ impl Reads {
             while let Some(read) =
                 queue.pop_front_if(|_| work < KEYS_PER_POLL && out.outlet.has_room(channel))
             {
-                work += self.serve(&read, machine, out);
+                work += self.begin(read, machine, out);
             }
             if !queue.is_empty() {
                 self.ready.insert(channel, queue);
@@ -122,30 +132,72 @@ impl Reads {
         work
     }
 
+    fn begin(&mut self, read: Read, machine: &Directory, out: &mut Responder<'_>) -> usize {
+        match &read.request.call {
+            Call::Range(range)
+                if read.request.shard == 0 && machine.store.needs_scan(range, KEYS_PER_POLL) =>
+            {
+                self.long.push_back(read);
+                KEYS_PER_POLL
+            }
+            _ => self.serve(&read, machine, out),
+        }
+    }
+
+    fn scan_on(&mut self, machine: &Directory, out: &mut Responder<'_>) -> usize {
+        let Some((read, mut scan)) = self.scan.take() else {
+            let Some(read) = self.long.pop_front() else { return 0 };
+            match &read.request.call {
+                Call::Range(range) if out.outlet.has_room(read.caller.channel) => {
+                    let scan = machine.store.scan(range, room_bytes(out));
+                    self.scan = Some((read, scan));
+                }
+                _ => self.defer(read),
+            }
+            return 1;
+        };
+        match scan.step(&machine.store, KEYS_PER_POLL) {
+            Ok(None) => self.scan = Some((read, scan)),
+            // The revision that it chose is gone: it is read again, in one piece.
+            Err(Error::Compacted) => _ = self.serve(&read, machine, out),
+            Ok(Some(found)) => self.finish(&read, Ok(Reply::Range(found)), out),
+            Err(error) => self.finish(&read, Err(error), out),
+        }
+        KEYS_PER_POLL
+    }
+
     /// Returns about how many keys it visited.
     fn serve(&mut self, read: &Read, machine: &Directory, out: &mut Responder<'_>) -> usize {
-        self.bytes -= read.bytes;
-        self.served += 1;
         let (Request { call, shard, .. }, store) = (&read.request, &machine.store);
-        let room = out.outlet.spare_bytes().min(REPLY_BYTES_MAX);
         let result = store.check_shard(*shard).and_then(|()| match call {
             Call::ExportSessions(from) => Ok(Reply::ExportSessions(machine.sessions.export(from))),
-            _ => store.read(call, room).map_err(|error| match error {
-                Error::ReplyTooLarge if room < REPLY_BYTES_MAX => Error::TooManyRequests,
-                error => error,
-            }),
+            _ => store.read(call, room_bytes(out)),
         });
         let visited = match &result {
             Ok(Reply::Range(found) | Reply::Get(found)) => 1 + found.count as usize,
             _ => KEYS_PER_POLL / 16,
         };
-        let keys = match call {
+        self.finish(read, result, out);
+        visited
+    }
+
+    fn finish(&mut self, read: &Read, result: Result<Reply, Error>, out: &mut Responder<'_>) {
+        self.bytes -= read.bytes;
+        self.served += 1;
+        let result = result.map_err(|error| match error {
+            Error::ReplyTooLarge if room_bytes(out) < REPLY_BYTES_MAX => Error::TooManyRequests,
+            error => error,
+        });
+        let keys = match &read.request.call {
             Call::Range(range) if range.range_end.is_empty() => core::slice::from_ref(&range.key),
             Call::Get(batch) => &batch.keys,
             _ => &[],
         };
         let is_hot = keys.iter().filter(|key| self.hot_keys.record(key)).count() > 0;
         out.send(read.caller.channel, Response { is_hot, ..Response::new(read.caller.id, result) });
-        visited
     }
+}
+
+fn room_bytes(out: &Responder<'_>) -> usize {
+    out.outlet.spare_bytes().min(REPLY_BYTES_MAX)
 }

@@ -7,10 +7,12 @@
 
 mod leases;
 mod range;
+mod scan;
 mod state;
 mod txn;
 mod versions;
 
+pub(crate) use scan::Scan;
 pub(crate) use state::{SavedLease, SavedStore};
 
 use crate::etcd::*;

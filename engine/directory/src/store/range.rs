@@ -53,10 +53,12 @@ impl Store {
     ) -> Result<RangeResponse, Error> {
         let revision = self.readable(request.revision)?;
         let limit = if request.limit > 0 { request.limit as usize } else { usize::MAX };
-        let is_in_key_order =
-            request.sort_target == SortTarget::KEY && request.sort_order != SortOrder::DESCEND;
+        let is_in_key_order = request.is_in_key_order();
         let (mut found, mut count) = (Vec::new(), 0);
         for (key, version) in self.versions.range(request.span(), revision) {
+            if request.skip_count && is_in_key_order && found.len() > limit {
+                break;
+            }
             count += 1;
             let is_complete = request.count_only || (is_in_key_order && found.len() > limit);
             if !is_complete && passes(request, version) {

@@ -92,6 +92,14 @@ impl Versions {
         one.into_iter().chain(many).filter_map(move |(key, it)| Some((key, it.live_at(revision)?)))
     }
 
+    /// The key of a range that follows so many others. Deleted keys count too.
+    pub(super) fn nth_key(&self, span: Span<'_>, count: usize) -> Option<&Bytes> {
+        if span.end.is_empty() || self.keys.len() <= count {
+            return None;
+        }
+        self.keys.range::<[u8], _>(span.bounds()).nth(count).map(|(key, _)| key)
+    }
+
     /// Adds the version that `make` derives from the live one, and returns that live one.
     pub(super) fn write(
         &mut self,

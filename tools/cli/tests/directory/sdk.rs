@@ -3,7 +3,7 @@
 use crate::{PATIENCE, client, config, leader, metric, start, until};
 use gavel_directory::codec::Message;
 use gavel_directory::protocol::{PREFACE, Response};
-use gavel_directory_client::etcd::{PutRequest, RangeRequest, WatchCreate};
+use gavel_directory_client::etcd::{Op, PutRequest, RangeRequest, TxnRequest, WatchCreate};
 use gavel_directory_client::{Api, Call, Directory, Error};
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -143,4 +143,23 @@ fn a_lease_id_of_one_directory_means_nothing_in_another() {
     let [mut old, mut new] = directories.each_ref().map(|it| client(&it.1.endpoints()));
     new.grant(PATIENCE).unwrap();
     assert_eq!(new.keep_alive(old.grant(PATIENCE).unwrap()), Ok(false));
+}
+
+#[test]
+fn a_long_range_does_not_hold_up_a_short_one() {
+    let (_dir, cluster) = start(1);
+    let mut client = client(&cluster.endpoints());
+    for first in 0..200 {
+        let success = (0..128).map(|it| Op::Put(PutRequest::new([first, it], ""))).collect();
+        client.txn(TxnRequest { success, ..TxnRequest::default() }).unwrap();
+    }
+    let page = RangeRequest { limit: 5_000, ..RangeRequest::prefix("") };
+    let long = client.submit(Call::Range(page.clone()));
+    let short = client.submit(Call::Range(RangeRequest::key("k")));
+    assert_eq!([0; 2].map(|_| client.receive().unwrap().0), [short, long]);
+    for skip_count in [false, true] {
+        let found = client.range(RangeRequest { skip_count, ..page.clone() }).unwrap();
+        assert_eq!((found.kvs.len(), found.more), (5_000, true));
+        assert!(if skip_count { found.count < 5_010 } else { found.count == 200 * 128 });
+    }
 }

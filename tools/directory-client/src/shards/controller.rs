@@ -149,7 +149,7 @@ impl Move {
 
     fn copy_keys(self, from: &mut Directory, to: &mut Directory) -> Result<()> {
         let all = RangeRequest::prefix(shard_prefix(self.shard));
-        let mut page = RangeRequest { limit: TXN_OPS_MAX as i64, ..all };
+        let mut page = RangeRequest { limit: TXN_OPS_MAX as i64, skip_count: true, ..all };
         loop {
             let read = TxnRequest::when(self.is(FROZEN), [Op::Range(page.clone())]);
             let kvs = from.txn(read)?.into_kvs();
