@@ -3,13 +3,17 @@
 //! Limits: [`UNREAD_BYTES_MAX`].
 
 use crate::connection::{Link, WAIT_MAX};
-use crate::{Call, ClientError, Directory, Result};
-use gavel_directory::etcd::{RangeRequest, WatchCancel, WatchCreate, WatchRequest, WatchResponse};
+use crate::{Api, Call, ClientError, Directory, Result};
+use gavel_directory::etcd::{
+    Empty, RangeRequest, WatchCancel, WatchCreate, WatchRequest, WatchResponse,
+};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 /// Past so many bytes of events that the application has not taken, watches are cancelled.
 const UNREAD_BYTES_MAX: usize = 256 << 20;
+/// The id in a report of progress.
+const ALL_WATCHES: i64 = -1;
 
 #[derive(Default)]
 pub(crate) struct Watches {
@@ -18,6 +22,7 @@ pub(crate) struct Watches {
     last_id: i64,
     unread: VecDeque<WatchResponse>,
     unread_bytes: usize,
+    progress_asked_at: Option<Instant>,
 }
 
 fn size_bytes(response: &WatchResponse) -> usize {
@@ -67,6 +72,7 @@ impl Directory {
     pub fn next_events(&mut self, timeout: Duration) -> Option<WatchResponse> {
         let began = Instant::now();
         while self.watches.unread.is_empty() {
+            self.ask_for_progress();
             // A node that is cut off would look like one without events.
             if self.is_idle() && self.heard_at.elapsed() > self.config.silence {
                 self.begin(Call::Range(RangeRequest::key("health")), false);
@@ -77,6 +83,21 @@ impl Directory {
             }
         }
         self.watches.unread.pop_front().inspect(|it| self.watches.unread_bytes -= size_bytes(it))
+    }
+
+    /// Without it, a watch of quiet keys would resume at a revision that is long compacted. etcd is
+    /// not asked: before 3.5.13 it reports progress ahead of events.
+    fn ask_for_progress(&mut self) {
+        // A node that is cut off answers too, and must still be found silent in between.
+        let interval = self.config.silence.saturating_mul(3);
+        let asked_at = &mut self.watches.progress_asked_at;
+        if let Some(link) = self.link.as_mut().filter(|_| self.config.api == Api::Binary)
+            && !self.watches.active.is_empty()
+            && asked_at.is_none_or(|at| at.elapsed() > interval)
+        {
+            *asked_at = Some(Instant::now());
+            link.send(&Call::Watch(WatchRequest::Progress(Empty {})).into());
+        }
     }
 
     pub(crate) fn take_events(&mut self, mut response: WatchResponse) {
@@ -92,6 +113,11 @@ impl Directory {
                 }
             }
             return;
+        }
+        if response.watch_id == ALL_WATCHES {
+            for request in self.watches.active.values_mut() {
+                request.start_revision = request.start_revision.max(response.header.revision + 1);
+            }
         }
         let Some(request) = self.watches.active.get_mut(&response.watch_id) else { return };
         let seen = response.events.last().map_or(response.header.revision, |it| it.kv.mod_revision);

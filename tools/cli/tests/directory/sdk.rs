@@ -3,7 +3,9 @@
 use crate::{PATIENCE, client, config, leader, metric, start, until};
 use gavel_directory::codec::Message;
 use gavel_directory::protocol::{PREFACE, Response};
-use gavel_directory_client::etcd::{Op, PutRequest, RangeRequest, TxnRequest, WatchCreate};
+use gavel_directory_client::etcd::{
+    AtRevision, Op, PutRequest, RangeRequest, TxnRequest, WatchCreate,
+};
 use gavel_directory_client::{Api, Call, Directory, Error};
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -162,4 +164,18 @@ fn a_long_range_does_not_hold_up_a_short_one() {
         assert_eq!((found.kvs.len(), found.more), (5_000, true));
         assert!(if skip_count { found.count < 5_010 } else { found.count == 200 * 128 });
     }
+}
+
+#[test]
+fn a_watch_of_a_quiet_key_resumes_after_a_compaction() {
+    let (_dir, mut cluster) = start(1);
+    let mut client = client(&cluster.endpoints());
+    client.watch(WatchCreate::key("quiet")).unwrap();
+    let revision = [0; 3].map(|_| client.put("busy", "v").unwrap())[2];
+    assert_eq!(client.next_events(Duration::ZERO), None);
+    client.call(Call::Compact(AtRevision { revision })).unwrap();
+    cluster.nodes[0].kill().unwrap();
+    cluster.nodes[0].restart().unwrap();
+    client.put("quiet", "v").unwrap();
+    assert_eq!(client.next_events(PATIENCE).unwrap().events.len(), 1);
 }
