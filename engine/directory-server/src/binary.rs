@@ -33,17 +33,12 @@ async fn read(port: &Port, mut reader: ReadHalf<'_>) -> io::Result<()> {
     let mut buffer = Vec::with_capacity(READ_BYTES);
     while port.backlog().0 < BACKLOG_BYTES_MAX && reader.read_buf(&mut buffer).await? > 0 {
         let was_full = buffer.len() >= READ_BYTES;
-        match submit(port, &buffer) {
-            Ok(used) => drop(buffer.drain(..used)),
-            Err(error) => {
-                port.answer(0, Err(error));
-                // The writer gets one turn to send the reason.
-                tokio::task::yield_now().await;
-                break;
-            }
-        }
-        if buffer.is_empty() {
-            buffer.shrink_to(READ_BYTES);
+        let taken = submit(port, &buffer).map(|used| drop(buffer.drain(..used)));
+        if let Err(error) = taken.and_then(|()| port.keep_partial(&mut buffer)) {
+            port.answer(0, Err(error));
+            // The writer gets one turn to send the reason.
+            tokio::task::yield_now().await;
+            break;
         }
         if was_full {
             tokio::task::yield_now().await;

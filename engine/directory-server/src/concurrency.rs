@@ -89,9 +89,14 @@ async fn acquire(hub: &Rc<Hub>, request: Candidacy) -> Result<CampaignResponse, 
     }
     let key = Bytes::new([prefix(&name), format!("{lease:x}").into()].concat());
     let mut withdrawal = Withdrawal(hub, Some(key.clone()));
-    let put = PutRequest { lease, prev_kv: true, ..PutRequest::new(&key, value) };
-    let put: PutResponse = hub.call(Call::Put(put)).await?;
-    let rev = put.prev_kv.map_or(put.header.revision, |kv| kv.create_revision);
+    // A repeated request changes nothing, so observers see no new proclamation.
+    let put = Op::Put(PutRequest { lease, ..PutRequest::new(&key, &value) });
+    let is_same = Compare { target: CompareTarget::VALUE, value, ..Compare::key(&key) };
+    let read = Op::Range(RangeRequest::key(&key));
+    let enter =
+        TxnRequest { failure: vec![put, read.clone()], ..TxnRequest::when(is_same, [read]) };
+    let entered = hub.call::<TxnResponse>(Call::Txn(enter)).await?.into_kvs();
+    let rev = entered.first().ok_or(Error::SessionExpired)?.create_revision;
     loop {
         let last_two =
             RangeRequest { max_create_revision: rev, ..by_age(&name, SortOrder::DESCEND, 2) };

@@ -22,7 +22,7 @@ enum Shape {
 }
 
 pub(crate) struct Exchange {
-    port: Rc<Port>,
+    pub(crate) port: Rc<Port>,
     tag: u64,
     shape: Shape,
     requests: u64,

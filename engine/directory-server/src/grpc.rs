@@ -52,6 +52,10 @@ pub(crate) async fn serve(
 
 fn begin(hub: &Rc<Hub>, request: Request<RecvStream>, mut respond: SendResponse<Bytes>) {
     let Some(method) = METHODS.iter().find(|it| it.grpc_path == request.uri().path()) else {
+        if request.uri().path() == "/grpc.health.v1.Health/Check" {
+            tokio::task::spawn_local(report_serving(request.into_body(), respond));
+            return;
+        }
         // It fails only if the client has left.
         let _ = respond.send_response(head(trailers(Some(Error::Unimplemented))), true);
         return;
@@ -60,6 +64,19 @@ fn begin(hub: &Rc<Hub>, request: Request<RecvStream>, mut respond: SendResponse<
     let exchange = Exchange::new(hub, method, needs_leader);
     let (body, partial) = (request.into_body(), Vec::new());
     tokio::task::spawn_local(Stream { exchange, body, partial, respond, sender: None }.run());
+}
+
+/// gRPC's own health check, which probes and load balancers use. As in etcd, it needs no leader.
+async fn report_serving(
+    mut body: RecvStream,
+    mut respond: SendResponse<Bytes>,
+) -> Result<(), h2::Error> {
+    /// A message with `status: SERVING`.
+    const SERVING: &[u8] = b"\0\0\0\0\x02\x08\x01";
+    while body.data().await.transpose()?.is_some() {}
+    let mut sender = respond.send_response(head(HeaderMap::new()), false)?;
+    sender.send_data(Bytes::from_static(SERVING), false)?;
+    sender.send_trailers(trailers(None))
 }
 
 fn head(mut headers: HeaderMap) -> Response<()> {
@@ -135,7 +152,7 @@ impl Stream {
         }
         let used = self.partial.len() - rest.len();
         self.partial.drain(..used);
-        Ok(())
+        self.exchange.port.keep_partial(&mut self.partial)
     }
 
     async fn send(&mut self, mut bytes: Bytes) -> Result<(), h2::Error> {

@@ -4,6 +4,7 @@
 
 use crate::exchange::Exchange;
 use crate::hub::Hub;
+use crate::listen::GREETING;
 use crate::maintenance::{CLUSTER_VERSION, VERSION};
 use crate::{json, metrics};
 use gavel_directory::Error;
@@ -100,8 +101,16 @@ async fn call(hub: &Rc<Hub>, method: &Method, request: Request<Incoming>) -> Res
     let mut call = JsonCall { exchange, tag, body, partial: Vec::new(), lines: VecDeque::new() };
     match poll_fn(|cx| call.poll_line(cx)).await {
         Ok(first) => whole(StatusCode::OK, "").map(|_| Output { first, rest: Some(call) }),
-        Err(refusal) => refusal.response(),
+        Err(refusal) => {
+            tokio::task::spawn_local(tokio::time::timeout(GREETING, discard(call.body)));
+            refusal.response()
+        }
     }
+}
+
+/// A client that is still sending would see a broken connection instead of its refusal.
+async fn discard(mut body: Incoming) {
+    while let Some(Ok(_)) = poll_fn(|cx| Pin::new(&mut body).poll_frame(cx)).await {}
 }
 
 /// A gRPC status code and its message.
@@ -160,6 +169,7 @@ impl JsonCall {
         {
             let frame = frame.transpose().map_err(Refusal::invalid)?;
             self.take(frame.map(|it| it.into_data().unwrap_or_default()).as_deref())?;
+            self.exchange.port.keep_partial(&mut self.partial)?;
         }
         if self.lines.is_empty() {
             let bytes = ready!(self.exchange.poll_output(cx))?.unwrap_or_default();

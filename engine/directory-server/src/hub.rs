@@ -1,7 +1,7 @@
 //! Joins the service to the connections: each channel has a mailbox of encoded responses.
 //!
 //! Invariants: no borrow is held across an await; all unsent bytes are counted.
-//! Limits: [`MAILBOX_BYTES`], [`BUFFERED_BYTES_MAX`].
+//! Limits: [`MAILBOX_BYTES`], [`BUFFERED_BYTES_MAX`], [`RECEIVING_BYTES_MAX`].
 
 use crate::forward::Uplink;
 use gavel_contract::{Clock, Now, ReplicatedLog};
@@ -30,6 +30,9 @@ const MAILBOX_BYTES: usize = 64 << 10;
 /// Unsent bytes of all channels. Past it large reads are refused; past twice as much, a channel
 /// that is sent a large response is closed.
 const BUFFERED_BYTES_MAX: usize = 512 << 20;
+/// Bytes of all requests that have arrived in part. Past it only small ones are waited for.
+const RECEIVING_BYTES_MAX: usize = 256 << 20;
+const SMALL_REQUEST_BYTES: usize = 16 << 10;
 /// Longest pause of the service (ms).
 const IDLE_MS: u64 = 10;
 /// Calls that require a leader fail once there has been none for so long.
@@ -128,6 +131,7 @@ pub(crate) struct Hub {
     pub(crate) mailboxes: RefCell<Mailboxes>,
     pub(crate) control: Box<dyn Fn(control::Request) -> control::Answer + Send>,
     pub(crate) connections: Cell<usize>,
+    pub(crate) receiving: Cell<usize>,
     bell: Arc<Bell>,
     clock: SystemClock,
 }
@@ -136,7 +140,15 @@ impl Hub {
     pub(crate) fn new(hosted: Hosted<Directory>, identity: Identity, bell: Arc<Bell>) -> Self {
         let Hosted { replica, clock, control } = hosted;
         let service = RefCell::new(Service::new(replica, identity, clock.now()));
-        Self { service, mailboxes: RefCell::default(), control, connections: 0.into(), bell, clock }
+        Self {
+            service,
+            mailboxes: RefCell::default(),
+            control,
+            connections: 0.into(),
+            receiving: 0.into(),
+            bell,
+            clock,
+        }
     }
 
     pub(crate) fn wake(&self) {
@@ -194,7 +206,7 @@ impl Hub {
             waker: None,
         };
         mailboxes.by_channel.insert(channel, mailbox);
-        Port { hub: Rc::clone(self), channel }
+        Port { hub: Rc::clone(self), channel, receiving: 0.into() }
     }
 
     /// A call of the server itself. `R` is the type of its reply.
@@ -209,9 +221,22 @@ impl Hub {
 pub(crate) struct Port {
     pub(crate) hub: Rc<Hub>,
     channel: Channel,
+    receiving: Cell<usize>,
 }
 
 impl Port {
+    /// Counts the start of a request whose rest is still to come.
+    pub(crate) fn keep_partial(&self, partial: &mut Vec<u8>) -> Result<(), Error> {
+        let (all, bytes) = (&self.hub.receiving, partial.len());
+        let before = self.receiving.replace(bytes);
+        all.set(all.get() - before + bytes);
+        if bytes < before {
+            partial.shrink_to(2 * SMALL_REQUEST_BYTES);
+        }
+        let fits = all.get() <= RECEIVING_BYTES_MAX || bytes <= SMALL_REQUEST_BYTES;
+        fits.then_some(()).ok_or(Error::TooManyRequests)
+    }
+
     pub(crate) fn submit(&self, request: Request) {
         let hub = &self.hub;
         match crate::maintenance::answer(hub, &request.call) {
@@ -261,6 +286,7 @@ impl Drop for Port {
         if let Some(mailbox) = all.by_channel.remove(&self.channel) {
             all.buffered -= mailbox.bytes.len() + mailbox.writing;
         }
+        self.hub.receiving.update(|all| all - self.receiving.get());
         self.hub.service.borrow_mut().close(self.channel);
     }
 }

@@ -9,6 +9,7 @@ use gavel_directory::Directory;
 use gavel_directory::protocol::PREFACE;
 use gavel_directory::service::Identity;
 use gavel_node::hosted::Hosted;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::io;
 use std::net::SocketAddr;
 use std::panic::{set_hook, take_hook};
@@ -23,7 +24,9 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 /// Further connections are closed at once.
 const CONNECTIONS_MAX: usize = 65_536;
-/// Time for a client to send its first bytes, or the rest of a request that it has begun.
+/// Descriptors that clients must leave for the journal, snapshots and peers.
+const OTHER_FILES: usize = 256;
+/// Time for a client to send its first bytes, or the rest of a request that was refused.
 pub(crate) const GREETING: Duration = Duration::from_secs(30);
 /// Pause after a failed accept, as when there is no file descriptor left.
 const ACCEPT_RETRY: Duration = Duration::from_millis(20);
@@ -34,6 +37,11 @@ pub(crate) fn start(
     hosted: Hosted<Directory>,
     identity: Identity,
 ) -> io::Result<(SocketAddr, Waker)> {
+    // The usual soft limit of 1,024 descriptors would leave further clients waiting.
+    let files = getrlimit(Resource::Nofile);
+    let _ = setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files });
+    let files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX) as usize;
+    let connections_max = CONNECTIONS_MAX.min(files - OTHER_FILES.min(files / 2));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
     socket.set_reuseaddr(true)?;
@@ -51,7 +59,7 @@ pub(crate) fn start(
     std::thread::Builder::new().name("gavel-directory".into()).spawn(move || {
         let hub = Rc::new(Hub::new(hosted, identity, bell));
         let tasks = LocalSet::new();
-        tasks.spawn_local(accept(Rc::clone(&hub), listener));
+        tasks.spawn_local(accept(Rc::clone(&hub), listener, connections_max));
         tasks.spawn_local(forward::run(Rc::clone(&hub)));
         tasks.spawn_local(hub.run());
         runtime.block_on(tasks);
@@ -59,10 +67,10 @@ pub(crate) fn start(
     Ok((address, waker))
 }
 
-async fn accept(hub: Rc<Hub>, listener: TcpListener) {
+async fn accept(hub: Rc<Hub>, listener: TcpListener, connections_max: usize) {
     loop {
         match listener.accept().await {
-            Ok(_) if hub.connections.get() >= CONNECTIONS_MAX => {}
+            Ok(_) if hub.connections.get() >= connections_max => {}
             Ok((stream, _)) => {
                 let hub = Rc::clone(&hub);
                 hub.connections.update(|count| count + 1);

@@ -28,6 +28,9 @@ pub(crate) fn answer(hub: &Hub, call: &Call) -> Option<Result<Reply, Error>> {
         // There is no database file to defragment.
         Call::Defragment(_) => Ok(Reply::Defragment(done(hub))),
         Call::AuthStatus(_) => Ok(Reply::AuthStatus(done(hub))),
+        Call::AuthDisable(_) => Ok(Reply::AuthDisable(done(hub))),
+        Call::Users(_) => Ok(Reply::Users(done(hub))),
+        Call::Roles(_) => Ok(Reply::Roles(done(hub))),
         Call::Authenticate(_) => Err(Error::AuthNotEnabled),
         _ => return None,
     })

@@ -23,6 +23,7 @@ pub(crate) fn render(hub: &Hub) -> String {
         ("watchers", "Watchers on this node.", counts.watchers as u64),
         ("connections", "Open connections.", hub.connections.get() as u64),
         ("buffered_bytes", "Responses that clients have not read.", buffered as u64),
+        ("receiving_bytes", "Requests that have arrived in part.", hub.receiving.get() as u64),
         ("reads_total", "Reads answered by this node.", counts.reads),
         ("writes_total", "Writes taken by this node.", counts.writes),
         ("events_total", "Watch events sent by this node.", counts.events),

@@ -137,6 +137,9 @@ methods! {
     34 Leader(Candidacy) -> LeaderResponse, "/v3electionpb.Election/Leader", "election/leader";
     35 Observe(Candidacy) -> LeaderResponse, "/v3electionpb.Election/Observe", "election/observe";
     36 Resign(Proclamation) -> Done, "/v3electionpb.Election/Resign", "election/resign";
+    37 AuthDisable(Empty) -> Done, "/etcdserverpb.Auth/AuthDisable", "auth/disable";
+    38 Users(Empty) -> Done, "/etcdserverpb.Auth/UserList", "auth/user/list";
+    39 Roles(Empty) -> Done, "/etcdserverpb.Auth/RoleList", "auth/role/list";
 }
 
 impl Call {

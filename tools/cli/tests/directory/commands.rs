@@ -45,6 +45,24 @@ fn etcdctl_and_python_clients_work_on_one_node_and_on_three() {
 }
 
 #[test]
+fn clients_get_descriptors_up_to_the_hard_limit_but_not_those_of_the_journal() {
+    let (dir, mut cluster) = start(1);
+    let at = cluster.nodes[0].addr();
+    cluster.nodes[0].kill().unwrap();
+    let serve = format!("directory serve --config node-1.toml --data node-1 --listen {at}");
+    let line = format!("ulimit -Sn 100; ulimit -Hn 400; exec \"$0\" {serve}");
+    let _node =
+        Running(Command::new("sh").args(["-c", &line, GAVEL]).current_dir(&dir).spawn().unwrap());
+    let mut served = [0; 120].map(|_| client(&[at]));
+    served.iter_mut().for_each(|client| drop(client.get("k").unwrap()));
+    let mut surplus = [0; 300].map(|_| std::net::TcpStream::connect(at).unwrap());
+    surplus[299].set_read_timeout(Some(PATIENCE / 3)).unwrap();
+    assert_eq!(std::io::Read::read(&mut surplus[299], &mut [0]).unwrap(), 0);
+    // They fill a segment of the journal.
+    (0..4).for_each(|_| _ = served[0].put("k", vec![1; 1_000_000]).unwrap());
+}
+
+#[test]
 fn shards_and_measurements_run_from_the_command_line() {
     let dir = folder();
     let (_process, endpoints) = up(dir.path(), "--groups 2");

@@ -11,6 +11,7 @@ import unittest
 
 import aetcd
 import etcd3gw
+import grpc
 
 ENDPOINTS = os.environ.pop("ETCDCTL_ENDPOINTS").split(",")
 HOST, PORT = ENDPOINTS[-1].split(":")
@@ -70,6 +71,10 @@ class Etcdctl(unittest.TestCase):
         self.assertEqual(etcdctl("get leased"), "")
         self.assertEqual(etcdctl("lock mutex echo inside"), "inside")
 
+    def test_there_are_no_users_or_roles(self):
+        self.assertEqual((etcdctl("user list"), etcdctl("role list")), ("", ""))
+        self.assertEqual(etcdctl("auth disable"), "Authentication Disabled")
+
     def test_members_agree(self):
         revision = call("kv/put", key=b64("hashed"))["header"]["revision"]
         self.assertEqual({etcdctl("get hashed", at=at) for at in ENDPOINTS}, {"hashed"})
@@ -83,6 +88,7 @@ class Json(unittest.TestCase):
         for path, body, status, code in [
             ("kv/put", {}, 400, 3),
             ("kv/put", {"key": "no base64!"}, 400, 3),
+            ("kv/put", {"key": "YQ==", "value": "v" * 20_000_000}, 400, 3),
             ("kv/range", b"{", 400, 3),
             ("lease/revoke", {"ID": "5"}, 404, 5),
             ("auth/authenticate", {"name": "a"}, 412, 9),
@@ -110,6 +116,8 @@ class Json(unittest.TestCase):
         name, (first, second) = b64("vote"), (call("lease/grant", TTL=600)["ID"] for _ in "12")
         leader = call("election/campaign", name=name, lease=first, value=b64("1"))["leader"]
         stream = post("election/observe", {"name": name})
+        again = call("election/campaign", name=name, lease=first, value=b64("1"))
+        self.assertEqual(again["leader"], leader)
         with concurrent.futures.ThreadPoolExecutor() as pool:
             rival = pool.submit(call, "election/campaign", name=name, lease=second, value=b64("3"))
             call("election/proclaim", leader=leader, value=b64("2"))
@@ -142,6 +150,11 @@ class Json(unittest.TestCase):
 
 
 class Aetcd(unittest.IsolatedAsyncioTestCase):
+    async def test_the_health_check_of_grpc_says_serving(self):
+        async with grpc.aio.insecure_channel(ENDPOINTS[-1]) as channel:
+            check = channel.unary_unary("/grpc.health.v1.Health/Check")
+            self.assertEqual(await check(b""), b"\x08\x01")
+
     async def test_keys_watches_and_leases(self):
         async with aetcd.Client(HOST, int(PORT)) as client:
             watch = await client.watch_prefix(b"aio/")

@@ -179,3 +179,17 @@ fn a_watch_of_a_quiet_key_resumes_after_a_compaction() {
     client.put("quiet", "v").unwrap();
     assert_eq!(client.next_events(PATIENCE).unwrap().events.len(), 1);
 }
+
+#[test]
+fn requests_that_arrive_in_part_take_bounded_memory() {
+    let (_dir, cluster) = start(1);
+    let node = cluster.nodes[0].addr();
+    let part = [&PREFACE[..], &2_000_001_u32.to_le_bytes(), &vec![0; 2_000_000]].concat();
+    let streams = [0; 140].map(|_| TcpStream::connect(node).unwrap());
+    // A write fails if its connection is refused meanwhile.
+    streams.iter().for_each(|mut stream| drop(stream.write_all(&part)));
+    until("refusals", || metric(node, "connections").filter(|count| *count < 140));
+    client(&[node]).put("small", "v").unwrap();
+    drop(streams);
+    until("the memory's release", || metric(node, "receiving_bytes").filter(|bytes| *bytes == 0));
+}
