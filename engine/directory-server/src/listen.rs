@@ -57,6 +57,8 @@ pub(crate) fn start(
         std::process::abort();
     }));
     std::thread::Builder::new().name("gavel-directory".into()).spawn(move || {
+        // A long request must not keep the replicator from a CPU that they share.
+        gavel_io::cpu::shorten_slice();
         let hub = Rc::new(Hub::new(hosted, identity, bell));
         let tasks = LocalSet::new();
         tasks.spawn_local(accept(Rc::clone(&hub), listener, connections_max));

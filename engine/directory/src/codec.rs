@@ -1,6 +1,6 @@
 //! The Protocol Buffers encoding of requests, log entries and snapshots.
 //!
-//! Why not prost: these bytes are the log's format, and the core takes no code generator.
+//! Why not prost: docs/directory-protocol.md, "Own codec".
 //!
 //! Invariants: equal messages have equal bytes; unknown fields are skipped.
 //! Limits: [`DEPTH_MAX`].
@@ -118,6 +118,10 @@ fn put_varint(mut number: u64, out: &mut Vec<u8>) {
 
 #[inline]
 fn take_varint(bytes: &mut &[u8]) -> Result<u64, Error> {
+    if let [byte @ ..0x80, ref rest @ ..] = **bytes {
+        *bytes = rest;
+        return Ok(byte.into());
+    }
     let mut number = 0;
     for (at, byte) in bytes.iter().take(10).enumerate() {
         number |= u64::from(byte & 0x7f) << (7 * at);
@@ -131,6 +135,7 @@ fn take_varint(bytes: &mut &[u8]) -> Result<u64, Error> {
 
 impl<'a> Raw<'a> {
     /// Takes the next field and its tag off the bytes.
+    #[inline]
     pub fn take(bytes: &mut &'a [u8]) -> Result<(u64, Self), Error> {
         let key = take_varint(bytes)?;
         let len = match key & 7 {
@@ -143,7 +148,8 @@ impl<'a> Raw<'a> {
         Ok((key >> 3, Self::Bytes(bytes.split_off(..len).ok_or(Error::Malformed)?)))
     }
 
-    /// Appends it as a field.
+    /// Appends it as a field. Inlined, so that the tag is a constant (benches/directory.py).
+    #[inline(always)]
     pub fn put(self, tag: u64, out: &mut Vec<u8>) {
         match self {
             Self::Varint(number) => {
@@ -177,6 +183,7 @@ macro_rules! scalar {
                 *self == Self::default()
             }
 
+            #[inline]
             fn put(&self, tag: u64, out: &mut alloc::vec::Vec<u8>) {
                 let $own = self;
                 $to.put(tag, out);

@@ -43,7 +43,12 @@ messages! {
         3 ttl_ms: u64,
     }
     /// One reply that is kept for a repeated write; empty if it was too large.
-    pub struct KeptReply { 1 id: u64, 2 reply: Bytes }
+    pub struct KeptReply {
+        1 id: u64,
+        2 reply: Bytes,
+        /// If not 0, it stands for `reply`: that of a put, with only this revision.
+        3 put_revision: i64,
+    }
     pub struct SessionState { 1 session: u64, 2 first_unanswered: u64, 3 replies: Vec<KeptReply> }
     /// Asks for a shard's sessions, from this session and request id on.
     pub struct SessionCursor { 1 shard: u64, 2 session: u64, 3 id: u64 }
@@ -143,6 +148,17 @@ methods! {
 }
 
 impl Call {
+    /// What counts against [`crate::limits::REQUEST_BYTES_MAX`]: about its encoded length.
+    #[must_use]
+    pub fn size_bytes(&self) -> usize {
+        const OTHER_FIELDS_BYTES: usize = 16;
+        match self {
+            Self::Range(it) => it.key.len() + it.range_end.len() + OTHER_FIELDS_BYTES,
+            Self::Put(it) => it.key.len() + it.value.len() + OTHER_FIELDS_BYTES,
+            _ => crate::codec::Message::to_vec(self).len(),
+        }
+    }
+
     /// True if it has an append, which etcd lacks.
     #[must_use]
     pub fn appends(&self) -> bool {

@@ -6,7 +6,6 @@ use crate::grpc::GrpcLink;
 use crate::watches::Watches;
 use crate::{Api, ClientError, Config, Result};
 use gavel_directory::Error;
-use gavel_directory::codec::Message;
 use gavel_directory::limits::{REQUEST_BYTES_MAX, SESSION_IDLE_MS};
 use gavel_directory::protocol::{Call, Reply, Request, Response};
 use std::collections::{BTreeMap, VecDeque};
@@ -48,10 +47,10 @@ pub struct Directory {
     last_failure: String,
     session: u64,
     last_id: u64,
-    pending: BTreeMap<u64, Pending>,
+    /// Boxed, because the map moves its values with every removal.
+    pending: BTreeMap<u64, Box<Pending>>,
     finished: VecDeque<(u64, Result<Reply>)>,
     responses: Vec<Response>,
-    scratch: Vec<u8>,
 }
 
 impl Directory {
@@ -71,7 +70,6 @@ impl Directory {
             pending: BTreeMap::new(),
             finished: VecDeque::new(),
             responses: Vec::new(),
-            scratch: Vec::new(),
         }
     }
 
@@ -114,9 +112,7 @@ impl Directory {
     }
 
     pub(crate) fn enqueue(&mut self, request: Request, is_awaited: bool) {
-        self.scratch.clear();
-        request.call.encode(&mut self.scratch);
-        if self.scratch.len() > REQUEST_BYTES_MAX {
+        if request.call.size_bytes() > REQUEST_BYTES_MAX {
             return self.finished.push_back((request.id, Err(Error::RequestTooLarge.into())));
         }
         let now = Instant::now();
@@ -125,7 +121,7 @@ impl Directory {
         }
         self.link.iter_mut().for_each(|link| link.send(&request));
         let deadline = now + self.config.timeout.min(TIMEOUT_MAX);
-        self.pending.insert(request.id, Pending { request, deadline, is_awaited });
+        self.pending.insert(request.id, Box::new(Pending { request, deadline, is_awaited }));
     }
 
     pub(crate) fn wait_for(&mut self, id: u64) -> Result<Reply> {

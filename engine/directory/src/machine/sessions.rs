@@ -6,6 +6,7 @@
 
 use super::Item;
 use crate::codec::Message;
+use crate::etcd::{Header, PutResponse};
 use crate::limits::{
     EXPIRIES_PER_ENTRY, KEPT_REPLY_BYTES_MAX, SESSION_IDLE_MS, SESSIONS_BYTES_MAX,
 };
@@ -47,7 +48,26 @@ impl Session {
     }
 
     fn find(&self, id: u64) -> Result<usize, usize> {
+        if self.replies.back().is_none_or(|last| last.id < id) {
+            return Err(self.replies.len());
+        }
         self.replies.binary_search_by_key(&id, |kept| kept.id)
+    }
+}
+
+fn keep(id: u64, response: &Response) -> KeptReply {
+    if let Reply::Put(PutResponse { header, prev_kv: None }) = &response.reply {
+        return KeptReply { id, reply: Bytes::default(), put_revision: header.revision };
+    }
+    let reply = Some(response.to_vec()).filter(|it| it.len() <= KEPT_REPLY_BYTES_MAX);
+    KeptReply { id, reply: Bytes::new(reply.unwrap_or_default()), put_revision: 0 }
+}
+
+fn recall(kept: &KeptReply) -> Result<Reply, Error> {
+    match kept.put_revision {
+        0 if kept.reply.is_empty() => Err(Error::ReplyNotKept),
+        0 => Response::decode(&kept.reply)?.into_result(),
+        revision => Ok(Reply::Put(PutResponse { header: Header::at(revision), prev_kv: None })),
     }
 }
 
@@ -95,14 +115,12 @@ impl Sessions {
         *bytes -= session.forget_below(request.first_unanswered);
         require(request.id >= session.first_unanswered, Error::ReplyNotKept)?;
         let place = match session.find(request.id) {
-            Ok(at) if session.replies[at].reply.is_empty() => return Err(Error::ReplyNotKept),
-            Ok(at) => return Response::decode(&session.replies[at].reply)?.into_result(),
+            Ok(at) => return recall(&session.replies[at]),
             Err(place) => place,
         };
         require(*bytes < SESSIONS_BYTES_MAX, Error::TooManyRequests)?;
         let response = Response::new(0, execute());
-        let reply = Some(response.to_vec()).filter(|it| it.len() <= KEPT_REPLY_BYTES_MAX);
-        let kept = KeptReply { id: request.id, reply: Bytes::new(reply.unwrap_or_default()) };
+        let kept = keep(request.id, &response);
         *bytes += size_bytes(&kept);
         session.replies.insert(place, kept);
         response.into_result()

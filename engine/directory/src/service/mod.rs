@@ -13,7 +13,6 @@ mod watcher;
 mod watches;
 mod writes;
 
-use crate::codec::Message;
 use crate::etcd::{Header, LockResponse, Op, TxnRequest};
 use crate::limits::{REQUEST_BYTES_MAX, REQUEST_TIMEOUT_MS};
 use crate::machine::Notice;
@@ -109,7 +108,6 @@ pub struct Service<L> {
     /// A channel has one name as a holder of cached keys.
     holders: BTreeMap<u64, Channel>,
     holder_of: BTreeMap<Channel, u64>,
-    scratch: Vec<u8>,
 }
 
 impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
@@ -123,7 +121,6 @@ impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
             watches: Watches::new(log.machine().store.revision),
             holders: BTreeMap::new(),
             holder_of: BTreeMap::new(),
-            scratch: Vec::new(),
             log,
             identity,
         }
@@ -166,9 +163,7 @@ impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
         request: Request,
         out: &mut Responder<'_>,
     ) -> Result<(), Error> {
-        self.scratch.clear();
-        request.call.encode(&mut self.scratch);
-        let bytes = self.scratch.len();
+        let bytes = request.call.size_bytes();
         require(bytes <= REQUEST_BYTES_MAX, Error::RequestTooLarge)?;
         validate(&request.call)?;
         if let Some(is_local) = locality(&request.call) {

@@ -162,7 +162,7 @@ impl Store {
             },
         });
         if !keeps_lease {
-            self.leases.detach(before.as_ref().map_or(0, |it| it.lease), &put.key);
+            self.leases.detach(before.map_or(0, |it| it.lease), &put.key);
             self.leases.attach(put.lease, &put.key);
         }
         self.revision = revision;
@@ -189,7 +189,7 @@ impl Store {
         DeleteResponse { header: self.header(), deleted: keys.len() as i64, prev_kvs }
     }
 
-    fn delete_key(&mut self, key: &Bytes, revision: i64) -> Version {
+    fn delete_key(&mut self, key: &Bytes, revision: i64) -> &Version {
         let deletion = Version { mod_revision: revision, ..Version::default() };
         let before = self.versions.write(key, |_| deletion).expect("only live keys are deleted");
         self.leases.detach(before.lease, key);

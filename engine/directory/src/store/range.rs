@@ -52,6 +52,20 @@ impl Store {
         room: &mut usize,
     ) -> Result<RangeResponse, Error> {
         let revision = self.readable(request.revision)?;
+        // The common read, without a list to sort or cut.
+        if request.range_end.is_empty() && !request.count_only && !request.keys_only {
+            let found = self.versions.at(&request.key, revision);
+            let kvs = match found.filter(|it| passes(request, it)) {
+                Some(version) => [charge(version.with_key(&request.key), room)?].into(),
+                None => Vec::new(),
+            };
+            return Ok(RangeResponse {
+                header: self.header(),
+                kvs,
+                more: false,
+                count: found.is_some().into(),
+            });
+        }
         let limit = if request.limit > 0 { request.limit as usize } else { usize::MAX };
         let is_in_key_order = request.is_in_key_order();
         let (mut found, mut count) = (Vec::new(), 0);

@@ -76,7 +76,11 @@ pub(crate) struct Versions {
 
 impl Versions {
     pub(super) fn live(&self, key: &[u8]) -> Option<&Version> {
-        self.keys.get(key)?.live_at(i64::MAX)
+        self.at(key, i64::MAX)
+    }
+
+    pub(super) fn at(&self, key: &[u8], revision: i64) -> Option<&Version> {
+        self.keys.get(key)?.live_at(revision)
     }
 
     /// The keys of a range that exist at a revision, ascending.
@@ -105,23 +109,22 @@ impl Versions {
         &mut self,
         key: &Bytes,
         make: impl FnOnce(Option<&Version>) -> Version,
-    ) -> Option<Version> {
+    ) -> Option<&Version> {
         let entry = self.keys.entry(key.clone());
         let key = entry.key().clone();
-        let (history, before) = match entry {
-            Entry::Vacant(entry) => {
-                (entry.insert(History { newest: make(None), older: None }), None)
-            }
+        let history = match entry {
+            Entry::Vacant(entry) => entry.insert(History { newest: make(None), older: None }),
             Entry::Occupied(entry) => {
                 let history = entry.into_mut();
-                let before = history.live_at(i64::MAX).cloned();
-                let old = core::mem::replace(&mut history.newest, make(before.as_ref()));
+                let new = make(history.live_at(i64::MAX));
+                let old = core::mem::replace(&mut history.newest, new);
                 let older = history.older.get_or_insert_with(|| VecDeque::with_capacity(1).into());
                 older.push_back(old);
-                (history, before)
+                history
             }
         };
-        if let Some(before) = &before {
+        let before = history.older.as_ref().and_then(|it| it.back()).filter(|it| it.is_live());
+        if let Some(before) = before {
             self.live_keys -= 1;
             self.live_bytes -= before.size_bytes(&key);
             self.history_bytes += before.size_bytes(&key);
