@@ -3,7 +3,7 @@
 usage: python3 benches/directory.py GAVEL [rates] [failover] [scale]
 
 GAVEL is a release build; `etcd` is on the PATH. Data goes under ./target. One load generator,
-`gavel directory bench`, drives both. Each line is the run with the median rate.
+`gavel directory bench`, drives both. It prints the rows of docs/performance.md.
 """
 
 import contextlib
@@ -100,11 +100,15 @@ def settle(pids):
         stats = (pathlib.Path(f"/proc/{pid}/stat").read_text().split() for pid in pids)
         return sum(int(stat[13]) + int(stat[14]) for stat in stats)
 
-    for _ in range(50):
+    for _ in range(10):
         before = ticks()
         time.sleep(0.2)
         if ticks() - before < 12:
             return
+
+
+def row(*cells):
+    print("|", " | ".join(cells), "|", flush=True)
 
 
 def rates():
@@ -117,28 +121,38 @@ def rates():
                 settle([*etcd.values(), *gavel.values()])
                 result = run(f"bench {load} {flag} --seconds 1", [leader_of(nodes)])
                 runs.setdefault(name, []).append(result)
-            for name, results in runs.items():
-                results.sort(key=lambda it: it["keys_per_s"])
-                print(load, name, results[ROUNDS // 2], [it["keys_per_s"] for it in results])
+            cells, base = [], None
+            for results in runs.values():
+                assert not any(it["failed"] for it in results), results
+                median = sorted(results, key=lambda it: it["keys_per_s"])[ROUNDS // 2]
+                rate = median["keys_per_s"]
+                ratio = f" ({rate / base:.1f} times)" if base else ""
+                cells.append(f"{round(rate, -2):,}{ratio}, {median['p99_us'] / 1e3:.1f} ms")
+                base = base or rate
+            row(f"`{load}`", *[""] * (len(sides) - len(cells)), *cells)
 
 
-def gap_ms(start, flags):
-    """The longest pause of a client that writes to the leader when that is killed."""
-    with cluster(start) as nodes:
+def gap_ms(flags, fault):
+    """The longest pause of a writer: at the leader if that is killed, else at a standby."""
+    with cluster(start_gavel) as nodes:
         leader = leader_of(nodes)
 
-        def kill():
-            until(lambda: int(post(leader, "maintenance/status")["header"]["revision"]) > 100)
-            os.kill(nodes[leader], signal.SIGKILL)
+        def strike():
+            until(lambda: int(post(leader, "maintenance/status")["header"]["revision"]) > 50)
+            os.kill(nodes[leader], fault)
 
-        endpoints = sorted(nodes, key=lambda node: node != leader)
-        result = run(f"bench put --clients 1 --keys 1 {flags}", endpoints, kill)
-        return result["longest_gap_us"] / 1e3
+        endpoints = sorted(nodes, key=lambda node: (node == leader) != (fault == signal.SIGKILL))
+        result = run(f"bench put --clients 1 --keys 1 --seconds 1 {flags}", endpoints, strike)
+        assert result["requests"] > 50, result
+        if fault == signal.SIGSTOP:
+            os.kill(nodes[leader], signal.SIGCONT)
+        return round(result["longest_gap_us"] / 1e3)
 
 
 def failover():
-    for flags in ("--etcd --seconds 1", "--seconds 1"):
-        print("gap (ms)", flags, sorted(gap_ms(start_gavel, flags) for _ in range(5)))
+    for what, fault in (("is killed", signal.SIGKILL), ("falls silent", signal.SIGSTOP)):
+        gaps = [sorted(gap_ms(flag, fault) for _ in range(ROUNDS)) for flag in ("--etcd", "")]
+        row(what, *(", ".join(map(str, it)) + " ms" for it in gaps))
 
 
 def scale():
@@ -148,10 +162,14 @@ def scale():
             result = run(f"scale {what}", [leader])
             settle(nodes.values())
             status = pathlib.Path(f"/proc/{nodes[leader]}/status").read_text().split()
-            print(what, result, "peak MiB", int(status[status.index("VmHWM:") + 1]) >> 10)
+            assert result["wrong"] == 0, result
+            times = ", ".join(f"{name} {ms:,}" for name, ms in result.items() if "_ms" in name)
+            waits = (f"{result['bystander_us'][it] / 1e3:.0f} ms" for it in ("p99", "max"))
+            row(f"`{what}`", times, *waits, f"{int(status[status.index('VmHWM:') + 1]) >> 10} MiB")
 
 
 if __name__ == "__main__":
+    pathlib.Path("target").mkdir(exist_ok=True)
     for part in (rates, failover, scale):
         if part.__name__ in sys.argv[2:] or not sys.argv[2:]:
             part()

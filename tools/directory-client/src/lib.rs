@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: calls -> replies and watch events, across failures of nodes.
 //! Invariants: over the binary protocol a write is applied at most once, and writes that are
-//! pipelined are logged in order; watches resume without a gap or a repeat.
+//! pipelined are applied in order; watches resume without a gap or a repeat.
 //! Limits: those of gavel-directory, and [`Config`].
 //! Not here: threads. Calls block, and the application renews its leases.
 //!
