@@ -39,7 +39,7 @@ pub const BUGS: &[Bug] = &[
     ("old-leader-ends-leases", Mutation::OldLeaderEndsLeases),
     ("watch-sees-later-keys", Mutation::WatchSeesLaterKeys),
     ("forwarded-twice", Mutation::ForwardedTwice),
-    ("sessions-not-saved", Mutation::SessionsNotSaved),
+    ("kept-replies-not-saved", Mutation::SessionsNotSaved),
     ("holds-ignored", Mutation::HoldsIgnored),
 ];
 
@@ -92,6 +92,8 @@ mod tests {
     #[test]
     fn checkers_find_every_planted_bug() {
         for (name, mutation) in BUGS {
+            let named = crate::cli::Bug::named(name);
+            assert!(matches!(named, Some(crate::cli::Bug::Directory(_))), "{name} is taken");
             let mut found = (1..=300).filter_map(|seed| ran(seed, Some(*mutation)).violation);
             assert!(found.any(|violation| violation.checker != ASSERTION), "{name}");
         }
