@@ -3,7 +3,7 @@
 use crate::hub::Hub;
 use gavel_contract::ReplicatedLog;
 use gavel_directory::Error;
-use gavel_directory::etcd::{AlarmAction, Done, Member, MembersResponse, StatusResponse};
+use gavel_directory::etcd::{AlarmAction, Bare, Done, Member, MembersResponse, StatusResponse};
 use gavel_directory::limits::REQUEST_TIMEOUT_MS;
 use gavel_directory::protocol::{Call, Reply};
 use gavel_node::control::{Answer, Request};
@@ -26,7 +26,7 @@ pub(crate) fn answer(hub: &Hub, call: &Call) -> Option<Result<Reply, Error>> {
         // No alarm ever latches: a full store takes writes again as soon as there is room.
         Call::Alarm(alarm) if alarm.action != AlarmAction::ACTIVATE => Ok(Reply::Alarm(done(hub))),
         // There is no database file to defragment.
-        Call::Defragment(_) => Ok(Reply::Defragment(done(hub))),
+        Call::Defragment(_) => Ok(Reply::Defragment(Bare::default())),
         Call::AuthStatus(_) => Ok(Reply::AuthStatus(done(hub))),
         Call::AuthDisable(_) => Ok(Reply::AuthDisable(done(hub))),
         Call::Users(_) => Ok(Reply::Users(done(hub))),
@@ -82,7 +82,8 @@ pub(crate) async fn move_leader(hub: &Hub, target: u64) -> Result<Reply, Error> 
     let mut ticks = tokio::time::interval(Duration::from_millis(1));
     for _ in 0..REQUEST_TIMEOUT_MS {
         if status(hub).leader == target {
-            return Ok(Reply::MoveLeader(done(hub)));
+            let header = (target != now.leader).then(|| done(hub).header);
+            return Ok(Reply::MoveLeader(Bare { header }));
         }
         ticks.tick().await;
     }

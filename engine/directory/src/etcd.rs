@@ -24,6 +24,8 @@ messages! {
     pub struct Header { 1 cluster_id: u64, 2 member_id: u64, 3 revision: i64, 4 raft_term: u64 }
     /// A response that has only a header.
     pub struct Done { 1 header: Header }
+    /// The same where etcd leaves the header out: Defragment, and MoveLeader to the leader.
+    pub struct Bare { 1 header: Option<Header> }
     pub struct KeyValue {
         1 key: Bytes,
         2 create_revision: i64,

@@ -89,7 +89,7 @@ macro_rules! methods {
             pub fn header_mut(&mut self) -> Option<&mut Header> {
                 match self {
                     Self::Unset => None,
-                    $(Self::$name(reply) => Some(&mut reply.header),)+
+                    $(Self::$name(reply) => (&mut reply.header).into(),)+
                 }
             }
 
@@ -126,10 +126,10 @@ methods! {
     17 ImportSessions(SessionPage) -> Done;
     20 Status(Empty) -> StatusResponse, "/etcdserverpb.Maintenance/Status", "maintenance/status";
     21 Alarm(AlarmRequest) -> Done, "/etcdserverpb.Maintenance/Alarm", "maintenance/alarm";
-    22 Defragment(Empty) -> Done, "/etcdserverpb.Maintenance/Defragment", "maintenance/defragment";
+    22 Defragment(Empty) -> Bare, "/etcdserverpb.Maintenance/Defragment", "maintenance/defragment";
     23 Hash(Empty) -> HashResponse, "/etcdserverpb.Maintenance/Hash", "maintenance/hash";
     24 HashKv(AtRevision) -> HashResponse, "/etcdserverpb.Maintenance/HashKV", "maintenance/hashkv";
-    25 MoveLeader(MoveLeaderRequest) -> Done,
+    25 MoveLeader(MoveLeaderRequest) -> Bare,
         "/etcdserverpb.Maintenance/MoveLeader", "maintenance/transfer-leadership";
     26 Members(Empty) -> MembersResponse, "/etcdserverpb.Cluster/MemberList", "cluster/member/list";
     27 Authenticate(Empty) -> Done, "/etcdserverpb.Auth/Authenticate", "auth/authenticate";

@@ -98,6 +98,9 @@ class Json(unittest.TestCase):
         self.assertEqual(post("kv/put", {"key": "YQ=="}, Origin="null").status, 403)
         self.assertEqual(post("kv/put", b'\xef\xbb\xbf{"key":"YQ=="}\r\n').status, 200)
 
+    def test_defragment_has_no_header_as_in_etcd(self):
+        self.assertEqual(call("maintenance/defragment"), {})
+
     def test_a_large_revision_is_split_only_on_request(self):
         for name in "ab":
             call("kv/put", key=b64(f"large/{name}"), value=b64("v" * 900_000))
