@@ -188,7 +188,12 @@ impl Book {
                 open[usize::from(order.side == Side::Sell)] += self.orders.open(slot).0;
             }
         };
-        LadderIndex::ALL.into_iter().for_each(|ladder| self.for_each_in(book, ladder, &mut add));
+        // An account's first order need not wait for a scan of the whole symbol.
+        if self.risk.accounts[of.index()].1.live > 0 {
+            LadderIndex::ALL
+                .into_iter()
+                .for_each(|ladder| self.for_each_in(book, ladder, &mut add));
+        }
         if aggressor != Slot::NIL {
             add(aggressor);
         }
