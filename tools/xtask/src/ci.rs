@@ -56,6 +56,7 @@ const SYSTEM_RUNS: &[SystemRun] = &[
         "build-gavel",
         "cargo build --release --locked -p gavel-cli -p gavel-node -p gavel-tuning",
     ),
+    always("instructions", "cargo run --quiet --release -p gavel-matching --bin instructions"),
     // Fresh seeds: the first is printed, and a failure prints how to replay it.
     always("sim-fresh", "cargo xtask sim --profile node-all --from fresh --minutes 0.5"),
     always("sim-clusters", "cargo xtask sim --profile cluster-all --from fresh --minutes 0.5"),
