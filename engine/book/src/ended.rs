@@ -47,7 +47,7 @@ const _: () = assert!(size_of::<EndedOrder>() == 48);
 
 impl EndedOrder {
     /// The order as it was when it ended so; without a status, when it was renamed.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn of(shown: OrderView<'_>, status: Option<OrdStatus>) -> Self {
         Self {
             order_id: shown.id,
@@ -187,7 +187,7 @@ impl Ended {
     /// The session's newest, if the rules remember any.
     ///
     /// Budget: three cache lines, each of them used by the session a moment ago.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn push(&mut self, session: SessionSlot, order: EndedOrder) {
         if !self.is_kept {
             return;
@@ -202,6 +202,8 @@ impl Ended {
         let by_id = &mut buckets[ENDED_MAX + bucket(order.order_id.0)];
         let before_by_id = core::mem::replace(by_id, number);
         self.entries[place(session, number)] = Entry { order, before_by_name, before_by_id };
+        // A row is as large as a first-level cache, so the next entry has left it (bench `book`).
+        gavel_simd::prefetch(&self.entries, place(session, number + 1));
     }
 
     /// The newest that is meant.

@@ -43,7 +43,7 @@ impl Ladder {
     }
 
     /// The level at a price, if there is one.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn find(&self, pages: &Pages, ticks: u64) -> Option<LevelId> {
         pages.find(&self.tree, ticks ^ self.flip).map(LevelId)
     }
@@ -82,7 +82,7 @@ impl Ladder {
     ///
     /// # Panics
     /// If there is one at this price, or no room: callers look first.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn insert(&mut self, pages: &mut Pages, ticks: u64, level: LevelId) {
         let key = ticks ^ self.flip;
         pages.insert(&mut self.tree, key, level.0);

@@ -146,6 +146,8 @@ impl Levels {
         let gone = *level;
         level.head = self.free.as_link();
         self.free = id;
+        // The next search for this price then ends without reading a level.
+        self.keep_at_hand(gone.ladder, gone.ticks, LevelId::NIL);
         gone
     }
 

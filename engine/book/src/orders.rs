@@ -244,7 +244,7 @@ impl Orders {
     ///
     /// # Panics
     /// If no slot is free: callers look first.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn begin(&mut self) -> Slot {
         let slot = self.free;
         let node = self.nodes.get(slot.index());
@@ -275,7 +275,7 @@ impl Orders {
     ///
     /// # Panics
     /// If the slot holds no live order.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn release(&mut self, slot: Slot) -> OrderId {
         let node = &mut self.nodes[slot.index()];
         assert!(node.is_live(), "an order ends once");

@@ -172,7 +172,7 @@ impl Pages {
     }
 
     /// The value of a key.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn find(&self, tree: &Tree, key: u64) -> Option<u32> {
         let leaf = self.leaf(tree, key)?;
         let page = self.page(leaf);
@@ -193,7 +193,7 @@ impl Pages {
     }
 
     /// The leaf that a key is or would be in.
-    #[inline]
+    #[inline(always)]
     fn leaf(&self, tree: &Tree, key: u64) -> Option<PageId> {
         let near = tree.hints[hint(key)];
         if near != PageId::NIL && self.page(near).prefix == key >> STEP {
@@ -240,7 +240,7 @@ impl Pages {
     ///
     /// # Panics
     /// If it is there, or no page is free: callers look first.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn insert(&mut self, tree: &mut Tree, key: u64, value: u32) {
         let leaf = match self.leaf(tree, key) {
             Some(leaf) => leaf,

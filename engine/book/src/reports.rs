@@ -72,7 +72,7 @@ pub(crate) struct OrderView<'a> {
 }
 
 impl OrderView<'_> {
-    #[inline]
+    #[inline(always)]
     fn state(&self, leaves: Qty, status: OrdStatus, detail: u8) -> OrderState {
         OrderState {
             order_id: self.id,
@@ -90,7 +90,7 @@ impl OrderView<'_> {
     }
 
     /// The order as it stands.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn now(&self, detail: u8) -> OrderState {
         let status = if self.open == Qty(0) {
             OrdStatus::Filled
@@ -184,21 +184,21 @@ impl<'a, O: Outbox> Emit<'a, O> {
         self.out.event(&Event { stamp: *self.stamp, ..event });
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn push(&mut self, report: Report) {
         assert!(self.room > 0, "room is looked for before a step");
         self.room -= 1;
         self.out.push(report);
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn accepted(&mut self, exec_id: ExecId, shown: OrderView<'_>) {
         let order = shown.now(0);
         let body = ExecNew { order, exec_id };
         self.push(Report::exec_new(*self.stamp, shown.order.session, &body));
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn trade(
         &mut self,
         exec_id: ExecId,
@@ -216,7 +216,7 @@ impl<'a, O: Outbox> Emit<'a, O> {
         self.push(Report::exec_trade(*self.stamp, shown.order.session, &body));
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn replaced(
         &mut self,
         exec_id: ExecId,
@@ -229,7 +229,7 @@ impl<'a, O: Outbox> Emit<'a, O> {
     }
 
     /// `shown.order` as it was when it ended; the report says that nothing is left of it.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn canceled(
         &mut self,
         exec_id: ExecId,

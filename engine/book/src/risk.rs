@@ -137,6 +137,7 @@ impl Party {
         }
     }
 
+    #[inline(always)]
     fn is_duplicate(&self, wish: &Wish) -> bool {
         let within = u64::from(self.limits.duplicate_ms) * MS;
         within != 0

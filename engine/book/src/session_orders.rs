@@ -67,7 +67,7 @@ impl SessionOrders {
     ///
     /// # Panics
     /// If the slot is in a list, or there is no such session.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn append(&mut self, session: SessionSlot, slot: Slot, entered: u32) {
         let list = &mut self.lists[session.0 as usize];
         let link = &mut self.links[slot.index()];
@@ -87,7 +87,7 @@ impl SessionOrders {
     ///
     /// # Panics
     /// If it is in no list.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn remove(&mut self, session: SessionSlot, slot: Slot) {
         let list = &mut self.lists[session.0 as usize];
         let link = &mut self.links[slot.index()];

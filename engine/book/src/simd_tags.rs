@@ -6,7 +6,7 @@
 //!
 //! A scalar scan has an unpredictable branch per tag; this comparison has none.
 
-use wide::{i8x16, i16x16};
+use wide::{i8x16, i16x8};
 
 /// Numbers that are compared at one time.
 pub(crate) const LANES: usize = 10;
@@ -15,10 +15,12 @@ pub(crate) const LANES: usize = 10;
 #[inline(always)]
 pub(crate) fn equal(values: &[u16; LANES], wanted: u16) -> u32 {
     // The first eight and the last eight, so that no other bytes of the line are looked at.
-    let [a, b, c, d, e, f, g, h, i, j] = values.map(u16::cast_signed);
-    let values = i16x16::new([a, b, c, d, e, f, g, h, c, d, e, f, g, h, i, j]);
-    let alike = values.simd_eq(i16x16::splat(wanted.cast_signed()));
-    let found = i8x16::from_i16x16_saturate(alike).to_bitmask();
+    let alike = |eight: Option<&[u16; 8]>| {
+        let eight: [i16; 8] = zerocopy::transmute!(*eight.expect("there are ten"));
+        i16x8::new(eight).simd_eq(i16x8::splat(wanted.cast_signed()))
+    };
+    let both = wide::bytemuck::cast([alike(values.first_chunk()), alike(values.last_chunk())]);
+    let found = i8x16::from_i16x16_saturate(both).to_bitmask();
     (found & 0xff) | (found >> 8) << 2
 }
 

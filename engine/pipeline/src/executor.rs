@@ -57,7 +57,7 @@ impl Outbox for ReportRing {
         self.0.free()
     }
 
-    #[inline]
+    #[inline(always)]
     fn push(&mut self, report: Report) {
         self.0.push(report);
     }

@@ -52,7 +52,7 @@ const LAST_PX: usize = offset_of!(ExecTrade, last_px);
 const LAST_QTY: usize = offset_of!(ExecTrade, last_qty);
 
 impl Count {
-    #[inline]
+    #[inline(always)]
     fn take(&mut self, report: &Report) {
         if report.kind != ReportKind::Trade.code() {
             return;
@@ -73,7 +73,7 @@ impl Outbox for Count {
         usize::MAX
     }
 
-    #[inline]
+    #[inline(always)]
     fn push(&mut self, report: Report) {
         self.take(&report);
     }
@@ -129,7 +129,7 @@ impl Outbox for Ring {
         self.slots.len() - (self.written - self.drained) as usize
     }
 
-    #[inline]
+    #[inline(always)]
     fn push(&mut self, report: Report) {
         let at = self.written as usize & (self.slots.len() - 1);
         self.slots[at] = report;

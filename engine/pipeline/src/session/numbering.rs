@@ -22,7 +22,7 @@ impl<O: Outbox> Outbox for Numbering<'_, O> {
         self.out.free()
     }
 
-    #[inline]
+    #[inline(always)]
     fn push(&mut self, mut report: Report) {
         if report.is_sequenced() {
             let session = &mut self.sessions[report.session.0 as usize];
