@@ -272,15 +272,13 @@ impl Book {
         if before > Qty(0) {
             self.publish_order(slot, EventKind::Delete, before, emit);
         }
-        self.change(slot, |book, slot| {
-            let extra = book.orders.extra_mut(slot);
-            let displayed = left.min(extra.display);
-            extra.hidden = Qty(left.0 - displayed.0);
-            book.orders.order_mut(slot).leaves = displayed;
-            let level = book.orders.node(slot).level;
-            book.levels.shrink(level, before);
-            book.levels.swell(level, displayed);
-        });
+        let extra = self.orders.extra_mut(slot);
+        let displayed = left.min(extra.display);
+        extra.hidden = Qty(left.0 - displayed.0);
+        self.orders.order_mut(slot).leaves = displayed;
+        let level = self.orders.node(slot).level;
+        self.levels.shrink(level, before);
+        self.levels.swell(level, displayed);
         self.publish_add_in_place(slot, emit);
     }
 }

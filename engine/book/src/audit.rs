@@ -5,10 +5,27 @@
 //! Limits: one cache line per slot, two for an order with extras.
 //! Not here: levels and indexes, which follow from the orders; digests of whole books (digest.rs).
 
-use crate::digest::term;
-use crate::orders::{Slot, flag};
+use crate::orders::{Order, Slot, flag};
 use core::ops::Range;
 use gavel_contract::AuditedOrder;
+use gavel_types::{Qty, SymbolId};
+
+/// Members of different builds compare these: the function must not change.
+///
+/// A product folded, in the manner of wyhash: every bit of either factor reaches the result.
+#[inline(always)]
+fn order_hash(symbol: SymbolId, order: &Order, hidden: Qty) -> u64 {
+    const A: u64 = 0x9E37_79B9_7F4A_7C15;
+    const B: u64 = 0xD1B5_4A32_D192_ED03;
+    const C: u64 = 0xA076_1D64_78BD_642F;
+    let kind = u64::from(order.side.code()) << 8 | u64::from(order.flags & flag::WAITS);
+    let place = u64::from(symbol.0) << 32 | u64::from(order.session.0);
+    let name = order.cl_ord_id.0.wrapping_mul(A) ^ place ^ kind << 48;
+    let quantities = order.qty.0.wrapping_mul(B) ^ order.leaves.0 ^ hidden.0.rotate_left(32);
+    let state = (order.price.0 as u64).wrapping_mul(C).wrapping_add(quantities);
+    let product = u128::from(name ^ A) * u128::from(state ^ B);
+    (product as u64) ^ (product >> 64) as u64
+}
 
 impl crate::Book {
     /// As [`gavel_contract::Machine::audit`].
@@ -42,7 +59,7 @@ impl crate::Book {
                 id: self.orders.id(slot),
                 symbol,
                 price: order.price,
-                content: term(symbol, order, self.orders.hidden(slot)) ^ rest,
+                content: order_hash(symbol, order, self.orders.hidden(slot)) ^ rest,
                 queue: u64::from(node.prev.0) << 32 | u64::from(node.next.0),
             });
         }

@@ -481,6 +481,12 @@ impl Machine for Book {
 }
 
 impl Book {
+    /// True if the symbol is defined.
+    #[must_use]
+    pub fn has_symbol(&self, symbol: SymbolId) -> bool {
+        self.book_of(symbol).is_some()
+    }
+
     /// Where the book of a symbol is.
     #[inline]
     pub(crate) fn book_of(&self, symbol: SymbolId) -> Option<BookIndex> {

@@ -123,10 +123,8 @@ impl Book {
         if self.orders.order(slot).is(flag::RISK_TRACKED) {
             self.opened(slot, open, Qty(open.0 - by.0));
         }
-        self.change(slot, |book, slot| {
-            book.orders.order_mut(slot).qty.0 -= by.0;
-            book.orders.extra_mut(slot).hidden.0 -= by.0;
-        });
+        self.orders.order_mut(slot).qty.0 -= by.0;
+        self.orders.extra_mut(slot).hidden.0 -= by.0;
     }
 
     /// The order that the request means; refuses the request if there is none.

@@ -10,7 +10,7 @@
 //! Not here: the node digest, over all state.
 //! Source: XXH3, seed 0, of the xxHash specification.
 
-use crate::orders::{Order, Slot, flag};
+use crate::orders::{Slot, flag};
 use crate::symbol::LadderIndex;
 use gavel_types::{ClOrdId, Price, Qty, SessionSlot, Side, SymbolId};
 use xxhash_rust::xxh3::Xxh3Default;
@@ -36,25 +36,6 @@ pub struct LiveOrder {
     pub stop_px: Price,
     /// Tag 54.
     pub side: Side,
-}
-
-/// What one live order adds to the order-independent digest of its symbol, which is the wrapping
-/// sum of all: so it is kept up in constant time at every change. It does not cover the queue's
-/// order.
-///
-/// A product folded, in the manner of wyhash: every bit of either factor reaches the result.
-#[inline(always)]
-pub(crate) fn term(symbol: SymbolId, order: &Order, hidden: Qty) -> u64 {
-    const A: u64 = 0x9E37_79B9_7F4A_7C15;
-    const B: u64 = 0xD1B5_4A32_D192_ED03;
-    const C: u64 = 0xA076_1D64_78BD_642F;
-    let kind = u64::from(order.side.code()) << 8 | u64::from(order.flags & flag::WAITS);
-    let place = u64::from(symbol.0) << 32 | u64::from(order.session.0);
-    let name = order.cl_ord_id.0.wrapping_mul(A) ^ place ^ kind << 48;
-    let quantities = order.qty.0.wrapping_mul(B) ^ order.leaves.0 ^ hidden.0.rotate_left(32);
-    let state = (order.price.0 as u64).wrapping_mul(C).wrapping_add(quantities);
-    let product = u128::from(name ^ A) * u128::from(state ^ B);
-    (product as u64) ^ (product >> 64) as u64
 }
 
 pub(crate) struct StateDigest {
@@ -121,92 +102,5 @@ impl crate::Book {
             stop_px,
             side: order.side,
         }
-    }
-
-    /// The order-independent digest of a symbol's live orders, kept up at every change; none if
-    /// there is no such symbol. It covers names, prices and quantities, and not the queues' order
-    /// (`Machine::digest` does). Sessions are covered by their slots.
-    #[must_use]
-    pub fn live_digest_of(&self, symbol: SymbolId) -> Option<u64> {
-        self.book_of(symbol).map(|place| self.books[place.index()].digest)
-    }
-
-    /// The same over all symbols: their sum.
-    #[must_use]
-    pub fn live_digest(&self) -> u64 {
-        self.books.iter().fold(0, |sum, book| sum.wrapping_add(book.digest))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use crate::Book;
-    use crate::orders::{Order, Slot};
-    use crate::testing::{order, plan};
-    use gavel_contract::Machine;
-    use gavel_types::{Qty, SessionSlot, Side, SymbolId};
-
-    fn book_of(orders: &[Order]) -> Book {
-        let mut book = Book::new(&plan(8));
-        for order in orders {
-            let slot = book.begin_live(*order);
-            book.add_to_level(slot);
-        }
-        book
-    }
-
-    #[test]
-    fn an_audit_sees_a_changed_quantity_a_dropped_order_and_swapped_priority() {
-        let audit = |spoil: fn(&mut Book)| {
-            let mut book = book_of(&[order(1, Side::Buy, 100), order(2, Side::Buy, 100)]);
-            spoil(&mut book);
-            let mut seen = alloc::vec::Vec::new();
-            assert_eq!(book.audit(0..8, |order| seen.push(*order)), 2);
-            seen
-        };
-        let whole = audit(|_| {});
-        let changed = audit(|book| book.orders.node_mut(Slot(1)).order.leaves = Qty(9));
-        assert!(changed[0] == whole[0] && changed[1].content != whole[1].content);
-        assert_eq!(audit(|book| _ = book.orders.release(Slot(1))), whole[..1]);
-        let swapped = audit(|book| {
-            book.remove_from_level(Slot(0));
-            book.add_to_level(Slot(0));
-        });
-        assert!(swapped[0].content == whole[0].content && swapped[0].queue != whole[0].queue);
-    }
-
-    #[test]
-    fn the_digest_of_what_is_live_does_not_know_the_way() {
-        let orders =
-            [order(1, Side::Buy, 100), order(2, Side::Buy, 100), order(3, Side::Sell, 101)];
-        let (one, mut other) = (book_of(&orders), book_of(&[orders[2], orders[1], orders[0]]));
-        assert_eq!(one.live_digest(), other.live_digest());
-        let key = |session: SessionSlot| u64::from(session.0);
-        assert_ne!(one.digest(&key), other.digest(&key), "the queue's order is the other digest's");
-        assert_eq!(one.live_digest_of(SymbolId(1)), Some(one.live_digest()));
-        assert_eq!(one.live_digest_of(SymbolId(2)), None);
-        other.lessen(Slot(0), Qty(1));
-        assert_ne!(one.live_digest(), other.live_digest(), "a quantity counts");
-        for slot in (0..3).map(Slot) {
-            other.remove_from_level(slot);
-            other.remove_live(slot);
-        }
-        assert_eq!(other.live_digest(), 0, "nothing is live");
-    }
-
-    #[test]
-    fn every_field_counts() {
-        let base = order(1, Side::Buy, 100);
-        let others = [
-            Order { cl_ord_id: gavel_types::ClOrdId(2), ..base },
-            Order { session: SessionSlot(1), ..base },
-            Order { price: gavel_types::Price(101), ..base },
-            Order { side: Side::Sell, ..base },
-            Order { qty: Qty(11), ..base },
-            Order { leaves: Qty(9), ..base },
-        ];
-        let digests: std::collections::HashSet<u64> =
-            others.iter().chain([&base]).map(|order| book_of(&[*order]).live_digest()).collect();
-        assert_eq!(digests.len(), 7);
     }
 }

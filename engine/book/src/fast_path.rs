@@ -11,7 +11,6 @@
 
 use crate::book::{Book, Step};
 use crate::cl_ord_ids::{Spot, Vacancy};
-use crate::digest::term;
 use crate::ended::EndedOrder;
 use crate::entry::order_of;
 use crate::levels::LevelId;
@@ -128,7 +127,6 @@ impl Book {
     #[inline(always)]
     fn add_to_level_fast(&mut self, slot: Slot, order: Order, ticks: u64) -> OrderId {
         let book = &mut self.books[order.book.index()];
-        book.digest = book.digest.wrapping_add(term(book.rules.symbol, &order, Qty(0)));
         let which = resting(order.side);
         let level = book.open_level(&mut self.levels, &mut self.pages, which, ticks, order.book);
         let before = self.levels.push(level, slot, order.leaves);
@@ -138,11 +136,9 @@ impl Book {
     /// Takes an order, as it is, out of its queue; its links stay as they are.
     #[inline(always)]
     fn remove_from_level_fast(&mut self, slot: Slot, order: &Order) {
-        let book = &mut self.books[order.book.index()];
-        book.digest = book.digest.wrapping_sub(term(book.rules.symbol, order, Qty(0)));
         let (level, is_empty) = self.levels.take_out(&mut self.orders, slot, order.leaves);
         if is_empty {
-            book.close_level(&mut self.levels, &mut self.pages, level);
+            self.books[order.book.index()].close_level(&mut self.levels, &mut self.pages, level);
         }
     }
 
@@ -235,7 +231,6 @@ impl Book {
         let shown = OrderView { order: &incoming.order, id: incoming.id, symbol, open };
         emit.trade(self.counters.exec(), shown, matched, Aggressor::Yes);
         let node = self.orders.node_mut(maker);
-        book.digest = book.digest.wrapping_sub(term(symbol, &node.order, Qty(0)));
         node.order.leaves.0 -= qty.0;
         let id = handle(node.generation, maker);
         let shown = OrderView { order: &node.order, id, symbol, open: node.order.leaves };
@@ -247,7 +242,6 @@ impl Book {
                 book.close_level(&mut self.levels, &mut self.pages, level);
             }
         } else {
-            book.digest = book.digest.wrapping_add(term(symbol, &node.order, Qty(0)));
             self.levels.shrink(level, qty);
         }
         self.publish_trade(maker, matched, side.code(), emit);

@@ -2,13 +2,12 @@
 //! level, is live no more.
 //!
 //! Inputs -> outputs: orders and slots in; events out.
-//! Invariants: open and displayed quantities change here only, so that levels, digests, positions
+//! Invariants: open and displayed quantities change here only, so that levels, positions
 //! and events follow.
 //! Not here: why (a file for each rule).
 
 use crate::book::Book;
 use crate::cl_ord_ids::Vacancy;
-use crate::digest::term;
 use crate::ended::EndedOrder;
 use crate::orders::{Extra, Order, Slot, flag};
 use crate::reports::{Emit, OrderView, ended_by};
@@ -138,13 +137,11 @@ impl Book {
     pub(crate) fn add_to_level(&mut self, slot: Slot) {
         let order = *self.orders.order(slot);
         let (_, which, price) = self.home_of(slot);
-        let hidden = self.orders.hidden(slot);
         let book = &mut self.books[order.book.index()];
         if order.is(flag::ALL_OR_NONE | flag::ICEBERG) {
             book.all_or_none += u32::from(order.is(flag::ALL_OR_NONE));
             book.icebergs += u32::from(order.is(flag::ICEBERG));
         }
-        book.digest = book.digest.wrapping_add(term(book.rules.symbol, &order, hidden));
         let ticks = book.rules.ticks(price);
         let level = book.open_level(&mut self.levels, &mut self.pages, which, ticks, order.book);
         self.levels.append(&mut self.orders, level, slot);
@@ -154,9 +151,7 @@ impl Book {
     #[inline]
     pub(crate) fn remove_from_level(&mut self, slot: Slot) -> Order {
         let (order, id, emptied) = self.levels.unlink(&mut self.orders, slot);
-        let hidden = if order.is(flag::ICEBERG) { self.orders.extra(slot).hidden } else { Qty(0) };
         let book = &mut self.books[order.book.index()];
-        book.digest = book.digest.wrapping_sub(term(book.rules.symbol, &order, hidden));
         if order.is(flag::ALL_OR_NONE | flag::ICEBERG) {
             book.all_or_none -= u32::from(order.is(flag::ALL_OR_NONE));
             book.icebergs -= u32::from(order.is(flag::ICEBERG));
@@ -208,27 +203,8 @@ impl Book {
     /// Less is displayed of an order that rests and stays where it is.
     #[inline]
     pub(crate) fn shrink(&mut self, slot: Slot, by: Qty) {
-        self.change(slot, |book, slot| {
-            book.orders.order_mut(slot).leaves.0 -= by.0;
-            book.levels.shrink(book.orders.node(slot).level, by);
-        });
-    }
-
-    /// Changes a resting order in its place; the digest follows.
-    #[inline]
-    pub(crate) fn change(&mut self, slot: Slot, change: impl FnOnce(&mut Self, Slot)) {
-        let before = self.term_of(slot);
-        change(self, slot);
-        let after = self.term_of(slot);
-        let book = &mut self.books[self.orders.order(slot).book.index()];
-        book.digest = book.digest.wrapping_sub(before).wrapping_add(after);
-    }
-
-    #[inline]
-    pub(crate) fn term_of(&self, slot: Slot) -> u64 {
-        let order = self.orders.order(slot);
-        let symbol = self.books[order.book.index()].rules.symbol;
-        term(symbol, order, self.orders.hidden(slot))
+        self.orders.order_mut(slot).leaves.0 -= by.0;
+        self.levels.shrink(self.orders.node(slot).level, by);
     }
 
     /// How much of what is open is displayed, once it comes to rest.
@@ -244,11 +220,9 @@ impl Book {
 
     /// A resting iceberg of which nothing is displayed any more displays anew.
     pub(crate) fn display_anew(&mut self, slot: Slot, emit: &mut Emit<'_, impl Outbox>) {
-        self.change(slot, |book, slot| {
-            book.display(slot);
-            let level = book.orders.node(slot).level;
-            book.levels.swell(level, book.orders.order(slot).leaves);
-        });
+        self.display(slot);
+        let level = self.orders.node(slot).level;
+        self.levels.swell(level, self.orders.order(slot).leaves);
         if self.conventions.iceberg_keeps_place {
             return self.publish_add_in_place(slot, emit);
         }

@@ -327,12 +327,10 @@ impl Book {
         if self.orders.order(slot).is(flag::RISK_TRACKED) {
             self.opened(slot, open, Qty(open.0 - by.0));
         }
-        self.change(slot, |book, slot| {
-            let order = book.orders.order_mut(slot);
-            order.qty.0 -= by.0;
-            order.leaves.0 -= by.0;
-            book.levels.shrink(book.orders.node(slot).level, by);
-        });
+        let order = self.orders.order_mut(slot);
+        order.qty.0 -= by.0;
+        order.leaves.0 -= by.0;
+        self.levels.shrink(self.orders.node(slot).level, by);
     }
 
     /// Nothing more trades: what is left of the aggressor rests or ends.

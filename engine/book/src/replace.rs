@@ -84,7 +84,7 @@ impl Book {
     fn stay(&mut self, slot: Slot, asked: &ReplaceOrder, emit: &mut Emit<'_, impl Outbox>) {
         let old = *self.orders.order(slot);
         self.rename(slot, asked);
-        self.change(slot, |book, slot| book.orders.order_mut(slot).cl_ord_id = asked.cl_ord_id);
+        self.orders.order_mut(slot).cl_ord_id = asked.cl_ord_id;
         self.keep_time(slot, asked.time_in_force);
         let by = Qty(old.qty.0 - asked.qty.0);
         if by > Qty(0) {

@@ -252,8 +252,6 @@ pub(crate) struct SymbolBook {
     pub(crate) indicative: (Price, Qty, u64),
     /// Best prices may have changed in this record.
     pub(crate) is_touched: bool,
-    /// The order-independent digest of its live orders (digest.rs).
-    pub(crate) digest: u64,
 }
 
 /// A ladder among those of all symbols.
@@ -307,7 +305,6 @@ impl SymbolBook {
             published: [(Price(0), Qty(0)); 2],
             indicative: (Price(0), Qty(0), 0),
             is_touched: false,
-            digest: 0,
         }
     }
 

@@ -52,16 +52,14 @@ impl Book {
     /// What is kept up for a whole symbol is what its orders say.
     fn verify_sums(&self, place: BookIndex) {
         let book = &self.books[place.index()];
-        let (mut digest, mut all_or_none, mut icebergs) = (0_u64, 0, 0);
+        let (mut all_or_none, mut icebergs) = (0, 0);
         for ladder in LadderIndex::ALL {
             self.for_each_in(place, ladder, |slot| {
                 let order = self.orders.order(slot);
-                digest = digest.wrapping_add(self.term_of(slot));
                 all_or_none += u32::from(order.is(flag::ALL_OR_NONE));
                 icebergs += u32::from(order.is(flag::ICEBERG));
             });
         }
-        assert_eq!(digest, book.digest, "a digest is the sum of its orders");
         let counted = (book.all_or_none, book.icebergs);
         assert_eq!((all_or_none, icebergs), counted, "orders of a kind are counted");
     }
@@ -281,7 +279,6 @@ mod tests {
         a_filled_order_that_rests("has something left"): |book| {
             book.orders.order_mut(Slot(0)).leaves = Qty(0);
         };
-        a_wrong_digest("a digest is the sum"): |book| book.books[0].digest ^= 1;
         a_lost_page("no page is lost"): |book| book.pages.lose_one();
         a_stray_extra("said of them alone"): |book| book.orders.extra_mut(Slot(1)).display = Qty(1);
         a_wrong_count_of_a_kind("of a kind are counted"): |book| book.books[0].icebergs = 1;

@@ -97,7 +97,7 @@ fn symbol(settings: &Settings, text: &str) -> Result<SymbolId> {
 }
 
 fn orders(book: &Book, symbol: SymbolId) -> Result<Vec<LiveOrder>> {
-    ensure!(book.live_digest_of(symbol).is_some(), "there is no symbol {symbol} at that record");
+    ensure!(book.has_symbol(symbol), "there is no symbol {symbol} at that record");
     let mut orders = Vec::new();
     book.for_each_live(|order| orders.extend((order.symbol == symbol).then_some(*order)));
     Ok(orders)
