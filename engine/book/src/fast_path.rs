@@ -311,11 +311,10 @@ impl Book {
         if !may_move || self.keeps_place(slot, &old, asked) {
             return None;
         }
-        let is_renamed = asked.cl_ord_id != old.cl_ord_id;
-        let vacancy = self.cl_ord_ids.vacancy_at_home(session, asked.cl_ord_id);
-        if is_renamed && vacancy.is_none() {
-            return None;
-        }
+        let vacancy = match asked.cl_ord_id == old.cl_ord_id {
+            true => None,
+            false => Some(self.cl_ord_ids.vacancy_at_home(session, asked.cl_ord_id)?),
+        };
         let Qty(qty) = asked.qty;
         let (cl_ord_id, price, time_in_force) = (asked.cl_ord_id, asked.price, asked.time_in_force);
         let leaves = Qty(qty - filled);
@@ -324,8 +323,7 @@ impl Book {
             // A refusal takes nothing: the general path comes to it again, and says so.
             self.check_replace(slot, &Order { cl_ord_id: old.cl_ord_id, ..new }, asked).ok()?;
         }
-        let names = (spot, vacancy.filter(|_| is_renamed));
-        Some(self.move_fast(slot, (&old, new), ticks, names, emit))
+        Some(self.move_fast(slot, (&old, new), ticks, (spot, vacancy), emit))
     }
 
     /// An order leaves its place and goes in again, under another name if there is a place for one.

@@ -78,18 +78,26 @@ impl Ladder {
         pages.above(&self.tree, ticks ^ self.flip).map(LevelId)
     }
 
-    /// Adds a level.
+    /// The level at a price; `make` gives one if there is none.
     ///
     /// # Panics
-    /// If there is one at this price, or no room: callers look first.
+    /// If there is no room: callers look first.
     #[inline(always)]
-    pub(crate) fn insert(&mut self, pages: &mut Pages, ticks: u64, level: LevelId) {
+    pub(crate) fn find_or_insert(
+        &mut self,
+        pages: &mut Pages,
+        ticks: u64,
+        make: impl FnOnce() -> LevelId,
+    ) -> LevelId {
         let key = ticks ^ self.flip;
-        pages.insert(&mut self.tree, key, level.0);
-        self.len += 1;
-        if self.first == LevelId::NIL || key > self.first_key {
-            (self.first, self.first_key) = (level, key);
-        }
+        LevelId(pages.find_or_insert(&mut self.tree, key, || {
+            let level = make();
+            self.len += 1;
+            if self.first == LevelId::NIL || key > self.first_key {
+                (self.first, self.first_key) = (level, key);
+            }
+            level.0
+        }))
     }
 
     /// Removes the level at a price.

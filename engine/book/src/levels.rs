@@ -105,7 +105,7 @@ impl Levels {
     pub(crate) fn at_hand(&self, ladder: LadderId, ticks: u64) -> Option<LevelId> {
         let id = self.guess(ladder, ticks);
         let level = self.nodes.get(id.index())?;
-        let is_it = level.ticks == ticks && level.ladder == ladder && level.count != 0;
+        let is_it = (level.ticks == ticks) & (level.ladder == ladder) & (level.count != 0);
         is_it.then_some(id)
     }
 

@@ -114,23 +114,11 @@ pub(crate) struct Pages {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Tree {
     root: PageId,
-    /// Leaves to which keys were added last, each at the place that its keys' bits give: keys come
-    /// in swarms, and the way down is long compared with a look here.
-    hints: [PageId; HINTS],
-}
-
-/// Leaves that a tree has at hand.
-const HINTS: usize = 8;
-
-/// Where the leaf of a key would be at hand.
-#[inline]
-fn hint(key: u64) -> usize {
-    (key >> STEP) as usize % HINTS
 }
 
 impl Tree {
     pub(crate) const fn new() -> Self {
-        Self { root: PageId::NIL, hints: [PageId::NIL; HINTS] }
+        Self { root: PageId::NIL }
     }
 }
 
@@ -180,14 +168,12 @@ impl Pages {
         page.has(index).then(|| page.children[index])
     }
 
-    /// Fetches what tells where a key is, as far as that is at hand.
+    /// Fetches the root, which in a narrow tree is the key's leaf.
     #[inline(always)]
     pub(crate) fn prefetch(&self, tree: &Tree, key: u64) {
-        let near = tree.hints[hint(key)];
-        let leaf = if near == PageId::NIL { tree.root } else { near };
-        if let Some(page) = self.pages.get(leaf.index()) {
+        if let Some(page) = self.pages.get(tree.root.index()) {
             // If it is no leaf, the line of the child is asked for in vain.
-            prefetch(&self.pages, leaf.index());
+            prefetch(&self.pages, tree.root.index());
             prefetch(&page.children, key as usize & 63);
         }
     }
@@ -195,16 +181,9 @@ impl Pages {
     /// The leaf that a key is or would be in.
     #[inline(always)]
     fn leaf(&self, tree: &Tree, key: u64) -> Option<PageId> {
-        let near = tree.hints[hint(key)];
-        if near != PageId::NIL && self.page(near).prefix == key >> STEP {
-            return Some(near);
-        }
         let mut at = tree.root;
-        if at == PageId::NIL {
-            return None;
-        }
         loop {
-            let page = self.page(at);
+            let page = self.pages.get(at.index())?;
             if page.shift == 0 {
                 return (page.prefix == key >> STEP).then_some(at);
             }
@@ -236,35 +215,42 @@ impl Pages {
         1
     }
 
-    /// Adds a key.
+    /// The value of a key; a missing key is added with the value that `make` gives.
     ///
     /// # Panics
-    /// If it is there, or no page is free: callers look first.
+    /// If no page is free: callers look first.
     #[inline(always)]
-    pub(crate) fn insert(&mut self, tree: &mut Tree, key: u64, value: u32) {
+    pub(crate) fn find_or_insert(
+        &mut self,
+        tree: &mut Tree,
+        key: u64,
+        make: impl FnOnce() -> u32,
+    ) -> u32 {
         let leaf = match self.leaf(tree, key) {
             Some(leaf) => leaf,
             None => self.grow(tree, key),
         };
         let page = &mut self.pages[leaf.index()];
         let index = key as usize & 63;
-        assert!(!page.has(index), "a key has one value");
-        page.set(index, value);
-        tree.hints[hint(key)] = leaf;
+        if !page.has(index) {
+            page.set(index, make());
+        }
+        page.children[index]
     }
 
     /// A new leaf for a key that none covers; it is empty.
+    #[cold]
     fn grow(&mut self, tree: &mut Tree, key: u64) -> PageId {
         let leaf = self.take(key >> STEP, 0);
         let (mut parent, mut at) = (PageId::NIL, tree.root);
         while at != PageId::NIL {
-            let page = *self.page(at);
+            let page = self.page(at);
             if !page.covers(key) {
                 // They part above this page: at the highest bit in which they differ.
                 let differ = 63 - (above(key, page.shift) ^ page.prefix).leading_zeros();
                 let shift = page.shift + STEP + differ / STEP * STEP;
-                let fork = self.take(above(key, shift), shift);
                 let known = page.prefix >> (shift - page.shift - STEP);
+                let fork = self.take(above(key, shift), shift);
                 let fork_page = &mut self.pages[fork.index()];
                 fork_page.set(known as usize & 63, at.0);
                 fork_page.set(fork_page.index(key), leaf.0);
@@ -309,6 +295,7 @@ impl Pages {
     }
 
     /// Takes an empty leaf out, and the page above it if that has only one other.
+    #[cold]
     fn prune(&mut self, tree: &mut Tree, key: u64, leaf: PageId) {
         let (mut grandparent, mut parent, mut at) = (PageId::NIL, PageId::NIL, tree.root);
         for _ in 0..=DEPTH_MAX {
@@ -320,10 +307,6 @@ impl Pages {
         }
         assert!(at == leaf, "a leaf hangs in its tree");
         self.release(leaf);
-        let near = &mut tree.hints[hint(key)];
-        if *near == leaf {
-            *near = PageId::NIL;
-        }
         if parent == PageId::NIL {
             tree.root = PageId::NIL;
             return;
@@ -360,14 +343,6 @@ impl Pages {
     #[inline]
     pub(crate) fn below(&self, tree: &Tree, key: u64) -> Option<u32> {
         let lower = |page: &Page, index: usize| page.bits & ((1 << index) - 1);
-        let near = tree.hints[hint(key)];
-        if near != PageId::NIL {
-            let page = self.page(near);
-            let bits = lower(page, key as usize & 63);
-            if page.prefix == key >> STEP && bits != 0 {
-                return Some(page.children[63 - bits.leading_zeros() as usize]);
-            }
-        }
         // Everything under the page last seen that was lower: a leaf's value if its shift is 0.
         let mut best = None;
         let mut at = tree.root;
@@ -529,7 +504,7 @@ mod tests {
                     model.remove(&key);
                 } else if pages.find(&tree, key).is_none() {
                     let left = pages.free_count() - pages.needed(&tree, key);
-                    pages.insert(&mut tree, key, round as u32);
+                    pages.find_or_insert(&mut tree, key, || round as u32);
                     assert_eq!(pages.free_count(), left);
                     assert_eq!(model.insert(key, round as u32), None);
                 }
@@ -550,10 +525,10 @@ mod tests {
     fn two_trees_share_pages_and_not_keys() {
         let mut pages = Pages::new(16);
         let (mut a, mut b) = (Tree::new(), Tree::new());
-        pages.insert(&mut a, 5, 1);
-        pages.insert(&mut b, 5, 2);
+        pages.find_or_insert(&mut a, 5, || 1);
+        pages.find_or_insert(&mut b, 5, || 2);
         pages.remove(&mut a, 5);
-        pages.insert(&mut b, 1000, 3);
+        pages.find_or_insert(&mut b, 1000, || 3);
         assert_eq!((pages.find(&a, 5), pages.find(&b, 5)), (None, Some(2)));
         assert_eq!((pages.find(&a, 1000), pages.find(&b, 1000)), (None, Some(3)));
     }

@@ -352,11 +352,7 @@ impl SymbolBook {
         ticks: u64,
     ) -> LevelId {
         let ladder = &mut self.ladders[id.which().index()];
-        let level = ladder.find(pages, ticks).unwrap_or_else(|| {
-            let level = levels.take(id, ticks);
-            ladder.insert(pages, ticks, level);
-            level
-        });
+        let level = ladder.find_or_insert(pages, ticks, || levels.take(id, ticks));
         levels.keep_at_hand(id, ticks, level);
         level
     }
