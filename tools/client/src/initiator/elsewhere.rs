@@ -36,13 +36,13 @@ pub(crate) enum Finding {
 
 impl Initiator {
     /// True if the node at the other end owes an answer: to messages that were sent, or to the
-    /// handshake of a session that it knows.
+    /// handshake.
     #[must_use]
     pub(crate) fn awaits_answer(&self) -> bool {
         match self.state {
             State::Established { .. } => self.pending.sent() > 0,
-            State::Unchallenged { .. } | State::Establishing { .. } => {
-                self.standing == Standing::Known
+            State::Unchallenged { .. } | State::Negotiating { .. } | State::Establishing { .. } => {
+                true
             }
             _ => false,
         }
@@ -51,7 +51,7 @@ impl Initiator {
     /// Writes the Establish for a second connection, on which `nonce` was said if keys are asked
     /// for. Returns its length too.
     pub(crate) fn inquire(&self, now: Now, nonce: &[u8; 32], out: &mut [u8]) -> (Inquiry, usize) {
-        let asked = self.pending.first();
+        let asked = self.opening_seq();
         let bytes = encode_opening(self.ack_rule, &self.establishment(now, asked, nonce), out);
         (Inquiry { asked, last: self.inflow.last(), said_at: now.utc }, bytes)
     }
@@ -89,7 +89,7 @@ impl Initiator {
 
     /// True if the session stands where it stood when the inquiry was made.
     pub(crate) fn is_current(&self, inquiry: &Inquiry) -> bool {
-        (inquiry.asked, inquiry.last) == (self.pending.first(), self.inflow.last())
+        (inquiry.asked, inquiry.last) == (self.opening_seq(), self.inflow.last())
     }
 
     /// The connection on which the inquiry was made is the session's from here on.
@@ -100,6 +100,10 @@ impl Initiator {
         assert!(self.is_current(inquiry), "what was asked for is what is missing");
         self.begin_connection(now);
         self.opened_at = inquiry.said_at;
+        // This node has seen no Negotiate, so its Unnegotiated is no refusal.
+        if let Standing::Unknown { negotiate, .. } = &mut self.standing {
+            *negotiate = false;
+        }
         self.state = State::Establishing { since: now.mono, asked: inquiry.asked };
     }
 

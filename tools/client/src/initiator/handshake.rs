@@ -43,12 +43,17 @@ impl Initiator {
         self.say(now, |out| encode_negotiate(&message, out));
     }
 
-    pub(super) fn establish(&mut self, now: Now) {
-        let asked = match self.standing {
+    /// The NextSeqNo of an Establish.
+    pub(super) fn opening_seq(&self) -> SeqNo {
+        match self.standing {
             Standing::Unknown { next, .. } => next,
             Standing::Known => self.pending.first(),
             _ => SeqNo(1),
-        };
+        }
+    }
+
+    pub(super) fn establish(&mut self, now: Now) {
+        let asked = self.opening_seq();
         let message = self.establishment(now, asked, &self.nonce);
         self.opened_at = now.utc;
         self.state = State::Establishing { since: now.mono, asked };

@@ -143,3 +143,28 @@ fn a_client_with_a_key_asks_elsewhere_while_it_waits_for_the_challenge() {
     session.on_connected(NOW);
     assert!(session.awaits_answer());
 }
+
+#[test]
+fn a_new_session_leaves_a_stopped_node_and_negotiates_with_the_leader() {
+    let mut session = Initiator::new(&ClientConfig::new("127.0.0.1:1".parse().unwrap(), UUID));
+    session.on_connected(NOW);
+    assert!(session.awaits_answer());
+    let (inquiry, _) = session.inquire(NOW, &[0; 32], &mut [0; MAX_CLIENT_FRAME_BYTES]);
+    let body = gavel_types::EstablishmentRefused {
+        uuid: UUID,
+        conn: ConnId(1),
+        timestamp: NOW.utc,
+        code: gavel_types::EstablishmentRejectCode::Unnegotiated,
+        reserved: [0; 7],
+        next_number: ReportNo(0),
+        expected_seq: SeqNo(0),
+        log_index: Index(5),
+    };
+    let run = TermRun { term: Term(2), first_index: Index(1) };
+    let refusal = bytes(|out| server::establishment_reject(&body, &[run], out));
+    assert_eq!(find(&session, &inquiry, &refusal), Finding::Leads);
+    session.on_disconnected(crate::DisconnectReason::PeerClosed);
+    session.go_over(NOW, &inquiry);
+    hear(&mut session, &refusal);
+    assert!(matches!(session.state, State::Negotiating { .. }));
+}
