@@ -132,6 +132,8 @@ pub struct Gateway<P> {
     scratch: Vec<u8>,
     throttle: Throttle,
     counts: GatewayCounts,
+    /// Slots from here on have never had a connection.
+    slots_used: usize,
     timer_cursor: usize,
     timers_checked_at: Nanos,
     intake_stopped: bool,
@@ -169,6 +171,7 @@ impl<P: Ingress> Gateway<P> {
             scratch: vec![0xA5; READ_BYTES_MAX + HELD_BYTES],
             throttle: Throttle::new(plan),
             counts: GatewayCounts::default(),
+            slots_used: 0,
             timer_cursor: 0,
             timers_checked_at: Nanos(0),
             intake_stopped: false,
@@ -221,6 +224,7 @@ impl<P: Ingress> Gateway<P> {
         let is_ordinary = self.ordinary < self.ordinary_max;
         self.ordinary += u32::from(is_ordinary);
         self.opened += 1;
+        self.slots_used = self.slots_used.max(at + 1);
         let new = if is_ordinary { Acceptor::new } else { Acceptor::spare };
         self.conns[at] = Some(Conn {
             acceptor: new(id, self.limits, now),

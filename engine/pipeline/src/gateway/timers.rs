@@ -24,7 +24,8 @@ impl<P: Ingress> Gateway<P> {
         for _ in 0..due.clamp(TIMERS_PER_CYCLE, TIMERS_PER_CYCLE_MAX).min(count) {
             let at = self.timer_cursor;
             self.timer_cursor = if at + 1 == count { 0 } else { at + 1 };
-            let Some(conn) = &mut self.conns[at] else { continue };
+            // A look at an unused slot would be a cache miss.
+            let Some(Some(conn)) = self.conns[..self.slots_used].get_mut(at) else { continue };
             if self.is_stopping && conn.gone.is_none() && !conn.is_told {
                 let id = conn.acceptor.conn();
                 let code = TerminationCode::ShuttingDown;
