@@ -13,7 +13,7 @@ use gavel_contract::{Machine, Outbox};
 use gavel_types::LogRecord;
 
 /// Records that are shown before the first of them is applied.
-const RECORDS: usize = 32;
+pub(crate) const RECORDS: usize = 32;
 
 /// Records that wait for others.
 pub(crate) struct Batch {

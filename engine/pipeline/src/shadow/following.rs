@@ -82,6 +82,8 @@ impl<R: LogReader> Source<R> {
 pub(super) struct Following<M, R> {
     machine: Sessioned<M>,
     tail: Source<R>,
+    /// The records of the last block that was read.
+    block: Vec<LogRecord>,
     pub(super) store: ReportStore,
     given: Given,
     kept: KeptList,
@@ -140,6 +142,7 @@ impl<M: Machine, R: LogReader> Following<M, R> {
         let mut following = Self {
             machine,
             tail,
+            block: Vec::new(),
             store,
             given: sizes.given.clone(),
             kept,
@@ -172,17 +175,9 @@ impl<M: Machine, R: LogReader> Following<M, R> {
     ) -> Result<usize, String> {
         let mut blocks = 0;
         while blocks < BLOCKS_PER_CYCLE {
-            let Self { machine, tail, store, given, .. } = self;
-            let Rim { files, codec, auditor, .. } = rim;
-            let taken = tail.next(limit, &mut |record: &LogRecord| {
-                let admitted = given.admit(record, machine);
-                admitted.expect("a log that is served is one of what was given");
-                machine.apply_whole(record, &mut Gather { store, files, codec });
-                if let Some((slice, auditor)) = marker_slice(&record.command).zip(auditor.as_mut())
-                {
-                    auditor.on_marker(machine, slice);
-                }
-            });
+            self.block.clear();
+            let taken = self.tail.next(limit, &mut |record| self.block.push(*record));
+            self.apply_block(rim);
             match taken {
                 Ok(true) => blocks += 1,
                 Ok(false) => break,
@@ -199,6 +194,23 @@ impl<M: Machine, R: LogReader> Following<M, R> {
         rim.links.raise_shadowed(self.applied());
         self.tell_faults(rim);
         Ok(blocks)
+    }
+
+    fn apply_block<F: FileStore, C: Codec>(&mut self, rim: &mut Rim<F, C>) {
+        let Self { machine, block, store, given, .. } = self;
+        let Rim { files, codec, auditor, .. } = rim;
+        for batch in block.chunks(crate::batch::RECORDS) {
+            machine.prefetch(batch);
+            for record in batch {
+                let admitted = given.admit(record, machine);
+                admitted.expect("a log that is served is one of what was given");
+                machine.apply_whole(record, &mut Gather { store, files, codec });
+                if let Some((slice, auditor)) = marker_slice(&record.command).zip(auditor.as_mut())
+                {
+                    auditor.on_marker(machine, slice);
+                }
+            }
+        }
     }
 
     fn tell_faults<F, C>(&mut self, rim: &mut Rim<F, C>) {
