@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: an agent and a clock -> its duty cycles.
 //! Invariants: it runs on the housekeeping CPUs.
-//! Limits: [`REST`] is the longest that it sleeps when there is nothing to do.
+//! Limits: [`REST_MAX`] is the longest that it sleeps when there is nothing to do.
 //! Not here: hot agents (tiles).
 
 use gavel_contract::{Agent, Clock};
@@ -12,9 +12,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
-/// How long it rests after a round without work: what a client waits at most until its wish for old
-/// reports is seen.
-pub(crate) const REST: Duration = Duration::from_millis(1);
+/// Its rest after a round without work. It doubles with each further one, because every wake-up
+/// can take the CPU from a tile.
+const REST_MIN: Duration = Duration::from_millis(1);
+/// The longest that a request for old reports or records waits until it is seen.
+const REST_MAX: Duration = Duration::from_millis(8);
 
 /// How long the shadow leaves the disk alone once it has caught up with the log (ns).
 pub(crate) const SHADOW_READ_PAUSE_NS: u64 = 10_000_000;
@@ -47,9 +49,13 @@ pub(crate) fn start(
         }
         // With the default slice, a tile on the same CPU waits up to a scheduler tick.
         cpu::shorten_slice();
+        let mut rest = REST_MIN;
         while !stop.load(Ordering::Acquire) {
             if agent.duty_cycle(clock.now()) == 0 {
-                thread::park_timeout(REST);
+                thread::park_timeout(rest);
+                rest = (2 * rest).min(REST_MAX);
+            } else {
+                rest = REST_MIN;
             }
         }
     })?;
