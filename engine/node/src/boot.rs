@@ -316,13 +316,13 @@ fn run(
     let mut look = |handles: &mut Handles| {
         supervisor.look(&tiles, control.as_deref());
         watch.look(handles, clock.now(), admin.as_deref());
-        must_restart.as_ref().is_some_and(|must| must.read().index.0 > 0)
+        must_restart.as_ref().is_some_and(|must| must.cause().is_some())
     };
     let reload = || read_again(start, authenticator.as_ref(), admin.as_deref());
     let ending = serve_on(signals, reload, &mut handles, &mut look);
     ready.remove();
     if ending == Ending::Anew {
-        say::begins_anew(must_restart.as_ref());
+        say::begins_anew(must_restart.and_then(|must| must.cause()));
         events::finish();
         return Err(member::begin_anew(held, &start.cpus));
     }

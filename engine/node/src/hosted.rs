@@ -110,11 +110,11 @@ pub fn serve<M: Machine + Default + Send + 'static>(
     let ending = boot::serve_on(&signals, || {}, &mut handles, &mut |handles: &mut Handles| {
         supervisor.look(std::slice::from_ref(&tile), Some(&member.control));
         watch.look(handles, clock.now(), None);
-        member.must_restart.read().index.0 > 0
+        member.must_restart.cause().is_some()
     });
     ready.remove();
     if ending == Ending::Anew {
-        say::begins_anew(Some(&member.must_restart));
+        say::begins_anew(member.must_restart.cause());
         events::finish();
         return Err(member::begin_anew(member.memory, &start.cpus));
     }

@@ -7,7 +7,6 @@ use gavel_config::Idle;
 use gavel_contract::MemoryLine;
 use gavel_io::memory::MemoryFault;
 use gavel_io::storage::Keeps;
-use gavel_link::Watermark;
 use gavel_pipeline::{Handles, RestartCause, ShadowNews, StartTimes};
 use gavel_types::{Nanos, SymbolId};
 use std::net::SocketAddr;
@@ -285,11 +284,11 @@ pub(crate) fn no_pause() {
 }
 
 /// A member goes back to what its cluster has decided, or on to it.
-pub(crate) fn begins_anew(cause: Option<&Watermark>) {
-    if cause.is_some_and(|cause| cause.read().index.0 == RestartCause::Diverged as u64) {
+pub(crate) fn begins_anew(cause: Option<RestartCause>) {
+    if cause == Some(RestartCause::Diverged) {
         return event!(Rebuilding, "this node restarts to rebuild its state from snapshot and log");
     }
-    if cause.is_some_and(|cause| cause.read().index.0 == RestartCause::Snapshot as u64) {
+    if cause == Some(RestartCause::Snapshot) {
         tell!(SnapshotReceived, "This node restarts from the primary's snapshot.");
         return;
     }

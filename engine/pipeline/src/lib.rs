@@ -60,8 +60,8 @@ pub use mutation::Mutation;
 pub use replica::{NoOrders, Replica, ReplicaParts};
 pub use restart::{Loaded, PassedOver, Restart, StartRefusal, StartTimes, Vouched, load};
 pub use sequencer::{
-    COMMANDS_PER_CYCLE, MemberLinks, MemberTail, NextRecord, RestartCause, Sequencer,
-    SequencerLinks, TailLimits,
+    COMMANDS_PER_CYCLE, MemberLinks, MemberTail, NextRecord, RestartCause, RestartRequest,
+    Sequencer, SequencerLinks, TailLimits,
 };
 pub use shadow::store::scan::scan_reports;
 pub use shadow::{

@@ -24,7 +24,7 @@ use gavel_contract::{Agent, ClusterTiming, Now, TradingHours};
 use gavel_link::{LogPosition, Reader, Writer};
 use gavel_types::{Command, Index, LogRecord, Nanos, Stamp, Term};
 use member::Member;
-pub use member::{MemberLinks, MemberTail, RestartCause, TailLimits};
+pub use member::{MemberLinks, MemberTail, RestartCause, RestartRequest, TailLimits};
 use step_guard::StepGuard;
 
 /// Most commands stamped in one duty cycle.

@@ -79,7 +79,7 @@ pub(crate) struct MemberWires {
     pub(crate) truncations: Reader<LogTruncation>,
     /// From the journal: how far the log is durable, by blocks.
     pub(crate) marks: (WatermarkWriter, Watermark),
-    pub(crate) must_restart: Watermark,
+    pub(crate) must_restart: crate::RestartRequest,
     pub(crate) replicator: ReplicatorLinks,
     pub(crate) supply: SupplyEnds,
     pub(crate) snapshots: SnapshotEnds,
@@ -145,7 +145,8 @@ impl Wires {
         // They start at nothing in each process.
         let ((release_in, release), (held_in, held)) = (mark(), mark());
         let ((points_in, points), (asks_in, asks)) = (ring(POINTS_DEPTH), ring(1));
-        let ((decided_in, decided), (must_restart_in, must_restart)) = (mark(), mark());
+        let ((decided_in, decided), (must_restart_in, must_restart)) =
+            (mark(), crate::RestartRequest::new());
         let (lease_in, lease) = lease();
         let (to_gateway_in, to_gateway) = ring(STANDINGS_DEPTH);
         let (to_egress_in, to_egress) = ring(STANDINGS_DEPTH);

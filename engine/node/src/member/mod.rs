@@ -24,7 +24,6 @@ use gavel_io::peers::{ClusterKey, PeerNet, PeerOptions};
 use gavel_io::signals;
 use gavel_io::storage::TailingReader;
 use gavel_io::{cpu, hot_alloc};
-use gavel_link::Watermark;
 use gavel_pipeline::{Given, Life, MemberRim, Supplier, Vouched, assemble_member};
 use gavel_raft::Incarnation;
 use gavel_replication::state::member_state;
@@ -50,7 +49,7 @@ pub(crate) struct Member {
     /// For a thread that may block.
     pub(crate) supplier: Supplier<TailingReader, DataFiles, Zstd>,
     /// Its index is above 0 when this process must end and start anew.
-    pub(crate) must_restart: Watermark,
+    pub(crate) must_restart: gavel_pipeline::RestartRequest,
     /// To ask the replicator.
     pub(crate) control: Arc<control::Replicator>,
     /// Lets the other nodes see at once that this one was killed.

@@ -64,7 +64,7 @@ pub struct Member<R, F, C> {
     pub marks: Watermark,
     /// Its index is that of a [`crate::RestartCause`] once the process must end, and start anew
     /// (SAFETY 4).
-    pub must_restart: Watermark,
+    pub must_restart: crate::RestartRequest,
     /// To ask the replicator how it is, and to tell it to hand over.
     pub control: ControlEnds,
     /// For the host that stores the roster and dials its nodes.

@@ -33,7 +33,7 @@ use crate::connection::spoken_for;
 use alloc::collections::VecDeque;
 use core::cmp::Ordering;
 use gavel_journal::LogTruncation;
-use gavel_link::{LogPosition, WatermarkWriter, Writer};
+use gavel_link::{Counter, CounterWriter, LogPosition, WatermarkWriter, Writer, counter};
 use gavel_replication::{END_OF_TERM, FromReplicator, SequencerEnds};
 use gavel_types::{Command, Index, LogRecord, Stamp, Term};
 use gavel_wire::server::TermRun;
@@ -50,10 +50,10 @@ pub struct MemberLinks {
     /// How far the log is decided, in its generation: `commit`, as ordered with the records.
     pub decided: WatermarkWriter,
     /// Its index is that of a [`RestartCause`] once the process must start anew.
-    pub must_restart: WatermarkWriter,
+    pub must_restart: CounterWriter,
 }
 
-/// Why a member's process has to start anew: what the watermark `must_restart` stands at then.
+/// Why a member's process has to start anew.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RestartCause {
     /// It has executed records that are not part of the log any more.
@@ -62,6 +62,25 @@ pub enum RestartCause {
     Snapshot = 2,
     /// Executor and shadow differ.
     Diverged = 3,
+}
+
+/// The sequencer's request that the process start anew.
+#[derive(Clone, Debug)]
+pub struct RestartRequest(Counter);
+
+impl RestartRequest {
+    pub(crate) fn new() -> (CounterWriter, Self) {
+        let (writer, reader) = counter();
+        (writer, Self(reader))
+    }
+
+    /// None until it is made.
+    #[must_use]
+    pub fn cause(&self) -> Option<RestartCause> {
+        use RestartCause::{Diverged, Executed, Snapshot};
+        let code = self.0.read();
+        [Executed, Snapshot, Diverged].into_iter().find(|cause| *cause as u64 == code)
+    }
 }
 
 /// What a start found of a member's log, beside its end.
@@ -279,7 +298,7 @@ impl Member {
 
     fn start_anew(&mut self, cause: RestartCause) {
         self.is_over = true;
-        self.links.must_restart.raise(LogPosition { generation: 0, index: Index(cause as u64) });
+        self.links.must_restart.raise(cause as u64);
     }
 
     /// Gives the executor what it may have of the tail, as far as there is room.

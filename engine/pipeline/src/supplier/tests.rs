@@ -70,10 +70,10 @@ fn truncate(rig: &mut MemberRig, last: Stamp) {
     rig.input(FromReplicator::Restore { last, generation });
     rig.settle();
     assert_eq!((rig.durable().generation, rig.durable().index), (generation, last.index));
-    assert_eq!(rig.member.must_restart.read().index, Index(0), "not before it is told");
+    assert_eq!(rig.member.must_restart.cause(), None, "not before it is told");
     rig.input(FromReplicator::StartAnew);
     rig.settle();
-    assert_eq!(rig.member.must_restart.read().index, Index(RestartCause::Snapshot as u64));
+    assert_eq!(rig.member.must_restart.cause(), Some(RestartCause::Snapshot));
 }
 
 #[test]

@@ -13,7 +13,6 @@ use gavel_directory::protocol::{Forward, Request, Response};
 use gavel_directory::service::{Channel, Identity, Outlet, Service};
 use gavel_directory::{Directory, Mutation, Quota};
 use gavel_journal::memory::{MemoryDisk, MemoryReader, MemoryStore};
-use gavel_link::Watermark;
 use gavel_pipeline::snapshot::Plain;
 use gavel_pipeline::{Handles, Life, MemberAssembled, MemberRim, NoOrders, Ports, Replica};
 use gavel_pipeline::{Vouched, assemble_member};
@@ -62,7 +61,7 @@ pub(super) struct Process {
     pub(super) mailboxes: Mailboxes,
     pub(super) crash: CrashPoint,
     pub(super) handles: Handles,
-    pub(super) must_restart: Watermark,
+    pub(super) must_restart: gavel_pipeline::RestartRequest,
     pub(super) replicator: Replicator<Mortal<Wire>, Votes, Archive>,
     agents: [Box<dyn Agent>; 4],
     roster: RosterEnds,

@@ -202,7 +202,7 @@ impl World {
         if let Some(news @ ShadowNews::Diverged { .. }) = process.handles.news.pop() {
             return Err(Violation::new("digest", format!("node {}: {news:?}", at + 1)));
         }
-        if process.must_restart.read().index.0 > 0 {
+        if process.must_restart.cause().is_some() {
             self.history.sights.see("a snapshot is installed");
             host.crash(&self.setting);
         } else if process.crash.is_dead() {

@@ -15,7 +15,7 @@ use crate::random::Random;
 use gavel_book::Book;
 use gavel_contract::{Agent, ClusterPlan, MemberPlan, Now};
 use gavel_journal::memory::{MemoryDisk, MemoryReader, MemoryStore};
-use gavel_link::{Lease, Watermark};
+use gavel_link::Lease;
 use gavel_pipeline::snapshot::Plain;
 use gavel_pipeline::{Assembly, Life, MemberRim, Ports, Supplier, Vouched, assemble_member};
 use gavel_raft::{DiskId, Incarnation, LogId, NodeSet, Raft};
@@ -45,7 +45,7 @@ pub(super) struct Process {
     supplier: Supplier<MemoryReader, SimFiles, Plain>,
     pub(super) control: ControlEnds,
     roster: RosterEnds,
-    must_restart: Watermark,
+    must_restart: gavel_pipeline::RestartRequest,
     /// Reads that wait, each with a record that was released before it.
     pub(super) reads: VecDeque<(ReadTicket, LogId)>,
     pub(super) lease: Lease,
@@ -296,7 +296,7 @@ impl Process {
     /// True if it has died, or must end and start again.
     pub(super) fn is_over(&self) -> bool {
         self.crash.is_dead()
-            || self.must_restart.read().index.0 > 0
+            || self.must_restart.cause().is_some()
             || self.node.journal.fault().is_some()
     }
 }

@@ -61,7 +61,7 @@ fn a_start_applies_what_blocks_say_is_committed_and_keeps_the_rest() {
     rig.settle();
     assert_eq!((rig.applied(), rig.durable().index), (9, Index(9)));
     assert_eq!(rig.node.handles.shadowed.read().index, Index(9), "over the cut");
-    assert_eq!(rig.member.must_restart.read().index, Index(0));
+    assert_eq!(rig.member.must_restart.cause(), None);
     let digest = rig.node.executor.machine().node_digest();
     let shadow = rig.node.shadow.machine().expect("it follows").node_digest();
     assert_eq!(digest, shadow);
@@ -88,7 +88,7 @@ fn who_must_cut_what_it_executed_starts_anew_and_is_right_then() {
     rig.input(FromReplicator::Cut { keep: Index(3), generation: 1 });
     rig.append(&records(4, 6, 3));
     rig.settle();
-    assert_eq!(rig.member.must_restart.read().index, Index(1));
+    assert_eq!(rig.member.must_restart.cause(), Some(crate::RestartCause::Executed));
     assert_eq!(rig.durable().index, Index(4), "it does nothing more");
     let mut rig = rig.restart(2);
     assert_eq!((rig.applied(), rig.member.found.last), (3, Index(4)));

@@ -35,7 +35,7 @@ struct Rig {
     truncations: Reader<LogTruncation>,
     runs: Reader<TermRun>,
     decided: gavel_link::Watermark,
-    must_restart: gavel_link::Watermark,
+    must_restart: crate::RestartRequest,
     _control: Writer<Command>,
     _ticks: Writer<Nanos>,
 }
@@ -52,7 +52,7 @@ impl Rig {
         let (inputs_in, inputs) = ring(INPUTS);
         let (commit_in, commit) = watermark(LogPosition::default());
         let (decided_in, decided) = watermark(LogPosition::default());
-        let (must_restart_in, must_restart) = watermark(LogPosition::default());
+        let (must_restart_in, must_restart) = crate::RestartRequest::new();
         let (truncations_in, truncations) = ring(4);
         let (runs_in, runs) = ring(4);
         let links = SequencerLinks { control, gateway, journal, executor, ticks };
@@ -175,11 +175,11 @@ fn a_cut_below_what_was_executed_ends_it() {
     rig.inputs.push(FromReplicator::Follow);
     rig.inputs.push(FromReplicator::Cut { keep: Index(3), generation: 1 });
     rig.settle();
-    assert_eq!(rig.must_restart.read().index, Index(0), "what was executed is still there");
+    assert_eq!(rig.must_restart.cause(), None, "what was executed is still there");
     rig.inputs.push(FromReplicator::Cut { keep: Index(2), generation: 2 });
     rig.inputs.push(FromReplicator::Append(record(3, 3)));
     rig.settle();
-    assert_eq!(rig.must_restart.read().index, Index(1));
+    assert_eq!(rig.must_restart.cause(), Some(crate::RestartCause::Executed));
     assert_eq!(stamps(&mut rig.journal).len(), 3, "nothing follows");
 }
 
