@@ -155,6 +155,13 @@ pub fn run_single(prepared: &Prepared, plan: &BookPlan, how: How) -> Result<(Tim
     Ok((times, running.ended(cpu_ns)?))
 }
 
+/// The workload as log records.
+#[must_use]
+pub fn log_of(prepared: &Prepared) -> Vec<LogRecord> {
+    let mut maker = Maker::new(false, false);
+    prepared.steps.iter().map(|step| maker.record(step)).collect()
+}
+
 /// Lets the machine name every order: fills in the handles of `prepared`.
 pub fn learn_handles(prepared: &mut Prepared, plan: &BookPlan) {
     let (by_handle, checks) = (false, false);
