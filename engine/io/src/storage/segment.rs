@@ -123,7 +123,8 @@ fn wait_for_lock(file: &File, began: Instant) -> io::Result<()> {
         if began.elapsed() > SETTLE_WITHIN {
             return Err(io::Error::new(io::ErrorKind::ResourceBusy, "it is still written to"));
         }
-        std::thread::yield_now();
+        // A spin would compete with the kernel worker that ends those requests.
+        std::thread::park_timeout(Duration::from_millis(1));
     }
     Ok(())
 }
