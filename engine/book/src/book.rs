@@ -14,6 +14,7 @@ use crate::ended::Ended;
 use crate::levels::Levels;
 use crate::mass::MassCancel;
 use crate::matching::Sweep;
+use crate::moves::Handover;
 use crate::orders::{Order, Orders, Slot, flag};
 use crate::pages::Pages;
 use crate::phases::Leaving;
@@ -21,12 +22,12 @@ use crate::prefetch::PrefetchThresholds;
 use crate::reports::{Counters, Emit, OrderView};
 use crate::risk::Risk;
 use crate::session_orders::SessionOrders;
-use crate::symbol::{BookIndex, LadderIndex, Places, Rules, SymbolBook, resting, waiting};
+use crate::symbol::{BookIndex, LadderIndex, Places, SymbolBook, resting, waiting};
 use crate::timers::Timers;
 use alloc::vec::Vec;
 use gavel_contract::{
-    AuditedOrder, BadState, BookPlan, Conventions, Machine, Outbox, StateSink, StateSource,
-    StepResult, SymbolSpec,
+    AuditedOrder, BadState, BookPlan, Conventions, Machine, MoveRefusal, MoveRow, Outbox,
+    StateSink, StateSource, StepResult,
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
@@ -50,6 +51,8 @@ pub(crate) enum Task {
     MassCancel(MassCancel),
     /// A symbol moves to another phase.
     Leaving(Leaving),
+    /// A symbol arrives from another cluster, or leaves for one.
+    Handover(Handover),
     /// Stop orders of a symbol are elected.
     Elect(BookIndex),
     /// Best prices that changed are published.
@@ -148,18 +151,6 @@ impl Book {
             book.define_planned(spec);
         }
         book
-    }
-
-    fn define_planned(&mut self, spec: &SymbolSpec) {
-        let rules = Rules::new(&Rules::definition(spec), self.orders.capacity());
-        let rules = rules.expect("a planned symbol does not contradict itself");
-        self.add_symbol(rules, TradingPhase::Continuous);
-    }
-
-    /// Adds a symbol; there is room.
-    pub(crate) fn add_symbol(&mut self, rules: Rules, phase: TradingPhase) {
-        self.places.insert(rules.symbol, BookIndex(self.books.len() as u32));
-        self.books.push(SymbolBook::new(rules, phase));
     }
 
     /// All books, in the order in which they were defined.
@@ -302,6 +293,7 @@ impl Book {
             Task::AonRetry(retry) => self.retry_aon(retry, emit),
             Task::MassCancel(mass) => self.mass_cancel(mass, emit),
             Task::Leaving(leaving) => self.leave(leaving, emit),
+            Task::Handover(handover) => self.hand_over(handover, emit),
             Task::Elect(book) => self.elect(book, emit),
             Task::PublishMarket => self.publish_market(emit),
         }
@@ -435,6 +427,15 @@ impl Machine for Book {
         let mass = self.whole_session(session, why);
         let step = self.continue_with(Task::MassCancel(mass));
         self.run(step, &mut emit)
+    }
+
+    fn move_symbol(
+        &mut self,
+        stamp: Stamp,
+        row: &MoveRow,
+        out: &mut impl Outbox,
+    ) -> Result<StepResult, MoveRefusal> {
+        self.move_step(row).map(|step| self.run(step, &mut Emit::resume(out, &stamp)))
     }
 
     fn govern(&mut self, regime: &Regime) -> Result<(), BadState> {

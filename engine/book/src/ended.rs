@@ -257,6 +257,26 @@ impl Ended {
         }
     }
 
+    /// Drops a session's entries of one symbol.
+    pub(crate) fn forget_symbol(&mut self, session: SessionSlot, symbol: SymbolId) {
+        if self.known(session).all(|order| order.symbol != symbol) {
+            return;
+        }
+        let (at, began_late) = (session.0 as usize, self.has_forgotten(session));
+        let newest = self.lists[at].newest;
+        let count = newest.min(ENDED_MAX as u64);
+        // The oldest becomes number 1, so that no push overwrites an unread entry.
+        self.entries[at * ENDED_MAX..][..ENDED_MAX].rotate_left(place(0, newest - count));
+        self.begin(session);
+        self.lists[at].began_late = began_late;
+        for number in 1..=count {
+            let order = self.entries[place(at, number)].order;
+            if order.symbol != symbol {
+                self.push(session, order);
+            }
+        }
+    }
+
     /// What is known of a session, oldest first.
     pub(crate) fn known(&self, session: SessionSlot) -> impl Iterator<Item = &EndedOrder> {
         let at = session.0 as usize;

@@ -14,6 +14,11 @@ impl Book {
     /// Ends what is due.
     pub(crate) fn expire(&mut self, emit: &mut Emit<'_, impl Outbox>) -> StepResult {
         while let Some(slot) = self.timers.first().filter(|_| self.timers.due() <= self.now) {
+            if self.is_moving(slot) {
+                // The timer is set again where the symbol opens.
+                self.timers.remove(&mut self.orders, slot);
+                continue;
+            }
             if !emit.has_room(1) {
                 return StepResult::Paused;
             }

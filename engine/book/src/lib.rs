@@ -48,6 +48,7 @@ mod lifecycle;
 mod market_events;
 mod mass;
 mod matching;
+mod moves;
 mod operator;
 mod order_kinds;
 mod orders;
@@ -76,6 +77,7 @@ mod verify;
 pub use book::Book;
 pub use digest::LiveOrder;
 pub use ended::ENDED_MAX;
+pub use moves::Export;
 pub use operator::{Controls, Receipt, SymbolSummary};
 
 /// Template of OrderStatusRequest on the wire, which BusinessMessageReject names.

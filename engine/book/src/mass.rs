@@ -132,7 +132,7 @@ impl Book {
             Asked::Session => (true, order.cl_ord_id),
             Asked::Switch { kill, .. } => (is_killed(kill, symbol, order), order.cl_ord_id),
         };
-        if is_meant {
+        if is_meant && self.books[order.book.index()].custody.admit_cancel() {
             self.cancel_resting(slot, mass.why, request, emit);
             mass.affected += 1;
         }

@@ -163,6 +163,14 @@ impl Positions {
         held + open + i128::from(likeness.qty.0) <= i128::from(limit)
     }
 
+    pub(crate) fn net(&self, position: PositionIndex) -> i128 {
+        self.list[position.index()].net
+    }
+
+    pub(crate) fn set_net(&mut self, position: PositionIndex, net: i128) {
+        self.list[position.index()].net = net;
+    }
+
     pub(crate) fn list(&self) -> &[Position] {
         &self.list
     }

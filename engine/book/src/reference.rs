@@ -5,7 +5,7 @@
 //! question is answered by looking through all of it. Everything that a record does is done at
 //! once; only the reports wait for room.
 //! Limits: as the plan says; time in proportion to the live orders; allocates as it goes.
-//! Not here: any structure, any code of the fast book but the digest's row format.
+//! Not here: any structure, any code of the fast book but the row formats of digests and moves.
 //! Source: RULES.md, whose sentences the comments quote.
 
 mod all_or_none;
@@ -17,6 +17,7 @@ mod expiry;
 mod kinds;
 mod mass;
 mod matching;
+mod moves;
 mod order;
 mod past;
 mod phases;
@@ -37,7 +38,9 @@ mod verify;
 use crate::digest::{LiveOrder, StateDigest};
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
-use gavel_contract::{BadState, BookPlan, Machine, Outbox, StateSink, StateSource, StepResult};
+use gavel_contract::{
+    BadState, BookPlan, Machine, MoveRefusal, MoveRow, Outbox, StateSink, StateSource, StepResult,
+};
 use gavel_types::{
     Account, Body, CancelReason, Command, CommandKind, Index, LogRecord, Nanos, Price, Qty, Regime,
     Report, RulesVersion, SessionSlot, Side, Stamp, SymbolId, Term, TimeInForce, VenueLimits,
@@ -297,6 +300,16 @@ impl Machine for ReferenceBook {
         self.stamp = stamp;
         self.cancel_all(session, why, None, |_| true);
         self.deliver(out)
+    }
+
+    fn move_symbol(
+        &mut self,
+        stamp: Stamp,
+        row: &MoveRow,
+        out: &mut impl Outbox,
+    ) -> Result<StepResult, MoveRefusal> {
+        self.stamp = stamp;
+        self.move_step(row).map(|()| self.deliver(out))
     }
 
     fn govern(&mut self, regime: &Regime) -> Result<(), BadState> {

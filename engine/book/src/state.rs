@@ -160,7 +160,9 @@ layout! {
         high: Price,
         dynamic: Price,
         is_killed: u8,
-        reserved: [u8; 7],
+        /// A `Custody` code; 0 before version 3 of the rules.
+        custody: u8,
+        reserved: [u8; 6],
     }
 }
 
@@ -286,7 +288,8 @@ impl SymbolRow {
             high: *high,
             dynamic: *dynamic,
             is_killed: book.is_killed.into(),
-            reserved: [0; 7],
+            custody: book.custody as u8,
+            reserved: [0; 6],
         }
     }
 }

@@ -13,8 +13,8 @@ use crate::orders::{Order, Slot, flag};
 use crate::positions::{Position, PositionIndex};
 use crate::reports::{Emit, Steered};
 use crate::risk::{AccountIndex, Limits};
-use crate::symbol::{Bands, BookIndex, LadderIndex, Rules};
-use gavel_contract::Outbox;
+use crate::symbol::{Bands, BookIndex, LadderIndex, Rules, SymbolBook};
+use gavel_contract::{Outbox, SymbolSpec};
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
 use gavel_types::{
     Account, CommandKind, DefineSymbol, Kill, KillAction, KillScope, Price, Qty, RiskScope,
@@ -51,6 +51,18 @@ impl Book {
         }
         book.rules = rules;
         Ok(())
+    }
+
+    pub(crate) fn define_planned(&mut self, spec: &SymbolSpec) {
+        let rules = Rules::new(&Rules::definition(spec), self.orders.capacity());
+        let rules = rules.expect("a planned symbol does not contradict itself");
+        self.add_symbol(rules, TradingPhase::Continuous);
+    }
+
+    /// Adds a symbol; there is room.
+    pub(crate) fn add_symbol(&mut self, rules: Rules, phase: TradingPhase) {
+        self.places.insert(rules.symbol, BookIndex(self.books.len() as u32));
+        self.books.push(SymbolBook::new(rules, phase));
     }
 
     pub(crate) fn set_bands(

@@ -6,6 +6,7 @@
 
 use crate::ladder::{First, Ladder};
 use crate::levels::{LevelId, Levels};
+use crate::moves::Custody;
 use crate::pages::Pages;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -239,6 +240,7 @@ pub(crate) struct SymbolBook {
     pub(crate) last: Price,
     pub(crate) bands: Bands,
     pub(crate) is_killed: bool,
+    pub(crate) custody: Custody,
     /// All-or-none orders that rest: where there are none, nothing is passed over.
     pub(crate) all_or_none: u32,
     /// Icebergs that rest.
@@ -293,6 +295,7 @@ impl SymbolBook {
             last: Price::NULL,
             bands: Bands::NONE,
             is_killed: false,
+            custody: Custody::Own,
             all_or_none: 0,
             icebergs: 0,
             live: 0,

@@ -135,7 +135,7 @@ impl Book {
         assert_eq!(extra.smp_id != 0, order.is(flag::SMP_ID), "an SMPID is marked");
         let is_gtd = order.time_in_force == TimeInForce::Gtd;
         assert_eq!(
-            extra.timer != TimerIndex::NONE,
+            extra.timer != TimerIndex::NONE || is_gtd && self.is_moving(slot),
             is_gtd,
             "orders good till a date expire, and no others"
         );

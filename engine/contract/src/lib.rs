@@ -16,6 +16,7 @@ mod copies;
 mod credentials;
 mod files;
 mod machine;
+mod moves;
 mod peers;
 mod plan;
 mod replicated;
@@ -35,6 +36,7 @@ pub use gavel_types::AckRule;
 pub use machine::{
     AuditedOrder, BadState, EVENTS_PER_REPORT, Machine, Outbox, StateSink, StateSource, StepResult,
 };
+pub use moves::{MoveRefusal, MoveRow};
 pub use peers::{
     DATAGRAM_BYTES_MAX, Lane, LeaseClocks, PEER_FRAME_BYTES_MAX, PeerEvent, Peers, TailArchive,
     VoteStore,

@@ -1,5 +1,6 @@
 //! A deterministic state machine and the place it writes its reports to.
 
+use crate::{MoveRefusal, MoveRow};
 use alloc::vec::Vec;
 use core::ops::Range;
 use gavel_types::{
@@ -188,6 +189,21 @@ pub trait Machine {
         why: CancelReason,
         out: &mut impl Outbox,
     ) -> StepResult;
+
+    /// Does its part of a step of a move; the session layer has checked that it is in turn. Pauses
+    /// and resumes as [`Machine::apply`] does.
+    ///
+    /// # Errors
+    /// [`MoveRefusal`]: nothing has changed.
+    fn move_symbol(
+        &mut self,
+        stamp: Stamp,
+        row: &MoveRow,
+        out: &mut impl Outbox,
+    ) -> Result<StepResult, MoveRefusal> {
+        let _ = (stamp, row, out);
+        Err(MoveRefusal::Unsupported)
+    }
 
     /// The next records are answered under these limits and rules. A machine that was just made has
     /// the limits of its Plan and the newest rules; limits that are not said stay as they are.

@@ -59,6 +59,8 @@ code! {
         Kill = 36,
         /// A command of the admin API.
         Operator = 37,
+        /// A step of a symbol's move between clusters.
+        Move = 38,
         /// The next bytes of a stream of commands of any length: the directory's log.
         Fragment = 48,
     }
@@ -110,6 +112,7 @@ mod opening;
 mod operator;
 mod session;
 mod steering;
+mod symbol_move;
 pub use opening::Opening;
 pub use operator::{OperatorAction, OperatorCommand, RiskLimits};
 pub use session::{
@@ -117,6 +120,7 @@ pub use session::{
     RejectedMessage, SetAck, SkipSequence,
 };
 pub use steering::{DefineSymbol, Kill, SetBands, SetPhase, SetRisk};
+pub use symbol_move::{MoveCommand, MoveStep, routing};
 
 body! {
     /// NewOrderSingle (D).
@@ -317,6 +321,8 @@ pub enum Body<'a> {
     Kill(&'a Kill),
     /// A command of the admin API.
     Operator(&'a OperatorCommand),
+    /// A step of a symbol's move.
+    Move(&'a MoveCommand),
     /// Part of a byte stream; [`Command::len`] bytes of it count.
     Fragment(&'a [u8; COMMAND_BODY_BYTES]),
 }
@@ -393,6 +399,12 @@ impl Command {
         Self::from_parts(CommandKind::Operator, SessionSlot::NONE, SeqNo(0), body.as_bytes())
     }
 
+    /// A step of a symbol's move.
+    #[must_use]
+    pub fn move_symbol(body: &MoveCommand) -> Self {
+        Self::from_parts(CommandKind::Move, SessionSlot::NONE, SeqNo(0), body.as_bytes())
+    }
+
     /// The next bytes of a stream.
     ///
     /// # Panics
@@ -454,6 +466,7 @@ impl Command {
             CommandKind::SetRisk => view!(SetRisk, SetRisk),
             CommandKind::Kill => view!(Kill, Kill),
             CommandKind::Operator => view!(Operator, OperatorCommand),
+            CommandKind::Move => view!(Move, MoveCommand),
             CommandKind::Fragment => Ok(Body::Fragment(&self.body)),
         }
     }

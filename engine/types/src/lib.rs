@@ -24,9 +24,9 @@ mod session;
 pub use command::{
     AdminStart, BadCommand, Body, CancelOrder, Command, CommandKind, DefineSymbol,
     DisconnectSession, EstablishSession, FinishSending, Kill, MarketDataQuery, MassAction,
-    NegotiateSession, NewOrder, Opening, OperatorAction, OperatorCommand, OrderStatusQuery,
-    ReduceOrder, RejectedMessage, ReplaceOrder, RiskLimits, SetAck, SetBands, SetPhase, SetRisk,
-    SkipSequence,
+    MoveCommand, MoveStep, NegotiateSession, NewOrder, Opening, OperatorAction, OperatorCommand,
+    OrderStatusQuery, ReduceOrder, RejectedMessage, ReplaceOrder, RiskLimits, SetAck, SetBands,
+    SetPhase, SetRisk, SkipSequence, routing,
 };
 pub use event::{Event, EventKind};
 pub use number::{

@@ -147,6 +147,11 @@ impl SessionSlot {
     pub const NONE: Self = Self(u32::MAX);
 }
 
+impl ConnId {
+    /// Stands for "no connection".
+    pub const NONE: Self = Self(u64::MAX);
+}
+
 impl Price {
     /// Price null on the wire (SBE int64 null is its minimum, FIX books use the maximum): market
     /// orders carry it.

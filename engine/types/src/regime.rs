@@ -109,8 +109,10 @@ impl RulesVersion {
     /// A reference price is newer than the trades before it, a trading day ends with its last
     /// trade, and orders that ended are remembered.
     pub const TRADING_DAYS: Self = Self(2);
+    /// Symbols move between clusters.
+    pub const SYMBOLS_MOVE: Self = Self(3);
     /// The newest, which new records are answered under.
-    pub const CURRENT: Self = Self(2);
+    pub const CURRENT: Self = Self(3);
 }
 
 /// What records are answered under from one AdminStart to the next.

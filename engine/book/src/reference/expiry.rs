@@ -11,7 +11,7 @@ impl ReferenceBook {
     /// Each live order with an ExpireTime no later than that, by ExpireTime, then in the order in
     /// which they were entered.
     pub(super) fn expire(&mut self) {
-        let is_due = |o: &&Order| o.expire_time.is_some_and(|time| time <= self.now);
+        let is_due = |o: &&Order| self.expiry(o).is_some_and(|time| time <= self.now);
         let mut due: Vec<Order> = self.live.iter().filter(is_due).cloned().collect();
         due.sort_by_key(|o| (o.expire_time, o.entered));
         for order in &due {
@@ -21,7 +21,7 @@ impl ReferenceBook {
 
     /// When the next one is due.
     pub(super) fn next_expiry(&self) -> Nanos {
-        self.live.iter().filter_map(|o| o.expire_time).min().unwrap_or(Nanos(u64::MAX))
+        self.live.iter().filter_map(|o| self.expiry(o)).min().unwrap_or(Nanos(u64::MAX))
     }
 
     /// The day is over: ends its Day orders, and says how many. "Bids best first, asks best first,

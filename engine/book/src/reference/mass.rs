@@ -28,6 +28,7 @@ impl ReferenceBook {
     ) -> u32 {
         let is_meant = |o: &Order| o.session == session && is_meant(o);
         let mut meant: Vec<Order> = self.live.iter().filter(|o| is_meant(o)).cloned().collect();
+        meant.retain(|o| self.symbol_mut(o.symbol).custody.admit_cancel());
         meant.sort_by_key(|o| o.entered);
         for order in &meant {
             self.live.retain(|o| o.id != order.id);

@@ -86,7 +86,11 @@ impl ReferenceBook {
             side: order.side,
             end,
         };
-        let memory = self.past.entry(order.session).or_default();
+        self.remember_row(order.session, row);
+    }
+
+    pub(super) fn remember_row(&mut self, session: SessionSlot, row: Remembered) {
+        let memory = self.past.entry(session).or_default();
         memory.rows.push_back(row);
         if memory.rows.len() > ENDED_MAX {
             memory.rows.pop_front();

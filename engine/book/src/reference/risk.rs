@@ -181,7 +181,7 @@ impl ReferenceBook {
     }
 
     /// The position begins to be counted, at 0, if the account was named before and there is room.
-    fn begin_position(&mut self, account: Account, symbol: SymbolId) {
+    pub(super) fn begin_position(&mut self, account: Account, symbol: SymbolId) {
         let has_room = self.positions.len() < self.plan.positions_max as usize;
         if has_room && self.accounts.contains_key(&account) {
             self.positions.entry((account, symbol)).or_insert(0);

@@ -64,7 +64,7 @@ impl ReferenceBook {
     }
 }
 
-fn symbol_words(symbol: &Symbol) -> [u64; 16] {
+fn symbol_words(symbol: &Symbol) -> [u64; 17] {
     let (terms, bands) = (&symbol.terms, &symbol.bands);
     [
         terms.tick as u64,
@@ -83,6 +83,7 @@ fn symbol_words(symbol: &Symbol) -> [u64; 16] {
         bands.dynamic as u64,
         bands.action.code().into(),
         symbol.killed.into(),
+        symbol.custody as u64,
     ]
 }
 

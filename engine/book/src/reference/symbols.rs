@@ -1,5 +1,6 @@
 //! A symbol's definition and trading state.
 
+use crate::moves::Custody;
 use gavel_contract::SymbolSpec;
 use gavel_types::{BandAction, DefineSymbol, Price, StpInstruction, TradingPhase};
 
@@ -12,6 +13,7 @@ pub(super) struct Symbol {
     pub(super) last: Option<Price>,
     pub(super) bands: Bands,
     pub(super) killed: bool,
+    pub(super) custody: Custody,
 }
 
 /// What a definition says.
@@ -67,6 +69,7 @@ impl Symbol {
             last: None,
             bands: Bands::NONE,
             killed: false,
+            custody: Custody::Own,
         }
     }
 

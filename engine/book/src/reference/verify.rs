@@ -37,7 +37,7 @@ impl ReferenceBook {
         assert_eq!(order.qty, order.cum + order.displayed + order.hidden, "quantity is conserved");
         assert!(order.displayed > 0, "what is live displays something, or waits");
         assert!(self.symbols.contains_key(&order.symbol), "the symbol of an order is known");
-        assert!(order.expire_time.is_none_or(|time| time > self.now), "what is due has ended");
+        assert!(self.expiry(order).is_none_or(|time| time > self.now), "what is due has ended");
         if order.is_stop() {
             assert!(order.stop_px.is_some() && order.cum == 0 && order.hidden == 0);
             assert_eq!(order.price.is_some(), order.ord_type == OrdType::StopLimit);

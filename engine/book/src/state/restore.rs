@@ -15,6 +15,7 @@ mod parties;
 use super::{CHUNK_ROWS, Head, Head2, OrderRow, Section, SymbolRow, SymbolRow1};
 use super::{VERSION, check, planned, take_rows};
 use crate::book::Book;
+use crate::moves::Custody;
 use crate::orders::Slot;
 use crate::reports::Counters;
 use crate::symbol::{Bands, BookIndex, Places, Rules, SymbolBook};
@@ -168,6 +169,7 @@ fn symbol_of(book: &Book, row: &SymbolRow) -> Option<SymbolBook> {
     symbol.bands = Bands { low, high, dynamic, action: BandAction::from_code(row.action)? };
     (symbol.reference, symbol.last) = (row.reference, row.last);
     symbol.is_killed = row.is_killed == 1;
+    symbol.custody = Custody::from_code(row.custody.into())?;
     let are_prices = row.reference >= Price(1) && row.last >= Price(1);
     let are_bands = low >= Price(0) && high >= low && dynamic >= Price(0);
     // Every byte means something, so what it means is written as it was read.

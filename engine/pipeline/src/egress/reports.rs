@@ -5,7 +5,9 @@ use super::{Egress, REPORTS_PER_CYCLE};
 use crate::connection::FromEgress;
 use crate::counts::ReportCounts;
 use gavel_contract::Egress as Port;
-use gavel_types::{EstablishmentAccepted, Index, Nanos, Report, ReportBody, ReportNo, SessionSlot};
+use gavel_types::{
+    ConnId, EstablishmentAccepted, Index, Nanos, Report, ReportBody, ReportNo, SessionSlot,
+};
 use gavel_wire::server::{self, Envelope, Stamps};
 
 impl<P: Port> Egress<P> {
@@ -66,6 +68,10 @@ impl<P: Port> Egress<P> {
         }
         self.hear_gateway(now);
         match report.parse().expect("the machine makes only reports that can be read") {
+            // A session that arrives with a symbol.
+            ReportBody::NegotiationAccepted(body) if body.conn == ConnId::NONE => {
+                self.restore(report)
+            }
             ReportBody::NegotiationAccepted(body) => {
                 self.begin(body.slot, report.stamp.index);
                 let at = self.open_for_answer(body.conn);

@@ -119,6 +119,7 @@ impl<M: Machine> Machine for Sessioned<M> {
             + self.by_uuid.capacity() * size_of::<(SessionUuid, SessionSlot)>()
             + self.free.capacity() * size_of::<SessionSlot>()
             + self.deadlines.memory_bytes()
+            + self.moves.memory_bytes()
             + self.term_runs.capacity() * size_of::<TermRun>()
     }
 }
@@ -161,6 +162,7 @@ impl Right {
             | Body::Finish(_)
             | Body::SetAck(_)
             | Body::Operator(_)
+            | Body::Move(_)
             | Body::Fragment(_)
             | Body::Tick
             | Body::Skip(_)
@@ -228,7 +230,11 @@ impl<M: Machine> Sessioned<M> {
             Body::Tick => self.tick(stamp, out),
             Body::Skip(skip) => self.skip(stamp, slot, skip.until, out),
             Body::Rejected(rejected) => self.rejected(record, rejected, out),
-            Body::SetPhase(_) if slot == SessionSlot::NONE => self.of_the_node(record, out),
+            Body::Move(step) => self.move_step(record, step, out),
+            Body::SetPhase(hours) if slot == SessionSlot::NONE => match self.moves.defer(hours) {
+                true => StepResult::Done,
+                false => self.of_the_node(record, out),
+            },
             Body::Operator(_) | Body::Fragment(_) => self.of_the_node(record, out),
             Body::MarketData(_)
             | Body::OrderStatus(_)
@@ -328,6 +334,12 @@ impl<M: Machine> Sessioned<M> {
         let right = Right::of(body).expect("the machine answers it");
         if !self.sessions[record.command.session.0 as usize].may(right) {
             let why = refusal(&record.command, BusinessRejectReason::NotAuthorized);
+            self.refuse(record, &why, out);
+            return StepResult::Done;
+        }
+        if self.moves.may_concern(&record.command)
+            && let Some(why) = self.check_route(record)
+        {
             self.refuse(record, &why, out);
             return StepResult::Done;
         }

@@ -78,28 +78,34 @@ impl<M: Machine> Sessioned<M> {
             Err(_) if uuid == SessionUuid::default() => NegotiationRejectCode::Unspecified,
             Err(_) if !self.finds_room(stamp.time, ask) => NegotiationRejectCode::NoRoom,
             Err(_) => {
-                // Others may have given way.
-                let at = self.find(&uuid).expect_err("a session that is new is not known");
-                let slot = self.insert(uuid, at);
-                self.machine.begin_session(slot);
-                let expire_at = self.expiry(slot, stamp.time);
-                let gives_way = self.gives_way();
-                self.change(slot, |session| {
-                    session.key_id = ask.key_id;
-                    session.role = ask.role;
-                    session.expire_at = expire_at;
-                    if gives_way {
-                        (session.away_since, session.is_awaited) = (stamp.time, true);
-                    }
-                });
-                let body = NegotiationAccepted { uuid, conn, timestamp, slot, reserved: [0; 4] };
-                out.push(Report::negotiation_accepted(stamp, SessionSlot::NONE, &body));
+                self.create(stamp, ask, out);
                 return StepResult::Done;
             }
         };
         let body = NegotiationRefused { uuid, conn, timestamp, code: refusal, reserved: [0; 7] };
         out.push(Report::negotiation_refused(stamp, SessionSlot::NONE, &body));
         StepResult::Done
+    }
+
+    /// Gives a new session a slot; there is room.
+    pub(super) fn create(&mut self, stamp: Stamp, ask: &NegotiateSession, out: &mut impl Outbox) {
+        let NegotiateSession { uuid, conn, timestamp, .. } = *ask;
+        // Others may have given way.
+        let at = self.find(&uuid).expect_err("a session that is new is not known");
+        let slot = self.insert(uuid, at);
+        self.machine.begin_session(slot);
+        let expire_at = self.expiry(slot, stamp.time);
+        let gives_way = self.gives_way();
+        self.change(slot, |session| {
+            session.key_id = ask.key_id;
+            session.role = ask.role;
+            session.expire_at = expire_at;
+            if gives_way {
+                (session.away_since, session.is_awaited) = (stamp.time, true);
+            }
+        });
+        let body = NegotiationAccepted { uuid, conn, timestamp, slot, reserved: [0; 4] };
+        out.push(Report::negotiation_accepted(stamp, SessionSlot::NONE, &body));
     }
 
     pub(super) fn establish(

@@ -41,6 +41,7 @@
 
 mod apply;
 mod connect;
+pub mod moves;
 mod numbering;
 mod places;
 mod state;
@@ -168,6 +169,7 @@ pub struct Sessioned<M> {
     idle_expiry_ns: u64,
     /// The cluster's rule of acknowledgement, if the log ever said one.
     ack: Option<CopyRuleAt>,
+    moves: moves::Moves,
     term_runs: Vec<TermRun>,
     applied: Index,
     pause: Option<Pause>,
@@ -191,6 +193,7 @@ impl<M: Machine> Sessioned<M> {
             regime: Regime { limits: VenueLimits::default(), rules: RulesVersion::CURRENT },
             idle_expiry_ns: 0,
             ack: None,
+            moves: moves::Moves::new(places),
             term_runs: Vec::with_capacity(TERM_RUNS_MAX),
             applied: Index(0),
             pause: None,
@@ -315,6 +318,7 @@ impl<M: Machine> Sessioned<M> {
         self.by_uuid.remove(at.expect("a session is found by its name"));
         let at = self.free.partition_point(|other| *other > slot);
         self.free.insert(at, slot);
+        self.moves.forget(slot);
         if self.gives_way() {
             self.machine.forget_session(slot);
         }

@@ -5,7 +5,8 @@
 //! ```
 //!
 //! All little endian. Version 1, the first release's format and digest, has no regime and no times.
-//! Version 2 adds those. The acknowledgement rule is saved only if the log has set one.
+//! Version 2 adds those. The acknowledgement rule is saved only if the log has set one. From
+//! version 3 of the rules on, the state of moves comes before it.
 //!
 //! Inputs -> outputs: state -> bytes -> the same state.
 //! Invariants: all state that affects later reports is saved or derived (the index by id, the free
@@ -195,6 +196,9 @@ impl<M: Machine> Sessioned<M> {
             let is_awaited = session.is_awaited.into();
             out.put(SavedAbsence { away_since: session.away_since.0, is_awaited }.as_bytes());
         }
+        if self.has_moves() {
+            self.moves.save(self.sessions.len(), out);
+        }
     }
 
     pub(super) fn restore_sessions(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
@@ -267,6 +271,9 @@ impl<M: Machine> Sessioned<M> {
                 "a connected session or a free slot is marked as disconnected",
             )?;
             (session.away_since, session.is_awaited) = (Nanos(away_since), is_awaited == 1);
+        }
+        if self.has_moves() {
+            self.moves.restore(self.sessions.len(), from)?;
         }
         Ok(())
     }

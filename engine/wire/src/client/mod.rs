@@ -216,6 +216,7 @@ pub const fn template_of(kind: CommandKind) -> Option<u16> {
         | CommandKind::Tick
         | CommandKind::Finish
         | CommandKind::Operator
+        | CommandKind::Move
         | CommandKind::Fragment
         | CommandKind::SetAck => return None,
     })

@@ -223,6 +223,7 @@ fn steered(body: &Body<'_>) -> (&'static str, Value) {
             }),
         ),
         Body::Operator(b) => ("operator", operator(b)),
+        Body::Move(b) => ("move", symbol_move(b)),
         Body::Fragment(b) => ("fragment", json!({ "hex": crate::session::hex(&b[..]) })),
         Body::Kill(b) => (
             "kill",
@@ -233,6 +234,16 @@ fn steered(body: &Body<'_>) -> (&'static str, Value) {
         ),
         other => unreachable!("said with those of sessions and orders: {other:?}"),
     }
+}
+
+fn symbol_move(b: &gavel_types::MoveCommand) -> Value {
+    json!({
+        "symbol": b.symbol.0,
+        "number": b.number,
+        "step": format!("{:?}", b.step),
+        "owner": b.session.to_string(),
+        "hex": crate::session::hex(&b.payload),
+    })
 }
 
 fn operator(command: &gavel_types::OperatorCommand) -> Value {

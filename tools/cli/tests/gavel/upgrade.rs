@@ -38,10 +38,10 @@ fn new_matching_rules_begin_by_command_once_every_member_has_them() {
             nodes.revive(*addr).unwrap();
             assert_eq!(follows(at).matching_rules, 1, "a new build changes no rule by itself");
         }
-        assert_eq!(operate(dir, "upgrade nodes")["matching_rules"], 2);
+        assert_eq!(operate(dir, "upgrade nodes")["matching_rules"], 3);
         operate(dir, "verify nodes --wait 5");
     });
-    assert_eq!([0, 1, 2].map(|at| follows(at).matching_rules), [2; 3]);
+    assert_eq!([0, 1, 2].map(|at| follows(at).matching_rules), [3; 3]);
     assert_eq!(operate(dir, "upgrade nodes")["changed"], false);
     nodes.kill(addrs[0]).unwrap();
     install(0, OLD);

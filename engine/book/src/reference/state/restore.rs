@@ -9,6 +9,7 @@ use super::super::risk::{Likeness, Limits, Party};
 use super::super::symbols::{Bands, Symbol, Terms};
 use super::super::{ReferenceBook, kinds};
 use crate::ended::ENDED_MAX;
+use crate::moves::Custody;
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSource};
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
@@ -98,6 +99,7 @@ impl ReferenceBook {
                 action: code(word(from)?, BandAction::from_code)?,
             },
             killed: flag(from)?,
+            custody: Custody::from_code(word(from)?).ok_or(BadState::new("an unknown custody"))?,
         };
         let Bands { low, high, dynamic, .. } = symbol.bands;
         check(low >= Price(0) && high >= low && dynamic >= 0, "a symbol's bands are wrong")?;
@@ -199,7 +201,7 @@ impl ReferenceBook {
         check(are_quantities_sound(&order, symbol), "an order's OrderQty or LeavesQty is invalid")?;
         check(order.session.0 < self.made_for.sessions_max, "an order's session is unknown")?;
         check(order.entered <= self.entries, "an order's time of entry is later than the state")?;
-        check(order.expire_time.is_none_or(|time| time > self.now), "an order is overdue")?;
+        check(self.expiry(&order).is_none_or(|time| time > self.now), "an order is overdue")?;
         let is_same = |other: &Order| {
             other.entered == order.entered
                 || (other.session == order.session && other.cl_ord_id == order.cl_ord_id)

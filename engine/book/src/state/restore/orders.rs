@@ -184,7 +184,8 @@ fn extra_of(book: &Book, head2: &Head2, row: &ExtraRow) -> Result<Extra, BadStat
     check(was_stop && waits, "an order's StopPx is invalid")?;
     let expires = row.expire_time != Nanos(0);
     let is_gtd = order.time_in_force == TimeInForce::Gtd;
-    let is_later = !expires || row.expire_time.0 > head2.now && row.entry <= head2.entries;
+    let is_pending = row.expire_time.0 > head2.now || book.is_moving(Slot(row.slot));
+    let is_later = !expires || is_pending && row.entry <= head2.entries;
     check(expires == is_gtd && is_later, "an order's ExpireTime is invalid")?;
     check(
         (row.smp_id != 0) == order.is(flag::SMP_ID),

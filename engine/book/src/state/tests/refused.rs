@@ -118,7 +118,8 @@ refuses! {
         a_band_below_nothing: |parts| parts.symbols[0].low = Price(-1);
         a_narrow_band: |parts| parts.symbols[0].dynamic = Price(-1);
         a_symbol_half_killed: |parts| parts.symbols[2].is_killed = 2;
-        a_reserved_byte_of_a_symbol: |parts| parts.symbols[2].reserved[6] = 1;
+        a_reserved_byte_of_a_symbol: |parts| parts.symbols[2].reserved[5] = 1;
+        an_unknown_custody: |parts| parts.symbols[2].custody = 4;
     }
     "live, free and retired order slots do not add up to the used ones" {
         a_lost_slot: |parts| parts.head.live -= 1;

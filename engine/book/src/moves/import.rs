@@ -1,0 +1,161 @@
+//! Stages the rows of a symbol's copy.
+//!
+//! Invariants: rows are untrusted; after each, the book passes verify.rs and can be restored.
+
+use super::require;
+use super::rows::{DefinitionRow, HistoryRow, MarketRow, OrderRow, PositionRow, SessionRow, read};
+use crate::book::Book;
+use crate::orders::{Extra, Order, Slot, flag};
+use crate::session_orders::about;
+use crate::symbol::{Bands, BookIndex, Rules, resting, waiting};
+use gavel_contract::{MoveRefusal as No, MoveRow};
+use gavel_types::{ClOrdId, MoveStep, Price, SessionSlot, Side, TradingPhase};
+
+/// Larger counters and positions could outgrow what a snapshot may hold.
+const COUNTER_MAX: u64 = 1 << 59;
+const NET_MAX: u128 = 1 << 119;
+
+impl Book {
+    pub(super) fn import_definition(&mut self, row: &MoveRow) -> Result<(), No> {
+        let (asked, limits) = (read::<DefinitionRow>(row)?.command(row.symbol), self.regime.limits);
+        let rules = Rules::new(&asked, 1).ok_or(No::Damaged)?;
+        require(rules.goes_with(limits.orders_max), No::NoRoom("qty_max times book.orders_max"))?;
+        if let Some(place) = self.book_of(row.symbol) {
+            require(self.books[place.index()].live == 0, No::OrdersLive)?;
+            self.books[place.index()].rules = rules;
+        } else {
+            require(
+                self.books.len() < limits.symbols_max as usize,
+                No::NoRoom("book.symbols_max"),
+            )?;
+            self.add_symbol(rules, TradingPhase::Closed);
+        }
+        Ok(())
+    }
+
+    pub(super) fn import(&mut self, book: BookIndex, row: &MoveRow) -> Result<(), No> {
+        match row.step {
+            MoveStep::Market => self.import_market(book, &read(row)?)?,
+            MoveStep::Session => {
+                if read::<SessionRow>(row)?.has_forgotten {
+                    self.ended.begin_late(row.owner);
+                }
+            }
+            MoveStep::Position => {
+                let PositionRow { account, net } = read(row)?;
+                let net = i128::from_le_bytes(net);
+                require(net.unsigned_abs() <= NET_MAX, No::Damaged)?;
+                let at = self.risk.account(account).ok_or(No::AccountLimits(account.0))?;
+                let position = self.position_of((account, at), book, Slot::NIL);
+                self.risk.positions.set_net(position.ok_or(No::NoRoom("book.positions_max"))?, net);
+            }
+            MoveStep::Order => self.import_order(book, row.owner, &read(row)?)?,
+            MoveStep::Queue => {
+                let slot = self.staged(book, row.owner, read(row)?)?;
+                let level = self.orders.node(slot).level;
+                self.levels.requeue(&mut self.orders, level, slot);
+            }
+            MoveStep::History => {
+                let HistoryRow { mut order, live_as } = read(row)?;
+                require(order.is_sound() && order.symbol == row.symbol, No::Damaged)?;
+                if order.end().is_none() {
+                    order.order_id = self.orders.id(self.staged(book, row.owner, live_as)?);
+                }
+                self.ended.push(row.owner, order);
+            }
+            _ => return Err(No::Damaged),
+        }
+        Ok(())
+    }
+
+    fn staged(&self, book: BookIndex, owner: SessionSlot, name: ClOrdId) -> Result<Slot, No> {
+        let slot = self.cl_ord_ids.find(&self.orders, owner, name);
+        slot.filter(|slot| self.orders.order(*slot).book == book).ok_or(No::Damaged)
+    }
+
+    fn import_market(&mut self, place: BookIndex, row: &MarketRow) -> Result<(), No> {
+        let MarketRow { reference, last, low, high, dynamic, action, .. } = *row;
+        let book = &mut self.books[place.index()];
+        let are_prices =
+            reference.min(last) >= Price(1) && low.min(dynamic) >= Price(0) && high >= low;
+        let are_counters = row.exec.max(row.trd_match) <= COUNTER_MAX;
+        require(book.live == 0 && are_prices && are_counters, No::Damaged)?;
+        (book.phase, book.reference, book.last) = (row.phase, reference, last);
+        book.bands = Bands { low, high, dynamic, action };
+        // A snapshot is valid only with two ExecIDs for each TrdMatchID.
+        let skipped = row.trd_match.saturating_sub(self.counters.trd_match);
+        self.counters.trd_match += skipped;
+        self.counters.exec = row.exec.max(self.counters.exec + 2 * skipped);
+        Ok(())
+    }
+
+    fn import_order(
+        &mut self,
+        book: BookIndex,
+        session: SessionSlot,
+        row: &OrderRow,
+    ) -> Result<(), No> {
+        let OrderRow { cl_ord_id, price, qty, leaves, account, side, time_in_force, stp, .. } =
+            *row;
+        let OrderRow { stop_px, display, hidden, expire_time, smp_id, .. } = *row;
+        let flags = row.flags() | self.risk.account(account).map_or(0, |_| flag::RISK_TRACKED);
+        let order = Order {
+            cl_ord_id,
+            price,
+            qty,
+            leaves,
+            session,
+            account,
+            book,
+            side,
+            time_in_force,
+            flags,
+            stp,
+        };
+        let is_sound = row.is_consistent() && row.is_legal(&self.books[book.index()].rules);
+        require(is_sound && !self.is_executable(&order, stop_px), No::Damaged)?;
+        require(!self.is_under_switch(&order), No::Killed)?;
+        let [of_session, of_account] = self.has_limits(&order);
+        require(of_session || !row.has_limits[0], No::SessionLimits)?;
+        require(of_account || !row.has_limits[1], No::AccountLimits(account.0))?;
+        let vacancy = self.cl_ord_ids.vacancy(&self.orders, session, cl_ord_id);
+        let vacancy = vacancy.ok_or(No::DuplicateOrder)?;
+        require(!self.orders.is_full(), No::NoRoom("book.orders_max"))?;
+        let (ladder, at) =
+            if order.is(flag::WAITS) { (waiting(side), stop_px) } else { (resting(side), price) };
+        require(
+            self.has_level_at(book, ladder, at, 0),
+            No::NoRoom("book.levels_max or book.pages_max"),
+        )?;
+
+        let slot = self.orders.take(&order);
+        self.cl_ord_ids.insert(vacancy, slot);
+        if order.is(flag::EXTRA) {
+            self.insert_extra(
+                slot,
+                &Extra { display, hidden, stop_px, expire_time, smp_id, ..Extra::NONE },
+            );
+        }
+        self.index_live(slot, &order);
+        self.session_orders.note_entered(slot, row.entered.min(about(self.now)));
+        self.add_to_level(slot);
+        // A snapshot is valid only with an ExecID for each live order.
+        self.counters.exec += 1;
+        Ok(())
+    }
+
+    /// True if the order would have traded or been elected, so that no book can hold it.
+    fn is_executable(&self, order: &Order, stop_px: Price) -> bool {
+        let book = &self.books[order.book.index()];
+        let reaches =
+            |own, other| if order.side == Side::Buy { own >= other } else { own <= other };
+        if order.is(flag::WAITS) {
+            return self.is_continuous(order.book)
+                && book.last != Price::NULL
+                && reaches(book.last, stop_px);
+        }
+        let best = self.regular(self.first_in(order.book, resting(order.side.opposite())));
+        let may_cross = book.phase.is_collecting() || order.is(flag::ALL_OR_NONE);
+        !may_cross && best != Slot::NIL && reaches(order.price, self.orders.order(best).price)
+    }
+}

@@ -1,0 +1,148 @@
+//! The layouts of a symbol's copy. They are part of the log format.
+
+use crate::ended::EndedOrder;
+use crate::orders::flag;
+use crate::symbol::Rules;
+use gavel_contract::{MoveRefusal, MoveRow};
+use gavel_types::{
+    Account, BandAction, ClOrdId, DefineSymbol, Nanos, Price, Qty, Side, StpInstruction, SymbolId,
+    TimeInForce, TradingPhase,
+};
+use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
+
+macro_rules! rows {
+    ($($name:ident = $bytes:literal { $($(#[$doc:meta])* $field:ident: $ty:ty,)+ })+) => {$(
+        #[derive(Clone, Copy, Debug, TryFromBytes, IntoBytes, Immutable, KnownLayout)]
+        #[repr(C)]
+        pub(crate) struct $name { $($(#[$doc])* pub(crate) $field: $ty),+ }
+        const _: () = assert!(size_of::<$name>() == $bytes);
+    )+};
+}
+
+rows! {
+    DefinitionRow = 56 {
+        tick: Price,
+        price_min: Price,
+        price_max: Price,
+        lot: Qty,
+        qty_max: Qty,
+        protection: Price,
+        qty_scale: u8,
+        stp: StpInstruction,
+        reserved: [u8; 6],
+    }
+    MarketRow = 64 {
+        reference: Price,
+        last: Price,
+        low: Price,
+        high: Price,
+        dynamic: Price,
+        /// The source's last ExecID and TrdMatchID.
+        exec: u64,
+        trd_match: u64,
+        phase: TradingPhase,
+        action: BandAction,
+        reserved: [u8; 6],
+    }
+    SessionRow = 2 {
+        has_orders: bool,
+        has_forgotten: bool,
+    }
+    PositionRow = 20 {
+        account: Account,
+        /// An i128.
+        net: [u8; 16],
+    }
+    OrderRow = 88 {
+        cl_ord_id: ClOrdId,
+        price: Price,
+        qty: Qty,
+        /// Displayed.
+        leaves: Qty,
+        account: Account,
+        /// As `session_orders::about` gives it.
+        entered: u32,
+        side: Side,
+        time_in_force: TimeInForce,
+        stp: StpInstruction,
+        /// At most one bit of [`INSTRUCTIONS`].
+        instruction: u8,
+        /// At the source: its session, its account.
+        has_limits: [bool; 2],
+        reserved: [u8; 2],
+        /// Null unless it waits. The fields after it are zero in a plain order.
+        stop_px: Price,
+        display: Qty,
+        hidden: Qty,
+        expire_time: Nanos,
+        smp_id: u64,
+    }
+    HistoryRow = 56 {
+        order: EndedOrder,
+        /// The order's present ClOrdID, if it is live.
+        live_as: ClOrdId,
+    }
+}
+
+pub(crate) const INSTRUCTIONS: u8 = flag::POST_ONLY | flag::SLIDES | flag::ALL_OR_NONE;
+
+pub(crate) fn read<T: TryFromBytes>(row: &MoveRow) -> Result<T, MoveRefusal> {
+    T::try_read_from_prefix(&row.bytes).map(|(row, _)| row).map_err(|_| MoveRefusal::Damaged)
+}
+
+impl DefinitionRow {
+    pub(crate) fn command(self, symbol: SymbolId) -> DefineSymbol {
+        let Self { tick, price_min, price_max, lot, qty_max, protection, qty_scale, stp, .. } =
+            self;
+        DefineSymbol {
+            request_id: 0,
+            tick,
+            price_min,
+            price_max,
+            lot,
+            qty_max,
+            protection,
+            symbol,
+            qty_scale,
+            stp,
+            reserved: [0; 2],
+        }
+    }
+}
+
+impl OrderRow {
+    pub(super) fn flags(&self) -> u8 {
+        let bit = |holds: bool, flag: u8| if holds { flag } else { 0 };
+        let rare = bit(self.stop_px != Price::NULL, flag::WAITS)
+            | bit(self.display != Qty(0), flag::ICEBERG)
+            | bit(self.smp_id != 0, flag::SMP_ID);
+        rare | self.instruction | bit(rare != 0 || self.expire_time != Nanos(0), flag::EXTRA)
+    }
+
+    /// True if its prices and quantities are legal in the symbol.
+    pub(super) fn is_legal(&self, rules: &Rules) -> bool {
+        [self.price, self.stop_px].iter().all(|&it| it == Price::NULL || rules.is_legal_price(it))
+            && [self.qty, self.leaves, self.hidden].into_iter().all(|qty| rules.is_legal_qty(qty))
+            && rules.is_lots(self.display)
+    }
+
+    /// True if its fields go together in a live order.
+    pub(crate) fn is_consistent(&self) -> bool {
+        let is_unfilled = self.leaves == self.qty;
+        let has_place = if self.stop_px == Price::NULL {
+            self.price != Price::NULL
+                && !matches!(self.time_in_force, TimeInForce::Ioc | TimeInForce::Fok)
+        } else {
+            is_unfilled && self.instruction == 0
+        };
+        has_place
+            && self.leaves > Qty(0)
+            && self.leaves.0.checked_add(self.hidden.0).is_some_and(|open| open <= self.qty.0)
+            && (self.hidden == Qty(0) || self.leaves <= self.display)
+            && (self.display == Qty(0) || self.price != Price::NULL)
+            && self.instruction & !INSTRUCTIONS == 0
+            && self.instruction.count_ones() <= 1
+            && (self.instruction != flag::ALL_OR_NONE || is_unfilled && self.display == Qty(0))
+            && (self.time_in_force == TimeInForce::Gtd) == (self.expire_time != Nanos(0))
+    }
+}

@@ -1,0 +1,265 @@
+//! A cluster's state: the fast book and the naive one, compared after every record.
+
+use gavel_book::reference::ReferenceBook;
+use gavel_book::{Book, Export};
+use gavel_contract::*;
+use gavel_pipeline::session::Sessioned;
+use gavel_pipeline::session::moves::{MoveState, commands_of};
+use gavel_types::*;
+use gavel_wire::client::Application;
+use zerocopy::{FromZeros, TryFromBytes};
+
+pub(crate) const SYMBOL: SymbolId = SymbolId(1);
+pub(crate) const OTHER: SymbolId = SymbolId(2);
+/// The client that administers each cluster.
+pub(crate) const ADMIN: u8 = 9;
+const SESSIONS: SessionPlan = SessionPlan {
+    sessions_max: 4,
+    connections_max: 4,
+    keepalive_min_ms: 1,
+    keepalive_max_ms: 1,
+    establish_timeout_ms: 1,
+    cod_window_max_ms: 1,
+    idle_expiry_ms: 0,
+    throttle_per_s: 0,
+    throttle_burst: 0,
+    needs_credentials: false,
+};
+
+pub(crate) fn plan(symbols: &[SymbolId]) -> BookPlan {
+    let spec = |&symbol| SymbolSpec {
+        symbol,
+        name: String::new(),
+        tick: Price(1),
+        lot: Qty(1),
+        price_min: Price(1),
+        price_max: Price(1_000),
+        qty_max: Qty(1_000),
+        qty_scale: 0,
+        stp: StpInstruction::Allow,
+        protection: Price(0),
+    };
+    BookPlan { symbols: symbols.iter().map(spec).collect(), ..BookPlan::for_orders(1_024) }
+}
+
+pub(crate) fn limit(name: u64, side: Side, price: i64) -> NewOrder {
+    NewOrder {
+        cl_ord_id: ClOrdId(name),
+        price: Price(price),
+        qty: Qty(10),
+        min_qty: Qty(0),
+        display_qty: Qty(0),
+        stop_px: Price::NULL,
+        expire_time: Nanos(0),
+        stp_id: 0,
+        symbol: SYMBOL,
+        account: Account(0),
+        side,
+        ord_type: OrdType::Limit,
+        time_in_force: TimeInForce::Day,
+        stp: StpInstruction::Default,
+        exec_inst: 0,
+        reserved: [0; 3],
+        budget: 0,
+    }
+}
+
+pub(crate) fn limits(scope: RiskScope, target: u32) -> Application {
+    let position_max = Qty(if scope == RiskScope::Account { 60 } else { 0 });
+    Application::SetRisk(SetRisk {
+        request_id: 1,
+        qty_max: Qty(500),
+        notional_max: 0,
+        position_max,
+        collar: Price(0),
+        orders_max: 0,
+        rate_per_s: 0,
+        rate_burst: 0,
+        duplicate_ms: 0,
+        target,
+        scope,
+        reserved: [0; 3],
+    })
+}
+
+pub(crate) fn cancel_all(scope: MassActionScope) -> Application {
+    Application::MassAction(MassAction {
+        cl_ord_id: ClOrdId(1),
+        symbol: SYMBOL,
+        account: Account(0),
+        action: MassActionType::CancelOrders,
+        scope,
+        side: 0,
+        reserved: [0; 5],
+    })
+}
+
+pub(crate) fn phase(phase: TradingPhase) -> SetPhase {
+    SetPhase { request_id: 1, reference: Price::NULL, symbol: SYMBOL, phase, reserved: [0; 3] }
+}
+
+/// A body of which every field may be zero.
+pub(crate) fn zeroed<T: TryFromBytes>() -> T {
+    T::try_read_from_prefix(&Command::new_zeroed().body).ok().unwrap().0
+}
+
+/// Reports, and the room for more.
+struct Narrow(Vec<Report>, usize);
+
+impl Outbox for Narrow {
+    fn free(&self) -> usize {
+        self.1
+    }
+
+    fn push(&mut self, report: Report) {
+        self.1 = self.1.checked_sub(1).unwrap();
+        self.0.push(report);
+    }
+}
+
+fn run(machine: &mut impl Machine, record: &LogRecord) -> Vec<Report> {
+    let mut out = Narrow(Vec::new(), limits::BURST + 1);
+    let mut progress = machine.apply(record, &mut out);
+    while progress == StepResult::Paused {
+        out.1 = limits::BURST + 1;
+        progress = machine.resume(&mut out);
+    }
+    out.0
+}
+
+struct Snapshot(Vec<u8>, usize);
+
+impl StateSink for Snapshot {
+    fn put(&mut self, bytes: &[u8]) {
+        self.0.extend_from_slice(bytes);
+    }
+}
+
+impl StateSource for Snapshot {
+    fn take(&mut self, into: &mut [u8]) -> Result<(), BadState> {
+        into.copy_from_slice(&self.0[self.1..][..into.len()]);
+        self.1 += into.len();
+        Ok(())
+    }
+}
+
+fn restart<M: Machine>(machine: &mut Sessioned<M>, new: M) {
+    let (mut snapshot, digest) = (Snapshot(Vec::new(), 0), machine.node_digest());
+    machine.save(&mut snapshot);
+    *machine = Sessioned::new(&SESSIONS, new);
+    machine.restore(&mut snapshot).unwrap();
+    assert_eq!(machine.node_digest(), digest);
+}
+
+pub(crate) struct Cluster {
+    plan: BookPlan,
+    pub(crate) fast: Sessioned<Book>,
+    pub(crate) naive: Option<Sessioned<ReferenceBook>>,
+    pub(crate) now: Nanos,
+    /// The sequenced reports, each with its client.
+    pub(crate) reports: Vec<(u8, Report)>,
+}
+
+impl Cluster {
+    pub(crate) fn new(plan: BookPlan) -> Self {
+        let fast = Sessioned::new(&SESSIONS, Book::new(&plan));
+        let naive = Some(Sessioned::new(&SESSIONS, ReferenceBook::new(&plan)));
+        Self { plan, fast, naive, now: Nanos(1), reports: Vec::new() }
+    }
+
+    pub(crate) fn apply(&mut self, command: Command) {
+        let stamp = Stamp { index: self.fast.applied().next(), term: Term(1), time: self.now };
+        let reports = run(&mut self.fast, &LogRecord { stamp, command });
+        if let Some(naive) = &mut self.naive {
+            assert_eq!(reports, run(naive, &LogRecord { stamp, command }), "{command:?}");
+        }
+        let client = |it: Report| (self.fast.sessions()[it.session.0 as usize].uuid.0[0], it);
+        self.reports.extend(reports.into_iter().filter(Report::is_sequenced).map(client));
+    }
+
+    /// Goes on from a snapshot.
+    pub(crate) fn restart(&mut self) {
+        self.fast.machine().verify();
+        restart(&mut self.fast, Book::new(&self.plan));
+        if let Some(naive) = &mut self.naive {
+            naive.machine().verify();
+            restart(naive, ReferenceBook::new(&self.plan));
+            assert_eq!(naive.node_digest(), self.fast.node_digest());
+        }
+    }
+
+    pub(crate) fn connect(&mut self, client: u8, key_id: u64, cod_type: u8) {
+        let (uuid, conn) = (SessionUuid([client; 16]), ConnId(client.into()));
+        let negotiate = NegotiateSession { uuid, conn, key_id, ..zeroed() };
+        self.apply(Command::negotiate(SessionSlot::NONE, SeqNo(0), &negotiate));
+        let establish = EstablishSession { uuid, conn, key_id, cod_type, ..zeroed() };
+        self.apply(Command::establish(SessionSlot::NONE, SeqNo(0), &establish));
+    }
+
+    /// Returns the RefTagID if a move rejects the request.
+    pub(crate) fn send(&mut self, client: u8, request: Application) -> Option<u32> {
+        if self.fast.sessions().iter().all(|it| it.conn != Some(ConnId(client.into()))) {
+            self.connect(client, 0, 0);
+        }
+        let slot = self.fast.slot(&SessionUuid([client; 16])).unwrap();
+        self.apply(request.command(slot, self.fast.sessions()[slot.0 as usize].expected_seq));
+        match self.reports.last()?.1.parse() {
+            Ok(ReportBody::BusinessReject(it))
+                if it.reason == BusinessRejectReason::UnknownSymbol =>
+            {
+                Some(it.ref_tag)
+            }
+            _ => None,
+        }
+    }
+
+    pub(crate) fn enter(&mut self, client: u8, order: NewOrder) -> Option<u32> {
+        self.send(client, Application::NewOrder(order))
+    }
+
+    /// Applies all the commands, and returns the first refusal.
+    pub(crate) fn steps(&mut self, commands: &[MoveCommand]) -> Result<(), MoveRefusal> {
+        let request_id = self.fast.applied().next().0 as u32;
+        for command in commands {
+            self.apply(Command::move_symbol(&MoveCommand { request_id, ..*command }));
+        }
+        let receipt = self.fast.move_receipt();
+        self.naive.iter().for_each(|naive| assert_eq!(naive.move_receipt(), receipt));
+        receipt.refused.map_or(Ok(()), |(_, why)| Err(why))
+    }
+
+    pub(crate) fn step(&mut self, step: MoveStep, number: u32) -> Result<(), MoveRefusal> {
+        self.steps(&[MoveCommand::new(SYMBOL, number, step, 0)])
+    }
+
+    pub(crate) fn state(&self) -> (MoveState, u32) {
+        self.fast.move_state(SYMBOL)
+    }
+
+    /// `between` runs wherever the executor would apply other records.
+    pub(crate) fn export(
+        &mut self,
+        mut between: impl FnMut(&mut Self),
+    ) -> Result<Vec<MoveCommand>, MoveRefusal> {
+        let (mut export, mut rows) = (Export::new(SYMBOL), Vec::new());
+        while !export
+            .advance(self.fast.machine(), &mut |row| rows.extend(self.fast.export_row(row)))?
+        {
+            between(self);
+        }
+        Ok(commands_of(rows, self.state().1))
+    }
+
+    /// The symbol's orders by priority, with their clients in place of slots.
+    pub(crate) fn book(&self) -> Vec<gavel_book::LiveOrder> {
+        let mut orders = Vec::new();
+        self.fast.machine().for_each_live(|order| {
+            let session =
+                SessionSlot(self.fast.sessions()[order.session.0 as usize].uuid.0[0].into());
+            orders.extend(
+                (order.symbol == SYMBOL).then_some(gavel_book::LiveOrder { session, ..*order }),
+            );
+        });
+        orders
+    }
+}
