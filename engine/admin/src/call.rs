@@ -53,7 +53,7 @@ impl Call {
     }
 }
 
-/// In JSON Schema 5.0 is an integer. Requests have no nested objects.
+/// In JSON Schema 5.0 is an integer. Requests have no nested numbers.
 fn with_integers(mut object: Map<String, Value>) -> Value {
     let is_whole = |number: &f64| number.fract() == 0.0 && (0.0..u64::MAX as f64).contains(number);
     for value in object.values_mut().filter(|value| value.is_f64()) {

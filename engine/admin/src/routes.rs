@@ -6,7 +6,7 @@ use crate::health::ProbeKind;
 use crate::model::{
     Applied, Audit, Book, Change, ConfigCheck, ConfigText, Configuration, Empty, Join, Leave,
     Limits, Maintenance, MemberLimits, Operation, Order, Probe, Replication, Scope, Sessions,
-    Status, Target, Transfer,
+    Status, SymbolMove, Target, Transfer,
 };
 use crate::server::Api;
 use crate::{Problem, metrics, openapi, reads};
@@ -145,6 +145,10 @@ pub(crate) static ROUTES: &[Route] = &[
         call.json().map(Change::Maintenance)
     })
     .needs::<Maintenance>(),
+    change("POST /admin/symbol_move", "Take a step of a symbol's move between clusters", |call| {
+        call.json().map(Change::Move)
+    })
+    .needs::<SymbolMove>(),
     operation("POST /admin/join_cluster", "Add a member", |call| call.json().map(Change::Join))
         .needs::<Join>(),
     operation("POST /admin/leave_cluster", "Remove a member", |call| {

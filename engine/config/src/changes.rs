@@ -28,6 +28,12 @@ pub fn changes(log: &BookPlan, given: &BookPlan) -> Vec<String> {
     found
 }
 
+/// The keys of the conventions that are switched on.
+#[must_use]
+pub fn conventions_set(conventions: &Conventions) -> Vec<&'static str> {
+    switches(conventions).iter().filter(|(_, value)| value == "true").map(|(key, _)| *key).collect()
+}
+
 /// A key and its value.
 type Key = (&'static str, String);
 

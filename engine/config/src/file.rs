@@ -47,6 +47,13 @@ section!(Admin {
     lag_ms_max: u32 = 1_000,
     capacity_per_s: u32 = 0,
 });
+section!(Directory {
+    endpoints: Vec<String> = Vec::new(),
+    cluster: String = String::new(),
+    orders: String = String::new(),
+    admin_url: String = String::new(),
+    ttl_s: u32 = 6,
+});
 section!(Sessions {
     sessions_max: u32 = 256,
     keepalive_min_ms: u32 = 100,
@@ -136,6 +143,7 @@ section!(
         conventions: Conventions = Conventions::default(),
         hours: Vec<Hours> = Vec::new(),
         cluster: Cluster = Cluster::default(),
+        directory: Directory = Directory::default(),
         symbol: Vec<Symbol> = Vec::new(),
     }
 );

@@ -61,6 +61,8 @@ pub struct Settings {
     pub listen: SocketAddr,
     pub transport: crate::TransportSettings,
     pub admin: crate::AdminSettings,
+    /// Where the node registers, if it does.
+    pub directory: Option<crate::DirectorySettings>,
     /// How blocks are made durable.
     pub durable_mode: DurableMode,
     /// Most bytes a second written of snapshots and stored reports; 0 for no bound.
@@ -197,6 +199,7 @@ impl Check<'_> {
             listen,
             transport: self.transport(raw)?,
             admin: self.admin(raw)?,
+            directory: self.directory(raw)?,
             durable_mode,
             files_bytes_per_s_max: u64::from(raw.snapshots.write_mib_per_s_max) * MIB as u64,
             keys: Some(&raw.sessions.keys).filter(|path| !path.is_empty()).map(PathBuf::from),

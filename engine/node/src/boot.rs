@@ -19,8 +19,8 @@ use crate::trace::Trace;
 use crate::transport::{self, Transport};
 use crate::watch::Watch;
 use crate::{
-    alone, authenticator, background, control, events, exit, fits, hosted, say, tile, tuned,
-    written_under,
+    alone, authenticator, background, control, events, exit, fits, hosted, registration, say, tile,
+    tuned, written_under,
 };
 use gavel_book::Book;
 use gavel_config::{DurableMode, Host, HotAlloc};
@@ -282,8 +282,7 @@ fn run(
     let (mut must_restart, mut control, mut held) = (None, None, None);
     let supplier = member.map(|member| {
         agents.push(placed(probes.replicator.attach(member.replicator), timed));
-        must_restart = Some(member.must_restart);
-        control = Some(member.control);
+        (must_restart, control) = (Some(member.must_restart), Some(member.control));
         held = member.memory;
         member.supplier
     });
@@ -304,6 +303,7 @@ fn run(
     let _ = memory::lock_no_more();
     // The control socket must be open before the ready file appears.
     control.iter().for_each(|control| hear_operators(start, control));
+    registration::start(start, address, listener.as_ref()).map_err(no_thread)?;
     let admin = listener.map(|port| Service::start(start, port, readers, &mut handles, &control));
     let admin = admin.transpose().map_err(no_thread)?;
     ready.publish(address).map_err(|error| Failure::new(exit::USAGE, error))?;
@@ -415,6 +415,7 @@ fn read_again(
     match read_keys(path) {
         Ok(keys) => {
             say::keys_read_again(path, keys.len());
+            admin.inspect(|admin| gavel_admin::lock(&admin.keys).clone_from(&keys));
             authenticator.know(keys);
         }
         Err(error) => say::event!(

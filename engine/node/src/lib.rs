@@ -23,6 +23,7 @@ mod member;
 pub mod members;
 mod prepare;
 mod ready;
+mod registration;
 mod say;
 mod set_back;
 mod signals;

@@ -1,6 +1,6 @@
 //! Requests that change something, and their results.
 
-use super::{Limits, Scope, Target};
+use super::{Limits, MoveStatus, Scope, SymbolMove, Target};
 use crate::Problem;
 use std::collections::BTreeMap;
 
@@ -31,6 +31,8 @@ pub enum Change {
     Join(Join),
     /// Remove a member.
     Leave(Leave),
+    /// Take a step of a symbol's move.
+    Move(SymbolMove),
     /// Write a snapshot.
     Snapshot,
     /// Write a backup.
@@ -103,6 +105,9 @@ documents! {
         /// The keys that differed at a reload.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub differences: Option<Vec<Difference>>,
+        /// The symbol after a step of its move.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub symbol_move: Option<MoveStatus>,
     }
 
     /// The state of a long operation.

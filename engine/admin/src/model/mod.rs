@@ -13,9 +13,11 @@ pub(crate) use documents;
 mod change;
 mod query;
 mod status;
+mod symbol_move;
 mod venue;
 
 pub use change::*;
 pub use query::*;
 pub use status::*;
+pub use symbol_move::*;
 pub use venue::*;

@@ -65,6 +65,12 @@ impl Listener {
         Ok(Self { socket, url })
     }
 
+    /// The URL for other hosts: `ip` stands in if the port listens on every address.
+    pub(crate) fn url_at(&self, ip: std::net::IpAddr) -> String {
+        let host = if ip.is_ipv6() { format!("//[{ip}]:") } else { format!("//{ip}:") };
+        self.url.replace("//localhost:", &host)
+    }
+
     fn publish(&self, file: &Path) {
         let (line, half) = (format!("{}\n", self.url), file.with_extension("tmp"));
         if fs::read_to_string(file).is_ok_and(|old| old == line) {

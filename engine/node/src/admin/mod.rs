@@ -11,6 +11,7 @@
 
 mod cluster_changes;
 mod cluster_view;
+mod export;
 mod host;
 mod latency;
 mod listen;
@@ -20,6 +21,7 @@ mod probe;
 mod queries;
 mod service;
 mod settings;
+mod symbol_move;
 mod tables;
 mod venue_changes;
 

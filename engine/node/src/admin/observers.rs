@@ -16,7 +16,7 @@ use gavel_pipeline::{
 };
 use gavel_replication::traffic::Traffic;
 use gavel_replication::{MemberStatus, ReplicatorCounts};
-use gavel_types::{ConnId, Index, Nanos, Term};
+use gavel_types::{ConnId, Index, MoveCommand, Nanos, Term};
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 
@@ -187,6 +187,7 @@ pub(crate) struct ExecutorSample {
     pub(super) applied: Index,
     pub(super) term: Term,
     pub(super) receipt: Option<Receipt>,
+    pub(super) next_thaw: Option<(Nanos, MoveCommand)>,
     pub(super) ring: Occupancy,
 }
 
@@ -206,11 +207,14 @@ impl Observer<Executor<Book>> for ExecutorObserver {
         if self.responder.is_asked() && executor.is_between_records() {
             self.responder.answer(executor.machine());
         }
+        if self.responder.exporter.has_work() && executor.is_between_records() {
+            self.responder.exporter.advance(executor.machine());
+        }
     }
 
     #[inline]
     fn is_awaited(&self) -> bool {
-        self.scanner.is_awaited()
+        self.scanner.is_awaited() || self.responder.exporter.has_work()
     }
 
     fn sample(&mut self, executor: &mut Executor<Book>, now: Nanos) -> ExecutorSample {
@@ -221,6 +225,7 @@ impl Observer<Executor<Book>> for ExecutorObserver {
             applied: machine.applied(),
             term: machine.term_runs().last().map_or(Term(0), |run| run.term),
             receipt: machine.machine().receipt(),
+            next_thaw: machine.next_thaw(),
             ring: executor.occupancy(),
         }
     }

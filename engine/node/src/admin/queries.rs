@@ -12,6 +12,7 @@
 //! Limits: [`READ_TIMEOUT`].
 //! Source: SAFETY 9.
 
+use super::export::{self, Exported, Exporter};
 use super::service::Service;
 use super::tables::{decimal, snake_case};
 use gavel_admin::model::{self, Consistency, DEPTH_MAX, Level, Sessions};
@@ -19,6 +20,7 @@ use gavel_admin::{Node, Problem, lock};
 use gavel_book::Book;
 use gavel_link::{Reader, Writer, ring};
 use gavel_pipeline::session::Sessioned;
+use gavel_pipeline::session::moves::{MoveReceipt, MoveState};
 use gavel_types::{
     ClOrdId, Index, MdLevel, OrderState, Price, Qty, SessionSlot, SessionUuid, Side, SymbolId,
 };
@@ -30,45 +32,53 @@ const READ_TIMEOUT: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_micros(50);
 
 #[derive(Clone, Copy)]
-enum Query {
+pub(super) enum Query {
     Book(SymbolId, u8),
     Order(Owner, ClOrdId),
+    Move(SymbolId),
+    /// Starts the export of a move with this number.
+    Export(SymbolId, u32),
     /// Only the index is wanted.
     Position,
 }
 
 #[derive(Clone, Copy)]
-enum Owner {
+pub(super) enum Owner {
     Slot(SessionSlot),
     Uuid(SessionUuid),
 }
 
 #[derive(Clone, Copy)]
-struct Answer {
-    number: u64,
+pub(super) struct Answer {
+    pub(super) number: u64,
     index: Index,
     /// Bids and asks, each with its number of levels.
     sides: Option<[([MdLevel; DEPTH_MAX as usize], usize); 2]>,
     order: Option<OrderState>,
+    /// `None` under rules without moves.
+    pub(super) symbol_move: Option<((MoveState, u32), MoveReceipt)>,
 }
 
 /// The executor's side.
 pub(super) struct Responder {
     queries: Reader<(u64, Query)>,
     answers: Writer<Answer>,
+    pub(super) exporter: Exporter,
 }
 
 /// The API's side.
 pub(super) struct Queries {
     queries: Writer<(u64, Query)>,
     answers: Reader<Answer>,
+    pub(super) exported: Reader<Exported>,
     asked: u64,
 }
 
 pub(super) fn links() -> (Responder, Queries) {
     let (queries, answers) = (ring(1), ring(1));
-    let responder = Responder { queries: queries.1, answers: answers.0 };
-    (responder, Queries { queries: queries.0, answers: answers.1, asked: 0 })
+    let (exporter, exported) = export::links();
+    let responder = Responder { queries: queries.1, answers: answers.0, exporter };
+    (responder, Queries { queries: queries.0, answers: answers.1, exported, asked: 0 })
 }
 
 impl Responder {
@@ -80,7 +90,13 @@ impl Responder {
     #[cold]
     pub(super) fn answer(&mut self, machine: &Sessioned<Book>) {
         let Some((number, query)) = self.queries.pop() else { return };
-        let mut answer = Answer { number, index: machine.applied(), sides: None, order: None };
+        let mut answer = Answer {
+            number,
+            index: machine.applied(),
+            sides: None,
+            order: None,
+            symbol_move: None,
+        };
         match query {
             Query::Book(symbol, depth) => {
                 let side = |side| {
@@ -101,6 +117,13 @@ impl Responder {
                 });
                 answer.order = slot.and_then(|slot| machine.machine().order_state(slot, cl_ord_id));
             }
+            Query::Move(symbol) => {
+                // Until its first AdminStart a machine has the build's rules, not the log's.
+                let has_moves = machine.has_moves() && machine.regime().has_limits();
+                answer.symbol_move =
+                    has_moves.then(|| (machine.move_state(symbol), machine.move_receipt()));
+            }
+            Query::Export(symbol, of_move) => self.exporter.begin(number, symbol, of_move),
             Query::Position => {}
         }
         self.answers.push(answer);
@@ -183,9 +206,9 @@ impl Service {
         wait(is_applied).ok_or_else(not_current)
     }
 
-    fn query(&self, query: Query, how: Consistency) -> Result<Answer, Problem> {
+    pub(super) fn query(&self, query: Query, how: Consistency) -> Result<Answer, Problem> {
         let answer = {
-            let Queries { queries, answers, asked } = &mut *lock(&self.queries);
+            let Queries { queries, answers, asked, .. } = &mut *lock(&self.queries);
             *asked += 1;
             let mut unsent = Some((*asked, query));
             wait(|| {
@@ -214,7 +237,7 @@ fn price(price: Price) -> String {
 }
 
 /// Polls, ever more slowly, until there is a value or [`READ_TIMEOUT`] has passed.
-fn wait<T>(mut poll: impl FnMut() -> Option<T>) -> Option<T> {
+pub(super) fn wait<T>(mut poll: impl FnMut() -> Option<T>) -> Option<T> {
     let began = Instant::now();
     loop {
         let waited = began.elapsed();

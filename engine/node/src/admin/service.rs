@@ -43,6 +43,9 @@ pub(crate) struct Service {
     pub(super) queries: Arc<Mutex<Queries>>,
     pub(super) applied: Watermark,
     pub(super) commit: Watermark,
+    /// The clients' keys in force.
+    pub(crate) keys: Mutex<Vec<gavel_contract::SessionKey>>,
+    pub(super) export: Mutex<Option<super::symbol_move::Pages>>,
     monitor: Mutex<Monitor>,
     shadowed: Watermark,
     snapshot: Watermark,
@@ -77,6 +80,8 @@ impl Service {
                 replicator.is_some(),
                 handles.applied.read().index,
             )),
+            keys: Mutex::new(start.keys.clone()),
+            export: Mutex::default(),
             replicator: replicator.clone(),
             is_in_maintenance: false.into(),
             shadowed: handles.shadowed.clone(),
@@ -97,6 +102,7 @@ impl Service {
     /// The main thread calls this ten times a second.
     pub(crate) fn tick(&self, handles: &mut Handles) {
         self.monitor().tick(handles.applied.read().index, self.clock.mono());
+        self.thaw_overdue();
         if self.wants_snapshot.swap(false, Relaxed) {
             handles.snapshot_asked.add(1);
         }
@@ -302,6 +308,7 @@ impl Node for Service {
             Change::Maintenance(maintenance) => self.maintain(maintenance.enabled, dry_run),
             Change::Join(join) => self.join(join, dry_run),
             Change::Leave(leave) => self.leave(leave.node, dry_run),
+            Change::Move(step) => self.move_symbol(step, dry_run),
             Change::Snapshot => self.take_snapshot(dry_run),
             Change::Backup => self.back_up(dry_run),
             Change::Reload => self.reload(dry_run).inspect(|_| {

@@ -69,6 +69,8 @@ kinds! {
     ReloadFailed "reload_failed" Warning,
     AdminChange "admin_change" Info,
     AuditFailed "audit_failed" Warning,
+    Registered "registered" Info,
+    Unregistered "unregistered" Warning,
     SignalIgnored "signal_ignored" Warning,
     Leader "leader" Info,
     NoLeader "no_leader" Error,

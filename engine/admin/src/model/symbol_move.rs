@@ -1,0 +1,70 @@
+//! The steps of a symbol's move between clusters.
+
+use std::collections::BTreeMap;
+
+documents! {
+    /// A step of a move.
+    #[derive(Copy)]
+    #[serde(rename_all = "snake_case")]
+    pub enum MoveAction {
+        /// Source: reject the symbol's requests.
+        Freeze,
+        /// Source: read a page of the copy.
+        Export,
+        /// Target: stage a page of the copy. The last page seals it.
+        Import,
+        /// Source: delete the symbol. Only after the target has sealed its copy.
+        Release,
+        /// Target: trade the symbol. Only after the source has released it.
+        Open,
+        /// Source: take the move back, unless the symbol is released.
+        Thaw,
+        /// Target: delete the copy. Only after the source has thawed.
+        Discard,
+    }
+
+    /// One step of a move. `gavel directory symbols move` sends them in the safe order.
+    #[serde(deny_unknown_fields)]
+    pub struct SymbolMove {
+        /// The symbol's id.
+        #[schemars(range(max = u32::MAX))]
+        pub symbol: u32,
+        /// Names the move: above the last number of the symbol in both clusters.
+        #[schemars(range(max = u32::MAX))]
+        pub number: u32,
+        /// What is done. A step that is out of turn changes nothing.
+        pub step: MoveAction,
+        /// For freeze: the source thaws by itself after so long.
+        #[serde(default)]
+        #[schemars(range(max = u32::MAX))]
+        pub timeout_ms: u32,
+        /// For export: which page, from 0.
+        #[serde(default)]
+        #[schemars(range(max = u32::MAX))]
+        pub page: u32,
+        /// For import: a page as export gave it.
+        pub copy: Option<SymbolCopy>,
+    }
+
+    /// A page of a symbol's copy.
+    #[serde(deny_unknown_fields)]
+    pub struct SymbolCopy {
+        /// Configuration that must be the same at the target.
+        pub settings: BTreeMap<String, String>,
+        /// Log commands in base64.
+        pub commands: String,
+    }
+
+    /// Where a symbol's last move stands in this cluster.
+    #[derive(Default)]
+    pub struct MoveStatus {
+        /// open, frozen, released, importing, sealed or discarded.
+        pub state: String,
+        /// The move's number; 0 if there was none.
+        pub number: u32,
+        /// After export: the live orders of the whole copy.
+        pub orders: Option<u64>,
+        /// After export: the page.
+        pub copy: Option<SymbolCopy>,
+    }
+}

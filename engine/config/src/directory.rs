@@ -1,0 +1,62 @@
+//! `[directory]`: where the node registers, and under which name.
+
+use crate::ConfigError;
+use crate::file::File;
+use crate::settings::Check;
+use std::net::SocketAddr;
+
+/// The checked section. default.toml explains the keys.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DirectorySettings {
+    /// HOST:PORT each; at least one.
+    pub endpoints: Vec<String>,
+    pub cluster: String,
+    /// `None` for the address that the node listens on.
+    pub orders: Option<SocketAddr>,
+    pub admin_url: Option<String>,
+    pub ttl_s: u32,
+}
+
+impl Check<'_> {
+    pub(crate) fn directory(&self, file: &File) -> Result<Option<DirectorySettings>, ConfigError> {
+        let raw = &file.directory;
+        if raw.endpoints.is_empty() {
+            return Ok(None);
+        }
+        let refuse =
+            |key, value: &str, fix| self.refuse("directory", 0, key, format!("has {value:?}"), fix);
+        let is_word = |text: &str| {
+            !text.is_empty()
+                && !text.contains(|it: char| it == '/' || it.is_whitespace() || it.is_control())
+        };
+        let given = |text: &String| (!text.is_empty()).then(|| text.clone());
+        let mut endpoints = Vec::new();
+        for text in &raw.endpoints {
+            let bare = text.trim_start_matches("http://").trim_end_matches('/');
+            let parts = bare.rsplit_once(':').filter(|(host, port)| {
+                is_word(host) && port.parse::<u16>().is_ok() && !host.contains(',')
+            });
+            parts.ok_or_else(|| {
+                refuse("endpoints", text, "Write one HOST:PORT an entry, without TLS")
+            })?;
+            endpoints.push(bare.to_owned());
+        }
+        let cluster = given(&raw.cluster).unwrap_or_else(|| file.cluster.name.clone());
+        if !is_word(&cluster) {
+            return Err(refuse("cluster", &cluster, "Name the cluster by one word without '/'"));
+        }
+        let own = file.cluster.peers.iter().find(|peer| peer.id == file.cluster.node);
+        let orders = match given(&raw.orders) {
+            Some(text) => Some(text.parse().map_err(|_| refuse("orders", &text, "Write IP:PORT"))?),
+            None => own.and_then(|peer| peer.orders.parse().ok()),
+        };
+        let ttl_s = self.range(("directory", "ttl_s"), raw.ttl_s, (1, 3_600))?;
+        Ok(Some(DirectorySettings {
+            endpoints,
+            cluster,
+            orders,
+            admin_url: given(&raw.admin_url),
+            ttl_s,
+        }))
+    }
+}

@@ -1,0 +1,62 @@
+//! Streams a frozen symbol's rows from the executor's thread, a few in each duty cycle.
+
+use gavel_book::{Book, Export};
+use gavel_contract::MoveRefusal;
+use gavel_link::{Reader, Writer, ring};
+use gavel_pipeline::session::Sessioned;
+use gavel_pipeline::session::moves::{ExportedRow, MoveState};
+use gavel_types::SymbolId;
+use std::ops::ControlFlow;
+
+const RING_SLOTS: usize = 2_048;
+const _: () = assert!(RING_SLOTS > Export::ROWS_MAX);
+
+/// The number of the query, and a row or how the export ended.
+pub(super) type Exported = (u64, ControlFlow<Result<(), MoveRefusal>, ExportedRow>);
+
+struct Job {
+    query: u64,
+    symbol: SymbolId,
+    number: u32,
+    cursor: Export,
+}
+
+pub(super) struct Exporter {
+    job: Option<Job>,
+    rows: Writer<Exported>,
+}
+
+pub(super) fn links() -> (Exporter, Reader<Exported>) {
+    let (rows, reader) = ring(RING_SLOTS);
+    (Exporter { job: None, rows }, reader)
+}
+
+impl Exporter {
+    /// Replaces an export that was given up.
+    pub(super) fn begin(&mut self, query: u64, symbol: SymbolId, number: u32) {
+        self.job = Some(Job { query, symbol, number, cursor: Export::new(symbol) });
+    }
+
+    #[inline]
+    pub(super) fn has_work(&self) -> bool {
+        self.job.is_some() && self.rows.has_room(Export::ROWS_MAX + 1)
+    }
+
+    #[cold]
+    pub(super) fn advance(&mut self, machine: &Sessioned<Book>) {
+        let Some(Job { query, symbol, number, cursor }) = &mut self.job else { return };
+        let outcome = if machine.move_state(*symbol) == (MoveState::Frozen, *number) {
+            cursor.advance(machine.machine(), &mut |row| {
+                if let Some(row) = machine.export_row(row) {
+                    self.rows.push((*query, ControlFlow::Continue(row)));
+                }
+            })
+        } else {
+            Err(MoveRefusal::OutOfTurn)
+        };
+        if outcome != Ok(false) {
+            self.rows.push((*query, ControlFlow::Break(outcome.map(drop))));
+            self.job = None;
+        }
+    }
+}

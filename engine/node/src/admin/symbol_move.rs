@@ -1,0 +1,248 @@
+//! The steps of a symbol's move, as requests of the admin API.
+//!
+//! Invariants: an answer shows committed state only, whatever the acknowledgement rule; no step is
+//! logged before the log's rules have moves, which every member then supports.
+//! Limits: [`PAGE_COMMANDS`]; one export is kept until its last page is read or another begins.
+//! Not here: the order of steps across two clusters (`gavel directory symbols move`).
+
+use super::Service;
+use super::queries::{Query, wait};
+use super::tables::snake_case;
+use base64::prelude::{BASE64_STANDARD, Engine};
+use gavel_admin::model::{Applied, Consistency, MoveAction, MoveStatus, SymbolCopy, SymbolMove};
+use gavel_admin::{Problem, lock};
+use gavel_contract::{Clock, MoveRefusal};
+use gavel_pipeline::session::moves::{MoveReceipt, commands_of};
+use gavel_types::{Command, MoveCommand, MoveStep, SymbolId};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
+use zerocopy::{IntoBytes, TryFromBytes};
+
+/// About 1 MB of JSON. Other changes, such as a kill switch, wait for one page at most.
+const PAGE_COMMANDS: usize = 8_192;
+
+/// An export that is being read.
+pub(super) struct Pages {
+    of: (SymbolId, u32),
+    settings: BTreeMap<String, String>,
+    commands: Vec<MoveCommand>,
+    orders: u64,
+}
+
+impl Service {
+    pub(super) fn move_symbol(
+        &self,
+        asked: &SymbolMove,
+        dry_run: bool,
+    ) -> Result<Applied, Problem> {
+        // The last sample will do if it says yes: a deposed primary commits nothing.
+        if !self.is_primary() {
+            self.require_primary()?;
+        }
+        let (symbol, mut changed) = (SymbolId(asked.symbol), false);
+        let (mut status, last) = self.move_status(symbol, Consistency::Linearizable)?;
+        let one =
+            |step| vec![MoveCommand::new(symbol, asked.number, step, asked.timeout_ms.into())];
+        let commands = match asked.step {
+            MoveAction::Freeze => one(MoveStep::Freeze),
+            MoveAction::Release => one(MoveStep::Release),
+            MoveAction::Open => one(MoveStep::Open),
+            MoveAction::Thaw => one(MoveStep::Thaw),
+            MoveAction::Discard => one(MoveStep::Discard),
+            MoveAction::Import => self.check_copy(asked)?,
+            MoveAction::Export => Vec::new(),
+        };
+        if !dry_run && asked.step == MoveAction::Export {
+            self.export_page(asked, &mut status)?;
+        } else if !dry_run {
+            let receipt;
+            (status, receipt) = self.log_steps(symbol, &commands, &last)?;
+            changed = match receipt.refused {
+                None => true,
+                Some((_, MoveRefusal::OutOfTurn)) => false,
+                Some((at, why)) => return Err(refusal(why, &commands[at])),
+            };
+        }
+        let summary = format!("Symbol {symbol} is {} (move {}).", status.state, status.number);
+        Ok(Applied { symbol_move: Some(status), ..Applied::new(changed, summary) })
+    }
+
+    /// Takes back a move whose freeze has timed out. A Thaw that comes too late changes nothing.
+    pub(super) fn thaw_overdue(&self) {
+        let Some((due, thaw)) = self.monitor().readers.executor.last.counts.next_thaw else {
+            return;
+        };
+        if due <= self.clock.now().utc
+            && self.is_primary()
+            && let Ok(mut ring) = self.commands.try_lock()
+            && ring.has_room(1)
+        {
+            ring.push(Command::move_symbol(&thaw));
+        }
+    }
+
+    fn is_primary(&self) -> bool {
+        self.monitor().replication(&self.start).primary
+    }
+
+    fn move_status(
+        &self,
+        symbol: SymbolId,
+        how: Consistency,
+    ) -> Result<(MoveStatus, MoveReceipt), Problem> {
+        let found = self.query(Query::Move(symbol), how)?.symbol_move;
+        let ((state, number), receipt) = found.ok_or_else(old_rules)?;
+        Ok((MoveStatus { state: snake_case(&state), number, ..MoveStatus::default() }, receipt))
+    }
+
+    /// Logs the commands, and waits until all are applied and committed.
+    fn log_steps(
+        &self,
+        symbol: SymbolId,
+        commands: &[MoveCommand],
+        last: &MoveReceipt,
+    ) -> Result<(MoveStatus, MoveReceipt), Problem> {
+        let unconfirmed =
+            || Problem::unconfirmed("The step is not committed. It may still take effect.");
+        let mut ring = lock(&self.commands);
+        // The clock tells it from requests that timed out and may still be applied.
+        let request_id = (self.clock.now().utc.0 / 1_000) as u32;
+        let request_id = request_id ^ u32::from(request_id == last.request_id);
+        for command in commands {
+            wait(|| ring.has_room(1).then_some(())).ok_or_else(unconfirmed)?;
+            ring.push(Command::move_symbol(&MoveCommand { request_id, ..*command }));
+        }
+        let applied = |how| {
+            let found = self.move_status(symbol, how).ok();
+            found.filter(|(_, it)| (it.request_id, it.steps) == (request_id, commands.len()))
+        };
+        wait(|| applied(Consistency::Stale))
+            .and_then(|_| applied(Consistency::Linearizable))
+            .ok_or_else(unconfirmed)
+    }
+
+    fn export_page(&self, asked: &SymbolMove, status: &mut MoveStatus) -> Result<(), Problem> {
+        let (of, mut kept) = ((SymbolId(asked.symbol), asked.number), lock(&self.export));
+        let pages =
+            kept.take().filter(|pages| pages.of == of).map_or_else(|| self.export_all(of), Ok)?;
+        let mut rest = pages.commands.chunks(PAGE_COMMANDS).skip(asked.page as usize);
+        let page = rest
+            .next()
+            .ok_or_else(|| Problem::conflict("changed", "The copy has no such page."))?;
+        let commands = BASE64_STANDARD.encode(page.as_bytes());
+        status.copy = Some(SymbolCopy { settings: pages.settings.clone(), commands });
+        status.orders = Some(pages.orders);
+        *kept = rest.next().is_some().then_some(pages);
+        Ok(())
+    }
+
+    fn export_all(&self, (symbol, number): (SymbolId, u32)) -> Result<Pages, Problem> {
+        let own = self.query(Query::Export(symbol, number), Consistency::Stale)?.number;
+        let mut rows = Vec::new();
+        let outcome = loop {
+            let next = wait(|| lock(&self.queries).exported.pop());
+            match next.ok_or_else(|| Problem::unconfirmed("The executor does not answer."))? {
+                (query, _) if query != own => {}
+                (_, ControlFlow::Continue(row)) => rows.push(row),
+                (_, ControlFlow::Break(outcome)) => break outcome,
+            }
+        };
+        outcome
+            .map_err(|why| refusal(why, &MoveCommand::new(symbol, number, MoveStep::Freeze, 0)))?;
+        let keys: BTreeSet<u64> = rows.iter().filter_map(|row| row.key_id).collect();
+        let names = keys
+            .iter()
+            .map(|id| format!("key {id}"))
+            .chain(["conventions", "hours"].map(String::from));
+        let settings = names.map(|name| (name.clone(), self.setting(symbol, &name))).collect();
+        let commands = commands_of(rows, number);
+        let orders = commands.iter().filter(|it| it.step == MoveStep::Order).count() as u64;
+        Ok(Pages { of: (symbol, number), settings, commands, orders })
+    }
+
+    /// A part of the configuration that the symbol or its clients depend on, as text to compare.
+    fn setting(&self, symbol: SymbolId, name: &str) -> String {
+        let settings = &self.start.settings;
+        let found = match name {
+            "conventions" => {
+                Some(gavel_config::conventions_set(&settings.plan.book.conventions).join(", "))
+            }
+            "hours" => settings.plan.hours.iter().find(|it| it.symbol == symbol).map(|it| {
+                format!(
+                    "{} s to {} s at UTC{:+} s on days {:07b}",
+                    it.begins_s, it.ends_s, it.utc_offset_s, it.weekdays
+                )
+            }),
+            _ if settings.keys.is_none() => Some("not asked for".into()),
+            _ => lock(&self.keys)
+                .iter()
+                .find(|it| format!("key {}", it.identity.key_id) == name)
+                .map(|key| {
+                    let public: String =
+                        key.public_key.iter().map(|it| format!("{it:02x}")).collect();
+                    let sessions: BTreeSet<_> =
+                        key.sessions.iter().map(|it| format!(" {it}")).collect();
+                    format!(
+                        "{public} {}{}",
+                        snake_case(&key.identity.role),
+                        String::from_iter(sessions)
+                    )
+                }),
+        };
+        found.filter(|text| !text.is_empty()).unwrap_or_else(|| "not set".into())
+    }
+
+    fn check_copy(&self, asked: &SymbolMove) -> Result<Vec<MoveCommand>, Problem> {
+        let invalid = || Problem::invalid("copy must be a page that export gave for this move.");
+        let (copy, symbol) = (asked.copy.as_ref().ok_or_else(invalid)?, SymbolId(asked.symbol));
+        for (name, there) in &copy.settings {
+            let here = self.setting(symbol, name);
+            if here != *there {
+                let detail = format!(
+                    "The clusters differ in {name}: {there} at the source, {here} at the target."
+                );
+                return Err(Problem::conflict("settings_differ", detail));
+            }
+        }
+        let read = |bytes| {
+            let command = MoveCommand::try_read_from_bytes(bytes).ok()?;
+            let is_copy = command.step.is_row() || command.step == MoveStep::Seal;
+            (is_copy && (command.symbol, command.number) == (symbol, asked.number))
+                .then_some(command)
+        };
+        let bytes = BASE64_STANDARD.decode(&copy.commands).map_err(|_| invalid())?;
+        let commands: Option<Vec<_>> = bytes.chunks(size_of::<MoveCommand>()).map(read).collect();
+        commands.filter(|all| (1..=PAGE_COMMANDS).contains(&all.len())).ok_or_else(invalid)
+    }
+}
+
+fn old_rules() -> Problem {
+    let detail = "Moves need version 3 of the matching rules. Run `gavel cluster upgrade`.";
+    Problem::conflict("old_rules", detail)
+}
+
+fn refusal(why: MoveRefusal, command: &MoveCommand) -> Problem {
+    use MoveRefusal as No;
+    let MoveCommand { symbol, session, .. } = command;
+    let unlimited = "has risk limits at the source and none at the target. Set them there.";
+    let (code, detail) = match why {
+        No::Unsupported => return old_rules(),
+        No::OutOfTurn => ("changed", "The freeze has ended.".into()),
+        No::Changed => ("changed", "A mass cancel or the trading hours changed the book.".into()),
+        No::Damaged => ("changed", "The copy is incomplete or invalid.".into()),
+        No::UnknownSymbol => ("unknown_symbol", format!("Symbol {symbol} is not traded here.")),
+        No::OrdersLive => ("orders_live", format!("Symbol {symbol} has live orders here too.")),
+        No::Killed => ("killed", "A kill switch covers the symbol or one of its orders.".into()),
+        No::NoRoom(limit) => ("no_room", format!("There is no room within {limit}.")),
+        No::SessionTaken => {
+            ("session_taken", format!("Session {session} has another key here, or is finished."))
+        }
+        No::DuplicateOrder => {
+            let name = command.value();
+            ("duplicate_order", format!("Session {session} has another order {name} here."))
+        }
+        No::AccountLimits(account) => ("no_limits", format!("Account {account} {unlimited}")),
+        No::SessionLimits => ("no_limits", format!("Session {session} {unlimited}")),
+    };
+    Problem::conflict(code, detail)
+}

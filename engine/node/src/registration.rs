@@ -1,0 +1,98 @@
+//! The housekeeping thread that lists this node in the directory, on a lease.
+//!
+//! It speaks etcd's JSON API, so the directory may be Gavel's or etcd.
+//!
+//! Invariants: the node neither waits for the directory nor stops without it.
+//! Not here: what the keys mean (docs/directory-maps.md).
+
+use crate::admin::Listener;
+use crate::cli::Start;
+use crate::say;
+use base64::prelude::{BASE64_STANDARD, Engine};
+use gavel_admin::client::{Client, Credentials, Error};
+use gavel_config::DirectorySettings;
+use serde_json::{Value, json};
+use std::net::SocketAddr;
+use std::thread;
+use std::time::Duration;
+
+/// Starts the thread on the caller's CPUs. It ends with the process, and the lease runs out.
+pub(crate) fn start(
+    start: &Start,
+    listening: SocketAddr,
+    admin: Option<&Listener>,
+) -> std::io::Result<()> {
+    let Some(settings) = start.settings.directory.clone() else { return Ok(()) };
+    let (orders, cluster) = (settings.orders.unwrap_or(listening), &settings.cluster);
+    if orders.ip().is_unspecified() {
+        say::event!(Unregistered, "clients cannot connect to {orders}: set directory.orders");
+        return Ok(());
+    }
+    let url = settings.admin_url.clone().or_else(|| Some(admin?.url_at(orders.ip())));
+    let put = |(prefix, value): (&str, Option<String>)| {
+        let key = BASE64_STANDARD.encode(format!("/gavel/{prefix}/{cluster}/{orders}"));
+        Some(json!({ "request_put": { "key": key, "value": BASE64_STANDARD.encode(value?) } }))
+    };
+    let keys = [("clusters", Some(orders.to_string())), ("admin", url)];
+    let puts = keys.into_iter().filter_map(put).collect();
+    let registration = Registration { settings, puts, lease: Value::Null };
+    thread::Builder::new().name("gavel-register".into()).spawn(|| registration.run()).map(drop)
+}
+
+struct Registration {
+    settings: DirectorySettings,
+    puts: Vec<Value>,
+    /// Null until the keys are stored.
+    lease: Value,
+}
+
+impl Registration {
+    fn run(mut self) {
+        let period = Duration::from_secs(self.settings.ttl_s.into()) / 3;
+        let (endpoints, mut failures) = (self.settings.endpoints.clone(), 0);
+        for endpoint in endpoints.iter().cycle() {
+            let error = loop {
+                if let Err(error) = self.renew(endpoint, period) {
+                    break error;
+                }
+                failures = 0;
+                thread::park_timeout(period);
+            };
+            failures += 1;
+            if failures == endpoints.len() {
+                say::event!(
+                    Unregistered,
+                    "cannot register at {endpoint}: {error}. The node serves, and keeps trying"
+                );
+            }
+            if failures % endpoints.len() == 0 {
+                thread::park_timeout(period / 4);
+            }
+        }
+    }
+
+    /// Renews the lease, or stores the keys under a new one.
+    fn renew(&mut self, endpoint: &str, timeout: Duration) -> Result<(), Error> {
+        let mut client = Client::new(endpoint, &Credentials::default())?;
+        client.timeout = timeout;
+        let call = |path: &str, body: Value| -> Result<Value, Error> {
+            let response = client.send(&format!("POST /v3/{path}"), &[], &body.to_string())?;
+            response
+                .json()
+                .map_err(|_| format!("HTTP {} {:.200}", response.status, response.body).into())
+        };
+        // A TTL of 0, which means that the lease has ended, is left out.
+        if !self.lease.is_null()
+            && !call("lease/keepalive", json!({ "ID": self.lease }))?["result"]["TTL"].is_null()
+        {
+            return Ok(());
+        }
+        let granted = call("lease/grant", json!({ "TTL": self.settings.ttl_s }))?;
+        let lease = granted.get("ID").ok_or("it grants no lease")?;
+        self.puts.iter_mut().for_each(|put| put["request_put"]["lease"] = lease.clone());
+        call("kv/txn", json!({ "success": self.puts }))?;
+        self.lease = lease.clone();
+        say::event!(Registered, "registered at {endpoint} under {}", self.settings.cluster);
+        Ok(())
+    }
+}
