@@ -128,6 +128,12 @@ impl Answer {
     }
 }
 
+/// True if the report answers a message: the session's oldest that had no answer yet.
+#[must_use]
+pub fn is_answer(body: &SequencedBody<'_>) -> bool {
+    answer_of(body).is_some()
+}
+
 /// What a report answers; None if it answers no single message.
 pub(crate) fn answer_of(body: &SequencedBody<'_>) -> Option<Answer> {
     let (kind, name) = match body {

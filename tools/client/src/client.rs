@@ -133,6 +133,11 @@ impl Client {
         self.route.address()
     }
 
+    /// Adds a node that has joined the cluster to the configured addresses, up to 31.
+    pub fn add_address(&mut self, addr: SocketAddr) {
+        self.route.add(addr);
+    }
+
     /// What was heard of the cluster that the engine is, if it is one.
     #[must_use]
     pub fn cluster(&self) -> Cluster {

@@ -58,6 +58,7 @@ mod silence;
 mod steer;
 
 pub use acknowledged::Acknowledged;
+pub use answer::is_answer;
 pub use client::{Client, Probes};
 pub use config::{Checkpoint, ClientConfig};
 pub use event::{ClientError, Counters, DisconnectReason, Established, Event, SubmitError};

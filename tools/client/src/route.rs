@@ -232,6 +232,13 @@ impl Route {
         self.nodes.iter().any(|node| node.is_due(now))
     }
 
+    /// Adds a node, unless it is known or there are [`NODES_MAX`].
+    pub(crate) fn add(&mut self, addr: SocketAddr) {
+        if self.nodes.len() < NODES_MAX && self.nodes.iter().all(|node| node.addr != addr) {
+            self.nodes.push(Node::new(addr));
+        }
+    }
+
     /// The next attempt goes to the address that was asked last.
     pub(crate) fn stay(&mut self) {
         self.named = self.at;

@@ -4,7 +4,8 @@
 //! Invariants: over the binary protocol a write is applied at most once, and writes that are
 //! pipelined are applied in order; watches resume without a gap or a repeat.
 //! Limits: those of gavel-directory, and [`Config`].
-//! Not here: threads. Calls block, and the application renews its leases.
+//! Not here: threads. Calls block, and the application renews its leases. Only a
+//! [`router::Router`] has a thread, for its watch.
 //!
 //! ```no_run
 //! use gavel_directory_client::{Config, Directory};
@@ -34,6 +35,8 @@ mod cache;
 mod calls;
 mod connection;
 mod grpc;
+pub mod moves;
+pub mod router;
 pub mod shards;
 pub mod symbols;
 mod watches;

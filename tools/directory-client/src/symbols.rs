@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `/gavel/symbols/ID` | the name of the cluster that trades the symbol |
 //! | `/gavel/clusters/NAME/ADDRESS` | ADDRESS, where a node takes orders; on a lease |
+//! | `/gavel/admin/NAME/ADDRESS` | the URL of that node's admin API; on the same lease |
 //!
 //! Not here: finding a cluster's leader among its nodes (gavel-client follows redirects).
 
@@ -18,7 +19,7 @@ use std::time::Duration;
 pub const SYMBOLS_PREFIX: &str = "/gavel/symbols/";
 pub const CLUSTERS_PREFIX: &str = "/gavel/clusters/";
 
-fn symbol_key(symbol: SymbolId) -> String {
+pub(crate) fn symbol_key(symbol: SymbolId) -> String {
     format!("{SYMBOLS_PREFIX}{}", symbol.0)
 }
 
@@ -33,7 +34,7 @@ fn cluster_prefix(cluster: &str) -> Result<String> {
 }
 
 /// Values that people put with etcdctl may end in a newline.
-fn parse<T: std::str::FromStr>(kv: &KeyValue, part: &[u8], expected: &str) -> Result<T> {
+pub(crate) fn parse<T: std::str::FromStr>(kv: &KeyValue, part: &[u8], expected: &str) -> Result<T> {
     let parsed = str::from_utf8(part).ok().and_then(|text| text.trim().parse().ok());
     parsed.ok_or_else(|| ClientError::Invalid(format!("the key {:?} lacks {expected}", kv.key)))
 }
@@ -71,9 +72,14 @@ impl Directory {
             ));
         }
         let put = Op::Put(PutRequest::new(&key, to));
-        let done =
-            self.txn(TxnRequest::when(Compare::modified_at(&key, old.mod_revision), [put]))?;
-        if done.succeeded { Ok(()) } else { conflict("was assigned by another client".into()) }
+        let mut txn = TxnRequest::when(Compare::modified_at(&key, old.mod_revision), [put]);
+        txn.compare.push(Compare::modified_at(crate::moves::move_key(symbol), 0));
+        let done = self.txn(txn)?;
+        if done.succeeded {
+            Ok(())
+        } else {
+            conflict("is being moved, or was assigned by another client".into())
+        }
     }
 
     /// Lists a node under its cluster. Returns the lease, which the caller keeps alive.
@@ -88,6 +94,13 @@ impl Directory {
     pub fn nodes_of(&mut self, cluster: &str) -> Result<Vec<SocketAddr>> {
         let found = self.range(RangeRequest::prefix(cluster_prefix(cluster)?))?;
         found.kvs.iter().map(|kv| parse(kv, &kv.value, "an address as IP:PORT")).collect()
+    }
+
+    /// The admin URLs of the nodes that registered themselves under a cluster.
+    pub fn admin_urls_of(&mut self, cluster: &str) -> Result<Vec<String>> {
+        cluster_prefix(cluster)?;
+        let found = self.range(RangeRequest::prefix(format!("/gavel/admin/{cluster}/")))?;
+        found.kvs.iter().map(|kv| parse(kv, &kv.value, "a URL")).collect()
     }
 
     /// The configuration of an order session with the cluster that trades this symbol.
