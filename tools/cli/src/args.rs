@@ -94,6 +94,7 @@ impl Verb {
             Self::Steer(args) => args.json,
             Self::Directory(verb) => verb.is_json(),
             Self::Cluster(verb) => verb.is_json(),
+            Self::Drill(DrillVerb::Move(args)) => args.json,
             Self::Drill(DrillVerb::Watch(args)) => args.json,
             Self::Drill(DrillVerb::Failover(args)) => args.json,
             Self::Drill(DrillVerb::Storm(args)) => args.json,

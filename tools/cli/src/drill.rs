@@ -13,6 +13,7 @@
 
 mod fault;
 mod flow;
+mod moves;
 mod report;
 mod steady;
 mod storm;
@@ -48,6 +49,8 @@ pub enum DrillVerb {
     Steady(SteadyArgs),
     /// Inflict random faults of processes, networks, disks and members, and judge the history.
     Storm(storm::StormArgs),
+    /// Move a symbol between two loaded clusters, and compare with a book that never moved.
+    Move(moves::MoveDrillArgs),
     /// Read the book of a storm's node.
     #[command(hide = true)]
     Reader { data: PathBuf },
@@ -138,6 +141,7 @@ pub(crate) fn run(verb: &DrillVerb) -> Result<Outcome> {
         DrillVerb::Steady(args) => return steady::run(args),
         DrillVerb::Storm(args) => return storm::run(args),
         DrillVerb::Reader { data } => return storm::readers::serve(data),
+        DrillVerb::Move(args) => return moves::run(args),
         DrillVerb::Watch(args) => return watch::run(args),
     };
     if args.kill == Kill::Partition {

@@ -151,6 +151,15 @@ pub(crate) struct Connection {
     /// /var/lib/gavel, 127.0.0.1:8080.
     #[arg(long, value_name = "URL|DIR")]
     pub(super) admin: Option<String>,
+    #[command(flatten)]
+    pub(super) user: UserArgs,
+    /// Print the API's answer as one line of JSON.
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+#[derive(Debug, Default, clap::Args)]
+pub(crate) struct UserArgs {
     /// A file with a user's token.
     #[arg(long, value_name = "FILE")]
     pub(super) token_file: Option<PathBuf>,
@@ -163,9 +172,6 @@ pub(crate) struct Connection {
     /// Its private key (PEM).
     #[arg(long, value_name = "FILE", requires = "cert")]
     pub(super) key: Option<PathBuf>,
-    /// Print the API's answer as one line of JSON.
-    #[arg(long)]
-    pub(crate) json: bool,
 }
 
 #[derive(Debug, clap::Args)]

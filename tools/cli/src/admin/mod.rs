@@ -9,7 +9,7 @@ mod print;
 mod screen;
 mod top;
 
-pub(crate) use args::AdminVerb;
+pub(crate) use args::{AdminVerb, UserArgs};
 
 use crate::outcome::Outcome;
 use anyhow::Result;

@@ -1,6 +1,6 @@
 //! Finding a node's admin API and calling it.
 
-use super::args::{ChangeArgs, Connection};
+use super::args::{ChangeArgs, Connection, UserArgs};
 use crate::pause::pause;
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_admin::client::{Client, Credentials, encode};
@@ -22,6 +22,18 @@ pub(super) struct Node {
     pub(super) client: Client,
 }
 
+impl UserArgs {
+    pub(crate) fn credentials(&self) -> Result<Credentials> {
+        let [token, ca_pem, chain, key] = [&self.token_file, &self.ca, &self.cert, &self.key]
+            .map(|path| path.as_deref().map(read_text).transpose());
+        Ok(Credentials {
+            token: token?.map(|token| token.trim().into()),
+            ca_pem: ca_pem?,
+            identity: chain?.zip(key?).map(|(chain_pem, key_pem)| Identity { chain_pem, key_pem }),
+        })
+    }
+}
+
 impl Node {
     pub(super) fn find(args: &Connection) -> Result<Self> {
         let url = match args.admin.clone().or_else(|| std::env::var("GAVEL_ADMIN").ok()) {
@@ -32,14 +44,7 @@ impl Node {
                 found.unwrap_or_else(|| DEFAULT_ADDRESS.into())
             }
         };
-        let [token, ca_pem, chain, key] = [&args.token_file, &args.ca, &args.cert, &args.key]
-            .map(|path| path.as_deref().map(read_text).transpose());
-        let credentials = Credentials {
-            token: token?.map(|token| token.trim().into()),
-            ca_pem: ca_pem?,
-            identity: chain?.zip(key?).map(|(chain_pem, key_pem)| Identity { chain_pem, key_pem }),
-        };
-        let client = Client::new(&url, &credentials).map_err(|error| {
+        let client = Client::new(&url, &args.user.credentials()?).map_err(|error| {
             anyhow!("cannot use {url:?} as an admin URL or a data directory: {error}")
         })?;
         Ok(Self { url, client })

@@ -1,6 +1,7 @@
 //! `gavel directory`: runs directory nodes, and uses their maps of symbols and shards.
 
 mod bench;
+mod mover;
 mod private;
 mod scale;
 mod shards;

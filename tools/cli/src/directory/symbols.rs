@@ -1,6 +1,6 @@
 //! `gavel directory symbols` and `gavel directory register`.
 
-use super::{Connection, joined, resolve, stop_flag};
+use super::{Connection, joined, mover, resolve, stop_flag};
 use crate::outcome::Outcome;
 use crate::pause::pause;
 use anyhow::Result;
@@ -34,11 +34,17 @@ enum SymbolsVerb {
         #[arg(long, value_name = "CLUSTER")]
         from: Option<String>,
     },
+    /// Move a symbol with its live orders to another cluster. Exit status 1 if that is refused.
+    Move(mover::MoveArgs),
+    /// Finish or take back every move that was interrupted.
+    Recover(mover::MoverArgs),
 }
 
 pub(super) fn run(args: &SymbolsArgs) -> Result<Outcome> {
     let mut directory = args.connection.client()?;
     match &args.verb {
+        SymbolsVerb::Move(asked) => return mover::run(&args.connection, asked),
+        SymbolsVerb::Recover(asked) => return mover::recover(&args.connection, asked),
         SymbolsVerb::Map => {
             let symbols = directory.symbols()?.into_iter().map(|(id, cluster)| (id.0, cluster));
             let (symbols, mut clusters) = (BTreeMap::from_iter(symbols), BTreeMap::new());
@@ -47,7 +53,12 @@ pub(super) fn run(args: &SymbolsArgs) -> Result<Outcome> {
             }
             let lines =
                 symbols.iter().map(|(id, it)| format!("{id} {it} {}", joined(&clusters[it])));
-            args.connection.print(&json!({"symbols": symbols, "clusters": clusters}), lines);
+            let moves = directory.moves()?;
+            for it in &moves {
+                eprintln!("Symbol {} is being moved from {} to {}.", it.symbol, it.from, it.to);
+            }
+            let document = json!({"symbols": symbols, "clusters": clusters, "moves": moves});
+            args.connection.print(&document, lines);
         }
         SymbolsVerb::Assign { symbol, cluster, from } => {
             directory.assign(SymbolId(*symbol), from.as_deref(), cluster)?;

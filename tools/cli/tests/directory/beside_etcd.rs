@@ -10,7 +10,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-fn etcd(dir: &Path) -> (Running, Directory) {
+pub(crate) fn etcd(dir: &Path) -> (Running, Directory, std::net::SocketAddr) {
     let held = [0; 2].map(|_| TcpListener::bind("127.0.0.3:0").unwrap());
     let [clients, peers] = held.map(|it| it.local_addr().unwrap());
     let mut command = Command::new("etcd");
@@ -22,7 +22,7 @@ fn etcd(dir: &Path) -> (Running, Directory) {
     let process = Running(command.spawn().unwrap());
     let mut client = Directory::new(config(&[clients], Api::Etcd));
     client.get("health").unwrap();
-    (process, client)
+    (process, client, clients)
 }
 
 /// etcd cuts a list that has a sort target and no order before it sorts it.
@@ -52,7 +52,7 @@ fn random_calls_get_the_replies_and_events_that_etcd_gives() {
         return;
     }
     let (dir, cluster) = start(1);
-    let (_process, mut theirs) = etcd(dir.path());
+    let (_process, mut theirs, _) = etcd(dir.path());
     let mut ours = Directory::new(config(&cluster.endpoints(), Api::Etcd));
     let mut random = RandomCalls { seed: 1, revision: 1, leases: 3 };
     for client in [&mut ours, &mut theirs] {

@@ -7,13 +7,13 @@ use gavel_types::{SessionUuid, SymbolId};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-fn gavel(line: &str) -> Command {
+pub(crate) fn gavel(line: &str) -> Command {
     let mut command = Command::new(GAVEL);
     command.args(line.split(' '));
     command
 }
 
-fn succeed(command: &mut Command) -> String {
+pub(crate) fn succeed(command: &mut Command) -> String {
     let output = command.stderr(Stdio::inherit()).output().unwrap();
     let text = String::from_utf8(output.stdout).unwrap();
     assert!(output.status.success(), "{command:?}: {text}");

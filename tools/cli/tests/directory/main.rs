@@ -3,6 +3,7 @@
 
 mod beside_etcd;
 mod commands;
+mod moves;
 mod sdk;
 mod shards;
 
