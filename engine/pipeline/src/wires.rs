@@ -145,9 +145,8 @@ impl Wires {
         // They start at nothing in each process.
         let ((release_in, release), (held_in, held)) = (mark(), mark());
         let ((points_in, points), (asks_in, asks)) = (ring(POINTS_DEPTH), ring(1));
-        let ((decided_in, decided), (must_restart_in, must_restart)) =
-            (mark(), crate::RestartRequest::new());
-        let (lease_in, lease) = lease();
+        let ((decided_in, decided), (lease_in, lease)) = (mark(), lease());
+        let (must_restart_in, must_restart) = crate::RestartRequest::new();
         let (to_gateway_in, to_gateway) = ring(STANDINGS_DEPTH);
         let (to_egress_in, to_egress) = ring(STANDINGS_DEPTH);
         let (runs_in, runs) = ring(TRUNCATIONS_DEPTH);
