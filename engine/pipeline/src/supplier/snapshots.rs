@@ -63,8 +63,11 @@ impl<F: FileStore, C: Codec> Snapshots<F, C> {
                     self.links.news.push(SnapshotNews::Read(to, part));
                 }
                 SnapshotAsk::Resume(mark) => {
-                    let bytes = self.resume(mark.index).unwrap_or(0);
-                    self.links.news.push(SnapshotNews::Resumed(mark, bytes));
+                    let news = match self.resume(mark.index) {
+                        Ok(bytes) => SnapshotNews::Resumed(mark, bytes),
+                        Err(_) => SnapshotNews::Failed(mark),
+                    };
+                    self.links.news.push(news);
                 }
                 SnapshotAsk::Write(part) => self.take(part),
             }

@@ -142,3 +142,12 @@ fn a_start_that_fails_on_the_way_is_gone_on_with_by_the_next() {
     }
     panic!("a start makes fewer calls");
 }
+
+#[test]
+fn a_transfer_that_cannot_begin_fails_and_can_be_repeated() {
+    let ((mut from, mark), mut to) = (giver(), MemberRig::new());
+    to.settle();
+    to.disk.fail_file_call_after(0, StoreFaultKind::Io);
+    assert_eq!(ask(&mut to, SnapshotAsk::Resume(mark)), SnapshotNews::Failed(mark));
+    assert!(matches!(carry(&mut from, &mut to, mark, false), SnapshotNews::Whole(_)));
+}

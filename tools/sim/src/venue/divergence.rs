@@ -21,6 +21,8 @@ impl World {
         let (executor, shadow) = match (hit.draw % 4, hit.at == primary) {
             (0, _) => (Divergence::None, drops),
             (_, true) => (Divergence::StrayOrder, Divergence::None),
+            // This node may lead soon, and a wrong primary's reports are not taken back.
+            _ if self.members[primary].skew_ns != 0 => (Divergence::None, drops),
             (1, false) => (drops, Divergence::None),
             (_, false) => (drops, drops),
         };
