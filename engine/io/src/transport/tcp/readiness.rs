@@ -7,21 +7,19 @@
 //! Limits: [`BUSY_MAX`] busy connections.
 //! Not here: system calls.
 //!
-//! One busy connection costs one read a round (a read that came short is known to have emptied the
-//! socket, so that no second one follows it), and a thousand idle ones cost one epoll_wait in
-//! [`EPOLL_EVERY`] rounds. Edge-triggered epoll alone would cost three calls a message: epoll_wait,
-//! the read, and the read that says "empty".
+//! A busy connection saves the read that says "empty" after a short one. Epoll is still asked each
+//! round: otherwise a quiet client's order would wait behind later ones of busy clients.
 
 use gavel_types::{ConnId, Nanos};
 
 /// Most connections read each round.
-pub(super) const BUSY_MAX: usize = 8;
+pub(super) const BUSY_MAX: usize = 4;
 
 /// A connection is busy for so long after bytes came. Longer than the pauses within a burst, short
 /// beside a person's.
 pub(super) const BUSY_NS: u64 = 1_000_000;
 
-/// With busy connections, epoll is asked every so many rounds.
+/// Where bytes come through rings, epoll is asked every so many rounds.
 pub(super) const EPOLL_EVERY: u32 = 16;
 
 #[derive(Clone, Copy, Debug)]
@@ -59,8 +57,7 @@ impl Readiness {
     pub(super) fn begin_round(&mut self, has_rings: bool) -> bool {
         self.cursor = 0;
         self.rounds = self.rounds.wrapping_add(1);
-        let any = has_rings || self.busy.iter().any(Option::is_some);
-        !any || self.rounds.is_multiple_of(EPOLL_EVERY)
+        !has_rings || self.rounds.is_multiple_of(EPOLL_EVERY)
     }
 
     /// Bytes came; `short` if fewer than there was room for. True if the socket need not be read
@@ -122,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn a_busy_connection_is_read_each_round_and_epoll_asked_now_and_then() {
+    fn a_busy_connection_is_read_each_round_and_does_not_delay_the_others() {
         let mut readiness = Readiness::default();
         assert!(readiness.bytes(A, true, Nanos(0)), "a short read emptied the socket");
         assert!(!readiness.bytes(A, false, Nanos(0)), "a full one did not");
@@ -131,7 +128,7 @@ mod tests {
             assert_eq!(read, &[A]);
             *epoll
         });
-        assert_eq!(asked.count(), 64 / EPOLL_EVERY as usize);
+        assert_eq!(asked.count(), 64);
     }
 
     #[test]
