@@ -21,7 +21,6 @@ use std::net::SocketAddr;
 use std::pin::pin;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use std::task::{Context, Poll, Wake, Waker};
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;
@@ -36,24 +35,16 @@ const RECEIVING_BYTES_MAX: usize = 256 << 20;
 const SMALL_REQUEST_BYTES: usize = 16 << 10;
 /// Longest pause of the service (ms).
 const IDLE_MS: u64 = 10;
-/// A standby without clients applies so many commits together, or those of [`IDLE_MS`].
-const COMMITS_PER_WAKE: u32 = 8;
 /// Calls that require a leader fail once there has been none for so long.
 const LEADERLESS: Duration = Duration::from_secs(1);
 
 /// Wakes the service, from any thread.
 #[derive(Default)]
-pub(crate) struct Bell {
-    notify: Notify,
-    /// Rings that are still to be ignored.
-    muted: AtomicU32,
-}
+pub(crate) struct Bell(Notify);
 
 impl Wake for Bell {
     fn wake(self: Arc<Self>) {
-        if self.muted.try_update(SeqCst, SeqCst, |left| left.checked_sub(1)).is_err() {
-            self.notify.notify_one();
-        }
+        self.0.notify_one();
     }
 }
 
@@ -161,7 +152,7 @@ impl Hub {
     }
 
     pub(crate) fn wake(&self) {
-        self.bell.notify.notify_one();
+        self.bell.0.notify_one();
     }
 
     /// Polls the service for ever.
@@ -178,14 +169,12 @@ impl Hub {
             if timer.is_elapsed() || until < timer.deadline() {
                 timer.as_mut().reset(until);
             }
-            race(self.bell.notify.notified(), timer.as_mut()).await;
+            race(self.bell.0.notified(), timer.as_mut()).await;
         }
     }
 
     fn poll(&self, led_at: &mut Instant) -> (usize, u64) {
         let (mut service, mut mailboxes) = (self.service.borrow_mut(), self.mailboxes.borrow_mut());
-        let is_needed = !mailboxes.by_channel.is_empty() || service.log().leadership().leads;
-        self.bell.muted.store(if is_needed { 0 } else { COMMITS_PER_WAKE - 1 }, SeqCst);
         // Reads by lease must count the time for which the host was suspended.
         let now = Now { mono: self.clock.latest(), ..self.clock.now() };
         let work = service.poll(now, &mut *mailboxes);
