@@ -8,6 +8,7 @@
 use crate::background::Priority::{Lowest, Normal};
 use crate::boot::{self, Ending, FailStop, Failure, Make, Node, no_thread};
 use crate::cli::Start;
+use crate::idle::Idler;
 use crate::member::{self, Member};
 use crate::ready::ReadyFile;
 use crate::signals::Signals;
@@ -94,7 +95,8 @@ pub fn serve<M: Machine + Default + Send + 'static>(
         Box::new(FailStop(journal, Arc::clone(&ready))),
     ];
     let place = &start.topology.tiles[0];
-    let tile = tile::start(place, agents, clock.clone(), Arc::clone(&stop), sleeper, drop);
+    let idler = Idler::new(place.idle, sleeper).without_polling();
+    let tile = tile::start_with(place, agents, clock.clone(), Arc::clone(&stop), idler, drop);
     let tile = tile.map_err(no_thread)?;
     if !signals.is_to_serve() {
         return Ok(());

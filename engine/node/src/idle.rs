@@ -29,6 +29,7 @@ const ROUNDS_BEFORE_SLEEP: u32 = 2;
 pub(crate) struct Idler {
     kind: Idle,
     sleeper: Option<Sleeper>,
+    poll_ns: u64,
     rounds: u32,
     worked_at: Nanos,
     yielded_at: Option<Nanos>,
@@ -39,7 +40,20 @@ impl Idler {
     /// `sleeper` is for a tile that runs every hot agent.
     pub(crate) fn new(kind: Idle, sleeper: Option<Sleeper>) -> Self {
         let (worked_at, contended_until) = (Nanos(0), Nanos(0));
-        Self { kind, sleeper, rounds: 0, worked_at, yielded_at: None, contended_until }
+        Self {
+            kind,
+            sleeper,
+            poll_ns: POLL_NS,
+            rounds: 0,
+            worked_at,
+            yielded_at: None,
+            contended_until,
+        }
+    }
+
+    /// For a tile whose work comes from another thread, which polling would keep from the CPU.
+    pub(crate) fn without_polling(self) -> Self {
+        Self { poll_ns: 0, ..self }
     }
 
     /// Follows every round, which began at `now`.
@@ -70,7 +84,7 @@ impl Idler {
             (self.rounds, self.worked_at) = (0, now);
             return Step::Round;
         }
-        if now.since(self.worked_at) < POLL_NS && now >= self.contended_until {
+        if now.since(self.worked_at) < self.poll_ns && now >= self.contended_until {
             self.yielded_at = Some(now);
             return Step::Yield;
         }

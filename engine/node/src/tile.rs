@@ -57,13 +57,24 @@ impl Drop for AbortOnPanic {
 /// If the system refuses a thread.
 pub fn start(
     tile: &Tile,
-    mut agents: Vec<Box<dyn Agent + Send>>,
+    agents: Vec<Box<dyn Agent + Send>>,
     clock: impl Clock + Send + 'static,
     stop: Arc<AtomicBool>,
     sleeper: Option<Sleeper>,
     placed: impl FnOnce(Result<(), String>) + Send + 'static,
 ) -> std::io::Result<Running> {
-    let (cpu, mut idler) = (tile.cpu, Idler::new(tile.idle, sleeper));
+    start_with(tile, agents, clock, stop, Idler::new(tile.idle, sleeper), placed)
+}
+
+pub(crate) fn start_with(
+    tile: &Tile,
+    mut agents: Vec<Box<dyn Agent + Send>>,
+    clock: impl Clock + Send + 'static,
+    stop: Arc<AtomicBool>,
+    mut idler: Idler,
+    placed: impl FnOnce(Result<(), String>) + Send + 'static,
+) -> std::io::Result<Running> {
+    let cpu = tile.cpu;
     let builder = thread::Builder::new().name(format!("gavel-{}", tile.name));
     let progress = Arc::new(AtomicU32::new(0));
     let published = Arc::clone(&progress);
