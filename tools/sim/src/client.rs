@@ -296,9 +296,6 @@ impl SimClient {
                 self.again = self.mutation == Some(Mutation::SdkRenumbers);
                 note(checkers, client, "is established");
             }
-            Event::Disconnected(_) if checkers.borrow().ledger.may_roll_back => {
-                checkers.borrow_mut().ledger.session(client).forget_from(self.delivery.next());
-            }
             Event::IntakeStopped(_) | Event::IntakeResumed | Event::Disconnected(_) => {}
         }
         Ok(())
@@ -371,6 +368,9 @@ impl SimClient {
         self.dial_at = Nanos(turn.now.mono.0 + 1 + turn.random.below(DIAL_NS));
         turn.checkers.borrow_mut().sights.see(&format!("{reason:?}"));
         note(turn.checkers, client, &format!("is disconnected: {reason:?}"));
+        if turn.checkers.borrow().ledger.may_roll_back {
+            turn.checkers.borrow_mut().ledger.session(client).forget_undelivered();
+        }
         if reason == DisconnectReason::RolledBack {
             return self.begin_anew(turn);
         }

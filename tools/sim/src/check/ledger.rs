@@ -156,11 +156,11 @@ impl SessionLedger {
         self.once.on_loss();
     }
 
-    /// Reports from this number on were never delivered: they came behind a gap, and the connection
-    /// ended. They can be rolled back without a word.
-    pub fn forget_from(&mut self, number: u64) {
-        self.roll_back(number - 1);
-        self.told.truncate(self.walked.max(number as usize - 1));
+    /// A connection has ended. Reports that came behind a gap were never delivered, and can be
+    /// rolled back without a word.
+    pub fn forget_undelivered(&mut self) {
+        self.roll_back(self.walked as u64);
+        self.told.truncate(self.walked);
     }
 
     /// The client was told that its reports after this number were rolled back.

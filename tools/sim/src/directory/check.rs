@@ -101,8 +101,11 @@ impl History {
             (process.service.log(), process.replicator.raft().config().voters.len());
         let is_alone = voters == 1 && log.leadership().leads;
         require(!is_alone, "copies", || "the founder takes writes with one copy".into())?;
-        if log.leadership().leads && log.applied().0 == log.leadership().term {
-            self.terms.entry(log.applied().0).or_insert((time, log.machine().usage().revision));
+        // A paused leader may learn of its own term only after a later one has begun.
+        let term = log.leadership().term;
+        let is_newest = self.terms.last_key_value().is_none_or(|(known, _)| *known < term);
+        if log.leadership().leads && log.applied().0 == term && is_newest {
+            self.terms.insert(term, (time, log.machine().usage().revision));
         }
         while let Some(Reply::Watch(response)) = process.receive(AUDIT).map(|it| it.reply) {
             if response.canceled {
@@ -185,7 +188,9 @@ impl History {
                 // Clocks drift by up to a thousandth.
                 let is_due = *time >= since + LEASE_MS * MS * 999 / 1_000;
                 require(is_due, "lease", || {
-                    format!("lease {id} ends early, at revision {revision}")
+                    let times =
+                        format!("renewed at {renewed_at}, counted from {since}, ended at {time}");
+                    format!("lease {id} ends early, at revision {revision}: {times} ns")
                 })?;
             }
         }

@@ -18,11 +18,13 @@ impl World {
         let (primary, leader) = self.primary()?;
         let drops = Divergence::DropsAfter(leader.applied().0);
         let node = &self.members[hit.at].process.as_ref()?.node;
+        let alike = self.members.iter().filter(|it| it.skew_ns == self.members[primary].skew_ns);
+        let is_clock_outvoted = 2 * alike.count() <= self.members.len();
         let (executor, shadow) = match (hit.draw % 4, hit.at == primary) {
             (0, _) => (Divergence::None, drops),
             (_, true) => (Divergence::StrayOrder, Divergence::None),
             // This node may lead soon, and a wrong primary's reports are not taken back.
-            _ if self.members[primary].skew_ns != 0 => (Divergence::None, drops),
+            _ if is_clock_outvoted => (Divergence::None, drops),
             (1, false) => (drops, Divergence::None),
             (_, false) => (drops, drops),
         };

@@ -131,7 +131,14 @@ impl World {
         } else if self.can_upgrade() {
             self.ask(at, ControlRequest::UpgradeRules);
         } else if let Some(node) = gone {
-            self.ask(at, ControlRequest::Members(MemberChange::Remove(node)));
+            // The last voter that stays needs a successor first.
+            let with = |role| status.roster.nodes(|it| it.stays() && it.role == role);
+            let is_last = with(MemberRole::Voter) == NodeSet::one(node);
+            let change = match with(MemberRole::Learner).iter().next().filter(|_| is_last) {
+                Some(learner) => MemberChange::SetRole(learner, MemberRole::Voter),
+                None => MemberChange::Remove(node),
+            };
+            self.ask(at, ControlRequest::Members(change));
         }
     }
 }
