@@ -110,9 +110,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if self.raft.role() == Role::Leader {
             // No standby could take over in good order. Wrong reports are worse than an outage.
             self.step_down();
-        } else if self.verify.repair.outvoted_by.is_empty()
-            || (self.verify.repair.executor != Executor::Sound && self.is_leaderless())
-        {
+        } else if self.verify.repair.outvoted_by.is_empty() || self.can_rebuild_alone() {
             self.repair_in_place();
         } else if let Some(leader) = self.raft.leader()
             && !self.send_slices(leader)
@@ -120,6 +118,15 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             let head = Note::SnapshotWanted(self.window.last()).head(self.raft.id(), leader);
             self.peers.send(leader, Lane::Stream, head.bytes(), &[]);
         }
+    }
+
+    /// True if an outvoted node without a leader may restart from its own files. A snapshot that
+    /// the wrong shadow wrote would make its executor wrong too, and it could lead with that.
+    fn can_rebuild_alone(&self) -> bool {
+        let Repair { executor, confirmed, .. } = self.verify.repair;
+        executor != Executor::Sound
+            && self.is_leaderless()
+            && self.raft.snapshot().index <= confirmed
     }
 
     fn repair_in_place(&mut self) {

@@ -35,8 +35,21 @@ impl World {
         Some(())
     }
 
+    /// A repair needs a primary, and nodes with wrong clocks do not lead: the operator sets them.
+    fn set_clocks_for_repair(&mut self, at: usize) {
+        if self.members[at].repaired_by.is_some_and(|by| by <= self.time())
+            && self.primary().is_none()
+            && self.members.iter().any(|member| member.skew_ns != 0)
+        {
+            self.members.iter_mut().for_each(|member| member.skew_ns = 0);
+            self.faults_end = self.time() + REPAIR_NS;
+            self.members[at].repaired_by = Some(self.faults_end);
+        }
+    }
+
     pub(super) fn hear_findings(&mut self, at: usize) -> Verdict {
         let fail = |what| Err(Violation::new("divergence", format!("node {}: {what}", at + 1)));
+        self.set_clocks_for_repair(at);
         let (time, member) = (self.time(), &mut self.members[at]);
         let Some(node) = member.process.as_mut().map(|it| &mut it.node) else { return Ok(()) };
         if member.repaired_by.take_if(|by| *by <= time).is_some() {
