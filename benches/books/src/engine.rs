@@ -31,7 +31,7 @@ const MODIFY_REJECT: u8 = 5;
 
 /// Order ids are below this; a scenario uses a million.
 const IDS_MAX: usize = 1 << 22;
-/// Most live orders.
+/// Most live orders; the scenario `static` needs more than half.
 const ORDERS_MAX: u32 = 1 << 16;
 
 const SYMBOL: SymbolId = SymbolId(1);

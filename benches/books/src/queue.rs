@@ -2,8 +2,10 @@
 //! place and published a batch at a time. compare.py gives the peer the same queue.
 //!
 //! Invariants: one thread pushes and flushes, one drains.
+//! Limits: x86-64.
 //! Not here: what reports mean.
 
+use std::arch::x86_64::{_mm_sfence, _mm_stream_si64};
 use std::cell::Cell;
 use std::mem::MaybeUninit;
 use std::sync::atomic::AtomicUsize;
@@ -35,9 +37,28 @@ const _: () = assert!(size_of::<Entry>() == 64);
 #[repr(align(128))]
 struct Padded<T>(T);
 
+#[derive(Clone)]
+#[repr(align(64))]
+struct Slot(Cell<Entry>);
+
+impl Slot {
+    /// Non-temporal stores: 64 MiB of ordinary ones would evict the book from the cache.
+    #[inline(always)]
+    fn set(&self, entry: Entry) {
+        let Entry { kind, side, sequence, id, price, qty, maker, taker, .. } = entry;
+        let head = u64::from(kind) | u64::from(side) << 8;
+        let words = [head, sequence, id, price as u64, qty.into(), maker, taker, 0];
+        let first = self.0.as_ptr().cast::<i64>();
+        for (at, word) in words.into_iter().enumerate() {
+            // SAFETY: a slot is eight words, and `flush` fences before it is read.
+            unsafe { _mm_stream_si64(first.wrapping_add(at), word as i64) };
+        }
+    }
+}
+
 pub struct Queue {
     /// The draining thread owns the slots from `drained` to `published`, the pushing one the rest.
-    slots: Box<[Cell<Entry>; SLOTS]>,
+    slots: Box<[Slot; SLOTS]>,
     written: Padded<Cell<usize>>,
     published: Padded<AtomicUsize>,
     drained: Padded<AtomicUsize>,
@@ -68,15 +89,14 @@ pub static TRANSPORT: Transport = Transport { create, push, drain, flush, destro
 
 extern "C" fn create(capacity: u32) -> Option<Box<Queue>> {
     // Not all zeroes, so that every page is written before the clock starts.
-    let slots = vec![Cell::new(Entry { kind: u8::MAX, ..Entry::default() }); SLOTS];
+    let slots = vec![Slot(Cell::new(Entry { kind: u8::MAX, ..Entry::default() })); SLOTS];
     let (written, published, drained) = Default::default();
     let queue = Queue { slots: slots.try_into().ok()?, written, published, drained };
     (capacity as usize <= SLOTS).then(|| Box::new(queue))
 }
 
 extern "C" fn push(queue: &Queue, entry: &Entry) -> i32 {
-    // Field by field: wide loads would stall behind the caller's narrow stores.
-    queue.push(Entry { reserved: 0, ..*entry });
+    queue.push(*entry);
     1
 }
 
@@ -84,6 +104,8 @@ extern "C" fn push(queue: &Queue, entry: &Entry) -> i32 {
 #[cold]
 extern "C" fn flush(queue: &Queue) {
     let written = queue.written.0.get();
+    // SAFETY: every x86-64 has SSE.
+    unsafe { _mm_sfence() };
     queue.published.0.store(written, Release);
     while written + BATCH - queue.drained.0.load(Acquire) > SLOTS {
         std::hint::spin_loop();
@@ -99,7 +121,7 @@ unsafe extern "C" fn drain(queue: &Queue, into: *mut MaybeUninit<Entry>, room: u
     // SAFETY: the benchmark passes room for `room` reports.
     let into = unsafe { std::slice::from_raw_parts_mut(into, count) };
     for (entry, at) in into.iter_mut().zip(drained..) {
-        entry.write(queue.slots[at % SLOTS].get());
+        entry.write(queue.slots[at % SLOTS].0.get());
     }
     queue.drained.0.store(drained + count, Release);
     count as u32
