@@ -118,6 +118,8 @@ impl Book {
         let [of_session, of_account] = self.has_limits(&order);
         require(of_session || !row.has_limits[0], No::SessionLimits)?;
         require(of_account || !row.has_limits[1], No::AccountLimits(account.0))?;
+        // A page that was sent again after a lost answer.
+        require(self.staged(book, session, cl_ord_id).is_err(), No::Damaged)?;
         let vacancy = self.cl_ord_ids.vacancy(&self.orders, session, cl_ord_id);
         let vacancy = vacancy.ok_or(No::DuplicateOrder)?;
         require(!self.orders.is_full(), No::NoRoom("book.orders_max"))?;

@@ -190,7 +190,9 @@ impl ReferenceBook {
             self.parties_of(&order).map(|it| it.is_some_and(|it| it.limits != Default::default()));
         ensure(limited[0] || !row.has_limits[0], No::SessionLimits)?;
         ensure(limited[1] || !row.has_limits[1], No::AccountLimits(row.account.0))?;
-        ensure(self.named(head.owner, OrderId(0), row.cl_ord_id).is_none(), No::DuplicateOrder)?;
+        let namesake = self.named(head.owner, OrderId(0), row.cl_ord_id);
+        ensure(namesake.is_none_or(|at| self.live[at].symbol != head.symbol), No::Damaged)?;
+        ensure(namesake.is_none(), No::DuplicateOrder)?;
         let slot = *self.free_slots.last().ok_or(No::NoRoom("book.orders_max"))?;
         let (ladder, at) = Ladder::wanted_by(&order).ok_or(No::Damaged)?;
         ensure(self.has_room(ladder, at, None), No::NoRoom("book.levels_max or book.pages_max"))?;

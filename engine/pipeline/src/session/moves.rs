@@ -118,6 +118,13 @@ impl<M: Machine> Sessioned<M> {
             return Err(MoveRefusal::Unsupported);
         }
         let state = next_state(self.move_state(symbol), command)?;
+        if step == MoveStep::Discard && number > self.move_state(symbol).1 {
+            // There is no copy to delete. A full table refuses the late one too.
+            if let Ok(entry) = self.moves.entry(symbol) {
+                self.moves.store(Entry { state, number, ..entry });
+            }
+            return Ok(StepResult::Done);
+        }
         let mut entry = Entry { state, number, ..self.moves.entry(symbol)? };
         let mut row = MoveRow { symbol, step, owner: SessionSlot::NONE, rank: 0, bytes: [0; _] };
         match step {
@@ -168,6 +175,9 @@ fn next_state(
         // With a new number, an operator reopens a symbol with an empty book.
         (MoveStep::Open, Sealed, Equal) | (MoveStep::Open, Released | Discarded, Greater) => Open,
         (MoveStep::Discard, Importing | Sealed, Equal) => Discarded,
+        // A Discard that overtakes its copy uses the number up, or the copy would stay for ever.
+        (MoveStep::Discard, Open, Greater) => Open,
+        (MoveStep::Discard, Released | Discarded, Greater) => Discarded,
         (step, Importing, Equal) if step.is_row() && step != MoveStep::Definition => Importing,
         _ => return Err(MoveRefusal::OutOfTurn),
     })

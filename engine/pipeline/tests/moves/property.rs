@@ -1,7 +1,8 @@
-//! Movers that race, repeat steps and die, and clusters that restart and lose rows, against a
-//! cluster whose symbol never moves.
+//! Movers that race, pause, repeat steps and die, and three clusters that restart and lose rows,
+//! against a cluster whose symbol never moves.
 
 use crate::cluster::*;
+use gavel_contract::MoveRefusal as No;
 use gavel_pipeline::session::moves::MoveState;
 use gavel_types::*;
 use gavel_wire::client::Application;
@@ -12,6 +13,11 @@ use xxhash_rust::xxh3::xxh3_64;
 struct Mover {
     number: u32,
     from: usize,
+    to: usize,
+    /// The map's revision when the number was chosen.
+    assigned_at: u32,
+    /// Of its record; 0 until that is written.
+    revision: u32,
     /// `Definition` stands for the export, `Seal` for the import, `None` for the map.
     next: Option<MoveStep>,
     copy: Vec<MoveCommand>,
@@ -20,17 +26,21 @@ struct Mover {
 
 struct World {
     seed: u64,
-    clusters: [Cluster; 2],
+    clusters: [Cluster; 3],
     still: Cluster,
-    /// The directory: the map, and the number of the recorded move.
+    /// The directory: the map, and the recorded move.
     owner: usize,
-    record: Option<u32>,
+    assigned_at: u32,
+    revision: u32,
+    record: Option<Mover>,
     movers: Vec<Mover>,
-    /// What the clients of the two clusters were told.
+    /// What the clients of the clusters were told.
     told: Vec<String>,
     names: u64,
+    page_rows: usize,
     /// Time has passed since the source last applied a record with the symbol open.
     is_late: bool,
+    has_lost_rows: bool,
 }
 
 /// A report of the symbol without the ids that a cluster gives.
@@ -54,22 +64,27 @@ fn tell((client, report): (u8, Report)) -> Option<String> {
 
 impl World {
     fn new(seed: u64) -> Self {
-        let [east, west, still] = [&[SYMBOL, OTHER][..], &[OTHER], &[SYMBOL]].map(|symbols| {
+        let symbols = [&[SYMBOL, OTHER][..], &[OTHER], &[OTHER], &[SYMBOL]];
+        let [east, west, north, still] = symbols.map(|symbols| {
             let mut cluster = Cluster::new(plan(symbols));
             cluster.send(ADMIN, limits(RiskScope::Account, 1));
             cluster
         });
-        let (clusters, movers, told) = ([east, west], Vec::new(), Vec::new());
+        let (clusters, movers, told) = ([east, west, north], Vec::new(), Vec::new());
         Self {
             seed,
             clusters,
             still,
             owner: 0,
+            assigned_at: 0,
+            revision: 0,
             record: None,
             movers,
             told,
             names: 40,
+            page_rows: 100,
             is_late: false,
+            has_lost_rows: false,
         }
     }
 
@@ -161,11 +176,11 @@ impl World {
 
     fn trade(&mut self) {
         let (client, request) = self.request();
-        // Once a cluster has seen a move, a client with a stale map may try it too.
-        let knows = |(at, it): &(usize, &mut Cluster)| *at == 0 || it.state().1 > 0;
-        let clusters = self.clusters.iter_mut().enumerate().filter(knows);
-        let taken =
-            clusters.map(|(_, it)| it.send(client, request)).filter(Option::is_none).count();
+        // Once a cluster knows the symbol, a client with a stale map may try it too.
+        let knows =
+            |it: &&mut Cluster| it.fast.machine().depth(SYMBOL, Side::Buy, &mut []).is_some();
+        let clusters = self.clusters.iter_mut().filter(knows);
+        let taken = clusters.map(|it| it.send(client, request)).filter(Option::is_none).count();
         assert!(taken <= 1, "one cluster trades the symbol");
         if taken == 1 {
             self.still.send(client, request);
@@ -175,23 +190,31 @@ impl World {
 
     /// Begins a move, or settles the recorded one.
     fn start_mover(&mut self) {
-        let next = Some(if self.record.is_some() { MoveStep::Thaw } else { MoveStep::Freeze });
-        let number = *self
-            .record
-            .get_or_insert(self.clusters[0].state().1.max(self.clusters[1].state().1) + 1);
-        self.movers.push(Mover {
-            number,
-            from: self.owner,
-            next,
+        let (from, to) = (self.owner, (self.owner + 1 + self.below(2) as usize) % 3);
+        self.movers.push(self.record.clone().unwrap_or(Mover {
+            number: self.clusters[from].state().1.max(self.clusters[to].state().1) + 1,
+            from,
+            to,
+            assigned_at: self.assigned_at,
+            revision: 0,
+            next: Some(MoveStep::Freeze),
             copy: Vec::new(),
             has_moved: false,
-        });
+        }));
     }
 
     fn advance(&mut self, at: usize, may_fail: bool) {
         let (mut mover, is_lossy) = (self.movers.remove(at), may_fail && self.below(30) == 0);
-        let [source, target] =
-            self.clusters.get_disjoint_mut([mover.from, 1 - mover.from]).unwrap();
+        if mover.revision == 0 {
+            if self.record.is_none() && mover.assigned_at == self.assigned_at {
+                self.revision += 1;
+                mover.revision = self.revision;
+                self.record = Some(Mover { next: Some(MoveStep::Thaw), ..mover.clone() });
+                self.movers.insert(at, mover);
+            }
+            return;
+        }
+        let [source, target] = self.clusters.get_disjoint_mut([mover.from, mover.to]).unwrap();
         let (number, or_thaw) =
             (mover.number, |holds, next| Some(if holds { next } else { MoveStep::Thaw }));
         mover.next = match mover.next {
@@ -203,7 +226,6 @@ impl World {
                 Some(MoveStep::Thaw)
             }
             Some(MoveStep::Definition) => {
-                let _ = target.step(MoveStep::Discard, target.state().1.min(number - 1));
                 mover.copy = source.export(|_| {}).unwrap_or_default();
                 or_thaw(!mover.copy.is_empty(), MoveStep::Seal)
             }
@@ -211,8 +233,13 @@ impl World {
                 or_thaw(target.state() == (MoveState::Sealed, number), MoveStep::Release)
             }
             Some(MoveStep::Seal) => {
-                let page: Vec<_> = mover.copy.drain(..mover.copy.len().min(100)).collect();
-                let _ = target.steps(&page[..(page.len() - usize::from(is_lossy)).max(1)]);
+                let page: Vec<_> =
+                    mover.copy.drain(..mover.copy.len().min(self.page_rows)).collect();
+                let staged = target.steps(&page[..(page.len() - usize::from(is_lossy)).max(1)]);
+                // Any other refusal ends the command instead of starting it over.
+                let may_retry = matches!(staged, Ok(()) | Err(No::Damaged | No::OutOfTurn));
+                self.has_lost_rows |= is_lossy;
+                assert!(may_retry || self.has_lost_rows, "{staged:?}");
                 mover.next
             }
             Some(step @ (MoveStep::Release | MoveStep::Thaw)) => {
@@ -223,8 +250,10 @@ impl World {
             }
             Some(step) => target.step(step, number).ok().and(None),
             None => {
-                if self.record.take_if(|it| *it == number).is_some() && mover.has_moved {
-                    self.owner = 1 - mover.from;
+                if self.record.take_if(|it| it.revision == mover.revision).is_some()
+                    && mover.has_moved
+                {
+                    (self.owner, self.assigned_at) = (mover.to, mover.revision);
                 }
                 return;
             }
@@ -239,7 +268,7 @@ impl World {
     }
 
     fn turn(&mut self) {
-        let (cluster, movers) = (self.below(2) as usize, self.movers.len());
+        let (cluster, movers) = (self.below(3) as usize, self.movers.len());
         let any = self.below(movers.max(1) as u64) as usize;
         match self.below(100) {
             0..30 if movers > 0 => self.advance(any, true),
@@ -275,6 +304,69 @@ impl World {
             self.advance(newest, false);
         }
     }
+
+    /// A turn in which little is traded, so that faults meet every step.
+    fn disturb(&mut self) {
+        let (cluster, movers) = (self.below(3) as usize, self.movers.len());
+        let any = self.below(movers.max(1) as u64) as usize;
+        match self.below(40) {
+            _ if movers == 0 => self.start_mover(),
+            0 | 1 => self.start_mover(),
+            2 => drop(self.movers.remove(any)),
+            // The answer is lost, and the step is sent again.
+            3..6 => {
+                self.movers.push(self.movers[any].clone());
+                self.advance(movers, false);
+                self.movers.truncate(movers);
+            }
+            6 => self.clusters[cluster].restart(),
+            7 => {
+                let source = &mut self.clusters[self.owner];
+                if let Some((_, thaw)) = source.fast.next_thaw() {
+                    source.steps(&[thaw]).unwrap();
+                }
+            }
+            8..12 => self.trade(),
+            12..18 => self.advance(any, false),
+            _ => self.advance(movers - 1, false),
+        }
+        self.listen();
+        // Recovery goes by the record, so nothing may be left to do without one.
+        for (at, cluster) in self.clusters.iter().enumerate().filter(|_| self.record.is_none()) {
+            match (cluster.state().0, at == self.owner) {
+                (MoveState::Open, _) | (MoveState::Released | MoveState::Discarded, false) => {}
+                left => panic!("cluster {at} is {left:?} without a recorded move"),
+            }
+        }
+    }
+
+    fn settle_and_compare(mut self) {
+        self.run_movers();
+        self.start_mover();
+        self.run_movers();
+        let before = self.owner;
+        self.start_mover();
+        self.run_movers();
+        assert_ne!(self.owner, before, "an undisturbed move succeeds");
+        self.still.apply(Command::tick());
+        let expected: Vec<_> = self.still.reports.drain(..).filter_map(tell).collect();
+        assert_eq!(self.told.iter().zip(&expected).find(|(got, wanted)| got != wanted), None);
+        assert_eq!(self.told.len(), expected.len());
+        for (at, cluster) in self.clusters.iter().enumerate() {
+            assert_eq!(cluster.book(), if at == self.owner { self.still.book() } else { vec![] });
+        }
+    }
+}
+
+#[test]
+fn crashes_lost_answers_and_second_movers_leave_the_symbol_whole_in_one_cluster() {
+    for seed in 0..40 {
+        println!("seed {seed}");
+        let mut world = World { page_rows: 12, ..World::new(seed) };
+        (0..10).for_each(|_| world.trade());
+        (0..300).for_each(|_| world.disturb());
+        world.settle_and_compare();
+    }
 }
 
 proptest! {
@@ -284,18 +376,7 @@ proptest! {
     fn a_symbol_that_moves_answers_like_one_that_never_does(seed: u64) {
         let mut world = World::new(seed);
         (0..600).for_each(|_| world.turn());
-        world.start_mover();
-        world.run_movers();
-        let before = world.owner;
-        world.start_mover();
-        world.run_movers();
-        prop_assert_ne!(world.owner, before, "an undisturbed move succeeds");
-        world.still.apply(Command::tick());
-        let expected: Vec<_> = world.still.reports.drain(..).filter_map(tell).collect();
-        prop_assert_eq!(world.told.iter().zip(&expected).find(|(got, wanted)| got != wanted), None);
-        prop_assert_eq!(world.told.len(), expected.len());
-        prop_assert_eq!(world.clusters[world.owner].book(), world.still.book());
-        prop_assert_eq!(world.clusters[before].book(), []);
+        world.settle_and_compare();
     }
 
     #[test]

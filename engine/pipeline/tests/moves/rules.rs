@@ -159,3 +159,23 @@ fn a_long_export_is_whole_although_other_orders_end_meanwhile() {
     source.step(Open, 3).unwrap();
     assert_eq!(source.enter(1, limit(1, Side::Buy, 1)), None);
 }
+
+#[test]
+fn a_copy_that_arrives_after_its_discard_is_refused() {
+    let (mut source, mut target) = pair();
+    source.step(Freeze, 1).unwrap();
+    let _ = target.step(Discard, 1);
+    target.restart();
+    assert_eq!(target.steps(&source.export(|_| {}).unwrap()), Err(No::OutOfTurn));
+    assert_eq!(target.book(), []);
+}
+
+#[test]
+fn a_repeated_page_is_not_blamed_on_the_client() {
+    let (mut source, mut target) = pair();
+    source.step(Freeze, 1).unwrap();
+    let rows = source.export(|_| {}).unwrap();
+    target.steps(&rows[..rows.len() - 1]).unwrap();
+    let page = rows.iter().position(|it| it.step == MoveStep::Session).unwrap();
+    assert_eq!(target.steps(&rows[page..]), Err(No::Damaged));
+}
