@@ -3,6 +3,7 @@
 use crate::binary::BinaryLink;
 use crate::cache::Cache;
 use crate::grpc::GrpcLink;
+use crate::probe::{self, Round, Verdict};
 use crate::watches::Watches;
 use crate::{Api, ClientError, Config, Result};
 use gavel_directory::Error;
@@ -17,6 +18,8 @@ use std::time::{Duration, Instant};
 pub(crate) const TIMEOUT_MAX: Duration = Duration::from_millis(SESSION_IDLE_MS / 2);
 /// Longest wait without a look at the deadlines.
 pub(crate) const WAIT_MAX: Duration = Duration::from_millis(50);
+/// Shortest silence before a probe.
+const PATIENCE_MIN: Duration = Duration::from_millis(10);
 
 /// One connection to one node.
 pub(crate) trait Link: Send {
@@ -25,6 +28,15 @@ pub(crate) trait Link: Send {
 
     /// Writes, and reads for at most so long. True if anything arrived.
     fn exchange(&mut self, wait: Duration, into: &mut Vec<Response>) -> io::Result<bool>;
+}
+
+pub(crate) fn open_link(api: Api, stream: TcpStream) -> io::Result<Box<dyn Link>> {
+    stream.set_nodelay(true)?;
+    stream.set_nonblocking(true)?;
+    match api {
+        Api::Binary => BinaryLink::open(stream),
+        Api::Etcd => GrpcLink::open(stream),
+    }
 }
 
 struct Pending {
@@ -43,7 +55,11 @@ pub struct Directory {
     /// Since when the node owes an answer, or when it last gave one.
     pub(crate) heard_at: Instant,
     endpoint: usize,
+    /// Since the last reply to a request.
     failures: usize,
+    probes: Option<Round>,
+    /// How long the present silence had lasted when its last probes ended.
+    probed_after: Duration,
     last_failure: String,
     session: u64,
     last_id: u64,
@@ -64,6 +80,8 @@ impl Directory {
             heard_at: Instant::now(),
             endpoint: 0,
             failures: 0,
+            probes: None,
+            probed_after: Duration::ZERO,
             last_failure: "timed out".into(),
             session: crate::random_name(),
             last_id: 0,
@@ -117,7 +135,7 @@ impl Directory {
         }
         let now = Instant::now();
         if self.is_idle() {
-            self.heard_at = now;
+            self.end_silence(now);
         }
         self.link.iter_mut().for_each(|link| link.send(&request));
         let deadline = now + self.config.timeout.min(TIMEOUT_MAX);
@@ -145,32 +163,63 @@ impl Directory {
     }
 
     fn exchange(&mut self, wait: Duration) -> io::Result<()> {
+        let wait = wait.min(match self.probes {
+            Some(_) => probe::POLL,
+            None if self.is_idle() => wait,
+            None => self.patience(),
+        });
         let Some(link) = &mut self.link else { return self.connect() };
         let mut responses = std::mem::take(&mut self.responses);
         let heard = link.exchange(wait, &mut responses);
         responses.drain(..).try_for_each(|response| self.take(response))?;
         self.responses = responses;
         if heard? {
-            self.heard_at = Instant::now();
-        } else if !self.is_idle() && self.heard_at.elapsed() > self.config.silence {
+            self.end_silence(Instant::now());
+        } else if self.is_idle() {
+            self.probes = None;
+        } else if self.heard_at.elapsed() > self.config.silence {
             return Err(io::Error::other("the node is silent, or has no leader"));
+        } else if let Some(endpoint) = self.probe() {
+            self.fail_over(&io::Error::other("the node is silent"));
+            self.endpoint = endpoint;
         }
         Ok(())
+    }
+
+    fn end_silence(&mut self, now: Instant) {
+        (self.heard_at, self.probes, self.probed_after) = (now, None, Duration::ZERO);
+    }
+
+    /// The silence before a probe. It doubles with each failure, so that a request that stalls
+    /// every node in turn is answered in the end.
+    fn patience(&self) -> Duration {
+        (self.config.silence / 64).max(PATIENCE_MIN).saturating_mul(1 << self.failures.min(6))
+    }
+
+    /// An endpoint that serves while the present one is silent.
+    fn probe(&mut self) -> Option<usize> {
+        let (silent_for, patience) = (self.heard_at.elapsed(), self.patience());
+        if self.config.endpoints.len() < 2 || silent_for < patience.max(self.probed_after * 2) {
+            return None;
+        }
+        let begin = || Round::begin(&self.config, self.endpoint, patience);
+        let verdict = self.probes.get_or_insert_with(begin).poll(&self.config)?;
+        (self.probes, self.probed_after) = (None, silent_for);
+        let Verdict::Change(endpoint) = verdict else { return None };
+        let mut requests = self.pending.values().map(|pending| &pending.request);
+        requests.all(|it| probe::is_repeatable(it, self.config.api)).then_some(endpoint)
     }
 
     fn connect(&mut self) -> io::Result<()> {
         let address = self.config.endpoints.get(self.endpoint);
         let address = address.ok_or_else(|| io::Error::other("no endpoint is configured"))?;
-        let stream = TcpStream::connect_timeout(address, self.config.silence)?;
-        stream.set_nodelay(true)?;
-        stream.set_nonblocking(true)?;
-        let link = self.link.insert(match self.config.api {
-            Api::Binary => BinaryLink::open(stream)?,
-            Api::Etcd => GrpcLink::open(stream)?,
-        });
+        // A host without power refuses no connection.
+        let limit = self.patience().saturating_mul(4).min(self.config.silence);
+        let stream = TcpStream::connect_timeout(address, limit)?;
+        let link = self.link.insert(open_link(self.config.api, stream)?);
         self.watches.resume(link.as_mut());
         self.pending.values().for_each(|pending| link.send(&pending.request));
-        self.heard_at = Instant::now();
+        self.end_silence(Instant::now());
         Ok(())
     }
 
@@ -207,9 +256,9 @@ impl Directory {
                     _ => {}
                 }
                 self.finish(id, result.map_err(ClientError::from));
+                self.failures = 0;
             }
         }
-        self.failures = 0;
         Ok(())
     }
 

@@ -36,6 +36,7 @@ mod calls;
 mod connection;
 mod grpc;
 pub mod moves;
+mod probe;
 pub mod router;
 pub mod shards;
 pub mod symbols;
@@ -66,7 +67,8 @@ pub struct Config {
     pub api: Api,
     /// A request fails after this; at most five minutes count.
     pub timeout: Duration,
-    /// A node that answers nothing for so long is left for the next.
+    /// A node that answers nothing for so long is left for the next. After a 64th of it the client
+    /// probes, and leaves a silent node as soon as another one serves.
     pub silence: Duration,
     /// How long [`Directory::get`] may cache a hot key; zero for never. Hits are linearizable: a
     /// write to the key waits for this client's next call, or for this time.

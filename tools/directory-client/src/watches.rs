@@ -4,9 +4,7 @@
 
 use crate::connection::{Link, WAIT_MAX};
 use crate::{Api, Call, ClientError, Directory, Result};
-use gavel_directory::etcd::{
-    Empty, RangeRequest, WatchCancel, WatchCreate, WatchRequest, WatchResponse,
-};
+use gavel_directory::etcd::{Empty, WatchCancel, WatchCreate, WatchRequest, WatchResponse};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
@@ -74,8 +72,8 @@ impl Directory {
         while self.watches.unread.is_empty() {
             self.ask_for_progress();
             // A node that is cut off would look like one without events.
-            if self.is_idle() && self.heard_at.elapsed() > self.config.silence {
-                self.begin(Call::Range(RangeRequest::key("health")), false);
+            if self.is_idle() && self.heard_at.elapsed() > self.config.silence / 8 {
+                self.begin(crate::probe::health_check(), false);
             }
             self.pump(timeout.saturating_sub(began.elapsed()).min(WAIT_MAX));
             if began.elapsed() >= timeout {

@@ -6,6 +6,7 @@ mod commands;
 mod moves;
 mod sdk;
 mod shards;
+mod silence;
 
 use gavel_cli::directory::{DirectorySetup, PrivateDirectory};
 use gavel_directory_client::{Api, Config, Directory};
