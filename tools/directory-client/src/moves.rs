@@ -29,16 +29,28 @@ pub(crate) fn move_key(symbol: SymbolId) -> String {
     format!("{MOVES_PREFIX}{symbol}")
 }
 
+fn read(kv: &KeyValue) -> Result<Move> {
+    let invalid = |why| ClientError::Invalid(format!("the key {:?} is no move: {why}", kv.key));
+    let record = serde_json::from_slice(&kv.value).map_err(invalid)?;
+    Ok(Move { revision: kv.mod_revision, ..record })
+}
+
 impl Directory {
     /// The moves that are under way or were interrupted.
     pub fn moves(&mut self) -> Result<Vec<Move>> {
-        let read = |kv: &KeyValue| match serde_json::from_slice(&kv.value) {
-            Ok(record) => Ok(Move { revision: kv.mod_revision, ..record }),
-            Err(error) => {
-                Err(ClientError::Invalid(format!("the key {:?} is no move: {error}", kv.key)))
-            }
-        };
         self.range(RangeRequest::prefix(MOVES_PREFIX))?.kvs.iter().map(read).collect()
+    }
+
+    /// The symbols that have a record, valid or not. Other keys under the prefix are skipped.
+    pub fn moving_symbols(&mut self) -> Result<Vec<SymbolId>> {
+        let id = |kv: &KeyValue| parse(kv, &kv.key[MOVES_PREFIX.len()..], "a number").ok();
+        let found = self.range(RangeRequest::prefix(MOVES_PREFIX))?;
+        Ok(found.kvs.iter().filter_map(id).map(SymbolId).collect())
+    }
+
+    /// A symbol's move, if one is under way or was interrupted.
+    pub fn move_of(&mut self, symbol: SymbolId) -> Result<Option<Move>> {
+        self.get(move_key(symbol))?.as_ref().map(read).transpose()
     }
 
     /// A symbol's cluster, and the revision since which the map says so.

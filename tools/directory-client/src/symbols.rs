@@ -39,13 +39,15 @@ pub(crate) fn parse<T: std::str::FromStr>(kv: &KeyValue, part: &[u8], expected: 
     parsed.ok_or_else(|| ClientError::Invalid(format!("the key {:?} lacks {expected}", kv.key)))
 }
 
+/// Reads a key under [`SYMBOLS_PREFIX`].
+pub(crate) fn entry(kv: &KeyValue) -> Result<(SymbolId, String)> {
+    let id = parse(kv, &kv.key[SYMBOLS_PREFIX.len()..], "a symbol's number")?;
+    Ok((SymbolId(id), parse(kv, &kv.value, "a cluster's name")?))
+}
+
 impl Directory {
     /// Every symbol with its cluster.
     pub fn symbols(&mut self) -> Result<BTreeMap<SymbolId, String>> {
-        let entry = |kv: &KeyValue| {
-            let id = parse(kv, &kv.key[SYMBOLS_PREFIX.len()..], "a symbol's number")?;
-            Ok((SymbolId(id), parse(kv, &kv.value, "a cluster's name")?))
-        };
         self.range(RangeRequest::prefix(SYMBOLS_PREFIX))?.kvs.iter().map(entry).collect()
     }
 

@@ -1,6 +1,6 @@
 //! The thread that keeps a router's copy of the map current.
 
-use crate::symbols::{CLUSTERS_PREFIX, SYMBOLS_PREFIX, parse};
+use crate::symbols::{CLUSTERS_PREFIX, SYMBOLS_PREFIX, entry, parse};
 use crate::{ClientError, Config, Directory, Result};
 use gavel_directory::etcd::{RangeRequest, WatchCreate};
 use gavel_types::SymbolId;
@@ -47,11 +47,12 @@ pub(super) fn follow(config: Config, wanted: Vec<SymbolId>) -> Result<(Map, Rece
 }
 
 fn read(directory: &mut Directory, wanted: &[SymbolId]) -> Result<Map> {
-    let mut all = directory.symbols()?;
+    // A stray key must not stop the routing of other symbols, or to other clusters.
+    let found = directory.range(RangeRequest::prefix(SYMBOLS_PREFIX))?;
+    let mut all: BTreeMap<_, _> = found.kvs.iter().filter_map(|kv| entry(kv).ok()).collect();
     let symbols: BTreeMap<_, _> = wanted.iter().filter_map(|it| all.remove_entry(it)).collect();
     let mut clusters = BTreeMap::<String, Vec<SocketAddr>>::new();
     for kv in directory.range(RangeRequest::prefix(CLUSTERS_PREFIX))?.kvs {
-        // A stray key of one cluster must not stop the routing to others.
         let key = String::from_utf8_lossy(&kv.key[CLUSTERS_PREFIX.len()..]);
         if let (Some((name, _)), Ok(addr)) =
             (key.split_once('/'), parse(&kv, &kv.value, "an address"))

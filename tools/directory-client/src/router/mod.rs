@@ -16,9 +16,11 @@
 //! let session = ClientConfig::new(directory, SessionUuid([1; 16]));
 //! let mut router = Router::connect(Config::new([directory]), session, &[symbol])?;
 //! router.submit(&Order::market(ClOrdId(1), symbol, Side::Buy, Qty(10)).into())?;
-//! while router.unanswered() > 0 {
-//!     router.poll(&mut |cluster, event| println!("{cluster}: {event:?}"))?;
-//! }
+//! let is_answered = router.poll_until(
+//!     std::time::Duration::from_secs(10),
+//!     &mut |cluster, event| println!("{cluster}: {event:?}"),
+//!     |router| router.unanswered() == 0,
+//! )?;
 //! # Ok(())
 //! # }
 //! ```
@@ -26,6 +28,7 @@
 mod link;
 mod map;
 mod route;
+mod wait;
 
 use crate::{ClientError, Config};
 use gavel_client::{Application, Client, ClientConfig, Event};
@@ -63,6 +66,28 @@ type Sink<'a> = &'a mut dyn FnMut(&str, Event<'_>);
 struct Routes {
     all: BTreeMap<SymbolId, Route>,
     busy: BTreeSet<SymbolId>,
+    /// The busy routes in the order of their turns; kept for its memory.
+    turns: Vec<(u64, SymbolId)>,
+    sends: u64,
+}
+
+impl Routes {
+    /// Symbols share their link's `in_flight_max`, so the one that sent longest ago goes first.
+    fn advance(&mut self, links: &mut [Link], sink: Sink<'_>) {
+        self.turns.extend(self.busy.iter().map(|symbol| (self.all[symbol].last_send, *symbol)));
+        self.turns.sort_unstable();
+        for (_, symbol) in self.turns.drain(..) {
+            let route = self.all.get_mut(&symbol).expect("a route is never removed");
+            let before = route.in_flight;
+            if !route.advance(links, sink) {
+                self.busy.remove(&symbol);
+            }
+            if route.in_flight > before {
+                self.sends += 1;
+                route.last_send = self.sends;
+            }
+        }
+    }
 }
 
 pub struct Router {
@@ -70,6 +95,8 @@ pub struct Router {
     maps: Receiver<Map>,
     links: Vec<Link>,
     routes: Routes,
+    /// Made by the first [`Router::wait`].
+    readiness: Option<(mio::Poll, mio::Events)>,
 }
 
 impl Router {
@@ -90,7 +117,8 @@ impl Router {
                 ClientError::Invalid(format!("no node of cluster {name} is registered")).into()
             );
         }
-        let mut router = Self { session, maps, links: Vec::new(), routes: Routes::default() };
+        let mut router =
+            Self { session, maps, links: Vec::new(), routes: Routes::default(), readiness: None };
         router.take_map(map)?;
         Ok(router)
     }
@@ -134,10 +162,7 @@ impl Router {
                 outcome = Err(RouterError::Session { cluster: link.cluster.clone(), why });
             }
         }
-        let Routes { all, busy } = &mut self.routes;
-        busy.retain(|symbol| {
-            all.get_mut(symbol).is_some_and(|it| it.advance(&mut self.links, sink))
-        });
+        self.routes.advance(&mut self.links, sink);
         self.links.iter_mut().for_each(|link| link.client.flush());
         outcome
     }

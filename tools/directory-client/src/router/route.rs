@@ -30,7 +30,9 @@ pub(super) struct Route {
     /// Where the map says that they should.
     mapped: usize,
     pub(super) queue: VecDeque<Application>,
-    in_flight: usize,
+    pub(super) in_flight: usize,
+    /// The router's count of sends when this route last sent.
+    pub(super) last_send: u64,
     rejected: Vec<Application>,
     /// Set while the symbol is known to be moving.
     retry_at: Option<Instant>,
@@ -47,6 +49,7 @@ impl Route {
             mapped: link,
             queue: VecDeque::new(),
             in_flight: 0,
+            last_send: 0,
             rejected: Vec::new(),
             retry_at: None,
             barrier: Barrier::None,
