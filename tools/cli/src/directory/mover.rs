@@ -1,4 +1,4 @@
-//! `gavel directory symbols move` and `recover`.
+//! `gavel directory symbols move`, and the steps that `recover` shares with it.
 //!
 //! ```text
 //! record -> freeze -> export, import -> release -> open -> map      taken back: thaw -> discard
@@ -9,6 +9,7 @@
 //! Limits: [`ATTEMPTS_MAX`].
 
 mod primary;
+pub(super) mod recover;
 
 use super::Connection;
 use crate::admin::UserArgs;
@@ -47,7 +48,7 @@ pub(super) struct MoveArgs {
 }
 
 #[derive(Debug, clap::Args)]
-pub(super) struct MoverArgs {
+struct MoverArgs {
     #[command(flatten)]
     user: UserArgs,
     /// For drills: before this step, counted from 1, print a line and wait for standard input.
@@ -57,9 +58,7 @@ pub(super) struct MoverArgs {
 
 pub(super) fn run(connection: &Connection, args: &MoveArgs) -> Result<Outcome> {
     let MoveArgs { symbol, cluster, .. } = args;
-    let moved = match Mover::new(connection, &args.mover)?
-        .locked(*symbol, |mover| mover.bring(args))
-    {
+    let moved = match Mover::new(connection, &args.mover)?.bring(args) {
         Ok(moved) => moved,
         Err(error) => {
             let Some(problem) = error.downcast_ref::<Problem>().filter(|it| it.status == 409)
@@ -82,27 +81,15 @@ pub(super) fn run(connection: &Connection, args: &MoveArgs) -> Result<Outcome> {
     Ok(Outcome::Agrees)
 }
 
-pub(super) fn recover(connection: &Connection, args: &MoverArgs) -> Result<Outcome> {
-    let (mut mover, mut settled, mut failure) = (Mover::new(connection, args)?, Vec::new(), Ok(()));
-    for Move { symbol, .. } in mover.directory().moves()? {
-        match mover.locked(symbol, |mover| mover.recover(symbol)) {
-            Ok((cluster, _)) => settled.push((symbol, cluster)),
-            Err(error) => failure = Err(error),
-        }
-    }
-    failure?;
-    let lines =
-        settled.iter().map(|(symbol, cluster)| format!("symbol {symbol} belongs to {cluster}"));
-    let symbols = std::collections::BTreeMap::from_iter(settled.clone());
-    connection.print(&json!({"symbols": symbols}), lines);
-    Ok(Outcome::Agrees)
-}
-
 struct Mover {
     config: Config,
     primaries: Primaries,
     steps: u32,
     stop_at: Option<u32>,
+}
+
+fn lock_key(symbol: u32) -> String {
+    format!("/gavel/movers/{symbol}")
 }
 
 fn request(record: &Move, step: MoveAction) -> SymbolMove {
@@ -138,7 +125,7 @@ impl Mover {
 
     /// Waits for other movers of the symbol, then does the work.
     fn locked<T>(&mut self, symbol: u32, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
-        let (key, began) = (format!("/gavel/movers/{symbol}"), Instant::now());
+        let (key, began) = (lock_key(symbol), Instant::now());
         let lease = loop {
             if self.directory().get(&key)?.is_none() {
                 let lease = self.directory().grant(LOCK_TTL)?;
@@ -170,7 +157,7 @@ impl Mover {
 
     /// Settles the symbol's interrupted move, if it has one. Returns its assignment.
     fn recover(&mut self, symbol: u32) -> Result<(String, i64)> {
-        if let Some(record) = self.directory().moves()?.iter().find(|it| it.symbol == symbol) {
+        if let Some(record) = &self.directory().move_of(SymbolId(symbol))? {
             let how = if self.settle(record, false)? { "finished" } else { "taken back" };
             eprintln!("An interrupted move of symbol {symbol} to {} is {how}.", record.to);
         }
@@ -179,44 +166,49 @@ impl Mover {
 
     /// Returns the orders moved and the time from freeze to map; `None` if no move was needed.
     fn bring(&mut self, args: &MoveArgs) -> Result<Option<(u64, Duration)>> {
-        let mut failure = interrupted().into();
-        for _ in 0..ATTEMPTS_MAX {
-            let (from, assigned_at) = self.recover(args.symbol)?;
-            if from == args.cluster {
+        let mut attempts = 0;
+        loop {
+            attempts += 1;
+            // Each attempt takes the lock anew: without it, `recover --follow` takes a move back.
+            let (outcome, took) = self.locked(args.symbol, |mover| {
+                let began = Instant::now();
+                Ok((mover.attempt(args), began.elapsed()))
+            })?;
+            let problem = outcome.as_ref().err().and_then(|it| it.downcast_ref::<Problem>());
+            if problem.is_none_or(|it| it.code != "changed") {
+                return outcome;
+            }
+            if self.directory().assignment(SymbolId(args.symbol))?.0 == args.cluster {
                 return Ok(None);
             }
-            let mut record = Move {
-                symbol: args.symbol,
-                from,
-                to: args.cluster.clone(),
-                number: 0,
-                revision: 0,
-            };
-            let look = request(&record, MoveAction::Thaw);
-            let source = self.primaries.send(&record.from, &look, true)?;
-            let target = self.primaries.send(&record.to, &look, true)?;
-            record.number = source
-                .number
-                .max(target.number)
-                .checked_add(1)
-                .context("the symbol's move numbers are used up")?;
-            let Some(record) = self.directory().begin_move(record, assigned_at)? else { continue };
-            let began = Instant::now();
-            let released = self.copy_and_release(&record, &target, args.freeze_ms_max);
-            let has_moved = self.settle(&record, released.is_ok())?;
-            failure = match released {
-                Ok(orders) => return Ok(Some((orders, began.elapsed()))),
-                Err(_) if has_moved => return Ok(None),
-                Err(error) => error,
-            };
-            let is_spoilt =
-                failure.downcast_ref::<Problem>().is_some_and(|it| it.code == "changed");
-            if !is_spoilt {
-                break;
+            ensure!(took.as_millis() < args.freeze_ms_max.into(), interrupted());
+            if attempts == ATTEMPTS_MAX {
+                return outcome;
             }
-            ensure!(began.elapsed().as_millis() < args.freeze_ms_max.into(), interrupted());
         }
-        Err(failure)
+    }
+
+    fn attempt(&mut self, args: &MoveArgs) -> Result<Option<(u64, Duration)>> {
+        let (from, assigned_at) = self.recover(args.symbol)?;
+        if from == args.cluster {
+            return Ok(None);
+        }
+        let mut record =
+            Move { symbol: args.symbol, from, to: args.cluster.clone(), number: 0, revision: 0 };
+        let look = request(&record, MoveAction::Thaw);
+        let source = self.primaries.send(&record.from, &look, true)?;
+        let target = self.primaries.send(&record.to, &look, true)?;
+        let last = source.number.max(target.number);
+        record.number = last.checked_add(1).context("the symbol's move numbers are used up")?;
+        let record = self.directory().begin_move(record, assigned_at)?.ok_or_else(interrupted)?;
+        let began = Instant::now();
+        let released = self.copy_and_release(&record, &target, args.freeze_ms_max);
+        let has_moved = self.settle(&record, released.is_ok())?;
+        match released {
+            Ok(orders) => Ok(Some((orders, began.elapsed()))),
+            Err(_) if has_moved => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 
     /// Returns the number of live orders. `target` is the target's state before the move.
@@ -270,16 +262,22 @@ impl Mover {
                     }
                     status => is_in(&status?, "released", record),
                 };
+            let lost = || format!("cluster {} has lost its copy", record.to);
+            if has_moved && !is_released {
+                // A target that was restored from a backup would open with an empty book.
+                let target = self.primaries.send(&record.to, &thaw, true)?;
+                ensure!(target.number >= record.number, lost());
+            }
             let last = if has_moved { MoveAction::Open } else { MoveAction::Discard };
             let target = self.send(&record.to, &request(record, last))?;
             let is_open = is_in(&target, "open", record) || target.number > record.number;
-            ensure!(is_open || !has_moved, "cluster {} has lost its copy", record.to);
+            ensure!(is_open || !has_moved, lost());
             self.count_step()?;
             self.directory().end_move(record, has_moved)?;
             Ok(has_moved)
         };
         steps().map_err(|error| {
-            let advice = "Run `gavel directory symbols recover`";
+            let advice = "`gavel directory symbols recover` tries again";
             anyhow!("the move of symbol {} is not settled: {error:#}. {advice}", record.symbol)
         })
     }

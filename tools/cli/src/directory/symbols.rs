@@ -37,14 +37,14 @@ enum SymbolsVerb {
     /// Move a symbol with its live orders to another cluster. Exit status 1 if that is refused.
     Move(mover::MoveArgs),
     /// Finish or take back every move that was interrupted.
-    Recover(mover::MoverArgs),
+    Recover(mover::recover::RecoverArgs),
 }
 
 pub(super) fn run(args: &SymbolsArgs) -> Result<Outcome> {
     let mut directory = args.connection.client()?;
     match &args.verb {
         SymbolsVerb::Move(asked) => return mover::run(&args.connection, asked),
-        SymbolsVerb::Recover(asked) => return mover::recover(&args.connection, asked),
+        SymbolsVerb::Recover(asked) => return mover::recover::run(&args.connection, asked),
         SymbolsVerb::Map => {
             let symbols = directory.symbols()?.into_iter().map(|(id, cluster)| (id.0, cluster));
             let (symbols, mut clusters) = (BTreeMap::from_iter(symbols), BTreeMap::new());

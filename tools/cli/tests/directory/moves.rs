@@ -1,10 +1,13 @@
 //! Symbols that move between real clusters.
 
 use crate::commands::{gavel, succeed};
-use crate::{GAVEL, Running, SMALL, beside_etcd, config, folder, is_installed, start, until};
+use crate::{
+    GAVEL, PATIENCE, Running, SMALL, beside_etcd, config, folder, is_installed, start, until,
+};
 use gavel_cli::cluster::{ClusterSetup, PrivateCluster};
 use gavel_cli::private_node::{PrivateNode, Setup};
 use gavel_client::{ClientConfig, Event, Key, Order, SequencedBody};
+use gavel_directory_client::etcd::DeleteRequest;
 use gavel_directory_client::router::Router;
 use gavel_directory_client::{Api, Directory};
 use gavel_types::{ClOrdId, Price, Qty, SessionUuid, Side, SymbolId};
@@ -62,19 +65,28 @@ impl Venue<'_> {
         command
     }
 
-    fn router(&self) -> Router {
-        self.directory().assign(SYMBOL, None, "east").unwrap();
-        let mut session = ClientConfig::new(self.at, SessionUuid([1; 16]));
-        (session.key, session.in_flight_max) = (Some(Key::from_seed(&[1; 32])), 10_000);
-        Router::connect(config(&[self.at], self.api), session, &[SYMBOL]).unwrap()
+    fn pair(&self) -> [PrivateNode; 2] {
+        ["east", "west"].map(|name| self.node(name, self.configure(name, 64, 1)))
     }
 
-    /// Kills a mover where `--stop-at` stops it.
-    fn interrupt(&self, line: &str) {
+    fn router(&self) -> Router {
+        self.router_of(&[SYMBOL], 10_000)
+    }
+
+    fn router_of(&self, symbols: &[SymbolId], in_flight_max: usize) -> Router {
+        symbols.iter().for_each(|it| self.directory().assign(*it, None, "east").unwrap());
+        let mut session = ClientConfig::new(self.at, SessionUuid([1; 16]));
+        (session.key, session.in_flight_max) = (Some(Key::from_seed(&[1; 32])), in_flight_max);
+        Router::connect(config(&[self.at], self.api), session, symbols).unwrap()
+    }
+
+    /// Returns a mover that `--stop-at` has stopped. Dropping it kills it.
+    fn interrupt(&self, line: &str) -> Running {
         let mut mover = Running(
             self.symbols(line).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap(),
         );
         mover.0.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+        mover
     }
 }
 
@@ -93,11 +105,15 @@ fn enter(router: &mut Router, names: Range<u64>, cluster: &str) -> usize {
             other => panic!("{from}: {other:?}"),
         }
     };
-    until("answers", || {
-        router.poll(&mut sink).map(|()| (router.unanswered() == 0).then_some(())).unwrap()
-    });
+    assert!(router.poll_until(PATIENCE, &mut sink, |it| it.unanswered() == 0).unwrap());
     assert_eq!(accepted, Vec::from_iter(names));
     restated
+}
+
+fn restart(node: &mut PrivateNode) {
+    until("a restart", || {
+        node.bury().and_then(|()| node.restart()).and_then(|()| node.wait_ready()).ok()
+    });
 }
 
 #[test]
@@ -163,9 +179,7 @@ fn with_the_map_in_etcd_a_released_symbol_is_recovered_after_restarts() {
     venue.interrupt("move 1 west --stop-at 7 --freeze-ms-max 60000");
     for node in &mut nodes {
         node.kill().unwrap();
-        until("a restart", || {
-            node.bury().and_then(|()| node.restart()).and_then(|()| node.wait_ready()).ok()
-        });
+        restart(node);
     }
     assert_eq!(succeed(&mut venue.symbols("recover")), "symbol 1 belongs to west\n");
     assert_eq!(enter(&mut router, 5_001..5_010, "west"), 5_000);
@@ -185,4 +199,82 @@ fn a_node_registers_again_after_its_lease_has_ended_and_not_after_its_death() {
     venue.await_registration("east");
     node.kill().unwrap();
     until("the lease's end", || directory.get(&key).unwrap().is_none().then_some(()));
+}
+
+#[test]
+fn a_follower_settles_dead_movers_despite_stray_keys_and_a_cluster_that_is_down() {
+    let (dir, nodes) = start(1);
+    let venue = Venue { dir: dir.path(), at: nodes.nodes[0].addr(), api: Api::Binary };
+    let (_nodes, mut router, mut directory) = (venue.pair(), venue.router(), venue.directory());
+    enter(&mut router, 1..11, "east");
+    let stuck = r#"{"symbol": 0, "from": "down", "to": "east", "number": 1}"#;
+    for (key, value) in [("moves/0", stuck), ("moves/2", "{"), ("moves/", ""), ("symbols/x", "")] {
+        directory.put(format!("/gavel/{key}"), value).unwrap();
+    }
+    // Before the release, and before the opening. The freeze does not time out.
+    for (step, names, cluster, restated) in [(4, 11..21, "east", 0), (5, 21..31, "west", 20)] {
+        let mover =
+            venue.interrupt(&format!("move 1 west --stop-at {step} --freeze-ms-max 600000"));
+        let mut follow = venue.symbols("recover --follow");
+        let mut follower = Running(follow.stderr(Stdio::piped()).spawn().unwrap());
+        follower.0.stderr.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+        drop(mover);
+        assert_eq!(enter(&mut router, names, cluster), restated);
+        until("the record's end", || directory.move_of(SYMBOL).unwrap().is_none().then_some(()));
+    }
+}
+
+#[test]
+fn recovery_does_not_open_an_empty_book_at_a_target_that_has_lost_its_copy() {
+    let (dir, nodes) = start(1);
+    let venue = Venue { dir: dir.path(), at: nodes.nodes[0].addr(), api: Api::Binary };
+    let ([mut east, _west], backup) = (venue.pair(), dir.path().join("backup"));
+    enter(&mut venue.router(), 1..11, "east");
+    succeed(&mut venue.symbols("move 1 west --freeze-ms-max 60000"));
+    east.stop().unwrap();
+    succeed(Command::new("cp").arg("-a").args([east.data(), &backup]));
+    restart(&mut east);
+    venue.await_registration("east");
+    venue.interrupt("move 1 east --stop-at 5 --freeze-ms-max 60000");
+    east.stop().unwrap();
+    std::fs::remove_dir_all(east.data()).unwrap();
+    std::fs::rename(backup, east.data()).unwrap();
+    restart(&mut east);
+    venue.await_registration("east");
+    let output = venue.symbols("recover").output().unwrap();
+    assert!(String::from_utf8_lossy(&output.stderr).contains("east has lost its"), "{output:?}");
+    assert!(venue.directory().move_of(SYMBOL).unwrap().is_some());
+}
+
+#[test]
+fn a_mover_that_was_paused_past_its_freeze_reports_where_the_symbol_is() {
+    let (dir, nodes) = start(1);
+    let venue = Venue { dir: dir.path(), at: nodes.nodes[0].addr(), api: Api::Binary };
+    let (_nodes, mut router) = (venue.pair(), venue.router());
+    let mut paused = venue.interrupt("move 1 west --stop-at 2 --freeze-ms-max 100");
+    enter(&mut router, 1..11, "east");
+    venue.directory().delete(DeleteRequest::prefix("/gavel/movers/")).unwrap();
+    succeed(&mut venue.symbols("move 1 west --freeze-ms-max 60000"));
+    // This closes its standard input, so it goes on.
+    assert!(paused.0.wait().unwrap().success());
+    assert_eq!(enter(&mut router, 11..21, "west"), 10);
+}
+
+#[test]
+fn busy_symbols_do_not_starve_another_of_the_same_cluster() {
+    let (dir, nodes) = start(1);
+    let venue = Venue { dir: dir.path(), at: nodes.nodes[0].addr(), api: Api::Binary };
+    let _east = venue.node("east", venue.configure("east", 64, 1));
+    let symbols = [1, 2, 3].map(SymbolId);
+    let (mut router, mut taken) = (venue.router_of(&symbols, 1), [0; 3]);
+    for _ in 0..30 {
+        for (symbol, count) in symbols.into_iter().zip(&mut taken) {
+            let order = Order::market(ClOrdId(1), symbol, Side::Buy, Qty(1));
+            *count += u32::from(router.submit(&order.into()).is_ok());
+        }
+        assert!(router.poll_until(PATIENCE, &mut |_, _| {}, |it| it.unanswered() < 3).unwrap());
+    }
+    assert!(taken.iter().all(|count| *count >= 10), "{taken:?}");
+    let brief = std::time::Duration::from_millis(20);
+    assert!(!router.poll_until(brief, &mut |_, _| {}, |_| false).unwrap());
 }
