@@ -132,8 +132,8 @@ def rates():
             row(f"`{load}`", *[""] * (len(sides) - len(cells)), *cells)
 
 
-def gap_ms(flags, fault):
-    """The longest pause of a writer: at the leader if that is killed, else at a standby."""
+def gap_ms(flags, fault, at_leader):
+    """The longest pause of a writer at the leader or at a standby."""
     with cluster(start_gavel) as nodes:
         leader = leader_of(nodes)
 
@@ -141,7 +141,7 @@ def gap_ms(flags, fault):
             until(lambda: int(post(leader, "maintenance/status")["header"]["revision"]) > 50)
             os.kill(nodes[leader], fault)
 
-        endpoints = sorted(nodes, key=lambda node: (node == leader) != (fault == signal.SIGKILL))
+        endpoints = sorted(nodes, key=lambda node: (node == leader) != at_leader)
         result = run(f"bench put --clients 1 --keys 1 --seconds 1 {flags}", endpoints, strike)
         assert result["requests"] > 50, result
         if fault == signal.SIGSTOP:
@@ -150,8 +150,12 @@ def gap_ms(flags, fault):
 
 
 def failover():
-    for what, fault in (("is killed", signal.SIGKILL), ("falls silent", signal.SIGSTOP)):
-        gaps = [sorted(gap_ms(flag, fault) for _ in range(ROUNDS)) for flag in ("--etcd", "")]
+    for what, *case in (
+        ("is killed", signal.SIGKILL, True),
+        ("falls silent", signal.SIGSTOP, False),
+        ("falls silent, with the client at it", signal.SIGSTOP, True),
+    ):
+        gaps = [sorted(gap_ms(flag, *case) for _ in range(ROUNDS)) for flag in ("--etcd", "")]
         row(what, *(", ".join(map(str, it)) + " ms" for it in gaps))
 
 

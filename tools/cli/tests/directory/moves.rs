@@ -211,6 +211,8 @@ fn a_follower_settles_dead_movers_despite_stray_keys_and_a_cluster_that_is_down(
     for (key, value) in [("moves/0", stuck), ("moves/2", "{"), ("moves/", ""), ("symbols/x", "")] {
         directory.put(format!("/gavel/{key}"), value).unwrap();
     }
+    let running = r#"{"symbol": 3, "from": "east", "to": "west", "number": 1}"#;
+    directory.put("/gavel/movers/3", "").and(directory.put("/gavel/moves/3", running)).unwrap();
     // Before the release, and before the opening. The freeze does not time out.
     for (step, names, cluster, restated) in [(4, 11..21, "east", 0), (5, 21..31, "west", 20)] {
         let mover =
@@ -222,6 +224,7 @@ fn a_follower_settles_dead_movers_despite_stray_keys_and_a_cluster_that_is_down(
         assert_eq!(enter(&mut router, names, cluster), restated);
         until("the record's end", || directory.move_of(SYMBOL).unwrap().is_none().then_some(()));
     }
+    assert!(directory.move_of(SymbolId(3)).unwrap().is_some(), "a locked move is left alone");
 }
 
 #[test]
