@@ -4,7 +4,7 @@ use crate::schedule::Arrivals;
 use crate::validity::HostClass;
 use clap::builder::RangedU64ValueParser;
 use gavel_cli::load::Mix;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// Most messages a second that can be asked for.
 pub(crate) const RATE_MAX: u64 = 10_000_000;
@@ -40,7 +40,7 @@ pub(crate) struct Scenario {
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=7))]
     pub(crate) nodes: u8,
     /// A cluster's acknowledgement rule: local, held, quorum or durable=D,held=H.
-    #[arg(long, default_value = "quorum", value_name = "RULE")]
+    #[arg(long, default_value = "quorum", value_name = "RULE", value_parser = rule)]
     pub(crate) ack: String,
     /// How clients and nodes are connected.
     #[arg(long, value_enum, default_value = "loopback")]
@@ -48,7 +48,7 @@ pub(crate) struct Scenario {
     /// The nodes' configuration file, without a [cluster] section.
     #[arg(long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
-    /// The `gavel` or `gavel-load` whose node is measured. Default: this program.
+    /// The `gaveld`, `gavel` or `gavel-load` that is measured. Default: this program.
     #[arg(long, value_name = "FILE")]
     pub(crate) binary: Option<PathBuf>,
     /// A directory on the disk to measure; the logs are removed afterwards. Default: --out.
@@ -84,6 +84,13 @@ pub(crate) struct Scenario {
     /// Where the report and the results go. Files of an earlier run are replaced.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: PathBuf,
+}
+
+impl Scenario {
+    /// The directory that holds the nodes' logs during a run.
+    pub(crate) fn logs(&self) -> &Path {
+        self.data.as_ref().unwrap_or(&self.out)
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -126,6 +133,11 @@ pub(crate) fn between(least: f64, most: f64) -> impl Fn(&str) -> Result<f64, Str
         let number = text.parse().ok().filter(|number| (least..=most).contains(number));
         number.ok_or_else(|| format!("a number from {least} to {most} is expected"))
     }
+}
+
+pub(crate) fn rule(text: &str) -> Result<String, String> {
+    let rule = text.parse::<gavel_contract::CopyRule>();
+    rule.map(|rule| rule.to_string()).map_err(|error| error.to_string())
 }
 
 /// A choice as it is typed.

@@ -12,6 +12,7 @@ use crate::schedule::check_count;
 use crate::venue::configuration;
 use anyhow::{Context, Result, ensure};
 use gavel_config::Settings;
+use gavel_io::confines::Confines;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -39,6 +40,9 @@ pub(crate) struct PlanArgs {
     /// Speed of the primary's network link.
     #[arg(long, default_value_t = 10.0, value_parser = between(0.001, 1e4))]
     link_gbit: f64,
+    /// The run at twice the peak must also keep p99 under this.
+    #[arg(long, value_parser = between(1.0, 1e9))]
+    p99_us: Option<f64>,
     #[command(flatten)]
     scenario: Scenario,
 }
@@ -46,8 +50,10 @@ pub(crate) struct PlanArgs {
 /// The sizes of a venue, for each of its nodes.
 #[derive(Serialize, JsonSchema)]
 struct Capacity {
-    /// The run at twice the peak was valid, and the link carries it.
+    /// The run at twice the peak was valid, and link, memory and disk suffice.
     holds_twice_the_peak: bool,
+    /// What does not suffice.
+    shortfalls: Vec<String>,
     orders_max: u32,
     memory_gib: f64,
     /// What arrives at twice the peak during the longest service time of that run.
@@ -60,16 +66,16 @@ struct Capacity {
 }
 
 pub(crate) fn run(args: &PlanArgs) -> Result<Verdict> {
+    results::prepare(&args.scenario)?;
     ensure!(args.peak >= args.rate, "--peak is below --rate");
     let (scenario, top) = (&args.scenario, HEADROOM * args.peak);
     check_count((top as f64 * (scenario.seconds + scenario.warmup)) as usize)?;
     let usual = measure_in("rate", scenario, args.rate)?;
     let sizes = size(args, &usual, measure_in("twice-the-peak", scenario, top)?)?;
-    let run = &sizes.twice_the_peak;
-    let headline = match (sizes.holds_twice_the_peak, run.valid) {
-        (true, _) => format!("This host holds {top} messages/s, p99 {}", time(run.response.p99_us)),
-        (_, true) => format!("The link does not carry {top} messages/s"),
-        _ => format!("This host was not shown to hold {top} messages/s: {}", run.why),
+    let (p99, why) = (time(sizes.twice_the_peak.response.p99_us), sizes.shortfalls.join("; "));
+    let headline = match sizes.holds_twice_the_peak {
+        true => format!("This host holds {top} messages/s, p99 {p99}"),
+        false => format!("This host was not shown to hold {top} messages/s: {why}"),
     };
     let mut table = Table::new(&["for each node", ""]);
     table.row("book.orders_max", [sizes.orders_max.to_string()]);
@@ -79,10 +85,12 @@ pub(crate) fn run(args: &PlanArgs) -> Result<Verdict> {
     table.row("log retained", [format!("{:.1} GiB", sizes.log_gib_retained)]);
     table.row("share of the link at twice the peak", [format!("{:.1} %", sizes.link_percent)]);
     let is_good = sizes.holds_twice_the_peak;
-    let mut page = Page::new(is_good, &headline, &[&usual.host]);
-    page.section("Sizes", "The two runs have their reports in folders beside this.", &table.html());
+    let mut page = Page::new(is_good, &headline, &[&usual.scenario, &usual.host]);
+    let note = "The runs trade on shallow books; --depth sizes memory only.";
+    page.section("Sizes", note, &table.html());
+    page.links(["rate", "twice-the-peak"]);
     results::save(&scenario.out, &sizes, page.finish())?;
-    let text = format!("{}\n{headline}\n", table.text());
+    let text = format!("{}\n{note}\n{headline}\n", table.text());
     Ok(Verdict { is_good, text, json: serde_json::to_value(sizes)? })
 }
 
@@ -96,13 +104,30 @@ fn size(args: &PlanArgs, usual: &Results, peak: Results) -> Result<Capacity> {
     let sent_bytes = usual.report_bytes_per_message.context(unread)? + shipped as f64;
     let top = peak.summary.rate as f64;
     let link_percent = 100.0 * top * sent_bytes * 8.0 / (args.link_gbit * 1e9);
+    let memory_gib = gavel_node::fits::memory_bytes(&plan) as f64 / GIB;
+    let log_gib_retained = log_gib_a_day * args.retention_days as f64;
+    let memory = Confines::read().memory.iter().map(|bound| bound.bytes).min();
+    let disk = rustix::fs::statvfs(args.scenario.logs())?;
+    let needs = [
+        ("link", link_percent, Some(100.0), "%"),
+        ("memory", memory_gib, memory.map(|bytes| bytes as f64 / GIB), "GiB"),
+        ("disk", log_gib_retained, Some((disk.f_bavail * disk.f_frsize) as f64 / GIB), "GiB"),
+        ("p99", peak.summary.response.p99_us.unwrap_or(0.0), args.p99_us, "us"),
+    ];
+    let mut shortfalls = Vec::from_iter((!peak.summary.valid).then(|| peak.summary.why.clone()));
+    for (what, needed, limit, unit) in needs {
+        if let Some(limit) = limit.filter(|limit| needed > *limit) {
+            shortfalls.push(format!("{what}: {needed:.1} {unit}, and the limit is {limit:.1}"));
+        }
+    }
     Ok(Capacity {
-        holds_twice_the_peak: peak.summary.valid && link_percent <= 100.0,
+        holds_twice_the_peak: shortfalls.is_empty(),
+        shortfalls,
         orders_max: plan.book.orders_max,
-        memory_gib: gavel_node::fits::memory_bytes(&plan) as f64 / GIB,
+        memory_gib,
         ring_slots: ((top * peak.service.max_us / 1e6) as u64).next_power_of_two(),
         log_gib_a_day,
-        log_gib_retained: log_gib_a_day * args.retention_days as f64,
+        log_gib_retained,
         link_percent,
         twice_the_peak: peak.summary,
     })

@@ -1,9 +1,10 @@
 //! The report's charts, as SVG. Axes of time hold the decimal logarithm of microseconds.
 
 use crate::compare::Ratio;
-use crate::drive::Sample;
+use crate::drive::{Recording, Sample};
 use crate::report::time;
 use crate::results::{Percentiles, Stage, Summary, micros};
+use crate::stalls::{Cause, Stall};
 use anyhow::Result;
 use hdrhistogram::Histogram;
 use plotters::coord::types::RangedCoordf64;
@@ -161,16 +162,31 @@ pub(crate) fn heat_map(samples: &[Sample]) -> Result<String> {
     })
 }
 
-pub(crate) fn timeline(samples: &[Sample]) -> Result<String> {
+pub(crate) fn timeline(run: &Recording, stalls: &[Stall]) -> Result<String> {
+    let samples = &run.samples;
     let step_s = end_ns(samples) / 1e9 / STEPS as f64;
     let mut rates = [0.0; STEPS];
     for sample in samples {
         rates[(sample.answered as f64 / 1e9 / step_s) as usize] += 1.0 / step_s;
     }
-    let y = Axis::linear(0.0..1.1 * rates.into_iter().fold(1.0, f64::max), |y| format!("{y:.0}/s"));
+    // The upper third is for the marks.
+    let top = 1.5 * rates.into_iter().fold(1.0, f64::max);
+    let y = Axis::linear(0.0..top, |y| format!("{y:.0}/s"));
     draw(Axis::seconds(end_ns(samples)), y, |chart| {
         let points = (0..).zip(rates).map(|(step, rate)| (f64::from(step) * step_s, rate));
         chart.draw_series(LineSeries::new(points, COLOURS[0]))?;
+        let rows = [(0.93, COLOURS[1]), (0.82, COLOURS[2]), (0.71, COLOURS[4])];
+        for (cause, (height, colour)) in Cause::ALL.into_iter().zip(rows) {
+            let mut stalls = stalls.iter().filter(|stall| stall.cause == cause).peekable();
+            let (y, name) = (height * top, Text::new(cause.name(), (6, -19), FONT));
+            chart.draw_series(stalls.peek().map(|_| EmptyElement::at((0.0, y)) + name))?;
+            chart.draw_series(stalls.map(|it| Circle::new((it.at_s, y), 4, colour.filled())))?;
+        }
+        if let Some(x) = run.killed.map(|ns| ns as f64 / 1e9) {
+            let name = Text::new("primary killed", (-95, 0), FONT);
+            chart.draw_series([PathElement::new([(x, 0.0), (x, top)], BLACK)])?;
+            chart.draw_series([EmptyElement::at((x, 0.6 * top)) + name])?;
+        }
         Ok(())
     })
 }

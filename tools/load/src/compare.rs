@@ -3,12 +3,12 @@
 //! A pair of runs is the unit that is resampled: samples within one run are not independent.
 //! Source: Efron's percentile bootstrap.
 
-use crate::args::{Network, RATE_MAX, Scenario, up_to};
+use crate::args::{Network, RATE_MAX, Scenario, rule, up_to};
 use crate::measure::measure_in;
 use crate::report::{Page, Table};
 use crate::results::{self, Percentiles, Summary};
 use crate::{Verdict, chart};
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use gavel_cli::load::Random;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -16,6 +16,7 @@ use std::path::PathBuf;
 
 /// With fewer pairs, chance alone puts all on one side in more than 5 of 100 comparisons.
 const PAIRS_MIN: u64 = 6;
+const SIDES: [&str; 2] = ["a", "b"];
 const RESAMPLES: usize = 10_000;
 
 #[derive(Debug, clap::Args)]
@@ -34,7 +35,7 @@ pub(crate) struct CompareArgs {
     #[arg(long, value_name = "FILE")]
     b_config: Option<PathBuf>,
     /// B's acknowledgement rule, if it is not A's.
-    #[arg(long, value_name = "RULE")]
+    #[arg(long, value_name = "RULE", value_parser = rule)]
     b_ack: Option<String>,
     /// B's network, if it is not A's.
     #[arg(long, value_enum)]
@@ -57,7 +58,7 @@ pub(crate) struct Ratio {
 #[derive(Serialize, JsonSchema)]
 struct Comparison {
     valid_pairs: usize,
-    /// Empty if too few pairs were valid.
+    /// Empty if too few pairs were valid, or a run lost a message or gave a wrong report.
     ratios: Vec<Ratio>,
     /// A's run and B's.
     pairs: Vec<[Summary; 2]>,
@@ -65,6 +66,8 @@ struct Comparison {
 
 pub(crate) fn run(args: &CompareArgs) -> Result<Verdict> {
     let a = &args.scenario;
+    results::prepare(a)?;
+    ensure!(args.b_ack.is_none() || a.nodes > 1, "--b-ack needs a cluster: add --nodes 3");
     let b = Scenario {
         binary: args.b_binary.clone().or_else(|| a.binary.clone()),
         config: args.b_config.clone().or_else(|| a.config.clone()),
@@ -85,30 +88,62 @@ pub(crate) fn run(args: &CompareArgs) -> Result<Verdict> {
         sides = [format!("A: {}", of_a.scenario), format!("B: {}", of_b.scenario)];
         pairs.push([of_a.summary, of_b.summary]);
     }
-    let valid = || pairs.iter().filter(|[a, b]| a.valid && b.valid);
-    let ratio = |(at, name): (usize, &'static str)| {
-        let figure = |run: &Summary| *run.response.all().get(at).unwrap_or(&run.cpu_us_per_message);
-        let each = valid().filter_map(|[a, b]| Some(figure(b)? / figure(a)?));
-        bootstrap(name, each.collect())
-    };
-    let ratios: Vec<_> =
-        Percentiles::NAMES.into_iter().chain(["CPU"]).enumerate().filter_map(ratio).collect();
-    let (valid_pairs, is_good) = (valid().count(), !ratios.is_empty());
-    let finding = ratios.first().map_or("too few valid runs", |ratio| ratio.verdict);
-    let headline =
-        format!("At the median: {finding} ({valid_pairs} valid pairs of {})", args.pairs);
-    let mut table = Table::new(&["", "B / A", "95 % interval", ""]);
-    for Ratio { percentile, ratio, low, high, verdict } in &ratios {
-        let interval = format!("{low:.2} to {high:.2}");
-        table.row(percentile, [format!("{ratio:.2}"), interval, (*verdict).into()]);
-    }
+    let comparison = Comparison::of(pairs);
+    let (headline, table) = (comparison.headline(), comparison.table());
+    let (is_good, runs) = (!comparison.ratios.is_empty(), comparison.runs());
     let mut page = Page::new(is_good, &headline, &[&sides[0], &sides[1], &results::host()]);
     let note = "Left of the line B is faster. An interval that crosses it shows no difference.";
-    page.section("B / A", note, &(chart::forest(&ratios)? + &table.html()));
-    let comparison = Comparison { valid_pairs, ratios, pairs };
+    page.section("B / A", note, &(chart::forest(&comparison.ratios)? + &table.html()));
+    page.section("Runs", "A pair with an invalid run does not count.", &runs.html());
+    page.links((1..=args.pairs).flat_map(|pair| SIDES.map(|side| format!("{side}-{pair}"))));
     results::save(&a.out, &comparison, page.finish())?;
-    let text = format!("{}\n{headline}\n", table.text());
+    let text = format!("{}\n{}\n{headline}\n", runs.text(), table.text());
     Ok(Verdict { is_good, text, json: serde_json::to_value(comparison)? })
+}
+
+impl Comparison {
+    fn of(pairs: Vec<[Summary; 2]>) -> Self {
+        let valid = || pairs.iter().filter(|[a, b]| a.valid && b.valid);
+        let ratio = |(at, name): (usize, &'static str)| {
+            let figure =
+                |run: &Summary| *run.response.all().get(at).unwrap_or(&run.cpu_us_per_message);
+            let each = valid().filter_map(|[a, b]| Some(figure(b)? / figure(a)?));
+            bootstrap(name, each.collect())
+        };
+        let mut ratios = Vec::new();
+        // Noise excuses a slow run, and never a wrong one.
+        if pairs.iter().flatten().all(|run| run.correct) {
+            let names = Percentiles::NAMES.into_iter().chain(["CPU"]);
+            ratios.extend(names.enumerate().filter_map(ratio));
+        }
+        Self { valid_pairs: valid().count(), ratios, pairs }
+    }
+
+    fn headline(&self) -> String {
+        let Self { valid_pairs, ratios, pairs } = self;
+        if let Some(run) = pairs.iter().flatten().find(|run| !run.correct) {
+            return format!("INVALID: {}", run.why);
+        }
+        let finding = ratios.first().map_or("too few valid runs", |ratio| ratio.verdict);
+        format!("At the median: {finding} ({valid_pairs} valid pairs of {})", pairs.len())
+    }
+
+    fn table(&self) -> Table {
+        let mut table = Table::new(&["", "B / A", "95 % interval", ""]);
+        for Ratio { percentile, ratio, low, high, verdict } in &self.ratios {
+            let interval = format!("{low:.2} to {high:.2}");
+            table.row(percentile, [format!("{ratio:.2}"), interval, (*verdict).into()]);
+        }
+        table
+    }
+
+    fn runs(&self) -> Table {
+        let pairs = self.pairs.iter().zip(1..);
+        let named = pairs.flat_map(|(runs, pair)| {
+            SIDES.map(|side| format!("{side}-{pair}")).into_iter().zip(runs)
+        });
+        Table::of_runs("run", named)
+    }
 }
 
 fn bootstrap(percentile: &'static str, ratios: Vec<f64>) -> Option<Ratio> {
@@ -138,6 +173,20 @@ fn median(mut ratios: Vec<f64>) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_faster_build_that_is_wrong_once_does_not_win() {
+        let run = |us| {
+            let response = Percentiles { p50_us: Some(us), max_us: us, ..Percentiles::default() };
+            Summary { valid: true, correct: true, response, ..Summary::default() }
+        };
+        let mut pairs = vec![[run(200.0), run(100.0)]; 8];
+        pairs[3][1].valid = false;
+        assert!(Comparison::of(pairs.clone()).headline().contains("B is faster (7 valid"));
+        pairs[3][1].correct = false;
+        let comparison = Comparison::of(pairs);
+        assert!(comparison.ratios.is_empty() && comparison.headline().starts_with("INVALID"));
+    }
 
     #[test]
     fn only_a_difference_beyond_the_noise_is_one() {

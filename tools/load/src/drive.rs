@@ -15,7 +15,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use std::io::IsTerminal;
 use std::num::NonZero;
 use std::ops::Range;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -27,6 +27,9 @@ const BATCH_MAX: usize = 256;
 const TICK_NS: u64 = 1_000_000;
 /// Shortest sleep of the sender: on a shared host it leaves the CPU to the nodes.
 const SLEEP_NS_MIN: u64 = 10_000;
+/// Between two lines of progress in a file or a pipe.
+const PROGRESS_EVERY_S: u32 = 5;
+const CLEAR_LINE: &str = "\x1b[K";
 
 /// One answered message; nanoseconds from the start.
 #[derive(Clone, Copy, Debug)]
@@ -59,6 +62,18 @@ pub(crate) struct Recording {
     pub(crate) control: Vec<Range<u64>>,
     /// Times in which the sender itself did not run.
     pub(crate) pauses: Vec<Range<u64>>,
+    /// When the primary was killed.
+    pub(crate) killed: Option<u64>,
+}
+
+impl Recording {
+    /// From the kill to the first answer to a message that was sent after it.
+    pub(crate) fn failover_ns(&self) -> Option<u64> {
+        let killed = self.killed?;
+        // The signal takes a moment, in which the old primary may still answer.
+        let first = self.samples.iter().find(|sample| sample.sent > killed + TICK_NS)?;
+        Some(first.answered - killed)
+    }
 }
 
 /// One run's clock, and whether it is over.
@@ -66,6 +81,7 @@ struct Run<'a> {
     schedule: &'a Schedule,
     start: Instant,
     is_over: AtomicBool,
+    answered: AtomicUsize,
 }
 
 pub(crate) fn drive(
@@ -77,7 +93,8 @@ pub(crate) fn drive(
     let mut samples = vec![Sample { intended: 1, sent: 1, answered: 1 }; schedule.due_ns.len()];
     std::hint::black_box(&mut samples).clear();
     let mut recording = Recording { samples, ..Recording::default() };
-    let run = Run { schedule, start: Instant::now(), is_over: AtomicBool::new(false) };
+    let (is_over, answered) = Default::default();
+    let run = Run { schedule, start: Instant::now(), is_over, answered };
     // The default slack makes every sleep 50 us late. Nodes that start later must not inherit this.
     rustix::thread::set_current_timer_slack(NonZero::new(1))?;
     let (sent, control, planted) = thread::scope(|scope| {
@@ -95,7 +112,7 @@ pub(crate) fn drive(
     });
     rustix::thread::set_current_timer_slack(None)?;
     sent.ok().context("the sender ended early")??;
-    planted.ok().context("the thread of faults ended early")??;
+    recording.killed = planted.ok().context("the thread of faults ended early")??;
     recording.control = control.ok().context("the control thread ended early")?;
     Ok(recording)
 }
@@ -138,6 +155,7 @@ impl Run<'_> {
                 let (intended, sent) = (self.at(message.intended), self.at(message.submitted));
                 into.samples.push(Sample { intended, sent, answered: self.at(at) });
             })?;
+            self.answered.store(into.samples.len(), Ordering::Relaxed);
             let next = due_ns.get(into.sent).filter(|_| !is_full);
             expected = next.copied().unwrap_or(u64::MAX).clamp(now, now + TICK_NS);
             let wait_ns = expected.saturating_sub(self.now());
@@ -166,17 +184,29 @@ impl Run<'_> {
         ticks.map_while(|due| self.sleep_until(due).then(|| due..self.now())).collect()
     }
 
-    /// Shows progress, and plants the faults.
-    fn each_second(&self, faults: &Faults, primary: Pid) -> Result<()> {
-        let seconds = self.schedule.seconds;
+    fn show_progress(&self, second: u32) {
+        let Schedule { name, seconds, due_ns, .. } = self.schedule;
+        let (now, answered) = (self.now(), self.answered.load(Ordering::Relaxed));
+        let due = due_ns.partition_point(|due| *due <= now);
+        let at_s = now as f64 / 1e9;
+        let line = format!("{at_s:>6.1} of {seconds} s, {answered} of {due} answered ({name:.20})");
+        if std::io::stderr().is_terminal() {
+            eprint!("{line}{CLEAR_LINE}\r");
+        } else if second % PROGRESS_EVERY_S == 1 {
+            eprintln!("{line}");
+        }
+    }
+
+    /// Shows progress, and plants the faults. Returns when it killed the primary.
+    fn each_second(&self, faults: &Faults, primary: Pid) -> Result<Option<u64>> {
+        let (seconds, mut killed) = (self.schedule.seconds, None);
         let mut kill_at = faults.kill_at.map(|percent| nanos(seconds) / 100 * percent);
         for second in 0.. {
-            if std::io::stderr().is_terminal() {
-                eprint!("{second:>5} of {seconds} s\r");
-            }
+            self.show_progress(second);
             let middle = nanos(f64::from(second) + 0.5);
             if kill_at.take_if(|at| *at <= middle).is_some_and(|at| self.sleep_until(at)) {
                 kill_process(primary, Signal::KILL)?;
+                killed = Some(self.now());
             }
             if !self.sleep_until(middle) {
                 break;
@@ -187,6 +217,9 @@ impl Run<'_> {
                 kill_process(primary, Signal::CONT)?;
             }
         }
-        Ok(())
+        if std::io::stderr().is_terminal() {
+            eprint!("{CLEAR_LINE}");
+        }
+        Ok(killed)
     }
 }

@@ -18,6 +18,8 @@ mod chart;
 mod compare;
 mod drive;
 mod hlog;
+mod interrupt;
+mod launcher;
 mod measure;
 mod report;
 mod results;
@@ -32,6 +34,7 @@ use args::{Args, Verb};
 use clap::Parser;
 use std::ffi::OsString;
 use std::io::Write;
+use std::path::Path;
 use std::process::ExitCode;
 
 /// What a verb came to.
@@ -45,15 +48,27 @@ struct Verdict {
 #[must_use]
 pub fn run(args: Vec<OsString>) -> ExitCode {
     if args.get(1).is_some_and(|verb| verb == gavel_cli::private_node::VERB) {
-        return gavel_cli::run(args);
+        let program = Path::new(&args[0]);
+        if !program.ends_with(launcher::NAME) {
+            return gavel_cli::run(args);
+        }
+        let Err(error) = launcher::exec(program, &args[2..]);
+        eprintln!("gavel-load: starting gaveld: {error:#}");
+        return ExitCode::from(2);
     }
-    let args = Args::parse_from(args);
-    let done = match &args.verb {
+    let args = Args::try_parse_from(&args).unwrap_or_else(|error| {
+        if error.use_stderr() && args.iter().any(|arg| arg == "--json") {
+            let line = serde_json::json!({ "error": error.to_string() });
+            let _ = writeln!(std::io::stdout(), "{line}");
+        }
+        error.exit()
+    });
+    let done = interrupt::watch().and_then(|()| match &args.verb {
         Verb::Run(args) => measure::run(args),
         Verb::Sweep(args) => sweep::run(args),
         Verb::Compare(args) => compare::run(args),
         Verb::Plan(args) => capacity::run(args),
-    };
+    });
     let (status, text, json) = match done {
         Ok(Verdict { is_good, text, json }) => (u8::from(!is_good), text, json),
         Err(error) => {

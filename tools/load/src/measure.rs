@@ -29,7 +29,7 @@ pub(crate) struct RunArgs {
     #[arg(long, value_name = "FILE", conflicts_with_all = ["rate", "schedule"])]
     recorded: Option<PathBuf>,
     /// Play the recorded times so much faster.
-    #[arg(long, default_value_t = 1.0, value_parser = between(0.01, 1e6), requires = "recorded")]
+    #[arg(long, default_value_t = 1.0, value_parser = between(0.01, 1e6), conflicts_with = "rate")]
     speed: f64,
     /// A closed loop with N messages in flight, at --rate at most. It hides queueing.
     #[arg(long, value_name = "N", value_parser = up_to(IN_FLIGHT_MAX))]
@@ -42,6 +42,7 @@ pub(crate) struct RunArgs {
 
 pub(crate) fn run(args: &RunArgs) -> Result<Verdict> {
     let RunArgs { scenario, faults, .. } = args;
+    results::prepare(scenario)?;
     let can_fail_over = scenario.nodes >= 3 && scenario.ack != "local";
     ensure!(
         faults.kill_at.is_none() || can_fail_over,
@@ -66,6 +67,7 @@ pub(crate) fn run(args: &RunArgs) -> Result<Verdict> {
 /// One of several runs, with its files in a folder of this name.
 pub(crate) fn measure_in(folder: &str, scenario: &Scenario, rate: u64) -> Result<Results> {
     let scenario = Scenario { out: scenario.out.join(folder), ..scenario.clone() };
+    results::prepare(&scenario)?;
     measure(&scenario, &Schedule::of(&scenario, rate)?, &Faults::default())
 }
 
@@ -84,13 +86,13 @@ fn measure(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> Result<
     ensure!(!schedule.due_ns.is_empty(), "no message is due in {} s", schedule.seconds);
     scenario.network.enter()?;
     let out = &scenario.out;
-    fs::create_dir_all(out).with_context(|| format!("making {}", out.display()))?;
     let words = describe(scenario, schedule, faults);
     eprintln!("{words}");
     let Observed { began, recording, counters, usage, correctness } =
         observe(scenario, schedule, faults)?;
     let times = Histograms::of(&recording);
     let mut checks = validity::checks(scenario.host, schedule, &recording, &times);
+    let correct = correctness.as_ref().is_some_and(|check| check.passed);
     checks.extend(correctness);
     let percentiles = |times| Percentiles::of(times, scenario.host.thresholds().beyond_min);
     let per_message = |series| Some(counters.as_ref()?.value(series)? / recording.sent as f64);
@@ -99,7 +101,9 @@ fn measure(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> Result<
         summary: Summary {
             valid: checks.iter().all(|check| check.passed),
             why: validity::why(&checks),
+            correct,
             closed_loop: schedule.closed.is_some(),
+            log_in_memory: is_log_in_memory(scenario),
             rate: schedule.rate().round() as u64,
             achieved: validity::achieved(schedule, &recording),
             sent: recording.sent,
@@ -111,6 +115,7 @@ fn measure(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> Result<
             response: percentiles(&times.response),
         },
         scenario: words,
+        command: std::env::args_os().map(|word| word.to_string_lossy().into()).collect(),
         host: format!("{} host: {}", name_of(&scenario.host), results::host()),
         seconds: schedule.seconds,
         service: percentiles(&times.service),
@@ -120,11 +125,13 @@ fn measure(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> Result<
         log_bytes_per_message: per_message("wal_durable_bytes_total"),
         report_bytes_per_message: per_message("net_transmit_bytes_total"),
         throttled: stalls::follow_a_quota(&stalls),
+        recurrence: stalls::recurrence(&stalls, schedule.seconds),
+        failover_ms: recording.failover_ns().map(|ns| ns as f64 / 1e6),
         stalls,
         checks,
     };
     results::save(out, &results, report::run_page(&results, &recording, &times)?)?;
-    fs::write(out.join("latency.hlog"), hlog::encode(&recording.samples, began)?)?;
+    fs::write(out.join(results::HLOG), hlog::encode(&recording.samples, began)?)?;
     Ok(results)
 }
 
@@ -133,6 +140,7 @@ fn observe(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> Result<
     let sessions = scenario.sessions as usize;
     let in_flight_max = (IN_FLIGHT_MAX / scenario.sessions) as usize;
     let mut warmup = Schedule::new(Arrivals::Fixed, schedule.rate(), scenario.warmup, seed)?;
+    warmup.name = "warm-up".into();
     // It ends on time even where the node cannot keep up.
     warmup.closed = Some(schedule.closed.unwrap_or(in_flight_max.min(4_096)));
     let messages = warmup.due_ns.len() + schedule.due_ns.len();
@@ -178,6 +186,11 @@ fn waterfall(mut stages: Vec<Stage>, times: &Histograms) -> Vec<Stage> {
     stages
 }
 
+fn is_log_in_memory(scenario: &Scenario) -> bool {
+    const TMPFS_MAGIC: rustix::fs::FsWord = 0x0102_1994;
+    rustix::fs::statfs(scenario.logs()).is_ok_and(|found| found.f_type == TMPFS_MAGIC)
+}
+
 fn describe(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> String {
     let Scenario { nodes, ack, sessions, seed, .. } = scenario;
     let mut parts = vec![
@@ -190,6 +203,7 @@ fn describe(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> String
     parts.extend(scenario.symbols.map(|symbols| format!("{symbols} symbols")));
     let files = scenario.binary.iter().chain(&scenario.config).chain(&scenario.data);
     parts.extend(files.map(|path| path.display().to_string()));
+    parts.extend(is_log_in_memory(scenario).then(|| "LOG IN MEMORY, not durable".into()));
     parts.extend(faults.stall_ms.map(|ms| format!("a planted stall of {ms} ms each second")));
     parts.extend(faults.kill_at.map(|percent| format!("the primary killed at {percent} %")));
     parts.extend(faults.wrong_fills.then(|| "planted wrong fills".into()));

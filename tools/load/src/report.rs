@@ -4,13 +4,13 @@
 
 use crate::chart;
 use crate::drive::Recording;
-use crate::results::{Histograms, Percentiles, Results};
-use crate::stalls::{Cause, STALL_NS_MIN};
+use crate::results::{Histograms, Percentiles, Results, Summary};
+use crate::stalls::{Cause, Recurrence, STALL_NS_MIN};
 use anyhow::Result;
 use std::path::Path;
 
-/// The longest so many stalls are listed.
-const STALLS_SHOWN: usize = 12;
+/// The longest so many stalls of each cause are listed.
+const STALLS_SHOWN: usize = 5;
 
 const CURVES: [&str; 4] = ["response time", "service time", "send slip", "jitter control"];
 
@@ -23,7 +23,7 @@ pub(crate) fn text(results: &Results, out: &Path) -> String {
     let page = out.join("report.html");
     format!(
         "{tables}{}\n{}\n{}\n{}\n",
-        usage(results),
+        findings(results).join("\n"),
         results.host,
         page.display(),
         headline(results)
@@ -31,7 +31,9 @@ pub(crate) fn text(results: &Results, out: &Path) -> String {
 }
 
 pub(crate) fn run_page(results: &Results, run: &Recording, times: &Histograms) -> Result<String> {
-    let about = [results.scenario.as_str(), &results.host, &usage(results)];
+    let findings = findings(results);
+    let about = findings.iter().chain([&results.scenario, &results.host]);
+    let about: Vec<_> = about.map(String::as_str).collect();
     let mut page = Page::new(results.summary.valid, &headline(results), &about);
     let times = [&times.response, &times.service, &times.slip, &times.jitter];
     let curves = chart::percentiles(std::array::from_fn(|at| (CURVES[at], times[at])))?;
@@ -40,24 +42,41 @@ pub(crate) fn run_page(results: &Results, run: &Recording, times: &Histograms) -
                 sleeping thread woke in the same run. A dash: too few samples.";
     page.section("Latency", note, &(latencies(results).html() + &curves));
     if !results.stages.is_empty() {
-        let note = "Mean time that each hop adds. Blue is inside the primary, by its own counters.";
+        let note = "Mean time that each hop adds. Blue is inside the primary, by its own counters: \
+                    read and decoded (gateway), sequenced, matched, durable (journal), replicated \
+                    and released (commit), written to the socket (egress).";
         page.section("Where the time goes", note, &chart::waterfall(&results.stages)?);
     }
     let note = "Response times by when their messages were due. Darker is more messages.";
     page.section("Over time", note, &chart::heat_map(&run.samples)?);
     let note = format!(
-        "A stall or a failover is a dip, then a peak. Silences of {} ms or more: {}.",
+        "A stall or a failover is a dip, then a peak. Dots mark silences of {} ms or more: {}.",
         STALL_NS_MIN / 1_000_000,
         results.stalls.len()
     );
     let stalls = if results.stalls.is_empty() { String::new() } else { stalls(results).html() };
-    page.section("Answers a second", &note, &(chart::timeline(&run.samples)? + &stalls));
+    page.section("Answers a second", &note, &(chart::timeline(run, &results.stalls)? + &stalls));
     page.section(
         "Validity",
         "The thresholds belong to the class of host.",
         &checks(results).html(),
     );
+    page.section("Command", &results.command.join(" "), "");
     Ok(page.finish())
+}
+
+/// What a reader should know before the figures, a sentence each.
+fn findings(results: &Results) -> Vec<String> {
+    let mut lines = Vec::new();
+    if let Some(Recurrence { every_s, count, median_ms }) = results.recurrence {
+        let lasted = millis(median_ms);
+        lines.push(format!("The node stood still for {lasted} every {every_s} s ({count} times)."));
+    }
+    if let Some(ms) = results.failover_ms {
+        lines.push(format!("Failover: answers resumed {} after the kill.", millis(ms)));
+    }
+    lines.push(usage(results));
+    lines
 }
 
 fn usage(Results { summary, throttled, .. }: &Results) -> String {
@@ -75,8 +94,9 @@ fn headline(results: &Results) -> String {
     let run = &results.summary;
     let (p50, p99) = (time(run.response.p50_us), time(run.response.p99_us));
     let kind = if run.closed_loop { ", closed loop" } else { "" };
+    let log = if run.log_in_memory { ", log in memory" } else { "" };
     match run.valid {
-        true => format!("VALID{kind}: {:.0} messages/s, p50 {p50}, p99 {p99}", run.achieved),
+        true => format!("VALID{kind}{log}: {:.0} messages/s, p50 {p50}, p99 {p99}", run.achieved),
         false => format!("INVALID: {}", run.why),
     }
 }
@@ -89,17 +109,15 @@ fn latencies(results: &Results) -> Table {
 }
 
 fn stalls(results: &Results) -> Table {
-    let mut table = Table::new(&["longest stalls, at", "lasted", "what stood still"]);
-    let mut longest: Vec<_> = results.stalls.iter().take(STALLS_SHOWN).collect();
-    longest.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
-    for stall in longest {
-        let cause = match stall.cause {
-            Cause::Node => "the node or its disk",
-            Cause::Client => "the client",
-            Cause::Host => "the host",
-        };
-        table
-            .row(format!("{:.3} s", stall.at_s), [time(Some(stall.lasted_ms * 1e3)), cause.into()]);
+    let mut table =
+        Table::new(&["what stood still", "times", "median", "longest", "longest at (s)"]);
+    for cause in Cause::ALL {
+        let stalls: Vec<_> = results.stalls.iter().filter(|stall| stall.cause == cause).collect();
+        let Some(longest) = stalls.first() else { continue };
+        let [median, longest] = [stalls[stalls.len() / 2], longest].map(|it| millis(it.lasted_ms));
+        let at = stalls.iter().take(STALLS_SHOWN).map(|stall| format!("{:.3}", stall.at_s));
+        let at = at.collect::<Vec<_>>().join(", ");
+        table.row(cause.name(), [stalls.len().to_string(), median, longest, at]);
     }
     table
 }
@@ -111,6 +129,10 @@ fn checks(results: &Results) -> Table {
         table.row(&check.name, [check.found.to_string(), check.threshold.clone(), verdict.into()]);
     }
     table
+}
+
+fn millis(ms: f64) -> String {
+    time(Some(ms * 1e3))
 }
 
 /// Microseconds with three digits and a fitting unit.
@@ -131,6 +153,20 @@ pub(crate) struct Table(Vec<Vec<String>>);
 impl Table {
     pub(crate) fn new(heading: &[&str]) -> Self {
         Self(vec![heading.iter().map(|cell| (*cell).to_owned()).collect()])
+    }
+
+    /// A row for each of several runs.
+    pub(crate) fn of_runs<'a>(
+        key: &str,
+        runs: impl Iterator<Item = (String, &'a Summary)>,
+    ) -> Self {
+        let mut table = Self::new(&[&[key], &Percentiles::NAMES[..], &["CPU", ""]].concat());
+        for (name, run) in runs {
+            let verdict = if run.valid { "valid".into() } else { format!("INVALID: {}", run.why) };
+            let times = run.response.all().into_iter().chain([run.cpu_us_per_message]);
+            table.row(name, times.map(time).chain([verdict]));
+        }
+        table
     }
 
     pub(crate) fn row(&mut self, name: impl ToString, cells: impl IntoIterator<Item = String>) {
@@ -174,6 +210,13 @@ impl Page {
     pub(crate) fn section(&mut self, title: &str, note: &str, markup: &str) {
         let (title, note) = (element("h2", title), element("p", note));
         self.0 += &format!("<section>{title}{note}{markup}</section>\n");
+    }
+
+    /// Links to the reports of single runs, whose folders this program named.
+    pub(crate) fn links(&mut self, folders: impl IntoIterator<Item = impl std::fmt::Display>) {
+        let link = |folder| format!("<a href=\"{folder}/report.html\">{folder}</a>");
+        let links: Vec<_> = folders.into_iter().map(link).collect();
+        self.section("Reports of the runs", "", &links.join(", "));
     }
 
     pub(crate) fn finish(self) -> String {

@@ -1,7 +1,8 @@
 //! What a run came to: the contents of results.json, whose schema is made from these types.
 
+use crate::args::Scenario;
 use crate::drive::{Recording, Sample};
-use crate::stalls::Stall;
+use crate::stalls::{Recurrence, Stall};
 use crate::validity::Check;
 use anyhow::{Context, Result};
 use hdrhistogram::Histogram;
@@ -10,6 +11,9 @@ use serde::Serialize;
 use std::fs;
 use std::path::Path;
 
+const FILES: [&str; 3] = ["results.json", "results.schema.json", "report.html"];
+pub(crate) const HLOG: &str = "latency.hlog";
+
 /// One run of gavel-load.
 #[derive(Debug, Serialize, JsonSchema)]
 pub(crate) struct Results {
@@ -17,6 +21,8 @@ pub(crate) struct Results {
     pub(crate) summary: Summary,
     /// Nodes, rule, schedule and flow, in words.
     pub(crate) scenario: String,
+    /// The command line, word by word.
+    pub(crate) command: Vec<String>,
     pub(crate) host: String,
     pub(crate) seconds: f64,
     /// From the actual send to the answer.
@@ -30,18 +36,26 @@ pub(crate) struct Results {
     pub(crate) log_bytes_per_message: Option<f64>,
     pub(crate) report_bytes_per_message: Option<f64>,
     pub(crate) stalls: Vec<Stall>,
+    /// Stalls of the node that come at a fixed interval.
+    pub(crate) recurrence: Option<Recurrence>,
+    /// From the kill of the primary to the first answer to a message that was sent after it.
+    pub(crate) failover_ms: Option<f64>,
     /// Most stalls end at the same point of a period of 100 ms, as under a CPU quota.
     pub(crate) throttled: bool,
     pub(crate) checks: Vec<Check>,
 }
 
 /// The line that `--json` prints.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Default, Serialize, JsonSchema)]
 pub(crate) struct Summary {
     pub(crate) valid: bool,
     /// The checks that failed; empty for a valid run.
     pub(crate) why: String,
+    /// Every message was answered, and every report is right.
+    pub(crate) correct: bool,
     pub(crate) closed_loop: bool,
+    /// The log was on tmpfs, so no order was durable.
+    pub(crate) log_in_memory: bool,
     /// Messages a second that were due.
     pub(crate) rate: u64,
     /// Messages a second that were answered.
@@ -59,7 +73,7 @@ pub(crate) struct Summary {
 }
 
 /// A percentile is null where the run has too few samples for it.
-#[derive(Clone, Copy, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Default, Serialize, JsonSchema)]
 pub(crate) struct Percentiles {
     pub(crate) p50_us: Option<f64>,
     pub(crate) p99_us: Option<f64>,
@@ -135,14 +149,23 @@ pub(crate) fn host() -> String {
     )
 }
 
+/// Makes the folders of a run, and removes the files of an earlier one: a run that fails must not
+/// leave a valid report behind.
+pub(crate) fn prepare(scenario: &Scenario) -> Result<()> {
+    for dir in [&scenario.out, scenario.logs()] {
+        fs::create_dir_all(dir).with_context(|| format!("making the folder {}", dir.display()))?;
+    }
+    let paths = FILES.into_iter().chain([HLOG]).map(|name| scenario.out.join(name));
+    paths.filter(|path| path.exists()).try_for_each(|path| {
+        fs::remove_file(&path).with_context(|| format!("removing {}", path.display()))
+    })
+}
+
 /// Writes results.json, its schema and report.html.
 pub(crate) fn save<T: Serialize + JsonSchema>(out: &Path, results: &T, page: String) -> Result<()> {
-    let files = [
-        ("results.json", serde_json::to_string_pretty(results)?),
-        ("results.schema.json", serde_json::to_string_pretty(&schemars::schema_for!(T))?),
-        ("report.html", page),
-    ];
-    files.into_iter().try_for_each(|(name, text)| {
+    let schema = serde_json::to_string_pretty(&schemars::schema_for!(T))?;
+    let texts = [serde_json::to_string_pretty(results)?, schema, page];
+    FILES.into_iter().zip(texts).try_for_each(|(name, text)| {
         let path = out.join(name);
         fs::write(&path, text).with_context(|| format!("writing {}", path.display()))
     })

@@ -1,7 +1,7 @@
 //! When each message is due. A schedule is computed before the run and never looks at answers.
 
 use crate::args::{Scenario, name_of};
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use gavel_cli::load::{Random, recorded_times};
 use std::path::Path;
 
@@ -69,6 +69,11 @@ impl Schedule {
     pub(crate) fn recorded(path: &Path, speed: f64, seconds: f64) -> Result<Self> {
         let times = recorded_times(path, seconds * speed, MESSAGES_MAX + 1)?;
         check_count(times.len())?;
+        let last = times.last().with_context(|| {
+            format!("{} has no row that begins with a time in seconds", path.display())
+        })?;
+        // A recording that ends early ends the run: idle time would dilute every rate.
+        let seconds = seconds.min((last / speed * 10.0 + 1.0).floor() / 10.0);
         let due_ns = times.into_iter().map(|time| nanos(time / speed)).collect();
         let name = format!("{} at {speed} times its speed", path.display());
         Ok(Self { name, due_ns, seconds, is_steady: false, closed: None })
@@ -125,6 +130,8 @@ mod tests {
         let expected = [0, nanos(0.5)];
         assert_eq!(read("34200.5,1\n34201.5,1\n34203,1\n").unwrap(), expected);
         assert_eq!(read("\u{feff}time;kind\r\n34200,5;1\r\n34201,5;1\r\n").unwrap(), expected);
+        assert_eq!(Schedule::recorded(file.path(), 2.0, 60.0).unwrap().seconds, 0.6);
+        assert!(read("time\n").unwrap_err().to_string().contains("has no row"));
         assert!(read("2,1\n1,1\n").unwrap_err().to_string().contains("time goes back"));
     }
 }

@@ -7,7 +7,7 @@ use std::ops::Range;
 
 /// A silence counts as a stall from this length on.
 pub(crate) const STALL_NS_MIN: u64 = 5_000_000;
-/// The longest so many are kept.
+/// The longest so many of each cause are kept.
 const STALLS_MAX: usize = 1_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -19,6 +19,18 @@ pub(crate) enum Cause {
     Client,
     /// Neither the sender nor the control thread ran.
     Host,
+}
+
+impl Cause {
+    pub(crate) const ALL: [Self; 3] = [Self::Node, Self::Client, Self::Host];
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Node => "the node or its disk",
+            Self::Client => "the client",
+            Self::Host => "the host",
+        }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
@@ -48,8 +60,41 @@ pub(crate) fn find(recording: &Recording) -> Vec<Stall> {
         stalls.push(Stall { at_s, lasted_ms, cause });
     }
     stalls.sort_by(|a, b| b.lasted_ms.total_cmp(&a.lasted_ms));
-    stalls.truncate(STALLS_MAX);
+    let mut kept = [0; Cause::ALL.len()];
+    stalls.retain(|stall| {
+        kept[stall.cause as usize] += 1;
+        kept[stall.cause as usize] <= STALLS_MAX
+    });
     stalls
+}
+
+/// Stalls of the node at a fixed interval, as a timer causes them.
+#[derive(Debug, PartialEq, Serialize, JsonSchema)]
+pub(crate) struct Recurrence {
+    pub(crate) every_s: f64,
+    pub(crate) count: usize,
+    pub(crate) median_ms: f64,
+}
+
+/// The grid with the most stalls of the node, if these fill two thirds of it. `stalls` are as
+/// [`find`] gives them.
+pub(crate) fn recurrence(stalls: &[Stall], seconds: f64) -> Option<Recurrence> {
+    const PERIODS_S: [f64; 7] = [0.5, 1.0, 2.0, 5.0, 10.0, 30.0, 60.0];
+    const SPREAD_S: f64 = 0.004;
+    const COUNT_MIN: usize = 4;
+    let of_node = || stalls.iter().filter(|stall| stall.cause == Cause::Node);
+    let on_grid = |(every_s, first): (f64, &Stall)| {
+        let is_on = |stall: &&Stall| (stall.at_s - first.at_s).rem_euclid(every_s) < SPREAD_S;
+        let found: Vec<_> = of_node().filter(is_on).collect();
+        let count = found.len();
+        (count >= COUNT_MIN && 1.5 * count as f64 >= seconds / every_s).then(|| Recurrence {
+            every_s,
+            count,
+            median_ms: found[count / 2].lasted_ms,
+        })
+    };
+    let grids = of_node().flat_map(|first| PERIODS_S.map(|every_s| (every_s, first)));
+    grids.filter_map(on_grid).max_by_key(|found| found.count)
 }
 
 /// True if most stalls end at the same point of the period of a CPU quota: on a container, or on a
@@ -85,6 +130,26 @@ mod tests {
     use crate::drive::Sample;
 
     #[test]
+    fn a_stall_each_second_is_found_among_many_longer_ones_of_the_host() {
+        const MS: u64 = 1_000_000;
+        let with_node_at = |offset_ms: fn(u64) -> u64| {
+            let mut run = Recording::default();
+            for tenth in 0..1_500 {
+                let is_node = tenth % 10 == 5;
+                let sent = (tenth * 100 + offset_ms(tenth / 10)) * MS;
+                let answered = sent + if is_node { 10 * MS } else { 20 * MS };
+                run.samples.push(Sample { intended: sent, sent, answered });
+                run.pauses.extend((!is_node).then_some(sent..answered));
+            }
+            run.control = run.pauses.clone();
+            recurrence(&find(&run), 150.0)
+        };
+        let each_second = Recurrence { every_s: 1.0, count: 150, median_ms: 10.0 };
+        assert_eq!(with_node_at(|second| second % 3), Some(each_second));
+        assert_eq!(with_node_at(|second| second.pow(3) % 71), None);
+    }
+
+    #[test]
     fn only_stalls_that_end_on_a_grid_of_100_ms_show_a_quota() {
         let ending_every = |ms: u32| {
             let stall = |n: u32| {
@@ -107,6 +172,7 @@ mod tests {
         let time = |(from, to)| from * MS..to * MS;
         let recording = Recording {
             sent: 5,
+            killed: None,
             samples: [(0, 30), (1, 30), (100, 101), (200, 220), (300, 310)].map(sample).into(),
             pauses: [(2, 4), (201, 220), (300, 310)].map(time).into(),
             control: [(205, 206), (301, 310)].map(time).into(),

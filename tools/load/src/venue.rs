@@ -1,6 +1,8 @@
 //! The node or cluster under measurement: private processes, and their own counters.
 
 use crate::args::{Network, Scenario};
+use crate::interrupt::Cleanup;
+use crate::launcher;
 use crate::results::Stage;
 use anyhow::{Context, Result, anyhow};
 use gavel_admin::client::{Client, Credentials};
@@ -25,6 +27,7 @@ enum Nodes {
 }
 
 pub(crate) struct Venue {
+    cleanup: Cleanup,
     nodes: Nodes,
     /// What the reference book matches under.
     pub(crate) settings: Settings,
@@ -45,12 +48,13 @@ impl Venue {
             let key = conventions.entry("requeue_on_decrease").or_insert(false.into());
             *key = (key.as_bool() == Some(false)).into();
         }
-        let parent = scenario.data.as_ref().unwrap_or(&scenario.out);
+        let parent = scenario.logs();
         let dir = tempfile::Builder::new().prefix("nodes-").tempdir_in(parent);
         let dir = dir.with_context(|| format!("making a directory in {}", parent.display()))?;
+        let cleanup = Cleanup::of(dir.path());
         let config = dir.path().join("nodes.toml");
         fs::write(&config, table.to_string())?;
-        let binary = scenario.binary.clone().map_or_else(std::env::current_exe, Ok)?;
+        let binary = launcher::program(scenario.binary.as_deref(), dir.path())?;
         let data = Some(dir.path().join("data"));
         let has_hosts = scenario.network != Network::Loopback;
         let mut hosts = has_hosts.then(|| Hosts::new(scenario.nodes)).transpose()?;
@@ -68,7 +72,10 @@ impl Venue {
             let setup = ClusterSetup { nodes, ack, dir: data, config: Some(config) };
             Nodes::Cluster(PrivateCluster::start_with(&binary, &setup, hosts.take(), "")?)
         };
-        Ok(Self { nodes, settings, _hosts: hosts, _dir: dir })
+        let venue = Self { cleanup, nodes, settings, _hosts: hosts, _dir: dir };
+        let processes = venue.addrs().into_iter().filter_map(|addr| venue.process(addr));
+        processes.for_each(|process| venue.cleanup.add(process));
+        Ok(venue)
     }
 
     pub(crate) fn addrs(&self) -> Vec<SocketAddr> {
@@ -113,7 +120,7 @@ impl Venue {
     }
 }
 
-/// The user's configuration, with generated symbols if those were asked for.
+/// The user's configuration, with generated symbols and room for the sessions that were asked for.
 pub(crate) fn configuration(scenario: &Scenario) -> Result<Table> {
     let mut table = Table::new();
     if let Some(path) = &scenario.config {
@@ -127,6 +134,18 @@ pub(crate) fn configuration(scenario: &Scenario) -> Result<Table> {
         table = text.parse()?;
         // It names the interfaces of a real host; --network chooses here.
         table.remove("xdp");
+    }
+    let limits = Settings::parse("--config", &table.to_string())?.plan;
+    for (section, key, limit, needed) in [
+        ("sessions", "sessions_max", limits.session.sessions_max, scenario.sessions),
+        ("book", "symbols_max", limits.book.symbols_max, scenario.symbols.unwrap_or(0)),
+    ] {
+        if needed > u64::from(limit)
+            && let Value::Table(keys) = table.entry(section).or_insert(Table::new().into())
+        {
+            // A limit that the user wrote stays.
+            keys.entry(key).or_insert((needed as i64).into());
+        }
     }
     if let Some(symbols) = scenario.symbols {
         let symbol = |id: i64| {

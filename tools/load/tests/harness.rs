@@ -3,9 +3,12 @@
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
 use hdrhistogram::serialization::interval_log::{IntervalLogIterator, LogEntry};
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use std::fs;
-use std::process::Command;
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+use std::process::{Command, Stdio};
 
 /// Its name would be markup if the report did not escape it.
 const CONFIG: &str = "<b>small.toml";
@@ -16,15 +19,26 @@ struct Run {
     line: Value,
 }
 
+fn folder() -> tempfile::TempDir {
+    tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap()
+}
+
+fn command(dir: &Path, args: &str) -> Command {
+    let small = "\u{feff}[journal]\r\nsegment_mib = 4\r\n[book]\r\norders_max = 65536\r\n";
+    fs::write(dir.join(CONFIG), small).unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_gavel-load"));
+    command.current_dir(dir).args(args.split(' '));
+    command.args(["--config", CONFIG, "--warmup", "0.2", "--out", "out", "--json"]);
+    command
+}
+
 impl Run {
     fn of(args: &str) -> Self {
-        let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-        let small = "\u{feff}[journal]\r\nsegment_mib = 4\r\n[book]\r\norders_max = 65536\r\n";
-        fs::write(dir.path().join(CONFIG), small).unwrap();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_gavel-load"));
-        command.current_dir(dir.path()).args(args.split(' '));
-        command.args(["--config", CONFIG, "--warmup", "0.2", "--out", "out", "--json"]);
-        let output = command.output().unwrap();
+        Self::within(folder(), args)
+    }
+
+    fn within(dir: tempfile::TempDir, args: &str) -> Self {
+        let output = command(dir.path(), args).output().unwrap();
         eprintln!("{}", String::from_utf8_lossy(&output.stderr));
         let line = serde_json::from_slice(&output.stdout).unwrap();
         Self { dir, status: output.status.code().unwrap(), line }
@@ -86,6 +100,8 @@ fn a_cluster_loses_nothing_when_its_primary_is_killed() {
     assert_eq!((&run.line["sent"], &run.line["lost"]), (&2_000.into(), &0.into()), "{}", run.line);
     assert!(run.matches_the_reference());
     assert!(run.list("stages").is_empty(), "the first primary's counters died with it");
+    let page = run.file("report.html");
+    assert!(page.contains("Failover: answers resumed") && page.contains("\nprimary killed\n"));
 }
 
 #[test]
@@ -118,11 +134,17 @@ fn a_sweep_without_a_good_rate_has_no_knee() {
 fn a_comparison_of_invalid_runs_concludes_nothing() {
     let run = Run::of("compare --rate 100 --seconds 0.1 --pairs 6");
     assert_eq!((run.status, run.list("pairs").len(), run.list("ratios").len()), (1, 6, 0));
+    assert_eq!(run.file("report.html").matches("INVALID: samples").count(), 12);
 }
 
 #[test]
-fn a_plan_sizes_the_log_and_finds_a_link_too_slow() {
-    let run = Run::of("plan --rate 1000 --peak 1000 --depth 100000 --seconds 1 --link-gbit 0.001");
+fn a_plan_sizes_the_log_and_names_what_does_not_suffice() {
+    let run = Run::of(
+        "plan --rate 1000 --peak 1000 --depth 100000 --seconds 1 --link-gbit 0.001 \
+         --p99-us 1 --retention-days 10000",
+    );
+    let shortfalls = run.line["shortfalls"].to_string();
+    assert!(["link:", "disk:", "p99:"].iter().all(|it| shortfalls.contains(it)), "{shortfalls}");
     assert_eq!((run.status, &run.line["orders_max"]), (1, &262_144.into()), "{}", run.line);
     assert!(run.line["link_percent"].as_f64().unwrap() > 100.0);
     // 30.6 million messages, each between a bare record and a whole block.
@@ -134,4 +156,67 @@ fn a_run_that_is_too_large_is_refused_before_it_starts() {
     let run = Run::of("run --rate 10000000 --seconds 60");
     assert_eq!(run.status, 2);
     assert!(run.line["error"].as_str().unwrap().contains("at most 30000000 messages"));
+}
+
+#[test]
+fn bad_flags_and_files_are_named_in_one_line_of_json() {
+    for (args, cause) in [
+        ("run --rate 0", "--rate"),
+        ("run --rate 100 --ack all", "Choose quorum"),
+        ("run --rate 100 --speed 8", "--speed"),
+        ("run --rate 100 --binary absent", "absent cannot be run"),
+        ("run --rate 100 --binary /bin/true", "is not gaveld"),
+        ("compare --rate 100 --b-ack held", "needs a cluster"),
+    ] {
+        let run = Run::of(args);
+        assert_eq!(run.status, 2, "{args}");
+        assert!(run.line["error"].as_str().unwrap().contains(cause), "{}", run.line);
+    }
+}
+
+#[test]
+fn a_failed_run_leaves_no_earlier_report_and_keeps_other_files() {
+    let first = Run::of("run --rate 100 --seconds 0.1 --data /dev/shm");
+    assert_eq!(first.line["log_in_memory"], true, "{}", first.line);
+    assert!(first.file("report.html").contains("not durable"));
+    let out = first.dir.path().join("out");
+    fs::write(out.join("notes.txt"), "mine").unwrap();
+    let second = Run::within(first.dir, "sweep --binary absent --rates 10000000");
+    assert_eq!((second.status, fs::read_dir(out).unwrap().count()), (2, 1));
+    assert_eq!(second.file("notes.txt"), "mine");
+}
+
+#[test]
+fn default_limits_grow_with_sessions_and_symbols() {
+    let run = Run::of("run --rate 500 --seconds 0.1 --sessions 257 --symbols 1025 --data a/b");
+    assert_eq!(run.line["correct"], true, "{}", run.line);
+}
+
+#[test]
+fn a_program_with_the_command_line_of_gaveld_is_measured() {
+    let dir = folder();
+    // Cargo does not build another package's binary for this test. A shell writes the script, since
+    // a file that this process has open for writing cannot be executed.
+    let script = format!(
+        "#!/bin/sh\n[ $1 = --version ] && exec echo gaveld 0.1.0\nexec '{}' node \"$@\"",
+        env!("CARGO_BIN_EXE_gavel-load")
+    );
+    let write = ["-c", "printf %s \"$0\" >candidate && chmod +x candidate", &script];
+    assert!(Command::new("sh").args(write).current_dir(&dir).status().unwrap().success());
+    let run = Run::within(dir, "run --rate 500 --seconds 0.2 --binary candidate");
+    assert_eq!(run.line["correct"], true, "{}", run.line);
+}
+
+#[test]
+fn progress_reaches_a_pipe_and_an_interrupt_leaves_no_log_and_no_node() {
+    let dir = folder();
+    let mut command = command(dir.path(), "run --rate 100 --seconds 60 --stall-ms 450");
+    let mut child = command.stderr(Stdio::piped()).spawn().unwrap();
+    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap);
+    assert!(lines.any(|line| line.ends_with("answered (fixed)")));
+    kill_process(Pid::from_child(&child), Signal::INT).unwrap();
+    // The node shares the pipe, so this ends when both have.
+    lines.for_each(drop);
+    assert!(!child.wait().unwrap().success());
+    assert_eq!(fs::read_dir(dir.path().join("out")).unwrap().count(), 0);
 }
