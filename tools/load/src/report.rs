@@ -80,7 +80,10 @@ fn findings(results: &Results) -> Vec<String> {
 }
 
 fn usage(Results { summary, throttled, .. }: &Results) -> String {
-    let mut text = format!("CPU of the primary: {} a message.", time(summary.cpu_us_per_message));
+    let mut text = match summary.cpu_us_per_message {
+        None => "CPU of the primary: unknown.".into(),
+        us => format!("CPU of the primary: {} a message.", time(us)),
+    };
     if let Some(percent @ 0.05..) = summary.steal_percent {
         text += &format!(" The hypervisor took {percent:.1} % of the CPUs' time.");
     }

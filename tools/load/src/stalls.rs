@@ -94,7 +94,9 @@ pub(crate) fn recurrence(stalls: &[Stall], seconds: f64) -> Option<Recurrence> {
         })
     };
     let grids = of_node().flat_map(|first| PERIODS_S.map(|every_s| (every_s, first)));
-    grids.filter_map(on_grid).max_by_key(|found| found.count)
+    let fullest = grids.filter_map(on_grid).max_by_key(|found| found.count)?;
+    // Among many stalls some fill a grid by chance, and a fifth of those of a CPU quota do.
+    (4 * fullest.count >= of_node().count()).then_some(fullest)
 }
 
 /// True if most stalls end at the same point of the period of a CPU quota: on a container, or on a
@@ -147,6 +149,12 @@ mod tests {
         let each_second = Recurrence { every_s: 1.0, count: 150, median_ms: 10.0 };
         assert_eq!(with_node_at(|second| second % 3), Some(each_second));
         assert_eq!(with_node_at(|second| second.pow(3) % 71), None);
+        let stall = |n| Stall { at_s: f64::from(n) / 40.0, lasted_ms: 8.0, cause: Cause::Node };
+        assert_eq!(
+            recurrence(&Vec::from_iter((0..80).map(stall)), 2.0),
+            None,
+            "they fill any grid"
+        );
     }
 
     #[test]

@@ -20,6 +20,8 @@ use toml::{Table, Value};
 
 /// The hops of an order, as the node's metrics name them.
 const STAGES: [&str; 6] = ["gateway", "sequencer", "match", "journal", "commit", "egress"];
+/// A node refuses a smaller retransmission pool.
+const SESSIONS_PER_POOL_MIB: u64 = 8;
 
 enum Nodes {
     One(PrivateNode),
@@ -136,8 +138,10 @@ pub(crate) fn configuration(scenario: &Scenario) -> Result<Table> {
         table.remove("xdp");
     }
     let limits = Settings::parse("--config", &table.to_string())?.plan;
+    let pool_mib = (limits.retransmit.pool_bytes >> 20) as u32;
     for (section, key, limit, needed) in [
         ("sessions", "sessions_max", limits.session.sessions_max, scenario.sessions),
+        ("retransmit", "pool_mib", pool_mib, scenario.sessions.div_ceil(SESSIONS_PER_POOL_MIB)),
         ("book", "symbols_max", limits.book.symbols_max, scenario.symbols.unwrap_or(0)),
     ] {
         if needed > u64::from(limit)
@@ -184,5 +188,20 @@ impl Counters {
             Some(Stage { name: name.into(), mean_us: part("sum")? / count * 1e6 })
         };
         STAGES.into_iter().filter_map(stage).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use clap::{Args, FromArgMatches};
+
+    #[test]
+    fn default_limits_grow_with_sessions_and_symbols() {
+        let line = "run --sessions 1024 --symbols 2000 --out out".split(' ');
+        let matches = Scenario::augment_args(clap::Command::new("run")).get_matches_from(line);
+        let table = configuration(&Scenario::from_arg_matches(&matches).unwrap()).unwrap();
+        let plan = Settings::parse("generated", &table.to_string()).unwrap().plan;
+        assert_eq!((plan.session.sessions_max, plan.book.symbols.len()), (1_024, 2_000));
     }
 }

@@ -187,12 +187,6 @@ fn a_failed_run_leaves_no_earlier_report_and_keeps_other_files() {
 }
 
 #[test]
-fn default_limits_grow_with_sessions_and_symbols() {
-    let run = Run::of("run --rate 500 --seconds 0.1 --sessions 257 --symbols 1025 --data a/b");
-    assert_eq!(run.line["correct"], true, "{}", run.line);
-}
-
-#[test]
 fn a_program_with_the_command_line_of_gaveld_is_measured() {
     let dir = folder();
     // Cargo does not build another package's binary for this test. A shell writes the script, since
@@ -203,7 +197,7 @@ fn a_program_with_the_command_line_of_gaveld_is_measured() {
     );
     let write = ["-c", "printf %s \"$0\" >candidate && chmod +x candidate", &script];
     assert!(Command::new("sh").args(write).current_dir(&dir).status().unwrap().success());
-    let run = Run::within(dir, "run --rate 500 --seconds 0.2 --binary candidate");
+    let run = Run::within(dir, "run --rate 500 --seconds 0.2 --binary candidate --data new/logs");
     assert_eq!(run.line["correct"], true, "{}", run.line);
 }
 
