@@ -46,24 +46,9 @@ macro_rules! target {
 pub(crate) use target;
 
 impl Book {
+    /// The general path of a cancel.
     #[inline(never)]
     pub(crate) fn cancel(
-        &mut self,
-        session: SessionSlot,
-        asked: &CancelOrder,
-        emit: &mut Emit<'_, impl Outbox>,
-    ) -> Step {
-        if self.has_fast_path
-            && let Some(step) = self.cancel_fast(session, asked, emit)
-        {
-            return step;
-        }
-        self.cancel_general(session, asked, emit)
-    }
-
-    /// The general path of a cancel.
-    #[cold]
-    fn cancel_general(
         &mut self,
         session: SessionSlot,
         asked: &CancelOrder,

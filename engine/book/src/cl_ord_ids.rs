@@ -17,12 +17,16 @@ use alloc::vec::Vec;
 use gavel_simd::prefetch;
 use gavel_types::{ClOrdId, SessionSlot};
 
-/// Average ids per bucket when the book is full. With eight, a quarter of the buckets would
-/// overflow into the slow path.
-const IDS_PER_BUCKET: usize = 5;
+/// Average ids per bucket when the book is full: then one bucket in fifty overflows.
+const IDS_PER_BUCKET: usize = 4;
 
-/// The lowest bit of a hash that tells a name's home.
-const HOME_SHIFT: u32 = 16;
+/// Ids that differ only in this many low bits have neighbouring homes. Clients count their ids up,
+/// so a session walks through one memory page instead of missing the cache with every order.
+const RUN_BITS: u32 = 6;
+
+/// Buckets between two probes: odd, so that a search visits all, and far, because the neighbours of
+/// a full bucket hold the same runs.
+const PROBE_STRIDE: usize = 0x1E37_79B1;
 
 /// The tag of an empty lane: no name has it.
 const EMPTY: u16 = 0;
@@ -71,21 +75,20 @@ pub(crate) struct ClOrdIds {
     /// A power of two of them.
     buckets: Vec<Bucket>,
     mask: usize,
-    used: usize,
 }
 
 impl ClOrdIds {
     pub(crate) fn new(orders_max: u32) -> Self {
         let buckets = (orders_max as usize).div_ceil(IDS_PER_BUCKET).max(1).next_power_of_two();
-        Self { buckets: vec![VACANT; buckets], mask: buckets - 1, used: 0 }
+        Self { buckets: vec![VACANT; buckets], mask: buckets - 1 }
     }
 
     #[inline(always)]
     fn key(&self, session: SessionSlot, cl_ord_id: ClOrdId) -> Key {
-        let hash = hash(session, cl_ord_id);
-        // The home is told by bits in the middle, the tag by the high ones; odd, so that it is not
-        // EMPTY. The low bits spread names in a row worse than chance would.
-        Key { home: (hash >> HOME_SHIFT) as usize & self.mask, tag: (hash >> 48) as u16 | 1 }
+        let hash = hash(session, cl_ord_id.0 >> RUN_BITS);
+        let home = (hash >> 16).wrapping_add(cl_ord_id.0) as usize & self.mask;
+        // Odd, so that it is not EMPTY.
+        Key { home, tag: (hash >> 48).wrapping_add(cl_ord_id.0 << 1) as u16 | 1 }
     }
 
     /// The slot of the live order with this name.
@@ -109,7 +112,7 @@ impl ClOrdIds {
                 }
                 alike &= alike - 1;
             }
-            at = (at + 1) & self.mask;
+            at = (at + PROBE_STRIDE) & self.mask;
             if bucket.passed == 0 || at == home {
                 return None;
             }
@@ -152,7 +155,6 @@ impl ClOrdIds {
     #[inline(always)]
     pub(crate) fn clear(&mut self, spot: Spot) {
         self.buckets[spot.at as usize].tags[spot.lane as usize] = EMPTY;
-        self.used -= 1;
     }
 
     /// The place where a name would be put, or nothing if it is taken. Good until another is put
@@ -178,7 +180,7 @@ impl ClOrdIds {
                 let lane = free.trailing_zeros();
                 return Some(Vacancy { home: home as u32, at: at as u32, lane, tag });
             }
-            at = (at + 1) & self.mask;
+            at = (at + PROBE_STRIDE) & self.mask;
             assert!(at != home, "there are lanes for all orders");
         }
     }
@@ -192,6 +194,7 @@ impl ClOrdIds {
     ) -> Option<Vacancy> {
         let Key { home, tag } = self.key(session, cl_ord_id);
         let bucket = &self.buckets[home];
+        prefetch(&self.buckets, home + 2);
         let lane = equal(&bucket.tags, EMPTY).trailing_zeros();
         let is_free = (equal(&bucket.tags, tag) | bucket.passed) == 0 && lane < LANES as u32;
         is_free.then_some(Vacancy { home: home as u32, at: home as u32, lane, tag })
@@ -219,14 +222,13 @@ impl ClOrdIds {
         let mut at = vacancy.home;
         while at != vacancy.at {
             self.buckets[at as usize].passed += 1;
-            at = (at + 1) & self.mask as u32;
+            at = (at + PROBE_STRIDE as u32) & self.mask as u32;
         }
         let bucket = &mut self.buckets[at as usize];
         let lane = vacancy.lane as usize;
         assert!(lane < LANES && bucket.tags[lane] == EMPTY, "a name is put where there is room");
         bucket.tags[lane] = vacancy.tag;
         bucket.slots[lane] = slot;
-        self.used += 1;
     }
 
     /// Forgets the name of an order.
@@ -244,20 +246,19 @@ impl ClOrdIds {
                 let lane = alike.trailing_zeros() as usize;
                 if bucket.slots[lane] == slot {
                     bucket.tags[lane] = EMPTY;
-                    self.used -= 1;
                     return;
                 }
                 alike &= alike - 1;
             }
             assert!(bucket.passed > 0, "a live order has a name");
             bucket.passed -= 1;
-            at = (at + 1) & self.mask;
+            at = (at + PROBE_STRIDE) & self.mask;
         }
     }
 
-    /// How many there are.
+    /// Counts the ids, bucket by bucket.
     pub(crate) fn len(&self) -> usize {
-        self.used
+        self.buckets.iter().flat_map(|bucket| bucket.tags).filter(|&tag| tag != EMPTY).count()
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
@@ -267,9 +268,9 @@ impl ClOrdIds {
 
 /// A 64 x 64 -> 128 bit product, folded: every bit of the name reaches every bit kept.
 #[inline]
-fn hash(session: SessionSlot, cl_ord_id: ClOrdId) -> u64 {
-    let salted = cl_ord_id.0 ^ u64::from(session.0).wrapping_mul(0x9E37_79B9_7F4A_7C15);
-    let product = u128::from(salted ^ 0x2545_F491_4F6C_DD1D) * 0xD1B5_4A32_D192_ED03;
+fn hash(session: SessionSlot, run: u64) -> u64 {
+    let salted = run ^ u64::from(session.0).wrapping_mul(0x9E37_79B9_7F4A_7C15);
+    let product = u128::from(salted) * 0xD1B5_4A32_D192_ED03;
     (product as u64) ^ (product >> 64) as u64
 }
 
@@ -281,9 +282,9 @@ mod tests {
 
     #[test]
     fn agrees_with_the_standard_map_while_names_come_and_go() {
-        // More than there is a lane for at home: two buckets of ten.
-        const ORDERS_MAX: u32 = 18;
-        let mut names = ClOrdIds::new(10);
+        // More than there is a lane for at home: two buckets of eight.
+        const ORDERS_MAX: u32 = 14;
+        let mut names = ClOrdIds::new(8);
         assert_eq!(names.buckets.len(), 2);
         let mut orders = Orders::new(ORDERS_MAX);
         let mut model: HashMap<(u32, u64), Slot> = HashMap::new();
@@ -314,8 +315,9 @@ mod tests {
 
     #[test]
     fn sequential_names_of_many_sessions_spread() {
-        // Two, and then four, of 16 sessions for each of 4,096 buckets of ten.
-        for (of_session, most) in [(1 << 9, 3), (1 << 10, 30)] {
+        // Two, and then four, of 16 sessions for each of 4,096 buckets of eight. By chance 138
+        // names would pass a full bucket in the second case.
+        for (of_session, most) in [(1 << 9, 3), (1 << 10, 138)] {
             let mut names = ClOrdIds::new(1 << 14);
             let mut orders = Orders::new(1 << 14);
             assert_eq!(names.buckets.len(), 4_096);
@@ -333,9 +335,24 @@ mod tests {
     }
 
     #[test]
+    fn names_in_strides_spread() {
+        const TIMESTAMP: u64 = 1_798_190_171_000_000_000;
+        let strides = (0..48).map(|bits| 1 << bits).chain((1..13).map(|digits| 10_u64.pow(digits)));
+        for stride in strides {
+            let (mut names, mut orders) = (ClOrdIds::new(1 << 12), Orders::new(1 << 12));
+            for id in (0..1 << 11).map(|number| ClOrdId(TIMESTAMP + number * stride)) {
+                let at = names.vacancy(&orders, SessionSlot(3), id).unwrap();
+                names.insert(at, orders.take(&named(SessionSlot(3), id)));
+            }
+            let passed: u32 = names.buckets.iter().map(|bucket| bucket.passed).sum();
+            assert!(passed < 41, "stride {stride}: {passed} of 2,048 passed a full bucket");
+        }
+    }
+
+    #[test]
     fn a_search_ends_though_every_bucket_was_passed() {
         // Entries of one home fill it and the next; then all go but those that passed.
-        let mut names = ClOrdIds::new(10);
+        let mut names = ClOrdIds::new(8);
         let mut orders = Orders::new(64);
         assert_eq!(names.buckets.len(), 2);
         for from in [0, 1] {

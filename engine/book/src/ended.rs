@@ -1,16 +1,17 @@
 //! Recently ended orders, kept for OrderStatusRequest.
 //!
 //! Inputs -> outputs: how an order ended, as its last report said; a name or an OrderID in, the
-//! newest order that had it out, in a few steps.
+//! newest order that had it out.
 //! Invariants: of each session the newest [`ENDED_MAX`] are known, and whether there were more.
 //! Limits: memory for that many of every session, taken at construction.
 //! Not here: what is answered (status.rs, cancel.rs).
 //!
-//! Each session has a ring of entries, one cache line each. Entries are chained per bucket, by
-//! ClOrdID and by OrderID. A chain ends at an overwritten entry, so nothing is ever unlinked. Not
-//! chosen: a hash map, which would need a removal for every order that ends.
+//! Each session has a ring of entries, and beside it two rows of 16-bit tags, of the ClOrdID and of
+//! the OrderID. A search scans one row with SIMD, newest first. Not chosen: an index, which every
+//! order that ends would pay for, though few are asked about.
 
 use crate::reports::OrderView;
+use crate::simd_tags::{WIDE, equal_wide};
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_types::{
@@ -22,9 +23,6 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
 pub const ENDED_MAX: usize = 512;
 
 const _: () = assert!(ENDED_MAX.is_power_of_two());
-
-/// Buckets of a session: names first, then OrderIDs.
-const BUCKETS: usize = 2 * ENDED_MAX;
 
 /// An order that ended, or a name that an order had before a replace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout)]
@@ -122,138 +120,119 @@ impl Sought {
     }
 }
 
-/// One cache line. Entries of a session are counted from 1; 0 stands for none.
-#[derive(Clone, Copy, Debug)]
-#[repr(align(64))]
-struct Entry {
-    order: EndedOrder,
-    /// The entry before it in the bucket of its name.
-    before_by_name: u64,
-    /// The entry before it in the bucket of its OrderID.
-    before_by_id: u64,
-}
-
-const _: () = assert!(size_of::<Entry>() == 64);
-
-#[derive(Clone, Copy, Debug, Default)]
-struct List {
-    /// The number of the newest entry.
-    newest: u64,
+/// One session's ring. Entry `n`, counted from 0, is at `n` modulo [`ENDED_MAX`].
+#[derive(Clone, Debug)]
+struct Ring {
+    /// Entries ever pushed.
+    count: u64,
     /// There were others before the first.
     began_late: bool,
+    name_tags: [u16; ENDED_MAX],
+    id_tags: [u16; ENDED_MAX],
+    entries: [EndedOrder; ENDED_MAX],
+}
+
+impl Ring {
+    /// Numbers of the entries that are still there.
+    fn kept(&self) -> core::ops::Range<u64> {
+        self.count.saturating_sub(ENDED_MAX as u64)..self.count
+    }
 }
 
 /// The ended orders of all sessions.
 #[derive(Debug)]
 pub(crate) struct Ended {
-    /// A row of [`ENDED_MAX`] for each session, each entry at its number modulo that.
-    entries: Vec<Entry>,
-    /// The newest entry of each bucket, a row of [`BUCKETS`] for each session.
-    buckets: Vec<u64>,
-    lists: Vec<List>,
+    rings: Vec<Ring>,
     /// Rules that know no trading days remember nothing.
     is_kept: bool,
 }
 
-#[inline]
-fn bucket(key: u64) -> usize {
-    // ClOrdIDs are often counted up, and slots are taken again: the upper bits spread both.
-    (key.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 32) as usize % ENDED_MAX
+#[inline(always)]
+fn tag(key: u64) -> u16 {
+    (key.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 48) as u16
+}
+
+#[inline(always)]
+fn place(number: u64) -> usize {
+    number as usize % ENDED_MAX
 }
 
 impl Ended {
     pub(crate) fn new(sessions_max: u32) -> Self {
-        const NOTHING: EndedOrder = EndedOrder {
-            order_id: OrderId(0),
-            cl_ord_id: ClOrdId(0),
-            price: Price(0),
-            qty: Qty(0),
-            cum_qty: Qty(0),
-            symbol: SymbolId(0),
-            side: 0,
-            status: 0,
-            reserved: [0; 2],
+        let empty = Ring {
+            count: 0,
+            began_late: false,
+            name_tags: [0; ENDED_MAX],
+            id_tags: [0; ENDED_MAX],
+            entries: zerocopy::FromZeros::new_zeroed(),
         };
-        let sessions = sessions_max as usize;
-        let empty = Entry { order: NOTHING, before_by_name: 0, before_by_id: 0 };
-        Self {
-            entries: vec![empty; sessions * ENDED_MAX],
-            buckets: vec![0; sessions * BUCKETS],
-            lists: vec![List::default(); sessions],
-            is_kept: true,
-        }
+        Self { rings: vec![empty; sessions_max as usize], is_kept: true }
     }
 
     /// The session's newest, if the rules remember any.
-    ///
-    /// Budget: three cache lines, each of them used by the session a moment ago.
     #[inline(always)]
     pub(crate) fn push(&mut self, session: SessionSlot, order: EndedOrder) {
         if !self.is_kept {
             return;
         }
-        let session = session.0 as usize;
-        let list = &mut self.lists[session];
-        list.newest += 1;
-        let number = list.newest;
-        let buckets = &mut self.buckets[session * BUCKETS..][..BUCKETS];
-        let by_name = &mut buckets[bucket(order.cl_ord_id.0)];
-        let before_by_name = core::mem::replace(by_name, number);
-        let by_id = &mut buckets[ENDED_MAX + bucket(order.order_id.0)];
-        let before_by_id = core::mem::replace(by_id, number);
-        self.entries[place(session, number)] = Entry { order, before_by_name, before_by_id };
-        // A row is as large as a first-level cache, so the next entry has left it (bench `book`).
-        gavel_simd::prefetch(&self.entries, place(session, number + 1));
+        let ring = &mut self.rings[session.0 as usize];
+        let at = place(ring.count);
+        ring.count += 1;
+        ring.name_tags[at] = tag(order.cl_ord_id.0);
+        ring.id_tags[at] = tag(order.order_id.0);
+        ring.entries[at] = order;
+        // A ring is as large as a first-level cache, so the next entries have left it.
+        gavel_simd::prefetch(&ring.entries, at + 2);
     }
 
     /// The newest that is meant.
     pub(crate) fn find(&self, session: SessionSlot, sought: &Sought) -> Option<&EndedOrder> {
-        let session = session.0 as usize;
-        let newest = self.lists.get(session)?.newest;
-        let is_by_id = sought.order_id != OrderId(0);
-        let at = if is_by_id {
-            ENDED_MAX + bucket(sought.order_id.0)
-        } else {
-            bucket(sought.cl_ord_id.0)
+        let ring = self.rings.get(session.0 as usize)?;
+        let (tags, wanted) = match sought.order_id {
+            OrderId(0) => (&ring.name_tags, tag(sought.cl_ord_id.0)),
+            OrderId(id) => (&ring.id_tags, tag(id)),
         };
-        let mut number = self.buckets[session * BUCKETS + at];
-        // Numbers fall along a chain, so it ends.
-        while number != 0 && newest - number < ENDED_MAX as u64 {
-            let entry = &self.entries[place(session, number)];
-            if sought.is(&entry.order) {
-                return Some(&entry.order);
+        let (blocks, kept) = (tags.as_chunks::<WIDE>().0, ring.kept());
+        for block in (kept.start / WIDE as u64..kept.end.div_ceil(WIDE as u64)).rev() {
+            let mut alike = equal_wide(&blocks[block as usize % blocks.len()], wanted);
+            while let Some(lane) = alike.checked_ilog2() {
+                let number = block * WIDE as u64 + u64::from(lane);
+                let order = &ring.entries[place(number)];
+                if kept.contains(&number) && sought.is(order) {
+                    return Some(order);
+                }
+                alike ^= 1 << lane;
             }
-            number = if is_by_id { entry.before_by_id } else { entry.before_by_name };
         }
         None
     }
 
     /// True if there were others before those that are known.
     pub(crate) fn has_forgotten(&self, session: SessionSlot) -> bool {
-        let list = self.lists.get(session.0 as usize);
-        list.is_some_and(|list| list.began_late || list.newest > ENDED_MAX as u64)
+        let ring = self.rings.get(session.0 as usize);
+        ring.is_some_and(|ring| ring.began_late || ring.kept().start > 0)
     }
 
     /// Marks the session's earlier history as unknown.
     pub(crate) fn begin_late(&mut self, session: SessionSlot) {
-        self.lists[session.0 as usize].began_late = true;
+        self.rings[session.0 as usize].began_late = true;
     }
 
     /// The next rules remember orders that end, or do not. When they begin to, nothing is known of
     /// any session; `began_late` says whether there was anything.
     pub(crate) fn keep(&mut self, is_kept: bool, began_late: bool) {
         if is_kept && !self.is_kept {
-            self.buckets.fill(0);
-            self.lists.fill(List { newest: 0, began_late });
+            for ring in &mut self.rings {
+                (ring.count, ring.began_late) = (0, began_late);
+            }
         }
         self.is_kept = is_kept;
     }
 
     /// The slot is another session's from here on.
     pub(crate) fn begin(&mut self, session: SessionSlot) {
-        let Some(list) = self.lists.get_mut(session.0 as usize) else { return };
-        if core::mem::take(list).newest > 0 {
-            self.buckets[session.0 as usize * BUCKETS..][..BUCKETS].fill(0);
+        if let Some(ring) = self.rings.get_mut(session.0 as usize) {
+            (ring.count, ring.began_late) = (0, false);
         }
     }
 
@@ -262,15 +241,14 @@ impl Ended {
         if self.known(session).all(|order| order.symbol != symbol) {
             return;
         }
-        let (at, began_late) = (session.0 as usize, self.has_forgotten(session));
-        let newest = self.lists[at].newest;
-        let count = newest.min(ENDED_MAX as u64);
-        // The oldest becomes number 1, so that no push overwrites an unread entry.
-        self.entries[at * ENDED_MAX..][..ENDED_MAX].rotate_left(place(0, newest - count));
-        self.begin(session);
-        self.lists[at].began_late = began_late;
-        for number in 1..=count {
-            let order = self.entries[place(at, number)].order;
+        let began_late = self.has_forgotten(session);
+        let ring = &mut self.rings[session.0 as usize];
+        let kept = ring.kept();
+        // The oldest comes first, so that no push overwrites an unread entry.
+        ring.entries.rotate_left(place(kept.start));
+        (ring.count, ring.began_late) = (0, began_late);
+        for at in 0..kept.count() {
+            let order = self.rings[session.0 as usize].entries[at];
             if order.symbol != symbol {
                 self.push(session, order);
             }
@@ -279,22 +257,13 @@ impl Ended {
 
     /// What is known of a session, oldest first.
     pub(crate) fn known(&self, session: SessionSlot) -> impl Iterator<Item = &EndedOrder> {
-        let at = session.0 as usize;
-        let newest = self.lists[at].newest;
-        let first = newest.saturating_sub(ENDED_MAX as u64) + 1;
-        (first..=newest).map(move |number| &self.entries[place(at, number)].order)
+        let ring = &self.rings[session.0 as usize];
+        ring.kept().map(|number| &ring.entries[place(number)])
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        self.entries.capacity() * size_of::<Entry>()
-            + self.buckets.capacity() * size_of::<u64>()
-            + self.lists.capacity() * size_of::<List>()
+        self.rings.capacity() * size_of::<Ring>()
     }
-}
-
-#[inline]
-fn place(session: usize, number: u64) -> usize {
-    session * ENDED_MAX + number as usize % ENDED_MAX
 }
 
 /// An ended order with its session, as states and digests have it.

@@ -32,21 +32,6 @@ struct Refusal {
 }
 
 impl Book {
-    #[inline(never)]
-    pub(crate) fn enter(
-        &mut self,
-        session: SessionSlot,
-        asked: &NewOrder,
-        emit: &mut Emit<'_, impl Outbox>,
-    ) -> Step {
-        if self.has_fast_path
-            && let Some(step) = self.enter_fast(session, asked, emit)
-        {
-            return step;
-        }
-        self.enter_general(session, asked, emit)
-    }
-
     #[cold]
     pub(crate) fn reject(
         &mut self,
@@ -61,7 +46,7 @@ impl Book {
 
     /// The way of every order.
     #[inline(never)]
-    fn enter_general(
+    pub(crate) fn enter(
         &mut self,
         session: SessionSlot,
         asked: &NewOrder,

@@ -16,21 +16,30 @@ use crate::entry::order_of;
 use crate::levels::LevelId;
 use crate::matching::Sweep;
 use crate::order_kinds::is_plain;
-use crate::orders::{Order, Slot, flag, handle};
-use crate::replace::is_supported;
+use crate::orders::{Node, Order, Slot, flag, handle};
 use crate::reports::{Aggressor, Emit, Match, OrderView};
 use crate::symbol::{BookIndex, SymbolBook, resting};
-use gavel_contract::Outbox;
+use core::hint::cold_path;
+use gavel_contract::{Outbox, StepResult};
 use gavel_types::{
-    CancelOrder, CancelReason, ClOrdId, EventKind, NewOrder, OrdStatus, OrderId, Price, Qty,
-    ReplaceOrder, SessionSlot, StpInstruction, TimeInForce, TradingPhase,
+    CancelOrder, CancelReason, ClOrdId, Command, CommandKind, EventKind, LogRecord, NewOrder,
+    OrdStatus, OrderId, Price, Qty, ReplaceOrder, SessionSlot, Side, StpInstruction, SymbolId,
+    TimeInForce, TradingPhase, exec_inst,
 };
+use zerocopy::{Immutable, KnownLayout, TryFromBytes};
+
+const NEW: u8 = CommandKind::NewOrder.code();
+const CANCEL: u8 = CommandKind::Cancel.code();
+const REPLACE: u8 = CommandKind::Replace.code();
+
+#[inline(always)]
+fn body_of<T: TryFromBytes + Immutable + KnownLayout>(command: &Command) -> Option<&T> {
+    T::try_ref_from_prefix(&command.body).ok().map(|(body, _)| body)
+}
 
 /// An order on the fast path, and what is at hand of it.
 struct Incoming {
     slot: Slot,
-    id: OrderId,
-    order: Order,
     /// Its price.
     ticks: u64,
     /// Where its ClOrdID goes, until it is indexed.
@@ -50,7 +59,9 @@ impl SymbolBook {
     /// The price in ticks, if an order is legal here, whatever it is otherwise.
     #[inline(always)]
     fn legal(&self, qty: Qty, price: Price) -> Option<u64> {
-        let is_legal = qty != Qty(0) && self.rules.is_legal_qty(qty) && self.is_within_band(price);
+        let is_legal = qty.0.wrapping_sub(1) < self.rules.qty_max
+            && self.rules.is_lots(qty)
+            && (self.bands.low..=self.bands.high).contains(&price);
         if is_legal { self.rules.legal_ticks(price) } else { None }
     }
 }
@@ -62,10 +73,60 @@ impl Book {
         self.has_fast_path = false;
     }
 
+    /// Applies a record at whose time nothing is due.
+    #[inline(always)]
+    pub(crate) fn apply_fast(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
+        match (record.command.kind, self.risk.is_armed) {
+            (NEW, false) => self.apply_kind::<NEW, false>(record, out),
+            (NEW, true) => self.apply_kind::<NEW, true>(record, out),
+            (CANCEL, false) => self.apply_kind::<CANCEL, false>(record, out),
+            (CANCEL, true) => self.apply_kind::<CANCEL, true>(record, out),
+            (REPLACE, false) => self.apply_kind::<REPLACE, false>(record, out),
+            (REPLACE, true) => self.apply_kind::<REPLACE, true>(record, out),
+            _ => self.apply_general(record, out),
+        }
+    }
+
+    /// One function for each kind, with and without risk checks: each has the registers to itself.
+    #[inline(never)]
+    fn apply_kind<const KIND: u8, const RISK: bool>(
+        &mut self,
+        record: &LogRecord,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        let mut emit = Emit::begin(out, &record.stamp);
+        match self.try_kind::<KIND, RISK>(&record.command, &mut emit) {
+            Some(Step::Done) => StepResult::Done,
+            Some(step) => {
+                cold_path();
+                emit.lend(|emit| self.run(step, emit))
+            }
+            None => {
+                cold_path();
+                self.apply_general(record, out)
+            }
+        }
+    }
+
+    // Not `inline(always)`: rustc would inline it before LLVM, and drop the fact that stores to the
+    // slabs cannot change `self`. For the same reason the cold functions it calls are `#[inline]`.
+    #[inline]
+    fn try_kind<const KIND: u8, const RISK: bool>(
+        &mut self,
+        command: &Command,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Option<Step> {
+        match KIND {
+            NEW => self.enter_fast::<RISK>(command.session, body_of(command)?, emit),
+            CANCEL => self.cancel_fast::<RISK>(command.session, body_of(command)?, emit),
+            _ => self.replace_fast::<RISK>(command.session, body_of(command)?, emit),
+        }
+    }
+
     /// The fast path of a new order; None, and nothing has changed, if the general path has to
     /// answer.
     #[inline(always)]
-    pub(crate) fn enter_fast(
+    fn enter_fast<const RISK: bool>(
         &mut self,
         session: SessionSlot,
         asked: &NewOrder,
@@ -87,108 +148,84 @@ impl Book {
             return None;
         }
         let stays = asked.time_in_force != TimeInForce::Ioc;
-        let rests = stays && !book.other(asked.side).reaches(ticks);
+        let rests = stays & !book.other(asked.side).reaches(ticks);
         let mut flags = 0;
-        if self.risk.is_armed {
+        if RISK {
             match self.check_new(&order_of(session, place, asked, 0), asked) {
                 Ok(known) => flags = known,
-                Err(reason) => return Some(self.reject(session, asked, reason, emit)),
+                Err(reason) => {
+                    emit.rules = self.regime.rules;
+                    return Some(emit.lend(|emit| self.reject(session, asked, reason, emit)));
+                }
             }
         }
         let order = order_of(session, place, asked, flags);
-        if rests {
-            return Some(self.rest_fast(order, ticks, vacancy, emit));
+        let slot = self.orders.take(&order);
+        let id = self.orders.id(slot);
+        let shown = OrderView { order: &order, id, symbol: asked.symbol, open: order.qty };
+        emit.accepted(self.counters.exec(), shown);
+        if !rests {
+            let mut incoming = Incoming { slot, ticks, vacancy: Some(vacancy) };
+            return Some(emit.lend(|emit| self.cross(&mut incoming, emit)));
         }
-        let at = (ticks, vacancy);
-        Some(self.enter_crossing(session, asked, (place, flags), at, emit))
+        self.index_live(slot, &order);
+        self.cl_ord_ids.insert(vacancy, slot);
+        Some(self.rest_fast(slot, (place, order.side, ticks), order.leaves, emit))
     }
 
-    /// Rests an order that does not cross.
+    /// Puts an order at the end of the queue at its price, which ends the record.
     #[inline(always)]
     fn rest_fast(
         &mut self,
-        order: Order,
-        ticks: u64,
-        vacancy: Vacancy,
+        slot: Slot,
+        (place, side, ticks): (BookIndex, Side, u64),
+        leaves: Qty,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
-        let symbol = self.books[order.book.index()].rules.symbol;
-        let slot = self.orders.begin();
-        let id = self.add_to_level_fast(slot, order, ticks);
-        self.cl_ord_ids.insert(vacancy, slot);
-        self.index_live(slot, &order);
-        let shown = OrderView { order: &order, id, symbol, open: order.qty };
-        emit.accepted(self.counters.exec(), shown);
-        self.publish_order(slot, EventKind::Add, order.leaves, emit);
+        let book = &mut self.books[place.index()];
+        let level = book.open_level(&mut self.levels, &mut self.pages, resting(side), ticks, place);
+        let before = self.levels.push(level, slot, leaves);
+        self.orders.link(slot, level, before);
+        self.publish_order(slot, EventKind::Add, leaves, emit);
         self.finish(emit)
     }
 
-    /// Puts an order in its slot, at the end of the queue at its price.
+    /// Takes an order out of its queue, where it counted with `leaves`; its links stay as they are.
     #[inline(always)]
-    fn add_to_level_fast(&mut self, slot: Slot, order: Order, ticks: u64) -> OrderId {
-        let book = &mut self.books[order.book.index()];
-        let which = resting(order.side);
-        let level = book.open_level(&mut self.levels, &mut self.pages, which, ticks, order.book);
-        let before = self.levels.push(level, slot, order.leaves);
-        self.orders.put(slot, order, level, before)
-    }
-
-    /// Takes an order, as it is, out of its queue; its links stay as they are.
-    #[inline(always)]
-    fn remove_from_level_fast(&mut self, slot: Slot, order: &Order) {
-        let (level, is_empty) = self.levels.take_out(&mut self.orders, slot, order.leaves);
+    fn remove_from_level_fast(&mut self, slot: Slot, place: BookIndex, leaves: Qty) {
+        let (level, is_empty) = self.levels.take_out(&mut self.orders, slot, leaves);
         if is_empty {
-            self.books[order.book.index()].close_level(&mut self.levels, &mut self.pages, level);
+            self.books[place.index()].close_level(&mut self.levels, &mut self.pages, level);
         }
     }
 
-    /// Enters an order that crosses or cannot rest.
+    /// Matches an order that crosses or cannot rest.
     #[inline(never)]
-    fn enter_crossing(
-        &mut self,
-        session: SessionSlot,
-        asked: &NewOrder,
-        (book, flags): (BookIndex, u8),
-        (ticks, vacancy): (u64, Vacancy),
-        emit: &mut Emit<'_, impl Outbox>,
-    ) -> Step {
-        let order = order_of(session, book, asked, flags);
-        let slot = self.orders.take(&order);
-        let id = self.orders.id(slot);
-        let symbol = self.books[order.book.index()].rules.symbol;
-        emit.accepted(
-            self.counters.exec(),
-            OrderView { order: &order, id, symbol, open: order.qty },
-        );
-        let mut incoming = Incoming { slot, id, order, ticks, vacancy: Some(vacancy) };
-        self.cross(&mut incoming, emit)
-    }
-
-    /// Matches a crossing order.
     fn cross(&mut self, incoming: &mut Incoming, emit: &mut Emit<'_, impl Outbox>) -> Step {
-        let book = incoming.order.book.index();
-        let stp = match incoming.order.stp {
-            StpInstruction::Default => self.books[book].rules.stp,
+        let Order { book, stp, side, flags, mut leaves, .. } = *self.orders.order(incoming.slot);
+        let stp = match stp {
+            StpInstruction::Default => self.books[book.index()].rules.stp,
             chosen => chosen,
         };
         // What is counted of accounts that were named asks for orders by their slots.
-        if incoming.order.is(flag::RISK_TRACKED) {
+        if flags & flag::RISK_TRACKED != 0 {
             self.index_incoming(incoming);
         }
-        let which = resting(incoming.order.side).index() ^ 1;
-        while incoming.order.leaves != Qty(0) {
-            let ladder = &self.books[book].ladders[which];
+        while leaves != Qty(0) {
+            let ladder = self.books[book.index()].other(side);
             let Some(level) = ladder.first().filter(|_| ladder.reaches(incoming.ticks)) else {
                 break;
             };
             let maker = self.levels.level(level).head;
             let order = self.orders.order(maker);
             let is_own = stp != StpInstruction::Allow
-                && self.owner(order, 0) == self.owner(&incoming.order, 0);
+                && self.owner(order, 0) == self.owner(self.orders.order(incoming.slot), 0);
             if !order.is_plain() || is_own || !emit.has_room(2) {
                 return self.leave_to_sweep(incoming, emit);
             }
-            self.match_first(incoming, level, maker, emit);
+            let qty = leaves.min(order.leaves);
+            leaves.0 -= qty.0;
+            self.match_first((incoming.slot, flags), maker, qty, emit);
         }
         self.settle_fast(incoming, emit)
     }
@@ -201,7 +238,7 @@ impl Book {
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
         self.index_incoming(incoming);
-        let terms = self.terms(&incoming.order, 0);
+        let terms = self.terms(self.orders.order(incoming.slot), 0);
         self.sweep(Sweep::begin(incoming.slot, terms), emit)
     }
 
@@ -209,158 +246,167 @@ impl Book {
     #[inline(always)]
     fn match_first(
         &mut self,
-        incoming: &mut Incoming,
-        level: LevelId,
+        (slot, flags): (Slot, u8),
         maker: Slot,
+        qty: Qty,
         emit: &mut Emit<'_, impl Outbox>,
     ) {
-        let Order { price, leaves, flags, .. } = *self.orders.order(maker);
-        let (slot, side) = (incoming.slot, incoming.order.side);
-        let is_tracked = (flags | incoming.order.flags) & flag::RISK_TRACKED != 0;
+        let Node { ref order, level, next, .. } = *self.orders.node(maker);
+        let Order { price, leaves, book: place, side, .. } = *order;
+        self.orders.prefetch(next.min(Slot(self.orders.capacity())));
+        self.session_orders.prefetch(maker);
+        self.cl_ord_ids.prefetch(order.session, order.cl_ord_id);
+        let is_tracked = (flags | order.flags) & flag::RISK_TRACKED != 0;
         if is_tracked {
+            cold_path();
             self.count_positions([slot, maker], slot);
         }
-        let qty = incoming.order.leaves.min(leaves);
         let matched = Match { id: self.counters.trd_match(), price, qty };
-        incoming.order.leaves.0 -= qty.0;
-        self.orders.order_mut(slot).leaves = incoming.order.leaves;
-        let book = &mut self.books[incoming.order.book.index()];
-        let symbol = book.rules.symbol;
+        let book = &mut self.books[place.index()];
         book.last = price;
-        let open = incoming.order.leaves;
-        let shown = OrderView { order: &incoming.order, id: incoming.id, symbol, open };
-        emit.trade(self.counters.exec(), shown, matched, Aggressor::Yes);
-        let node = self.orders.node_mut(maker);
-        node.order.leaves.0 -= qty.0;
-        let id = handle(node.generation, maker);
-        let shown = OrderView { order: &node.order, id, symbol, open: node.order.leaves };
-        emit.trade(self.counters.exec(), shown, matched, Aggressor::No);
-        let is_gone = node.order.leaves == Qty(0);
-        if is_gone {
-            let (_, is_empty) = self.levels.take_out(&mut self.orders, maker, qty);
-            if is_empty {
-                book.close_level(&mut self.levels, &mut self.pages, level);
-            }
-        } else {
-            self.levels.shrink(level, qty);
-        }
-        self.publish_trade(maker, matched, side.code(), emit);
+        let symbol = book.rules.symbol;
+        self.fill_fast((slot, symbol), matched, Aggressor::Yes, emit);
+        self.fill_fast((maker, symbol), matched, Aggressor::No, emit);
+        self.levels.shrink(level, qty);
+        self.publish_trade(maker, matched, side.opposite().code(), emit);
         if is_tracked {
+            cold_path();
             self.count_trades([slot, maker], qty);
         }
-        if is_gone {
-            self.remove_filled(maker);
+        if leaves == qty {
+            let (order, id) = (self.orders.order(maker), self.orders.id(maker));
+            let shown = OrderView { order, id, symbol, open: Qty(0) };
+            self.ended.push(order.session, EndedOrder::of(shown, Some(OrdStatus::Filled)));
+            self.remove_from_level_fast(maker, place, Qty(0));
+            self.remove_live(maker);
         }
+    }
+
+    /// One side of a match.
+    #[inline(always)]
+    fn fill_fast(
+        &mut self,
+        (slot, symbol): (Slot, SymbolId),
+        matched: Match,
+        aggressor: Aggressor,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) {
+        let Node { order, generation, .. } = self.orders.node_mut(slot);
+        order.leaves.0 -= matched.qty.0;
+        let shown = OrderView { order, id: handle(*generation, slot), symbol, open: order.leaves };
+        emit.trade(self.counters.exec(), shown, matched, aggressor);
     }
 
     /// The fast path of a cancel; None, and nothing has changed, if the general path has to answer.
     #[inline(always)]
-    pub(crate) fn cancel_fast(
+    fn cancel_fast<const RISK: bool>(
         &mut self,
         session: SessionSlot,
         asked: &CancelOrder,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Option<Step> {
         let (slot, spot) = self.named_at_home(session, asked.order_id, asked.orig_cl_ord_id)?;
-        let order = *self.orders.order(slot);
-        let book = &mut self.books[order.book.index()];
-        let symbol = book.rules.symbol;
-        let is_meant = symbol == asked.symbol && order.side == asked.side;
+        let order = self.orders.order(slot);
+        let Order { book: place, leaves, flags, .. } = *order;
+        let book = &mut self.books[place.index()];
+        let is_meant = book.rules.symbol == asked.symbol && order.side == asked.side;
         if !is_meant || !order.is_plain() {
             return None;
         }
         book.live -= 1;
-        self.publish_order(slot, EventKind::Delete, order.leaves, emit);
-        self.remove_from_level_fast(slot, &order);
-        if order.is(flag::RISK_TRACKED) {
-            self.uncount_live(slot);
-        }
         self.cl_ord_ids.clear(spot);
-        self.session_orders.remove(session, slot);
-        let id = self.orders.release(slot);
-        let shown = OrderView { order: &order, id, symbol, open: order.leaves };
+        let shown =
+            OrderView { order, id: self.orders.id(slot), symbol: asked.symbol, open: leaves };
         self.ended.push(session, EndedOrder::of(shown, Some(OrdStatus::Canceled)));
         emit.canceled(self.counters.exec(), shown, CancelReason::Requested, asked.cl_ord_id);
-        Some(self.finish_symbol(order.book, emit))
+        self.session_orders.remove(session, slot);
+        self.publish_order(slot, EventKind::Delete, leaves, emit);
+        self.remove_from_level_fast(slot, place, leaves);
+        if RISK && flags & flag::RISK_TRACKED != 0 {
+            self.uncount_live(slot);
+        }
+        self.orders.release(slot);
+        Some(self.finish_symbol(place, emit))
     }
 
     /// The fast path of a replace that moves an order; None, and nothing has changed, if
     /// the general path has to answer.
     #[inline(always)]
-    pub(crate) fn replace_fast(
+    fn replace_fast<const RISK: bool>(
         &mut self,
         session: SessionSlot,
         asked: &ReplaceOrder,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Option<Step> {
+        let is_plain = matches!(asked.time_in_force, TimeInForce::Day | TimeInForce::Gtc)
+            && asked.exec_inst & !exec_inst::REQUEUE == 0
+            && asked.stop_px == Price(0);
+        if !is_plain || self.conventions.refuse_replace_that_trades {
+            return None;
+        }
         let (slot, spot) = self.named_at_home(session, asked.order_id, asked.orig_cl_ord_id)?;
-        let old = *self.orders.order(slot);
+        let old = self.orders.order(slot);
         let book = &self.books[old.book.index()];
         let is_meant = book.rules.symbol == asked.symbol && old.side == asked.side;
-        if !is_meant || !old.is_plain() || !book.is_quiet() {
-            return None;
-        }
-        let has_room = book.side(old.side).has_room(&self.pages, self.regime.limits.levels_max, 0);
         let filled = old.qty.0 - old.leaves.0;
-        let ticks = book.legal(asked.qty, asked.price)?;
-        let may_move = asked.qty.0 > filled
-            && has_room
-            && is_supported(&old, asked)
-            && asked.time_in_force != TimeInForce::Ioc
-            && !self.conventions.refuse_replace_that_trades;
-        if !may_move || self.keeps_place(slot, &old, asked) {
+        let moves = is_meant
+            && old.is_plain()
+            && book.is_quiet()
+            && book.side(old.side).has_room(&self.pages, self.regime.limits.levels_max, 0)
+            && asked.qty.0 > filled
+            && (asked.price != old.price || !self.keeps_place(slot, old, asked));
+        if !moves {
             return None;
         }
+        let ticks = book.legal(asked.qty, asked.price)?;
         let vacancy = match asked.cl_ord_id == old.cl_ord_id {
             true => None,
             false => Some(self.cl_ord_ids.vacancy_at_home(session, asked.cl_ord_id)?),
         };
-        let Qty(qty) = asked.qty;
-        let (cl_ord_id, price, time_in_force) = (asked.cl_ord_id, asked.price, asked.time_in_force);
-        let leaves = Qty(qty - filled);
-        let new = Order { cl_ord_id, price, qty: asked.qty, leaves, time_in_force, ..old };
-        if self.risk.is_armed {
+        if RISK {
+            let ReplaceOrder { price, qty, time_in_force, .. } = *asked;
+            let new = Order { price, qty, leaves: Qty(qty.0 - filled), time_in_force, ..*old };
             // A refusal takes nothing: the general path comes to it again, and says so.
-            self.check_replace(slot, &Order { cl_ord_id: old.cl_ord_id, ..new }, asked).ok()?;
+            self.check_replace(slot, &new, asked).ok()?;
         }
-        Some(self.move_fast(slot, (&old, new), ticks, (spot, vacancy), emit))
-    }
-
-    /// An order leaves its place and goes in again, under another name if there is a place for one.
-    #[inline(always)]
-    fn move_fast(
-        &mut self,
-        slot: Slot,
-        (old, new): (&Order, Order),
-        ticks: u64,
-        (spot, vacancy): (Spot, Option<Vacancy>),
-        emit: &mut Emit<'_, impl Outbox>,
-    ) -> Step {
-        self.publish_order(slot, EventKind::Replace, old.leaves, emit);
-        self.remove_from_level_fast(slot, old);
         if let Some(vacancy) = vacancy {
             self.cl_ord_ids.clear(spot);
             self.cl_ord_ids.insert(vacancy, slot);
-            self.ended.push(old.session, EndedOrder::of(self.shown_as(slot, old), None));
+            let shown = self.shown_as(slot, self.orders.order(slot));
+            self.ended.push(session, EndedOrder::of(shown, None));
         }
-        let book = &self.books[new.book.index()];
-        let symbol = book.rules.symbol;
-        let rests = !book.other(new.side).reaches(ticks);
-        let id = if rests {
-            self.add_to_level_fast(slot, new, ticks)
-        } else {
-            self.orders.put(slot, new, LevelId::NIL, Slot::NIL)
-        };
-        if new.is(flag::RISK_TRACKED) {
-            self.opened(slot, old.leaves, new.leaves);
+        Some(self.move_fast::<RISK>(slot, asked, ticks, emit))
+    }
+
+    /// An order leaves its place and goes in again.
+    #[inline(always)]
+    fn move_fast<const RISK: bool>(
+        &mut self,
+        slot: Slot,
+        asked: &ReplaceOrder,
+        ticks: u64,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Step {
+        let Order { cl_ord_id, qty, leaves: before, book: place, side, flags, .. } =
+            *self.orders.order(slot);
+        self.publish_order(slot, EventKind::Replace, before, emit);
+        let leaves = Qty(asked.qty.0 - (qty.0 - before.0));
+        let Node { order, generation, .. } = self.orders.node_mut(slot);
+        (order.cl_ord_id, order.price, order.qty) = (asked.cl_ord_id, asked.price, asked.qty);
+        (order.leaves, order.time_in_force) = (leaves, asked.time_in_force);
+        let id = handle(*generation, slot);
+        let shown = OrderView { order, id, symbol: asked.symbol, open: leaves };
+        emit.replaced(self.counters.exec(), shown, cl_ord_id);
+        self.remove_from_level_fast(slot, place, before);
+        if RISK && flags & flag::RISK_TRACKED != 0 {
+            self.opened(slot, before, leaves);
         }
-        let shown = OrderView { order: &new, id, symbol, open: new.leaves };
-        emit.replaced(self.counters.exec(), shown, old.cl_ord_id);
-        if !rests {
-            return self.aggress(slot, emit);
+        if self.books[place.index()].other(side).reaches(ticks) {
+            self.orders.link(slot, LevelId::NIL, Slot::NIL);
+            return emit
+                .lend(|emit| self.cross(&mut Incoming { slot, ticks, vacancy: None }, emit));
         }
-        self.publish_order(slot, EventKind::Add, new.leaves, emit);
-        self.finish(emit)
+        self.rest_fast(slot, (place, side, ticks), leaves, emit)
     }
 
     /// The live order of this session that a cancel or replace names, and where the name stands, if
@@ -384,18 +430,18 @@ impl Book {
     /// Nothing more trades: what is left rests, or ends.
     #[inline(always)]
     fn settle_fast(&mut self, incoming: &mut Incoming, emit: &mut Emit<'_, impl Outbox>) -> Step {
-        let order = incoming.order;
+        let order = self.orders.order(incoming.slot);
         if order.leaves != Qty(0) && order.time_in_force != TimeInForce::Ioc {
+            let (at, leaves) = ((order.book, order.side, incoming.ticks), order.leaves);
             self.index_incoming(incoming);
-            self.add_to_level_fast(incoming.slot, order, incoming.ticks);
-            self.publish_order(incoming.slot, EventKind::Add, order.leaves, emit);
-            return self.finish(emit);
+            return self.rest_fast(incoming.slot, at, leaves, emit);
         }
         if order.leaves != Qty(0) && !emit.has_room(1) {
             return self.leave_to_sweep(incoming, emit);
         }
         let symbol = self.books[order.book.index()].rules.symbol;
-        let shown = OrderView { order: &order, id: incoming.id, symbol, open: order.leaves };
+        let shown =
+            OrderView { order, id: self.orders.id(incoming.slot), symbol, open: order.leaves };
         let mut status = OrdStatus::Filled;
         if order.leaves != Qty(0) {
             status = OrdStatus::Canceled;
@@ -417,6 +463,7 @@ impl Book {
         let Some(vacancy) = incoming.vacancy.take() else { return };
         // No name was added meanwhile: the place is as good as it was.
         self.cl_ord_ids.insert(vacancy, incoming.slot);
-        self.index_live(incoming.slot, &incoming.order);
+        let order = *self.orders.order(incoming.slot);
+        self.index_live(incoming.slot, &order);
     }
 }

@@ -29,23 +29,30 @@ pub(crate) struct Ladder {
     flip: u64,
     /// The level that comes first, NIL if there is none.
     first: LevelId,
-    first_key: u64,
+    /// Its key, -1 if there is none.
+    first_key: i64,
     len: u32,
 }
 
 impl Ladder {
-    pub(crate) const fn new(first: First) -> Self {
+    pub(crate) const fn new(first: First, number: u32) -> Self {
         let flip = match first {
             First::High => 0,
             First::Low => KEYS,
         };
-        Self { tree: Tree::new(), flip, first: LevelId::NIL, first_key: 0, len: 0 }
+        Self { tree: Tree::new(number), flip, first: LevelId::NIL, first_key: -1, len: 0 }
     }
 
     /// The level at a price, if there is one.
     #[inline(always)]
     pub(crate) fn find(&self, pages: &Pages, ticks: u64) -> Option<LevelId> {
         pages.find(&self.tree, ticks ^ self.flip).map(LevelId)
+    }
+
+    /// The level at a price, if it is found without a walk down the tree.
+    #[inline(always)]
+    pub(crate) fn find_recent(&self, pages: &Pages, ticks: u64) -> Option<LevelId> {
+        pages.find_recent(&self.tree, ticks ^ self.flip).map(LevelId)
     }
 
     /// Fetches what tells whether there is a level at a price.
@@ -64,7 +71,7 @@ impl Ladder {
     /// limit meets it.
     #[inline]
     pub(crate) fn reaches(&self, ticks: u64) -> bool {
-        self.first != LevelId::NIL && self.first_key >= ticks ^ self.flip
+        self.first_key >= (ticks ^ self.flip).cast_signed()
     }
 
     /// The level that comes after a price, whether or not there is one at that price.
@@ -90,21 +97,26 @@ impl Ladder {
         make: impl FnOnce() -> LevelId,
     ) -> LevelId {
         let key = ticks ^ self.flip;
-        LevelId(pages.find_or_insert(&mut self.tree, key, || {
-            let level = make();
-            self.len += 1;
-            if self.first == LevelId::NIL || key > self.first_key {
-                (self.first, self.first_key) = (level, key);
-            }
-            level.0
-        }))
+        LevelId(pages.find_or_insert(
+            &mut self.tree,
+            key,
+            #[inline(always)]
+            || {
+                let level = make();
+                self.len += 1;
+                if key.cast_signed() > self.first_key {
+                    (self.first, self.first_key) = (level, key.cast_signed());
+                }
+                level.0
+            },
+        ))
     }
 
     /// Removes the level at a price.
     ///
     /// # Panics
     /// If there is none.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn remove(
         &mut self,
         pages: &mut Pages,
@@ -114,12 +126,18 @@ impl Ladder {
         let key = ticks ^ self.flip;
         pages.remove(&mut self.tree, key);
         self.len -= 1;
-        if key == self.first_key {
-            self.first = pages.below(&self.tree, key).map_or(LevelId::NIL, LevelId);
-            if self.first != LevelId::NIL {
-                self.first_key = price_ticks(self.first) ^ self.flip;
-            }
+        if key.cast_signed() == self.first_key {
+            self.advance(pages, price_ticks);
         }
+    }
+
+    /// The first level is gone: the next one takes its place.
+    #[cold]
+    #[inline]
+    fn advance(&mut self, pages: &Pages, price_ticks: impl Fn(LevelId) -> u64) {
+        let next = pages.below(&self.tree, self.first_key.cast_unsigned()).map(LevelId);
+        self.first = next.unwrap_or(LevelId::NIL);
+        self.first_key = next.map_or(-1, |next| (price_ticks(next) ^ self.flip).cast_signed());
     }
 
     /// Levels there are.

@@ -1,15 +1,14 @@
 //! Price levels: a queue of orders each, first in first out, and their sum.
 //!
-//! Inputs -> outputs: slots of orders in; the head of the queue out; of the prices that were asked
-//! for last, their levels.
+//! Inputs -> outputs: slots of orders in; the head of the queue out.
 //! Invariants: a level's sum and count are those of its orders; a level with no order is free.
 //! Limits: as many levels as orders, since every level holds one: the slab is never full.
 //! Not here: which prices there are, and in which order (ladder.rs).
 
 use crate::orders::{Node, Order, Orders, Slot};
 use crate::symbol::{BIDS, BookIndex, LadderId};
-use alloc::vec;
 use alloc::vec::Vec;
+use core::hint::select_unpredictable;
 use gavel_simd::prefetch;
 use gavel_types::Qty;
 
@@ -61,14 +60,7 @@ const _: () = assert!(size_of::<Level>() == 32);
 pub(crate) struct Levels {
     nodes: Vec<Level>,
     free: LevelId,
-    /// The level that was last asked for at a price, at the place that [`Levels::near`] gives: the
-    /// way down a ladder is long compared with a look here. What stands here may be wrong; a level
-    /// itself knows which it is.
-    nearby: Vec<LevelId>,
 }
-
-/// Most levels that are at hand.
-const NEARBY_MAX: u32 = 1 << 16;
 
 impl Levels {
     pub(crate) fn new(orders_max: u32) -> Self {
@@ -82,38 +74,7 @@ impl Levels {
             ladder: LadderId::of(BookIndex(0), BIDS),
         };
         let nodes: Vec<Level> = (0..orders_max).map(vacant).collect();
-        let nearby =
-            vec![LevelId::NIL; orders_max.clamp(1, NEARBY_MAX).next_power_of_two() as usize];
-        Self { free: if nodes.is_empty() { LevelId::NIL } else { LevelId(0) }, nodes, nearby }
-    }
-
-    /// Where the level at a price would be at hand: neighbours share a cache line.
-    #[inline(always)]
-    fn near(&self, ladder: LadderId, ticks: u64) -> usize {
-        let apart = u64::from(ladder.number()).wrapping_mul(0x9E37_79B9);
-        ticks.wrapping_add(apart) as usize & (self.nearby.len() - 1)
-    }
-
-    /// The level that may be at a price.
-    #[inline(always)]
-    pub(crate) fn guess(&self, ladder: LadderId, ticks: u64) -> LevelId {
-        self.nearby[self.near(ladder, ticks)]
-    }
-
-    /// The level at a price, if it is at hand.
-    #[inline(always)]
-    pub(crate) fn at_hand(&self, ladder: LadderId, ticks: u64) -> Option<LevelId> {
-        let id = self.guess(ladder, ticks);
-        let level = self.nodes.get(id.index())?;
-        let is_it = (level.ticks == ticks) & (level.ladder == ladder) & (level.count != 0);
-        is_it.then_some(id)
-    }
-
-    /// The level at a price is at hand from now on.
-    #[inline(always)]
-    pub(crate) fn keep_at_hand(&mut self, ladder: LadderId, ticks: u64, id: LevelId) {
-        let near = self.near(ladder, ticks);
-        self.nearby[near] = id;
+        Self { free: if nodes.is_empty() { LevelId::NIL } else { LevelId(0) }, nodes }
     }
 
     /// Fetches a level.
@@ -128,26 +89,23 @@ impl Levels {
     }
 
     /// An empty level at a price.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn take(&mut self, ladder: LadderId, ticks: u64) -> LevelId {
         let id = self.free;
-        assert!(id != LevelId::NIL, "there are no more levels than orders");
-        let level = &mut self.nodes[id.index()];
+        let level = self.nodes.get_mut(id.index()).expect("there are no more levels than orders");
         self.free = LevelId::of_link(level.head);
         *level = Level { ticks, qty: Qty(0), head: Slot::NIL, tail: Slot::NIL, count: 0, ladder };
         id
     }
 
     /// Gives an empty level back; shows it as it was.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn release(&mut self, id: LevelId) -> Level {
         let level = &mut self.nodes[id.index()];
         assert!(level.count == 0 && level.qty == Qty(0), "only an empty level is given back");
         let gone = *level;
         level.head = self.free.as_link();
         self.free = id;
-        // The next search for this price then ends without reading a level.
-        self.keep_at_hand(gone.ladder, gone.ticks, LevelId::NIL);
         gone
     }
 
@@ -186,7 +144,7 @@ impl Levels {
     }
 
     /// Takes an order out of its queue, wherever it stands; it is at no level then. Returns it, its
-    /// level, and whether that is empty now.
+    /// level, and whether that is empty now and must be released.
     #[inline]
     pub(crate) fn unlink(&mut self, orders: &mut Orders, slot: Slot) -> (Order, LevelId, bool) {
         let order = *orders.order(slot);
@@ -197,7 +155,7 @@ impl Levels {
     }
 
     /// Unlinks an order with the given counted quantity, leaving its own links stale. The caller
-    /// ends or requeues it.
+    /// ends or requeues it, and releases the level if it is empty now.
     #[inline(always)]
     pub(crate) fn take_out(
         &mut self,
@@ -209,17 +167,16 @@ impl Levels {
         let level = self.nodes.get_mut(id.index()).expect("only a resting order is taken out");
         level.qty.0 -= qty.0;
         level.count -= 1;
-        if prev == Slot::NIL {
-            level.head = next;
-        } else {
-            orders.node_mut(prev).next = next;
+        if prev.0 & next.0 == Slot::NIL.0 {
+            return (id, true);
         }
-        if next == Slot::NIL {
-            level.tail = prev;
-        } else {
-            orders.node_mut(next).prev = prev;
-        }
-        (id, level.count == 0)
+        // Without a branch: at either end of the queue the order stands in for its neighbour.
+        let (is_first, is_last) = (prev == Slot::NIL, next == Slot::NIL);
+        level.head = select_unpredictable(is_first, next, level.head);
+        level.tail = select_unpredictable(is_last, prev, level.tail);
+        orders.node_mut(select_unpredictable(is_first, slot, prev)).next = next;
+        orders.node_mut(select_unpredictable(is_last, slot, next)).prev = prev;
+        (id, false)
     }
 
     /// Less is left of an order that keeps its place.
@@ -275,6 +232,6 @@ impl Levels {
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        self.nodes.capacity() * size_of::<Level>() + self.nearby.capacity() * size_of::<LevelId>()
+        self.nodes.capacity() * size_of::<Level>()
     }
 }

@@ -45,6 +45,7 @@ mod fillable;
 mod ladder;
 mod levels;
 mod lifecycle;
+mod lookup;
 mod market_events;
 mod mass;
 mod matching;

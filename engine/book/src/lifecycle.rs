@@ -58,13 +58,14 @@ impl Book {
     }
 
     /// Removes an order that is at no level from all lists, and frees its slot.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn remove_live(&mut self, slot: Slot) {
         let order = self.orders.order(slot);
         let (session, flags) = (order.session, order.flags);
-        self.cl_ord_ids.remove(session, order.cl_ord_id, slot);
-        self.books[order.book.index()].live -= 1;
+        let Order { cl_ord_id, book, .. } = *order;
         self.session_orders.remove(session, slot);
+        self.books[book.index()].live -= 1;
+        self.cl_ord_ids.remove(session, cl_ord_id, slot);
         if flags & (flag::EXTRA | flag::RISK_TRACKED) != 0 {
             self.remove_rare(slot, flags);
         }

@@ -15,13 +15,13 @@
 //!
 //! ```text
 //! rule       RULES.md       reference/  general path       fast path               test in suite/
-//! accept     A new order    entry       enter_general      enter_fast              rules/entry
+//! accept     A new order    entry       enter              enter_fast              rules/entry
 //! trade      The aggressor  matching    sweep, trade       cross, match_first      rules/matching
 //! rest, end  The aggressor  matching    settle             settle_fast             rules/matching
-//! be queued  A new order    matching    add_to_level       add_to_level_fast       examples
+//! be queued  A new order    matching    add_to_level       rest_fast               examples
 //! be taken   The aggressor  cancel      remove_from_level  remove_from_level_fast  examples
-//! cancel     Cancel, ...    cancel      cancel_general     cancel_fast             examples
-//! replace    Cancel, ...    replace     replace_general    replace_fast            rules/replace
+//! cancel     Cancel, ...    cancel      cancel             cancel_fast             examples
+//! replace    Cancel, ...    replace     replace            replace_fast            rules/replace
 //! risk       Risk           risk        check_new, ...     check_new, ...          rules/risk
 //! ```
 

@@ -233,42 +233,26 @@ impl Orders {
     ///
     /// # Panics
     /// If no slot is free: callers look first.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn take(&mut self, order: &Order) -> Slot {
-        let slot = self.begin();
-        self.put(slot, *order, LevelId::NIL, Slot::NIL);
-        slot
-    }
-
-    /// Allocates a slot, which the caller must fill at once.
-    ///
-    /// # Panics
-    /// If no slot is free: callers look first.
-    #[inline(always)]
-    pub(crate) fn begin(&mut self) -> Slot {
         let slot = self.free;
-        let node = self.nodes.get(slot.index());
-        self.free = node.expect("room is decided before anything changes").next;
+        let node =
+            self.nodes.get_mut(slot.index()).expect("room is decided before anything changes");
+        self.free = node.next;
         self.live += 1;
+        (node.order, node.level, node.prev, node.next) =
+            (*order, LevelId::NIL, Slot::NIL, Slot::NIL);
         slot
     }
 
-    /// Puts an order, or what it has become, in its slot: at a level, behind another, or at none.
+    /// Links an order as the last of a level, behind another or NIL.
     #[inline(always)]
-    pub(crate) fn put(
-        &mut self,
-        slot: Slot,
-        order: Order,
-        level: LevelId,
-        before: Slot,
-    ) -> OrderId {
+    pub(crate) fn link(&mut self, slot: Slot, level: LevelId, before: Slot) {
         let node = &mut self.nodes[slot.index()];
-        (node.order, node.level, node.prev, node.next) = (order, level, before, Slot::NIL);
-        let id = handle(node.generation, slot);
-        if before != Slot::NIL {
-            self.nodes[before.index()].next = slot;
+        (node.level, node.prev, node.next) = (level, before, Slot::NIL);
+        if let Some(before) = self.nodes.get_mut(before.index()) {
+            before.next = slot;
         }
-        id
     }
 
     /// The order is gone; its handle, which is returned, is stale from here on.
@@ -313,7 +297,7 @@ impl Orders {
     /// Fetches an order.
     #[inline(always)]
     pub(crate) fn prefetch(&self, slot: Slot) {
-        prefetch(&self.nodes, slot.index().min(self.nodes.len() - 1));
+        prefetch(&self.nodes, slot.index());
     }
 
     #[inline]

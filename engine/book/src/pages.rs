@@ -14,6 +14,9 @@
 //! Unlike a window of ticks with an overflow, this needs no second structure for far
 //! prices and no moving of the window, and memory only where there are orders.
 
+mod verify;
+
+use alloc::boxed::Box;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_simd::prefetch;
@@ -108,17 +111,40 @@ pub(crate) struct Pages {
     held_back: u32,
     /// Pages that were ever used; those behind are free, and not in the list.
     touched: u32,
+    /// A direct-mapped cache of leaves, which saves the way down. An entry is never stale.
+    recent: Box<[RecentLeaf; RECENT_LEAVES]>,
 }
+
+const RECENT_LEAVES: usize = 2_048;
+
+#[derive(Clone, Copy, Debug)]
+struct RecentLeaf {
+    prefix: u64,
+    tree: u32,
+    leaf: PageId,
+}
+
+/// No key has this prefix.
+const NO_LEAF: RecentLeaf = RecentLeaf { prefix: u64::MAX, tree: 0, leaf: PageId::NIL };
 
 /// One tree.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Tree {
     root: PageId,
+    /// Its number, scrambled one to one.
+    salt: u32,
 }
 
 impl Tree {
-    pub(crate) const fn new() -> Self {
-        Self { root: PageId::NIL }
+    /// No two trees of the same pages may have the same number.
+    pub(crate) const fn new(number: u32) -> Self {
+        Self { root: PageId::NIL, salt: number.wrapping_mul(0x9E37_79B9) }
+    }
+
+    /// Where a key's leaf is cached.
+    #[inline(always)]
+    fn recent(self, key: u64) -> usize {
+        ((key >> STEP) as u32).wrapping_add(self.salt) as usize % RECENT_LEAVES
     }
 }
 
@@ -131,6 +157,7 @@ impl Pages {
             free_count: pages_max,
             held_back: 0,
             touched: 0,
+            recent: Box::new([NO_LEAF; RECENT_LEAVES]),
         }
     }
 
@@ -151,7 +178,7 @@ impl Pages {
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        self.pages.capacity() * size_of::<Page>()
+        self.pages.capacity() * size_of::<Page>() + size_of_val(&*self.recent)
     }
 
     #[inline]
@@ -226,10 +253,7 @@ impl Pages {
         key: u64,
         make: impl FnOnce() -> u32,
     ) -> u32 {
-        let leaf = match self.leaf(tree, key) {
-            Some(leaf) => leaf,
-            None => self.grow(tree, key),
-        };
+        let leaf = self.recent_leaf(tree, key).unwrap_or_else(|| self.seek_leaf(tree, key));
         let page = &mut self.pages[leaf.index()];
         let index = key as usize & 63;
         if !page.has(index) {
@@ -238,8 +262,31 @@ impl Pages {
         page.children[index]
     }
 
-    /// A new leaf for a key that none covers; it is empty.
+    #[inline(always)]
+    fn recent_leaf(&self, tree: &Tree, key: u64) -> Option<PageId> {
+        let recent = &self.recent[tree.recent(key)];
+        (recent.prefix == key >> STEP && recent.tree == tree.salt).then_some(recent.leaf)
+    }
+
+    /// Finds or adds a key's leaf, and caches it.
     #[cold]
+    #[inline]
+    fn seek_leaf(&mut self, tree: &mut Tree, key: u64) -> PageId {
+        let leaf = self.leaf(tree, key).unwrap_or_else(|| self.grow(tree, key));
+        self.recent[tree.recent(key)] = RecentLeaf { prefix: key >> STEP, tree: tree.salt, leaf };
+        leaf
+    }
+
+    /// The value of a key, if its leaf is cached.
+    #[inline(always)]
+    pub(crate) fn find_recent(&self, tree: &Tree, key: u64) -> Option<u32> {
+        let page = self.page(self.recent_leaf(tree, key)?);
+        let index = key as usize & 63;
+        page.has(index).then(|| page.children[index])
+    }
+
+    /// A new leaf for a key that none covers; it is empty.
+    #[inline]
     fn grow(&mut self, tree: &mut Tree, key: u64) -> PageId {
         let leaf = self.take(key >> STEP, 0);
         let (mut parent, mut at) = (PageId::NIL, tree.root);
@@ -269,6 +316,7 @@ impl Pages {
     }
 
     /// Puts a page under another, or at the top.
+    #[inline]
     fn hang(&mut self, tree: &mut Tree, parent: PageId, key: u64, page: PageId) {
         if parent == PageId::NIL {
             tree.root = page;
@@ -282,9 +330,9 @@ impl Pages {
     ///
     /// # Panics
     /// If it is not there.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn remove(&mut self, tree: &mut Tree, key: u64) {
-        let leaf = self.leaf(tree, key).expect("a key that is removed is there");
+        let leaf = self.recent_leaf(tree, key).unwrap_or_else(|| self.seek_leaf(tree, key));
         let page = &mut self.pages[leaf.index()];
         let index = key as usize & 63;
         assert!(page.has(index), "a key that is removed is there");
@@ -296,6 +344,7 @@ impl Pages {
 
     /// Takes an empty leaf out, and the page above it if that has only one other.
     #[cold]
+    #[inline]
     fn prune(&mut self, tree: &mut Tree, key: u64, leaf: PageId) {
         let (mut grandparent, mut parent, mut at) = (PageId::NIL, PageId::NIL, tree.root);
         for _ in 0..=DEPTH_MAX {
@@ -306,6 +355,7 @@ impl Pages {
             (grandparent, parent, at) = (parent, at, page.under(page.index(key)));
         }
         assert!(at == leaf, "a leaf hangs in its tree");
+        self.recent[tree.recent(key)] = NO_LEAF;
         self.release(leaf);
         if parent == PageId::NIL {
             tree.root = PageId::NIL;
@@ -343,6 +393,11 @@ impl Pages {
     #[inline]
     pub(crate) fn below(&self, tree: &Tree, key: u64) -> Option<u32> {
         let lower = |page: &Page, index: usize| page.bits & ((1 << index) - 1);
+        if let Some(page) = self.recent_leaf(tree, key).map(|leaf| self.page(leaf))
+            && let Some(index) = u64::checked_ilog2(lower(page, key as usize & 63))
+        {
+            return Some(page.children[index as usize]);
+        }
         // Everything under the page last seen that was lower: a leaf's value if its shift is 0.
         let mut best = None;
         let mut at = tree.root;
@@ -407,6 +462,7 @@ impl Pages {
         best.map(|(shift, child)| if shift == 0 { child } else { self.lowest_under(PageId(child)) })
     }
 
+    #[inline]
     fn take(&mut self, prefix: u64, shift: u32) -> PageId {
         let id = if self.free == PageId::NIL {
             self.touched += 1;
@@ -423,38 +479,11 @@ impl Pages {
         id
     }
 
+    #[inline]
     fn release(&mut self, id: PageId) {
         self.pages[id.index()].next = self.free;
         self.free = id;
         self.free_count += 1;
-    }
-
-    /// Pages of a tree, counted by walking it; checks what every page must be.
-    ///
-    /// # Panics
-    /// If a rule of the tree does not hold.
-    pub(crate) fn verify(&self, tree: &Tree) -> u32 {
-        if tree.root == PageId::NIL { 0 } else { self.verify_under(tree.root, None) }
-    }
-
-    fn verify_under(&self, at: PageId, above: Option<(u64, u32)>) -> u32 {
-        let page = self.page(at);
-        if let Some((prefix, shift)) = above {
-            assert!(page.shift < shift, "a way leads down");
-            let seen = page.prefix >> (shift - page.shift - STEP);
-            assert!(seen == prefix, "a page is under the bits that lead to it");
-        }
-        let fewest = if page.shift == 0 { 1 } else { 2 };
-        assert!(page.bits.count_ones() >= fewest, "no page is there for nothing");
-        if page.shift == 0 {
-            return 1;
-        }
-        let children = (0..64).filter(|&index| page.has(index));
-        let under = |index| {
-            let bits = page.prefix << STEP | index as u64;
-            self.verify_under(page.under(index), Some((bits, page.shift)))
-        };
-        1 + children.map(under).sum::<u32>()
     }
 }
 
@@ -491,7 +520,7 @@ mod tests {
         // Near keys, far keys, keys at both ends.
         for (spread, base) in [(40, 0), (500, 1 << 40), (1 << 20, 7), (u64::MAX >> 1, 0)] {
             let mut pages = Pages::new(2 * 64);
-            let mut tree = Tree::new();
+            let mut tree = Tree::new(0);
             let mut model = BTreeMap::new();
             let mut dice = 1_u64;
             for round in 0..20_000 {
@@ -524,7 +553,7 @@ mod tests {
     #[test]
     fn two_trees_share_pages_and_not_keys() {
         let mut pages = Pages::new(16);
-        let (mut a, mut b) = (Tree::new(), Tree::new());
+        let (mut a, mut b) = (Tree::new(0), Tree::new(RECENT_LEAVES as u32));
         pages.find_or_insert(&mut a, 5, || 1);
         pages.find_or_insert(&mut b, 5, || 2);
         pages.remove(&mut a, 5);

@@ -12,12 +12,12 @@ use crate::book::Book;
 use crate::cl_ord_ids::Key;
 use crate::levels::LevelId;
 use crate::orders::Slot;
-use crate::symbol::{BookIndex, LadderId, resting};
+use crate::symbol::BookIndex;
 use gavel_simd::prefetch_whole;
-use gavel_types::{Body, LogRecord, NewOrder, OrderId};
+use gavel_types::{Body, Command, LogRecord, NewOrder, OrderId};
 
 /// Most records that are looked at.
-const AHEAD: usize = 32;
+const AHEAD: usize = u32::BITS as usize;
 
 /// Below this capacity in orders, the table of ClOrdIDs stays in the cache.
 const CAPACITY_CACHED: u32 = 1 << 17;
@@ -36,40 +36,32 @@ pub(crate) struct PrefetchThresholds {
 
 impl PrefetchThresholds {
     /// As measured, roughly, with a second cache of half a MiB (bench `book`): a thousand live
-    /// orders neither gain nor lose, ten thousand gain; asking for what surrounds them, too, loses
-    /// at ten thousand and gains at a million. Where in between it turns was not measured.
+    /// orders gain; asking for what surrounds them, too, loses at ten thousand and gains at a
+    /// million. Where in between it turns was not measured.
     pub(crate) const MEASURED: Self =
-        Self { records_min: 4, orders_min: 2_048, orders_many: 16_384, books_many: 64 };
+        Self { records_min: 4, orders_min: 256, orders_many: 16_384, books_many: 64 };
     const ALWAYS: Self = Self { records_min: 1, orders_min: 1, orders_many: 1, books_many: 1 };
 }
 
-/// Places of the records that enter orders, found without a guess which do.
-struct Entering {
-    places: [u8; AHEAD],
-    count: usize,
-}
-
-impl Entering {
-    #[inline(always)]
-    fn of(records: &[LogRecord]) -> Self {
-        let (mut places, mut count) = ([0; AHEAD], 0);
-        for (at, record) in (0..).zip(records) {
-            places[count % AHEAD] = at;
-            count += usize::from(record.command.enters());
-        }
-        Self { places, count }
-    }
-
-    #[inline(always)]
-    fn places(&self) -> &[u8] {
-        &self.places[..self.count.min(AHEAD)]
-    }
+/// The records of some kinds, selected without a branch.
+#[inline(always)]
+fn select(
+    records: &[LogRecord],
+    wanted: impl Fn(&Command) -> bool,
+) -> impl Iterator<Item = &LogRecord> {
+    let bit = |record: &LogRecord| u32::from(wanted(&record.command));
+    let mut bits = records.iter().rev().fold(0, |bits, record| bits * 2 + bit(record));
+    core::iter::from_fn(move || {
+        let record = records.get(bits.trailing_zeros() as usize)?;
+        bits &= bits - 1;
+        Some(record)
+    })
 }
 
 impl Book {
     pub(crate) fn prefetch_records(&self, records: &[LogRecord]) {
         let live = self.orders.live();
-        // A new ClOrdID lands anywhere in a table that is sized for the capacity.
+        // A new ClOrdID may land anywhere in a table that is sized for the capacity.
         let is_cached =
             live < self.prefetch_from.orders_min && self.orders.capacity() < CAPACITY_CACHED;
         if is_cached || records.len() < self.prefetch_from.records_min {
@@ -95,8 +87,8 @@ impl Book {
     /// Asks for what risk counts of the accounts of orders that enter, and of those that leave.
     #[inline(never)]
     fn prefetch_parties(&self, records: &[LogRecord], slots: &[Slot]) {
-        for &at in Entering::of(records).places() {
-            if let Some((asked, place)) = self.order_of(&records[usize::from(at)]) {
+        for record in select(records, Command::enters) {
+            if let Some((asked, place)) = self.order_of(record) {
                 self.risk.prefetch(asked.account, place);
             }
         }
@@ -113,25 +105,31 @@ impl Book {
         records: &[LogRecord],
         slots: &'a mut [Slot; AHEAD],
     ) -> &'a [Slot] {
-        // Without a guess what a record is, and in few steps: in a book that is not large, that is
-        // what this may cost.
-        let mut keys = [(Key::default(), OrderId(0)); AHEAD];
         let mut count = 0;
-        for LogRecord { command, .. } in records {
+        let mut keys = [(Key::default(), OrderId(0)); AHEAD];
+        for (key, LogRecord { command, .. }) in
+            keys.iter_mut().zip(select(records, Command::alters))
+        {
+            count += 1;
             let opening = command.opening();
-            let enters = command.enters();
-            let name = if enters { opening.cl_ord_id } else { opening.orig_cl_ord_id };
-            keys[count % AHEAD] =
-                (self.cl_ord_ids.prefetch(command.session, name), opening.order_id);
-            count += usize::from(command.alters());
+            *key = (
+                self.cl_ord_ids.prefetch(command.session, opening.orig_cl_ord_id),
+                opening.order_id,
+            );
         }
-        let slots = &mut slots[..count.min(AHEAD)];
+        if self.orders.capacity() >= CAPACITY_CACHED {
+            for LogRecord { command, .. } in records {
+                self.cl_ord_ids.prefetch(command.session, command.opening().cl_ord_id);
+            }
+        }
+        let slots = &mut slots[..count];
         for (slot, &(key, order_id)) in slots.iter_mut().zip(&keys) {
             let by_name = order_id == OrderId(0);
             let known =
                 if by_name { self.cl_ord_ids.at_home(key) } else { Slot(order_id.0 as u32) };
             *slot = known.min(Slot(self.orders.capacity() - 1));
             self.orders.prefetch(*slot);
+            self.session_orders.prefetch(*slot);
         }
         slots
     }
@@ -139,32 +137,32 @@ impl Book {
     /// Asks for what changes when an order comes to stand at the end of a queue, or leaves one.
     #[inline(never)]
     fn prefetch_around(&self, records: &[LogRecord], slots: &[Slot]) {
-        for &slot in slots {
-            self.session_orders.prefetch(slot);
-        }
-        let entering = Entering::of(records);
+        // A prefetch at NIL would cost a walk of the page tables.
+        let last = Slot(self.orders.capacity() - 1);
         if self.books.len() >= self.prefetch_from.books_many {
-            self.prefetch_books(records, slots, &entering);
+            self.prefetch_books(records, slots);
         }
         let mut levels = [LevelId(0); AHEAD];
-        for (level, &at) in levels.iter_mut().zip(entering.places()) {
-            *level = self.level_of(&records[usize::from(at)]);
+        let mut count = 0;
+        for (level, record) in levels.iter_mut().zip(select(records, Command::enters)) {
+            count += 1;
+            *level = self.level_of(record);
             self.levels.prefetch(*level);
         }
         for &slot in slots {
             let node = self.orders.node(slot);
-            self.orders.prefetch(node.prev);
-            self.orders.prefetch(node.next);
+            self.orders.prefetch(node.prev.min(last));
+            self.orders.prefetch(node.next.min(last));
             self.levels.prefetch(node.level);
             self.cl_ord_ids.prefetch(node.order.session, node.order.cl_ord_id);
         }
-        for &level in &levels[..entering.places().len()] {
-            self.orders.prefetch(self.levels.level(level).tail);
+        for &level in &levels[..count] {
+            self.orders.prefetch(self.levels.level(level).tail.min(last));
         }
         for &slot in slots {
             let (before, after) = self.session_orders.around(slot);
-            self.session_orders.prefetch(before);
-            self.session_orders.prefetch(after);
+            self.session_orders.prefetch(before.min(last));
+            self.session_orders.prefetch(after.min(last));
         }
     }
 
@@ -177,9 +175,9 @@ impl Book {
 
     /// Asks for the books of orders.
     #[inline(never)]
-    fn prefetch_books(&self, records: &[LogRecord], slots: &[Slot], entering: &Entering) {
-        for &at in entering.places() {
-            if let Some((_, place)) = self.order_of(&records[usize::from(at)]) {
+    fn prefetch_books(&self, records: &[LogRecord], slots: &[Slot]) {
+        for record in select(records, Command::enters) {
+            if let Some((_, place)) = self.order_of(record) {
                 prefetch_whole(&self.books, place.index());
             }
         }
@@ -197,9 +195,7 @@ impl Book {
         if self.books.len() >= self.prefetch_from.books_many {
             book.side(asked.side).prefetch(&self.pages, ticks);
         }
-        self.levels
-            .guess(LadderId::of(place, resting(asked.side)), ticks)
-            .min(LevelId(self.orders.capacity() - 1))
+        book.side(asked.side).find_recent(&self.pages, ticks).unwrap_or(LevelId(0))
     }
 }
 

@@ -31,24 +31,9 @@ enum Effect {
 }
 
 impl Book {
-    #[inline(never)]
-    pub(crate) fn replace(
-        &mut self,
-        session: SessionSlot,
-        asked: &ReplaceOrder,
-        emit: &mut Emit<'_, impl Outbox>,
-    ) -> Step {
-        if self.has_fast_path
-            && let Some(step) = self.replace_fast(session, asked, emit)
-        {
-            return step;
-        }
-        self.replace_general(session, asked, emit)
-    }
-
     /// The general path of a replace.
     #[inline(never)]
-    fn replace_general(
+    pub(crate) fn replace(
         &mut self,
         session: SessionSlot,
         asked: &ReplaceOrder,
@@ -248,7 +233,7 @@ impl Book {
 
 /// False if the request asks for what an order of this kind cannot become.
 #[inline(always)]
-pub(crate) fn is_supported(order: &Order, asked: &ReplaceOrder) -> bool {
+fn is_supported(order: &Order, asked: &ReplaceOrder) -> bool {
     let waits = order.is(flag::WAITS);
     let time = match asked.time_in_force {
         TimeInForce::Day | TimeInForce::Gtc => true,

@@ -160,6 +160,15 @@ impl<'a, O: Outbox> Emit<'a, O> {
         Self { out, stamp, rules: RulesVersion::FIRST, room }
     }
 
+    /// Lends a copy to code that is not inlined, so that this one can stay in registers.
+    #[inline(always)]
+    pub(crate) fn lend<T>(&mut self, work: impl FnOnce(&mut Emit<'_, O>) -> T) -> T {
+        let mut copy = Emit { out: &mut *self.out, ..*self };
+        let result = work(&mut copy);
+        self.room = copy.room;
+        result
+    }
+
     /// True if so many reports can be pushed now.
     #[inline]
     pub(crate) fn has_room(&mut self, reports: usize) -> bool {

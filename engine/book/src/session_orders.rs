@@ -8,7 +8,7 @@
 //! Limits: `sessions_max` lists over `orders_max` slots, fixed at construction.
 //! Not here: what an order is (orders.rs), its place among those that trade (levels.rs).
 //!
-//! The links lie apart from the orders: a node of the slab is a cache line, and has no room; eight
+//! The links lie apart from the orders: a node of the slab is a cache line, and has no room; five
 //! of these share one, so that the neighbours' links are cheap to reach.
 
 use crate::orders::Slot;
@@ -24,9 +24,11 @@ const UNLISTED: Slot = Slot(Slot::NIL.0 - 1);
 struct Link {
     before: Slot,
     after: Slot,
+    /// [`about`] when the order was entered.
+    entered: u32,
 }
 
-const _: () = assert!(size_of::<Link>() == 8);
+const _: () = assert!(size_of::<Link>() == 12);
 
 #[derive(Clone, Copy, Debug)]
 struct List {
@@ -46,19 +48,16 @@ pub(crate) const fn about(time: Nanos) -> u32 {
 pub(crate) struct SessionOrders {
     /// By order slot.
     links: Vec<Link>,
-    /// By order slot: [`about`] when the order was entered.
-    entered: Vec<u32>,
     /// By session slot.
     lists: Vec<List>,
 }
 
 impl SessionOrders {
     pub(crate) fn new(orders_max: u32, sessions_max: u32) -> Self {
-        let unlisted = Link { before: UNLISTED, after: Slot::NIL };
+        let unlisted = Link { before: UNLISTED, after: Slot::NIL, entered: 0 };
         let empty = List { first: Slot::NIL, last: Slot::NIL, count: 0 };
         Self {
             links: vec![unlisted; orders_max as usize],
-            entered: vec![0; orders_max as usize],
             lists: vec![empty; sessions_max as usize],
         }
     }
@@ -72,12 +71,11 @@ impl SessionOrders {
         let list = &mut self.lists[session.0 as usize];
         let link = &mut self.links[slot.index()];
         assert!(link.before == UNLISTED, "an order is entered once");
-        self.entered[slot.index()] = entered;
-        *link = Link { before: list.last, after: Slot::NIL };
-        if list.last == Slot::NIL {
-            list.first = slot;
-        } else {
-            self.links[list.last.index()].after = slot;
+        let before = list.last;
+        *link = Link { before, after: Slot::NIL, entered };
+        match self.links.get_mut(before.index()) {
+            Some(link) => link.after = slot,
+            None => list.first = slot,
         }
         list.last = slot;
         list.count += 1;
@@ -91,18 +89,16 @@ impl SessionOrders {
     pub(crate) fn remove(&mut self, session: SessionSlot, slot: Slot) {
         let list = &mut self.lists[session.0 as usize];
         let link = &mut self.links[slot.index()];
-        let Link { before, after } = *link;
+        let Link { before, after, .. } = *link;
         assert!(before != UNLISTED, "only an order that was entered ends");
-        *link = Link { before: UNLISTED, after: Slot::NIL };
-        if before == Slot::NIL {
-            list.first = after;
-        } else {
-            self.links[before.index()].after = after;
+        (link.before, link.after) = (UNLISTED, Slot::NIL);
+        match self.links.get_mut(before.index()) {
+            Some(link) => link.after = after,
+            None => list.first = after,
         }
-        if after == Slot::NIL {
-            list.last = before;
-        } else {
-            self.links[after.index()].before = before;
+        match self.links.get_mut(after.index()) {
+            Some(link) => link.before = before,
+            None => list.last = before,
         }
         list.count -= 1;
     }
@@ -128,18 +124,18 @@ impl SessionOrders {
 
     /// [`about`] when a live order was entered.
     pub(crate) fn entered(&self, slot: Slot) -> u32 {
-        self.entered[slot.index()]
+        self.links[slot.index()].entered
     }
 
     /// [`about`] when an order was entered that is restored.
     pub(crate) fn note_entered(&mut self, slot: Slot, entered: u32) {
-        self.entered[slot.index()] = entered;
+        self.links[slot.index()].entered = entered;
     }
 
     /// Fetches an order's link.
     #[inline(always)]
     pub(crate) fn prefetch(&self, slot: Slot) {
-        prefetch(&self.links, slot.index().min(self.links.len() - 1));
+        prefetch(&self.links, slot.index());
     }
 
     /// The one before, NIL if there is none.
@@ -169,9 +165,7 @@ impl SessionOrders {
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        self.links.capacity() * size_of::<Link>()
-            + self.entered.capacity() * size_of::<u32>()
-            + self.lists.capacity() * size_of::<List>()
+        self.links.capacity() * size_of::<Link>() + self.lists.capacity() * size_of::<List>()
     }
 }
 

@@ -62,7 +62,7 @@ impl Book {
     /// Adds a symbol; there is room.
     pub(crate) fn add_symbol(&mut self, rules: Rules, phase: TradingPhase) {
         self.places.insert(rules.symbol, BookIndex(self.books.len() as u32));
-        self.books.push(SymbolBook::new(rules, phase));
+        self.books.push(SymbolBook::new(rules, phase, BookIndex(self.books.len() as u32)));
     }
 
     pub(crate) fn set_bands(

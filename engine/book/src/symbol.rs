@@ -140,7 +140,7 @@ impl Rules {
 
     #[inline]
     pub(crate) fn is_lots(&self, qty: Qty) -> bool {
-        self.lot == 1 || qty.0.is_multiple_of(self.lot)
+        self.lot <= 1 || qty.0.is_multiple_of(self.lot)
     }
 
     /// A price that is at least 0, in whole ticks.
@@ -287,7 +287,8 @@ impl LadderId {
 }
 
 impl SymbolBook {
-    pub(crate) const fn new(rules: Rules, phase: TradingPhase) -> Self {
+    pub(crate) fn new(rules: Rules, phase: TradingPhase, place: BookIndex) -> Self {
+        let ladder = |first, which| Ladder::new(first, LadderId::of(place, which).number());
         Self {
             rules,
             phase,
@@ -300,10 +301,10 @@ impl SymbolBook {
             icebergs: 0,
             live: 0,
             ladders: [
-                Ladder::new(First::High),
-                Ladder::new(First::Low),
-                Ladder::new(First::Low),
-                Ladder::new(First::High),
+                ladder(First::High, BIDS),
+                ladder(First::Low, ASKS),
+                ladder(First::Low, BUY_STOPS),
+                ladder(First::High, SELL_STOPS),
             ],
             published: [(Price(0), Qty(0)); 2],
             indicative: (Price(0), Qty(0), 0),
@@ -340,28 +341,16 @@ impl SymbolBook {
         place: BookIndex,
     ) -> LevelId {
         let id = LadderId::of(place, which);
-        match levels.at_hand(id, ticks) {
-            Some(level) => level,
-            None => self.open_far_level(levels, pages, id, ticks),
-        }
-    }
-
-    /// The same of a level that is not at hand.
-    fn open_far_level(
-        &mut self,
-        levels: &mut Levels,
-        pages: &mut Pages,
-        id: LadderId,
-        ticks: u64,
-    ) -> LevelId {
-        let ladder = &mut self.ladders[id.which().index()];
-        let level = ladder.find_or_insert(pages, ticks, || levels.take(id, ticks));
-        levels.keep_at_hand(id, ticks, level);
-        level
+        self.ladders[which.index()].find_or_insert(
+            pages,
+            ticks,
+            #[inline(always)]
+            || levels.take(id, ticks),
+        )
     }
 
     /// An empty level is gone.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn close_level(&mut self, levels: &mut Levels, pages: &mut Pages, id: LevelId) {
         let gone = levels.release(id);
         let ladder = &mut self.ladders[gone.ladder.which().index()];
@@ -419,6 +408,7 @@ impl Places {
     }
 
     #[cold]
+    #[inline]
     fn find_beyond(&self, symbol: SymbolId) -> Option<BookIndex> {
         let (known, place) = self.slots[self.seek(symbol)];
         (place != BookIndex::NONE && known == symbol).then_some(place)

@@ -132,6 +132,7 @@ impl Outbox for Ring {
     #[inline(always)]
     fn push(&mut self, report: Report) {
         let at = self.written as usize & (self.slots.len() - 1);
+        gavel_simd::prefetch_whole(&self.slots, at + 4);
         self.slots[at] = report;
         self.written += 1;
     }

@@ -132,7 +132,7 @@ fn take_symbols(book: &mut Book, head: &Head, from: &mut impl StateSource) -> Re
             let is_planned = planned.is_none_or(|symbol| symbol == row.symbol);
             let is_new = book.book_of(row.symbol).is_none();
             check(is_planned && is_new, "the saved symbols do not match the configured ones")?;
-            let symbol = symbol_of(book, row);
+            let symbol = symbol_of(book, row, BookIndex(taken as u32));
             let symbol = symbol.ok_or(
                 BadState::new("a symbol's definition, phase, prices or bands are invalid")
                     .of("symbol", row.symbol.0.into()),
@@ -149,7 +149,7 @@ fn take_symbols(book: &mut Book, head: &Head, from: &mut impl StateSource) -> Re
 }
 
 /// The symbol of a row, if there can be such a one.
-fn symbol_of(book: &Book, row: &SymbolRow) -> Option<SymbolBook> {
+fn symbol_of(book: &Book, row: &SymbolRow, place: BookIndex) -> Option<SymbolBook> {
     let definition = DefineSymbol {
         request_id: 0,
         tick: Price(row.tick),
@@ -164,7 +164,7 @@ fn symbol_of(book: &Book, row: &SymbolRow) -> Option<SymbolBook> {
         reserved: [0; 2],
     };
     let rules = Rules::new(&definition, book.regime.limits.orders_max)?;
-    let mut symbol = SymbolBook::new(rules, TradingPhase::from_code(row.phase)?);
+    let mut symbol = SymbolBook::new(rules, TradingPhase::from_code(row.phase)?, place);
     let (low, high, dynamic) = (row.low, row.high, row.dynamic);
     symbol.bands = Bands { low, high, dynamic, action: BandAction::from_code(row.action)? };
     (symbol.reference, symbol.last) = (row.reference, row.last);

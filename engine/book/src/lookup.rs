@@ -1,0 +1,115 @@
+//! Finds symbols and orders in the fast book, and walks them.
+//!
+//! Invariants: nothing changes.
+//! Not here: how they are stored (symbol.rs, orders.rs, levels.rs).
+
+use crate::book::Book;
+use crate::orders::{Order, Slot, flag};
+use crate::reports::OrderView;
+use crate::symbol::{BookIndex, LadderIndex, resting, waiting};
+use alloc::vec::Vec;
+use gavel_types::{ClOrdId, OrderId, SessionSlot, SymbolId, TradingPhase};
+
+impl Book {
+    /// True if the symbol is defined.
+    #[must_use]
+    pub fn has_symbol(&self, symbol: SymbolId) -> bool {
+        self.book_of(symbol).is_some()
+    }
+
+    /// Where the book of a symbol is.
+    #[inline]
+    pub(crate) fn book_of(&self, symbol: SymbolId) -> Option<BookIndex> {
+        self.places.find(symbol)
+    }
+
+    /// All books, in the order in which they were defined.
+    pub(crate) fn book_indices(&self) -> impl Iterator<Item = BookIndex> + use<> {
+        (0..self.books.len() as u32).map(BookIndex)
+    }
+
+    /// All books, symbols ascending.
+    pub(crate) fn by_symbol(&self) -> Vec<BookIndex> {
+        let mut books: Vec<BookIndex> = self.book_indices().collect();
+        books.sort_unstable_by_key(|&book| self.books[book.index()].rules.symbol);
+        books
+    }
+
+    /// Shows the slots of a ladder, the first level first, first in first out.
+    pub(crate) fn for_each_in(
+        &self,
+        book: BookIndex,
+        ladder: LadderIndex,
+        mut show: impl FnMut(Slot),
+    ) {
+        let ladder = &self.books[book.index()].ladders[ladder.index()];
+        let mut level = ladder.first();
+        while let Some(id) = level {
+            self.levels.queue(&self.orders, id).for_each(&mut show);
+            level = ladder.after(&self.pages, self.levels.level(id).ticks);
+        }
+    }
+
+    /// The live order of this session that a cancel or replace names.
+    #[inline]
+    pub(crate) fn named(
+        &self,
+        session: SessionSlot,
+        order_id: OrderId,
+        orig_cl_ord_id: ClOrdId,
+    ) -> Option<Slot> {
+        if order_id == OrderId(0) {
+            return self.cl_ord_ids.find(&self.orders, session, orig_cl_ord_id);
+        }
+        self.orders.find(order_id).filter(|&slot| self.orders.order(slot).session == session)
+    }
+
+    /// An order as reports show it.
+    #[inline]
+    pub(crate) fn view(&self, slot: Slot) -> OrderView<'_> {
+        let order = self.orders.order(slot);
+        let symbol = self.books[order.book.index()].rules.symbol;
+        OrderView { order, id: self.orders.id(slot), symbol, open: self.orders.open(slot) }
+    }
+
+    /// An order that hides nothing, as reports showed it while it was so.
+    #[inline]
+    pub(crate) fn shown_as<'a>(&self, slot: Slot, order: &'a Order) -> OrderView<'a> {
+        let symbol = self.books[order.book.index()].rules.symbol;
+        OrderView { order, id: self.orders.id(slot), symbol, open: order.leaves }
+    }
+
+    /// The first order of a side that rests, or of the stops of a side that wait.
+    #[inline]
+    pub(crate) fn first_in(&self, book: BookIndex, ladder: LadderIndex) -> Slot {
+        let first = self.books[book.index()].ladders[ladder.index()].first();
+        first.map_or(Slot::NIL, |level| self.levels.level(level).head)
+    }
+
+    /// The order that comes after one that rests: behind it in its queue, else the first at the
+    /// next price. NIL if it is the last.
+    #[inline]
+    pub(crate) fn following(&self, slot: Slot) -> Slot {
+        let node = self.orders.node(slot);
+        if node.next != Slot::NIL {
+            return node.next;
+        }
+        let level = self.levels.level(node.level);
+        let ladder = &self.books[level.ladder.book().index()].ladders[level.ladder.which().index()];
+        let after = ladder.after(&self.pages, level.ticks);
+        after.map_or(Slot::NIL, |level| self.levels.level(level).head)
+    }
+
+    /// Ladder of an order: where it rests, or waits.
+    #[inline]
+    pub(crate) fn ladder_of(&self, slot: Slot) -> LadderIndex {
+        let order = self.orders.order(slot);
+        if order.is(flag::WAITS) { waiting(order.side) } else { resting(order.side) }
+    }
+
+    /// True if a symbol's stop orders may be elected, or all-or-none orders may trade.
+    #[inline]
+    pub(crate) fn is_continuous(&self, book: BookIndex) -> bool {
+        self.books[book.index()].phase == TradingPhase::Continuous
+    }
+}
