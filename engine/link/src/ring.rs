@@ -52,7 +52,7 @@ impl<T> Writer<T> {
     ///
     /// # Panics
     /// If the ring is full: writers look before they take input (ARCHITECTURE.md, invariant 3).
-    #[inline]
+    #[inline(always)]
     pub fn push(&mut self, value: T) {
         let pushed = self.producer.push(value).is_ok();
         assert!(pushed, "a writer looks for room before it takes input");

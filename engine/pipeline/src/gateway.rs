@@ -397,6 +397,17 @@ impl<P: Ingress> Gateway<P> {
                 Ok(None) => break,
                 Ok(Some(frame)) => {
                     used += frame.whole_bytes;
+                    if self.serves(conn)
+                        && conn.acceptor.on_order(
+                            now,
+                            &frame,
+                            #[inline(always)]
+                            |command| self.admit(now, command),
+                        )
+                    {
+                        *moved += 1;
+                        continue;
+                    }
                     match self.hear(conn, &frame) {
                         None if self.hear_ack_rule(conn, &frame) => continue,
                         message => message,
@@ -422,26 +433,12 @@ impl<P: Ingress> Gateway<P> {
     #[inline]
     fn carry_out(&mut self, conn: &mut Conn, now: Nanos, verdict: Verdict) {
         let id = conn.acceptor.conn();
-        let is_served = self.place.is_leading() && !conn.is_dismissed;
-        if !is_served && !matches!(verdict, Verdict::Nothing | Verdict::Close(_)) {
+        if !self.serves(conn) && !matches!(verdict, Verdict::Nothing | Verdict::Close(_)) {
             Self::turn_away(conn);
             return;
         }
-        #[cfg(feature = "mutate")]
-        if self.mutation == Some(crate::Mutation::DropsWhenTight)
-            && matches!(&verdict, Verdict::Log(command) if command.client_seq.0 > 0)
-            && self.links.commands.depth() - self.links.commands.free() >= crate::mutation::TIGHT
-        {
-            return;
-        }
         match verdict {
-            Verdict::Log(command) if self.throttle.refuses(now, &command) => {
-                let reason = BusinessRejectReason::ThrottleLimitExceeded;
-                let body = client::refusal(&command, reason);
-                let refused = Command::rejected(command.session, command.client_seq, &body);
-                self.submit(refused);
-            }
-            Verdict::Log(command) => self.submit(command),
+            Verdict::Log(command) => self.admit(now, command),
             Verdict::Verify(claim) => {
                 conn.claim = Some(claim);
                 self.ask_authenticator(conn);
@@ -460,6 +457,27 @@ impl<P: Ingress> Gateway<P> {
             Verdict::Nothing => {}
             Verdict::Close(close) => conn.gone = Some(close),
         }
+    }
+
+    fn serves(&self, conn: &Conn) -> bool {
+        self.place.is_leading() && !conn.is_dismissed
+    }
+
+    /// Logs a client's command, or that the throttle refused it.
+    #[inline(always)]
+    fn admit(&mut self, now: Nanos, command: Command) {
+        #[cfg(feature = "mutate")]
+        if self.mutation == Some(crate::Mutation::DropsWhenTight)
+            && command.client_seq.0 > 0
+            && self.links.commands.depth() - self.links.commands.free() >= crate::mutation::TIGHT
+        {
+            return;
+        }
+        if !self.throttle.refuses(now, &command) {
+            return self.submit(command);
+        }
+        let body = client::refusal(&{ command }, BusinessRejectReason::ThrottleLimitExceeded);
+        self.submit(Command::rejected(command.session, command.client_seq, &body));
     }
 }
 

@@ -332,6 +332,7 @@ macro_rules! constructors {
         impl Command {
             $($(#[$doc])*
             #[must_use]
+            #[inline]
             pub fn $fn_name(session: SessionSlot, client_seq: SeqNo, body: &$body) -> Self {
                 Self::from_parts(CommandKind::$kind, session, client_seq, body.as_bytes())
             })+
@@ -414,6 +415,7 @@ impl Command {
         Self::from_parts(CommandKind::Fragment, SessionSlot::NONE, SeqNo(0), bytes)
     }
 
+    #[inline]
     fn from_parts(kind: CommandKind, session: SessionSlot, client_seq: SeqNo, body: &[u8]) -> Self {
         let mut command = Self {
             session,

@@ -36,6 +36,7 @@
 //! Source: FIXP 1.1: session initiation, sequence, keep-alive, finalization.
 
 mod ask;
+mod fast_path;
 
 use crate::client::{Application, ClientMessage, Credentials, Establish, RetransmitRequest};
 use crate::credentials::Signed;

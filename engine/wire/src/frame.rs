@@ -112,6 +112,7 @@ impl core::fmt::Display for FrameFault {
 ///
 /// # Errors
 /// [`FrameFault`]: close the connection.
+#[inline]
 pub fn split(bytes: &[u8]) -> Result<Option<Frame<'_>>, FrameFault> {
     split_within(bytes, MAX_CLIENT_FRAME_BYTES)
 }
@@ -120,10 +121,12 @@ pub fn split(bytes: &[u8]) -> Result<Option<Frame<'_>>, FrameFault> {
 ///
 /// # Errors
 /// [`FrameFault`]: close the connection.
+#[inline]
 pub fn split_server(bytes: &[u8]) -> Result<Option<Frame<'_>>, FrameFault> {
     split_within(bytes, MAX_SERVER_FRAME_BYTES)
 }
 
+#[inline(always)]
 fn split_within(bytes: &[u8], max_bytes: usize) -> Result<Option<Frame<'_>>, FrameFault> {
     let Some((&length, rest)) = bytes.split_first_chunk::<4>() else { return Ok(None) };
     let length = u32::from_be_bytes(length);
@@ -183,6 +186,7 @@ impl<'a> Frame<'a> {
     }
 
     /// The root block of a template that has grown: what an older sender does not say is absent.
+    #[inline(always)]
     pub(crate) fn view_grown<T: Grown>(&self) -> Result<T, BlockFault> {
         if self.version >= T::GROWN_IN {
             return self.view().copied();
@@ -191,9 +195,9 @@ impl<'a> Frame<'a> {
             _ if !self.groups.is_empty() => Err(BlockFault::Long),
             bytes if bytes < T::FIRST_BYTES => Err(BlockFault::Short),
             bytes if bytes > T::FIRST_BYTES => Err(BlockFault::Long),
-            bytes => {
+            _ => {
                 let mut block = T::absent();
-                block.as_mut_bytes()[..bytes].copy_from_slice(self.block);
+                block.as_mut_bytes()[..T::FIRST_BYTES].copy_from_slice(self.block);
                 Ok(block)
             }
         }
@@ -211,6 +215,7 @@ impl<'a> Frame<'a> {
 ///
 /// # Panics
 /// If `out` is shorter than the frame.
+#[inline(always)]
 pub(crate) fn put<T: Template>(block: &T, out: &mut [u8]) -> usize {
     put_with_groups(block, 0, out)
 }
@@ -220,6 +225,7 @@ pub(crate) fn put<T: Template>(block: &T, out: &mut [u8]) -> usize {
 ///
 /// # Panics
 /// If `out` is shorter than the frame.
+#[inline(always)]
 pub(crate) fn put_with_groups<T: Template>(
     block: &T,
     groups_bytes: usize,

@@ -575,3 +575,33 @@ fn a_spare_connection_is_an_operators_alone() {
     assert_eq!(silent.on_timer(ms(1_000 + u64::from(SPARE_MS))), None);
     assert_eq!(silent.on_timer(ms(1_001 + u64::from(SPARE_MS))), Some(NO_ROOM));
 }
+
+#[test]
+fn the_fast_path_equals_the_general_one_whatever_byte_of_a_frame_changes() {
+    use gavel_wire::{client, frame};
+    let mut finished = fresh();
+    let _ = finished.on_message(ms(1_001), &establish());
+    finished.on_established(SLOT, 1_000, SeqNo(5), Some(SeqNo(5)));
+    let mut exhausted = established_at(SEQ_MAX);
+    let _ = exhausted.on_message(ms(1_002), &order());
+    let states = [fresh(), established(), finished, exhausted];
+    let mut taken = 0;
+    for (_, sample) in [samples::client_frames(), samples::older_client_frames()].concat() {
+        let changes = (0..sample.len()).flat_map(|at| [0, 1, b'3', 255].map(|byte| (at, byte)));
+        for (at, byte) in changes {
+            let mut bytes = sample.clone();
+            bytes[at] = byte;
+            let Ok(Some(frame)) = frame::split(&bytes) else { continue };
+            for mut general in states.clone() {
+                let (mut fast, mut verdict) = (general.clone(), Verdict::Nothing);
+                if fast.on_order(ms(1_003), &frame, |command| verdict = Verdict::Log(command)) {
+                    let message = client::check_form(client::decode(&frame).unwrap());
+                    assert_eq!(verdict, general.on_message(ms(1_003), &message));
+                    taken += 1;
+                }
+                assert_eq!(fast, general);
+            }
+        }
+    }
+    assert!(taken > 1_000, "{taken}");
+}

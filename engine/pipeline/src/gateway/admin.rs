@@ -27,7 +27,7 @@ impl<P: Ingress> Gateway<P> {
     }
 
     /// Counts a command and passes it to the sequencer.
-    #[inline]
+    #[inline(always)]
     pub(super) fn submit(&mut self, command: Command) {
         self.counts.commands += 1;
         self.links.commands.push(command);

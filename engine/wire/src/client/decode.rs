@@ -1,20 +1,20 @@
 //! Frames of clients -> messages.
 
-use super::steering;
 use super::{
     Application, ClientMessage, Credentials, DecodeFault, Establish, LastReport, Negotiate,
     RetransmitRequest,
 };
+use super::{form, steering};
 use crate::acceptor::COD_TYPE_MAX;
 use crate::frame::{BlockFault, Frame};
 use crate::numbers::{Numbered, Numbers};
 use crate::template::{self as wire, APPLICATION_FIRST, Template, WireCredentials};
 use gavel_types::limits::MD_DEPTH_MAX;
 use gavel_types::{
-    Account, BusinessRejectReason, CancelOrder, ClOrdId, FlowType, Index, MarketDataQuery,
+    Account, BusinessRejectReason, CancelOrder, ClOrdId, Command, FlowType, Index, MarketDataQuery,
     MassAction, MassActionScope, MassActionType, MdReqId, Nanos, NewOrder, OrdType, OrderId,
     OrderStatusQuery, Price, Qty, ReduceOrder, RejectedMessage, ReplaceOrder, ReportNo, SeqNo,
-    SessionUuid, Side, StpInstruction, SymbolId, Term, TerminationCode, TimeInForce,
+    SessionSlot, SessionUuid, Side, StpInstruction, SymbolId, Term, TerminationCode, TimeInForce,
 };
 
 /// The message in a frame of a client.
@@ -143,6 +143,27 @@ fn application(frame: &Frame<'_>) -> Application {
     })
 }
 
+/// Hands over the command of a valid order, cancel or replace. None for every other frame.
+#[inline(always)]
+pub(crate) fn order_command<T>(
+    frame: &Frame<'_>,
+    (session, seq): (SessionSlot, SeqNo),
+    to: impl FnOnce(Command) -> T,
+) -> Option<T> {
+    Some(match frame.template {
+        wire::NewOrderSingle::ID => {
+            let order = new_order(frame).ok()?;
+            form::new_order(&order).ok()?;
+            to(Command::new_order(session, seq, &order))
+        }
+        wire::OrderCancelRequest::ID => to(Command::cancel(session, seq, &cancel(frame).ok()?)),
+        wire::OrderCancelReplaceRequest::ID => {
+            to(Command::replace(session, seq, &replace(frame).ok()?))
+        }
+        _ => return None,
+    })
+}
+
 fn size_refusal(fault: BlockFault) -> Refusal {
     match fault {
         BlockFault::Short => missing(0),
@@ -150,6 +171,7 @@ fn size_refusal(fault: BlockFault) -> Refusal {
     }
 }
 
+#[inline(always)]
 pub(super) fn application_block<'a, T: Template>(frame: &Frame<'a>) -> Result<&'a T, Refusal> {
     frame.view().map_err(size_refusal)
 }
@@ -163,10 +185,12 @@ pub(super) fn symbol(value: u32) -> Result<SymbolId, Refusal> {
     if value == u32::MAX { Err(missing(48)) } else { Ok(SymbolId(value)) }
 }
 
+#[inline(always)]
 fn side(code: u8) -> Result<Side, Refusal> {
     Side::from_code(code).ok_or(if code == 0 { missing(54) } else { incorrect(54) })
 }
 
+#[inline(always)]
 fn time_in_force(code: u8) -> Result<TimeInForce, Refusal> {
     TimeInForce::from_code(code).ok_or(if code == 0 { missing(59) } else { incorrect(59) })
 }
@@ -186,11 +210,13 @@ fn absent(is_there: bool, tag: u32) -> Result<(), Refusal> {
     if is_there { Err(incorrect(tag)) } else { Ok(()) }
 }
 
+#[inline(always)]
 pub(super) fn stp(number: u8, numbers: Numbers) -> Result<StpInstruction, Refusal> {
     StpInstruction::from_number(number, numbers).ok_or(incorrect(2964))
 }
 
 /// Price and StopPx, those that the order's type needs. What else a type forbids the machine says.
+#[inline(always)]
 fn prices(ord_type: OrdType, limit: i64, stop_px: i64) -> Result<(Price, Price), Refusal> {
     let limit = match ord_type {
         OrdType::Limit | OrdType::StopLimit => price(limit, 44)?,
@@ -206,6 +232,7 @@ fn prices(ord_type: OrdType, limit: i64, stop_px: i64) -> Result<(Price, Price),
     Ok((limit, stop_px))
 }
 
+#[inline(always)]
 fn new_order(frame: &Frame<'_>) -> Result<NewOrder, Refusal> {
     let block: wire::NewOrderSingle = frame.view_grown().map_err(size_refusal)?;
     let ord_type = OrdType::from_code(block.ord_type).ok_or(if block.ord_type == 0 {
@@ -236,6 +263,7 @@ fn new_order(frame: &Frame<'_>) -> Result<NewOrder, Refusal> {
 }
 
 /// OrigClOrdID and OrderID: one of them names the order.
+#[inline(always)]
 fn target(orig_cl_ord_id: u64, order_id: u64) -> Result<(ClOrdId, OrderId), Refusal> {
     if order_id == 0 {
         name(orig_cl_ord_id, 41)?;
@@ -243,6 +271,7 @@ fn target(orig_cl_ord_id: u64, order_id: u64) -> Result<(ClOrdId, OrderId), Refu
     Ok((ClOrdId(orig_cl_ord_id), OrderId(order_id)))
 }
 
+#[inline(always)]
 fn cancel(frame: &Frame<'_>) -> Result<CancelOrder, Refusal> {
     let block: &wire::OrderCancelRequest = application_block(frame)?;
     let (orig_cl_ord_id, order_id) = target(block.orig_cl_ord_id.get(), block.order_id.get())?;
@@ -256,6 +285,7 @@ fn cancel(frame: &Frame<'_>) -> Result<CancelOrder, Refusal> {
     })
 }
 
+#[inline(always)]
 fn replace(frame: &Frame<'_>) -> Result<ReplaceOrder, Refusal> {
     let block: wire::OrderCancelReplaceRequest = frame.view_grown().map_err(size_refusal)?;
     let (orig_cl_ord_id, order_id) = target(block.orig_cl_ord_id.get(), block.order_id.get())?;

@@ -32,7 +32,8 @@ fn only_if(may: bool, is_there: bool, tag: u32) -> Result<(), Refusal> {
     if is_there && !may { Err(incorrect(tag)) } else { Ok(()) }
 }
 
-fn new_order(order: &NewOrder) -> Result<(), Refusal> {
+#[inline(always)]
+pub(super) fn new_order(order: &NewOrder) -> Result<(), Refusal> {
     use OrdType::{Limit, Market, Stop, StopLimit};
     use TimeInForce::{Day, Fok, Gtc, Gtd, Ioc};
     let (kind, time) = (order.ord_type, order.time_in_force);

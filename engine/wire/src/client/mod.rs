@@ -18,6 +18,7 @@ mod steering;
 
 pub use ack_rule::{decode_ack_rule_request, encode_ack_rule_request};
 pub use decode::decode;
+pub(crate) use decode::order_command;
 pub use encode::{
     encode_application, encode_cancel, encode_establish, encode_finished_sending,
     encode_market_data, encode_mass_action, encode_negotiate, encode_new_order,
