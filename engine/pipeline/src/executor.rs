@@ -90,23 +90,20 @@ impl<M: Machine> Executor<M> {
         }
     }
 
-    /// The next record. If none of those that wait was shown, and it does not come alone, all are.
+    /// Applies the next record where it lies. If none of those that wait was shown, and it does not
+    /// come alone, all are.
     #[inline]
-    fn next(&mut self) -> Option<LogRecord> {
-        if self.prefetched == 0 {
-            match self.records.waiting() {
-                0 => return None,
-                1 => {}
-                _ => {
-                    let machine = &self.machine;
-                    self.prefetched = self
-                        .records
-                        .peek_many(RECORDS_PREFETCHED, |records| machine.prefetch(records));
-                }
-            }
+    fn apply_next(&mut self) -> Option<StepResult> {
+        if self.prefetched == 0 && self.records.waiting() > 1 {
+            let machine = &self.machine;
+            self.prefetched =
+                self.records.peek_many(RECORDS_PREFETCHED, |records| machine.prefetch(records));
         }
         self.prefetched = self.prefetched.saturating_sub(1);
-        self.records.pop()
+        let record = self.records.peek()?;
+        self.marker = marker_slice(&record.command);
+        let progress = self.machine.apply(record, &mut self.reports);
+        self.records.pop().map(|_| progress)
     }
 
     /// Tells the sequencer when the machine wants a Tick. If there is no room it is told later: the
@@ -165,9 +162,8 @@ impl<M: Machine> Agent for Executor<M> {
         while steps < RECORDS_PER_CYCLE && self.reports.0.has_room(ROOM) {
             let progress = if self.paused {
                 self.machine.resume(&mut self.reports)
-            } else if let Some(record) = self.next() {
-                self.marker = marker_slice(&record.command);
-                self.machine.apply(&record, &mut self.reports)
+            } else if let Some(progress) = self.apply_next() {
+                progress
             } else {
                 break;
             };

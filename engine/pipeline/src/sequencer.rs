@@ -156,12 +156,8 @@ impl Sequencer {
         self.links.journal.has_room(1) && self.links.executor.has_room(1)
     }
 
-    /// The next command in the order of the rings' rank.
-    fn take(&mut self) -> Option<Command> {
-        self.next_own().or_else(|| self.pop_gateway())
-    }
-
     /// The node's own next command, and what the calendar says is due.
+    #[inline(always)]
     fn next_own(&mut self) -> Option<Command> {
         if let Some(command) = self.links.control.pop() {
             return Some(command);
@@ -222,7 +218,7 @@ impl Sequencer {
         LogRecord { stamp, command }
     }
 
-    #[inline]
+    #[inline(always)]
     fn append(&mut self, command: Command) {
         let record = self.stamp(command);
         self.links.journal.push(record);
@@ -246,8 +242,14 @@ impl Agent for Sequencer {
         }
         let mut stamped = 0;
         while stamped < COMMANDS_PER_CYCLE && self.has_room() {
-            let Some(command) = self.take() else { break };
-            self.append(command);
+            // Two calls: through one variable, a client's command would be copied twice more.
+            if let Some(command) = self.next_own() {
+                self.append(command);
+            } else if let Some(command) = self.pop_gateway() {
+                self.append(command);
+            } else {
+                break;
+            }
             stamped += 1;
         }
         if self.has_room()

@@ -24,6 +24,9 @@ use gavel_types::{ReportNo, SessionSlot};
 
 const NONE: u32 = u32::MAX;
 
+/// Cache lines of the frame that is written some reports from now.
+const PREFETCH_BYTES: [usize; 3] = [1_024, 1_088, 1_152];
+
 #[derive(Clone, Copy, Debug)]
 struct Chunk {
     next: u32,
@@ -186,6 +189,10 @@ impl Windows {
         let tail = if room { chain.tail } else { self.grow(slot, number) };
         let start = tail as usize * self.chunk_bytes;
         let used = self.chunks[tail as usize].used_bytes as usize;
+        // The pool is larger than any cache.
+        for ahead in PREFETCH_BYTES {
+            gavel_simd::prefetch(&self.pool, start + used + ahead);
+        }
         let bytes = encode(&mut self.pool[start + used..start + self.chunk_bytes]);
         assert!(bytes <= self.frame_bytes_max, "a frame is bounded");
         self.chunks[tail as usize].used_bytes = (used + bytes) as u32;
@@ -338,9 +345,15 @@ impl Windows {
         if stale || cursor.offset_bytes == self.chunks[cursor.chunk as usize].used_bytes {
             // The chunk ended, or was taken away after the cursor had left it.
             assert!(cursor.into_bytes == 0, "a frame lies whole inside a chunk");
-            let passed_bytes = cursor.passed_bytes;
-            *cursor = self.seek(slot, cursor.number)?;
-            cursor.passed_bytes = passed_bytes;
+            let next = if stale { NONE } else { self.chunks[cursor.chunk as usize].next };
+            *cursor = match self.chunks.get(next as usize) {
+                Some(&Chunk { epoch, .. }) => {
+                    Cursor { chunk: next, epoch, offset_bytes: 0, ..*cursor }
+                }
+                None => {
+                    Cursor { passed_bytes: cursor.passed_bytes, ..self.seek(slot, cursor.number)? }
+                }
+            };
         }
         Some(())
     }
