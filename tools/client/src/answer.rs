@@ -135,6 +135,7 @@ pub fn is_answer(body: &SequencedBody<'_>) -> bool {
 }
 
 /// What a report answers; None if it answers no single message.
+#[inline]
 pub(crate) fn answer_of(body: &SequencedBody<'_>) -> Option<Answer> {
     let (kind, name) = match body {
         SequencedBody::New(exec) => (RequestKind::NewOrder, exec.order.cl_ord_id.0),

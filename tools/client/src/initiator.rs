@@ -314,11 +314,13 @@ impl Initiator {
     ) -> Result<usize, Close> {
         let mut read = 0;
         while let Some(frame) = split_server(&bytes[read..]).map_err(Close::Frame)? {
-            let message = server::decode(&frame).map_err(Close::Decode)?;
+            // Borrowed: moving it out of the result would stall on the stores that made it.
+            let decoded = server::decode(&frame);
+            let message = decoded.as_ref().map_err(|fault| Close::Decode(*fault))?;
             self.heard = now.mono;
             let whole = &bytes[read..read + frame.whole_bytes];
             read += frame.whole_bytes;
-            self.on_message(now, &message, whole, sink)?;
+            self.on_message(now, message, whole, sink)?;
         }
         self.fill(now);
         Ok(read)

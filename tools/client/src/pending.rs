@@ -136,6 +136,7 @@ impl Pending {
     }
 
     /// Releases the oldest message if `answer` answers it; says its number and its name.
+    #[inline]
     pub(crate) fn release(&mut self, answer: Answer) -> Result<(SeqNo, u64), Mismatch> {
         let oldest = self.slots[self.place(0)].request;
         if self.sent == 0 || !answer.fits(oldest, self.first) {

@@ -263,6 +263,7 @@ fn sequenced<'a>(frame: &Frame<'a>) -> Result<ServerMessage<'a>, DecodeFault> {
     with_head(frame, common, body)
 }
 
+#[inline(always)]
 fn with_head<'a>(
     frame: &Frame<'a>,
     common: &Common,
@@ -290,6 +291,7 @@ fn with_head<'a>(
     }))
 }
 
+#[inline(always)]
 fn order_state(
     frame: &Frame<'_>,
     block: &OrderBlock,
@@ -299,6 +301,7 @@ fn order_state(
     order_of(frame, block, exec_type.code(), detail)
 }
 
+#[inline(always)]
 fn order_of(
     frame: &Frame<'_>,
     block: &OrderBlock,
@@ -325,6 +328,7 @@ fn order_of(
 
 type Parsed<'a> = (&'a Common, SequencedBody<'a>);
 
+#[inline(always)]
 fn trade<'a>(frame: &Frame<'a>) -> Result<Parsed<'a>, DecodeFault> {
     let block: &wire::ExecutionReportTrade = view(frame)?;
     let aggressor = block.aggressor_indicator;
@@ -340,6 +344,7 @@ fn trade<'a>(frame: &Frame<'a>) -> Result<Parsed<'a>, DecodeFault> {
     Ok((&block.common, SequencedBody::Trade(body)))
 }
 
+#[inline(always)]
 fn canceled<'a>(frame: &Frame<'a>) -> Result<Parsed<'a>, DecodeFault> {
     let block: &wire::ExecutionReportCanceled = view(frame)?;
     let reason = CancelReason::from_number(block.exec_restatement_reason, frame.numbers());
