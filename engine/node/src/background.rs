@@ -56,6 +56,10 @@ pub(crate) fn start(
                 rest = (2 * rest).min(REST_MAX);
             } else {
                 rest = REST_MIN;
+                if priority == Priority::Lowest {
+                    // A slice ends only at a scheduler tick, and a tile may be waiting.
+                    thread::yield_now();
+                }
             }
         }
     })?;
