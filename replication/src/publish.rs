@@ -87,6 +87,12 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
+    /// The last record that has met the acknowledgement rule.
+    #[must_use]
+    pub fn release_index(&self) -> Index {
+        self.links.release.at().index
+    }
+
     /// How far reports may go now. Before an entry of its own term is committed a leader releases
     /// what a follower does: what is committed. What it let go once it does not call back, though a
     /// member that had it may have ended since.

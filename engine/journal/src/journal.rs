@@ -227,6 +227,12 @@ impl<S: LogStore> Journal<S> {
         self.counts
     }
 
+    /// The last record that was given to the store.
+    #[must_use]
+    pub fn submitted(&self) -> Index {
+        self.builder.last().index
+    }
+
     /// True while records are not taken for want of disk space.
     #[must_use]
     pub fn is_stopped(&self) -> bool {

@@ -19,7 +19,8 @@ use std::os::fd::AsFd;
 use toml::{Table, Value};
 
 /// The hops of an order, as the node's metrics name them.
-const STAGES: [&str; 6] = ["gateway", "sequencer", "match", "journal", "commit", "egress"];
+const STAGES: [&str; 8] =
+    ["gateway", "sequencer", "match", "submit", "journal", "commit", "release", "egress"];
 /// A node refuses a smaller retransmission pool.
 const SESSIONS_PER_POOL_MIB: u64 = 8;
 

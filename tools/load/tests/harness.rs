@@ -69,7 +69,7 @@ fn a_planted_stall_is_in_the_percentiles_and_is_named_as_the_nodes() {
     let is_planted =
         |stall: &Value| stall["cause"] == "node" && stall["lasted_ms"].as_f64() > Some(150.0);
     assert!(run.list("stalls").iter().any(is_planted));
-    assert_eq!(run.list("stages").len(), 8);
+    assert_eq!(run.list("stages").len(), 10);
     let page = run.file("report.html");
     assert_eq!(page.matches("<svg").count(), 4);
     assert!(page.contains("&lt;b>small.toml") && !page.contains("<b>"));

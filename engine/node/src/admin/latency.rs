@@ -20,9 +20,10 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-const STAGES: [&str; 7] = ["total", "gateway", "sequencer", "match", "journal", "commit", "egress"];
-/// Gateway, sequencer, executor, journal, egress.
-const HOPS: usize = 5;
+const STAGES: [&str; 9] =
+    ["total", "gateway", "sequencer", "match", "submit", "journal", "commit", "release", "egress"];
+/// Gateway, sequencer, executor, journal (submitted, durable), replicator, egress.
+const HOPS: usize = 7;
 /// About 2,000 a second.
 const SAMPLES_PER_TICK_MAX: u64 = 200;
 /// Stamps of one hop in its ring, and as many again waiting to be joined.
@@ -193,11 +194,15 @@ impl Latency {
         let sequenced = self.hops[1].find(index)?;
         let read = self.hops[0].find(index.wrapping_sub(sequenced.offset))?;
         let matched = self.hops[2].find(index)?;
-        // Some acknowledgement rules do not wait for this node's disk.
-        let written = self.hops[3].find(index).filter(|span| span.began <= sent.ended);
-        let written = written.unwrap_or(matched);
+        // Some acknowledgement rules do not wait for this node's disk, and a single node has no
+        // replicator.
+        let [submitted, durable, replicated] = [3, 4, 5].map(|hop| {
+            let span = self.hops[hop].find(index).filter(|span| span.began <= sent.ended);
+            span.unwrap_or(matched).ended
+        });
+        let (decoded, sequenced, matched) = (read.ended, sequenced.ended, matched.ended);
         let ends =
-            [read.ended, sequenced.ended, matched.ended, written.ended, sent.began, sent.ended];
+            [decoded, sequenced, matched, submitted, durable, replicated, sent.began, sent.ended];
         let mut durations = [sent.ended.since(read.began); STAGES.len()];
         let mut time = read.began;
         for (duration, end) in durations[1..].iter_mut().zip(ends) {
@@ -265,14 +270,22 @@ mod tests {
     #[test]
     fn overlapping_hops_get_the_time_that_they_add() {
         let (mut stampers, mut latency) = links(&SystemClock::new());
-        let hops = [(2, 100, 110), (9, 110, 130), (9, 130, 200), (9, 130, 180), (9, 500, 540)];
+        let hops = [
+            (2, 100, 110),
+            (9, 110, 130),
+            (9, 130, 200),
+            (9, 130, 140),
+            (9, 280, 290),
+            (9, 440, 450),
+            (9, 500, 540),
+        ];
         for (stamper, (at, began, ended)) in stampers.iter_mut().zip(hops) {
             let (began, ended) = (Nanos(began), Nanos(ended));
             stamper.spans.push(Span { first: at, last: at, offset: 7, stride: 1, began, ended });
         }
         latency.tick(Index(9), Nanos(0));
         let sums: Vec<_> = latency.report().iter().map(|stage| stage.histogram_ns.sum).collect();
-        assert_eq!(sums, [440, 10, 20, 70, 0, 300, 40]);
+        assert_eq!(sums, [440, 10, 20, 70, 0, 90, 160, 50, 40]);
     }
 
     #[test]
@@ -282,7 +295,7 @@ mod tests {
         latency.tick(Index(0), Nanos(0));
         latency.tick(Index(8_101), Nanos(0));
         stampers.iter_mut().for_each(Stamper::refresh);
-        let [gateway, sequencer, executor, journal, egress] = &mut stampers;
+        let [gateway, sequencer, executor, _, journal, _, egress] = &mut stampers;
         sequencer.sequenced(Index(8_101), 0, clock.mono());
         for count in 1..=8_100 {
             let (index, now) = (Index(8_101 + count), clock.mono());

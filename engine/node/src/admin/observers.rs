@@ -50,11 +50,13 @@ pub(crate) struct Readers {
 
 /// Probes that are not `is_on` do nothing.
 pub(crate) fn probes(clock: &SystemClock, is_on: bool) -> (Probes, Readers) {
-    let ([read, sequenced, matched, written, sent], latency) = latency::links(clock);
+    let ([read, sequenced, matched, submitted, written, replicated, sent], latency) =
+        latency::links(clock);
     let (scanner, tables) = tables::links();
     let (responder, queries) = queries::links();
     let (disconnects, requests) = ring(8);
     let journal = JournalObserver {
+        submitted,
         stamper: written,
         clock: clock.clone(),
         writes: VecDeque::with_capacity(WRITES_MAX),
@@ -67,7 +69,7 @@ pub(crate) fn probes(clock: &SystemClock, is_on: bool) -> (Probes, Readers) {
     let journal = probe(journal, is_on);
     let executor = probe(ExecutorObserver { stamper: matched, scanner, responder }, is_on);
     let egress = probe(EgressObserver(sent), is_on);
-    let replicator = probe(ReplicatorObserver, is_on);
+    let replicator = probe(ReplicatorObserver(replicated), is_on);
     let probes = Probes {
         gateway: gateway.0,
         sequencer: sequencer.0,
@@ -141,6 +143,7 @@ pub(crate) struct JournalSample {
 }
 
 pub(crate) struct JournalObserver {
+    submitted: Stamper,
     stamper: Stamper,
     clock: SystemClock,
     /// Writes in flight: how many blocks had been issued with each, and when.
@@ -172,11 +175,13 @@ impl<S: LogStore> Observer<boot::FailStop<S>> for JournalObserver {
             self.sample.batch_records.record(records, 1);
         }
         self.sample.counts = counts;
+        self.submitted.reached(journal.0.submitted(), now);
         self.stamper.reached(durable.position.index, now);
     }
 
     fn sample(&mut self, journal: &mut boot::FailStop<S>, _: Nanos) -> JournalSample {
         self.stamper.refresh();
+        self.submitted.refresh();
         let durable = journal.0.durable_mark().position.index;
         JournalSample { durable, is_stopped: journal.0.is_stopped(), ..self.sample }
     }
@@ -257,15 +262,18 @@ pub(crate) struct ReplicatorSample {
     pub(super) traffic: Traffic,
 }
 
-pub(crate) struct ReplicatorObserver;
+pub(crate) struct ReplicatorObserver(Stamper);
 
 impl Observer<member::FailStop> for ReplicatorObserver {
     type Counts = Option<ReplicatorSample>;
 
     #[inline]
-    fn after_cycle(&mut self, _: &member::FailStop, _: Nanos) {}
+    fn after_cycle(&mut self, agent: &member::FailStop, now: Nanos) {
+        self.0.reached(agent.0.release_index(), now);
+    }
 
     fn sample(&mut self, agent: &mut member::FailStop, _: Nanos) -> Self::Counts {
+        self.0.refresh();
         let replicator = &agent.0;
         Some(ReplicatorSample {
             status: replicator.status(),
