@@ -201,7 +201,11 @@ impl Tcp {
         let segment = packet.tcp()?;
         let client = SocketAddrV4::new(packet.ip.src_addr(), segment.src_port());
         let mut at = self.table.of_client(client);
-        if at.is_none() && segment.syn() && !segment.ack() {
+        let opens = segment.syn() && !segment.ack();
+        if let Some(old) = at.take_if(|at| opens && self.table.entries[*at].is_spent()) {
+            self.table.remove(old);
+        }
+        if at.is_none() && opens {
             let new = self.table.insert(client, packet.route, Nanos(self.now.0 + HANDSHAKE_NS));
             self.table.entries[new].socket().listen(self.port).expect("a free socket is closed");
             self.table.entries[new].expected = segment.seq_number();
@@ -265,7 +269,10 @@ impl Tcp {
         let mut wire = Wire { link, route: entry.route, received: None };
         // Bounded: smoltcp can repeat a window probe without end. The next tick sends what is left.
         for _ in 0..2 + entry.socket().send_queue() / SEGMENT_BYTES_MIN {
-            if self.interface.poll_egress(clock, &mut wire, &mut entry.set) == PollResult::None {
+            // Without a frame smoltcp would forget a fast retransmission.
+            if !wire.link.can_transmit()
+                || self.interface.poll_egress(clock, &mut wire, &mut entry.set) == PollResult::None
+            {
                 break;
             }
         }

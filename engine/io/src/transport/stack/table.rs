@@ -60,6 +60,11 @@ impl Connection {
     pub(super) fn socket(&mut self) -> &mut Socket<'static> {
         self.set.get_mut(self.handle)
     }
+
+    /// True if it is released and the client has all of its bytes.
+    pub(super) fn is_spent(&mut self) -> bool {
+        matches!(self.phase, Phase::Closing { .. }) && self.socket().send_queue() == 0
+    }
 }
 
 pub(super) struct Table {

@@ -80,6 +80,12 @@ impl Client {
         }
     }
 
+    fn connect(&mut self, server: &mut Tcp) -> usize {
+        self.send(server, SYN, (0, 0), 0);
+        self.send(server, ACK, (0, 0), 0);
+        server.table.named(CONN).unwrap()
+    }
+
     fn step(&mut self, server: &mut Tcp, at: usize) {
         let bytes = self.pick(&[0, 0, 1, 50, self.window as usize, BUFFER_BYTES + 1]);
         let socket = server.table.entries[at].socket();
@@ -107,9 +113,7 @@ fn no_sequence_of_segments_panics_or_keeps_an_entry() {
     for random in 0..3_000 {
         let mut client = Client { random, ..Client::default() };
         client.seq = client.pick(&[0, -100, i32::MAX - 100]);
-        client.send(&mut server, SYN, (0, 0), 0);
-        client.send(&mut server, ACK, (0, 0), 0);
-        let at = server.table.named(CONN).unwrap();
+        let at = client.connect(&mut server);
         (0..40).for_each(|_| client.step(&mut server, at));
         server.close(at);
         server.now.0 += LINGER_NS;
@@ -118,4 +122,25 @@ fn no_sequence_of_segments_panics_or_keeps_an_entry() {
         assert_eq!(server.table.of_client(CLIENT), None);
         server.events.clear();
     }
+}
+
+#[test]
+fn an_order_is_received_while_nothing_can_be_sent() {
+    let mut client = Client::default();
+    let mut server = Tcp::new(&mut client, SERVER, 1, BUFFER_BYTES);
+    let at = client.connect(&mut server);
+    client.is_link_full = true;
+    client.send(&mut server, ACK, (0, 0), 50);
+    assert_eq!(server.table.entries[at].socket().recv_queue(), 50);
+}
+
+#[test]
+fn a_client_that_lost_its_state_connects_again_from_the_same_port() {
+    let mut client = Client::default();
+    let mut server = Tcp::new(&mut client, SERVER, 1, BUFFER_BYTES);
+    let at = client.connect(&mut server);
+    server.close(at);
+    server.dispatch(at, &mut client);
+    let at = Client { seq: 70_000, ..Client::default() }.connect(&mut server);
+    assert!(server.table.entries[at].socket().may_send());
 }

@@ -5,6 +5,9 @@ use crate::xdp::packet::Route;
 use smoltcp::phy::{Checksum, Device, DeviceCapabilities, Medium, RxToken, TxToken};
 use smoltcp::time::Instant;
 
+/// A reply has headers only, of IP and TCP, with options.
+const REPLY_BYTES_MAX: usize = 60 + 60;
+
 pub(super) struct Wire<'a, L> {
     pub(super) link: &'a mut L,
     pub(super) route: Route,
@@ -25,8 +28,8 @@ impl<L: Link> Device for Wire<'_, L> {
     where
         Self: 'a;
 
-    fn receive(&mut self, now: Instant) -> Option<(Incoming<'_>, Outgoing<'_, L>)> {
-        Some((Incoming(self.received.take()?), self.transmit(now)?))
+    fn receive(&mut self, _: Instant) -> Option<(Incoming<'_>, Outgoing<'_, L>)> {
+        Some((Incoming(self.received.take()?), Outgoing(self.link, self.route)))
     }
 
     fn transmit(&mut self, _: Instant) -> Option<Outgoing<'_, L>> {
@@ -52,6 +55,10 @@ impl RxToken for Incoming<'_> {
 
 impl<L: Link> TxToken for Outgoing<'_, L> {
     fn consume<R, F: FnOnce(&mut [u8]) -> R>(self, bytes: usize, write: F) -> R {
+        if !self.0.can_transmit() {
+            // The link is full. A received segment is still taken; only its reply is lost.
+            return write(&mut [0; REPLY_BYTES_MAX][..bytes]);
+        }
         self.0.transmit(self.1, bytes, write)
     }
 }
