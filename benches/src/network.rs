@@ -1,5 +1,6 @@
 //! The floor of a TCP round trip on loopback: two threads that spin, messages as long as ours.
 
+use crate::disk::Disk;
 use anyhow::Result;
 use std::io::{ErrorKind, Read, Write};
 use std::net::{TcpListener, TcpStream};
@@ -39,13 +40,21 @@ impl Echo {
     /// # Errors
     /// If the system gives no sockets.
     pub fn new() -> Result<Self> {
+        Self::writing_to(None)
+    }
+
+    /// An echo that makes one durable write to `disk` before each answer.
+    ///
+    /// # Errors
+    /// If the system gives no sockets.
+    pub fn writing_to(disk: Option<Disk>) -> Result<Self> {
         let (stream, other) = pair()?;
         for end in [&stream, &other] {
             end.set_nonblocking(true)?;
         }
         let mode = Arc::new(AtomicU8::new(REST));
         let seen = Arc::clone(&mode);
-        let thread = std::thread::spawn(move || echo(other, &seen));
+        let thread = std::thread::spawn(move || echo(other, &seen, disk));
         Ok(Self { stream, mode, thread: Some(thread) })
     }
 
@@ -84,7 +93,7 @@ impl Drop for Echo {
     }
 }
 
-fn echo(mut stream: TcpStream, mode: &AtomicU8) {
+fn echo(mut stream: TcpStream, mode: &AtomicU8, mut disk: Option<Disk>) {
     let mut bytes = [0_u8; MESSAGE_BYTES];
     loop {
         match mode.load(Ordering::Acquire) {
@@ -93,7 +102,11 @@ fn echo(mut stream: TcpStream, mode: &AtomicU8) {
             _ => {
                 let mut spin = || mode.load(Ordering::Acquire) == SPIN;
                 let whole = fill(&mut stream, &mut bytes, &mut spin);
-                if whole.unwrap_or(false) && stream.write_all(&bytes).is_err() {
+                let mut fails = || {
+                    disk.as_mut().is_some_and(|disk| disk.write().is_err())
+                        || stream.write_all(&bytes).is_err()
+                };
+                if whole.unwrap_or(false) && fails() {
                     return;
                 }
             }

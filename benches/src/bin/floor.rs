@@ -70,6 +70,8 @@ fn main() -> ExitCode {
 struct Found {
     write: Times,
     round_trip: Times,
+    /// A round trip with the write in its middle.
+    bare: Times,
     order: Times,
     stages: Vec<Times>,
     inside: Times,
@@ -86,6 +88,7 @@ fn measure(args: &Args) -> Result<bool> {
     let (mut write, mut round_trip, mut order) = (Times::new(), Times::new(), Times::new());
     let mut disk = Disk::new(place)?;
     let mut echo = Echo::new()?;
+    let (mut bare, mut bare_server) = (Times::new(), Echo::writing_to(Some(Disk::new(place)?))?);
     // The traced node is for the stages only: what is compared with the floor is a node as it
     // ships.
     let plain = Node::start(&place.join("plain"), &args.node)?;
@@ -96,6 +99,7 @@ fn measure(args: &Args) -> Result<bool> {
             write.record(disk.write()?);
         }
         echo.round_trips(args.samples, |ns| round_trip.record(ns))?;
+        bare_server.round_trips(args.samples, |ns| bare.record(ns))?;
         flow.one_at_a_time(args.samples, |ns| order.record(ns))?;
         eprint!("\rround {}/{}", round + 1, args.rounds);
     }
@@ -112,7 +116,7 @@ fn measure(args: &Args) -> Result<bool> {
     drop(flow);
     plain.stop()?;
     let (stages, inside) = traced(args, place, &options, &trace)?;
-    let found = Found { write, round_trip, order, stages, inside, pipelined_per_s };
+    let found = Found { write, round_trip, bare, order, stages, inside, pipelined_per_s };
     print(args, &found)
 }
 
@@ -148,6 +152,7 @@ fn print(args: &Args, found: &Found) -> Result<bool> {
                 "write_us": found.write.json(), "round_trip_us": found.round_trip.json(),
                 "order_us": found.order.json(), "floor_p50_us": floor, "ratio_p50": ratio,
                 "stages_us": stages, "inside_node_us": found.inside.json(),
+                "bare_server_us": found.bare.json(),
                 "pipelined_per_s": found.pipelined_per_s,
             })
         );
@@ -155,6 +160,7 @@ fn print(args: &Args, found: &Found) -> Result<bool> {
         println!("{}", Times::heading());
         println!("{}", found.write.row("durable 4 KiB write (pwritev2, RWF_DSYNC)"));
         println!("{}", found.round_trip.row("TCP round trip, loopback, spinning"));
+        println!("{}", found.bare.row("bare server: read, that write, answer"));
         println!("{}", found.order.row("durable order, one at a time"));
         println!("floor (sum of p50) {floor:.1} us; an order's p50 is {ratio:.2} times that\n");
         println!("Where the time of an order goes, inside a traced node:");
