@@ -4,6 +4,7 @@ use crate::{gavel, gavel_json, place};
 use gavel_cli::cluster::{ClusterSetup, PrivateCluster};
 use gavel_cli::private_node::{PrivateNode, Setup};
 use gavel_client::{Client, ClientConfig, Limit};
+use gavel_node::control::{Answer, Request, ask};
 use gavel_types::{ClOrdId, Price, Qty, SessionUuid, Side, SymbolId, TimeInForce};
 use serde_json::Value;
 use std::net::SocketAddr;
@@ -87,7 +88,16 @@ fn a_node_whose_directory_is_gone_comes_back_with_the_same_book() {
     wait("it has a snapshot of the others", &mut || newest(dir.path(), &third).is_some());
     wait("it begins anew", &mut || cluster.is_ready(addrs[2]).unwrap());
 
-    // All that the others have reaches it.
+    // Ready is not caught up: the records behind the snapshot are still on their way.
+    let status = |node: &Path| match ask(node, Request::Status) {
+        Ok(Answer::Status(status)) => Some(status),
+        _ => None,
+    };
+    wait("it has all that the others have, and votes", &mut || {
+        let all = [&first, &second, &third].map(|node| status(node));
+        let [Some(one), Some(two), Some(new)] = all else { return false };
+        new.voters == 3 && new.durable.min(new.commit) >= one.last.max(two.last)
+    });
     cluster.signal(addrs[0], "USR1").unwrap();
     cluster.stop().unwrap();
     let digest = |id: u8| {
