@@ -9,7 +9,7 @@ use gavel_contract::{BadState, BookPlan, Machine, Outbox};
 use gavel_types::limits::BURST;
 use gavel_types::*;
 use proptest::prelude::*;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 fn sizes() -> BookPlan {
     plan(24, 6)
@@ -132,6 +132,9 @@ fn try_out<M: Subject>(bytes: &[u8]) -> Result<(), BadState> {
         venue.run(enter(session, market(1_001, Side::Sell, 3)));
         venue.run(mass_action(session, MassAction { side: b'1', ..all_orders(9) }));
     }
+    // Damage may mark a symbol as the copy of a move, whose orders no session can cancel.
+    let symbols: BTreeSet<_> = venue.machine.live().iter().map(|order| order.symbol).collect();
+    symbols.into_iter().for_each(|symbol| venue.thaw(symbol));
     for session in 0..16 {
         venue.end_session(session);
     }
@@ -141,6 +144,17 @@ fn try_out<M: Subject>(bytes: &[u8]) -> Result<(), BadState> {
         venue.run(enter(0, limit(name, Side::Buy, 1, 10)));
     }
     Ok(())
+}
+
+#[test]
+fn the_code_of_a_staged_symbol_in_any_word_makes_no_unsound_book() {
+    let sound = saved(&busy::<ReferenceBook>(35).machine);
+    let accepted = (0..sound.len() / 4).filter(|&word| {
+        let mut bytes = sound.clone();
+        befall(&mut bytes, Damage::Set { word, value: 3 });
+        try_out::<ReferenceBook>(&bytes).is_ok()
+    });
+    assert!(accepted.count() > 0);
 }
 
 proptest! {

@@ -189,6 +189,15 @@ impl<M: Subject> Venue<M> {
         reports
     }
 
+    /// Ends a symbol's move, if there is one: its orders are this venue's.
+    pub(crate) fn thaw(&mut self, symbol: SymbolId) {
+        let (step, owner) = (MoveStep::Thaw, SessionSlot::NONE);
+        let row = gavel_contract::MoveRow { symbol, step, owner, rank: 0, bytes: [0; _] };
+        self.drive(BURST, true, |machine, stamp, out| {
+            machine.move_symbol(stamp, &row, out).unwrap()
+        });
+    }
+
     fn drive(
         &mut self,
         free: usize,
