@@ -315,7 +315,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             roster: self.roster_status(),
             verification: self.verify_status(),
             is_unsure: raft.is_unsure(),
-            is_open: raft.speaks_until().is_some(),
+            is_open: self.lease_until.is_some(),
             peers,
         }
     }

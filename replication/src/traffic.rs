@@ -38,6 +38,7 @@ impl Traffic {
         peer.heard_at = now;
         match &message.body {
             Body::Append(append) => self.leader_commit = self.leader_commit.max(append.commit),
+            Body::Heartbeat { commit, .. } => self.leader_commit = self.leader_commit.max(*commit),
             Body::Snapshot { mark } => self.leader_commit = self.leader_commit.max(mark.index),
             Body::AppendAck(_) => peer.appends_ok += 1,
             Body::AppendReject { .. } => peer.appends_failed += 1,

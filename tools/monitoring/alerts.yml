@@ -11,6 +11,15 @@ groups:
           summary: "{{ $labels.instance }} is unhealthy or does not answer"
           runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelnodeunhealthy
 
+      # Every finding that no operator has asked for and that has no alert of its own. It keeps its severity.
+      - alert: GavelFinding
+        expr: |
+          gavel_node_problem{code!~"maintenance|orders_stopped|sessions_stopped|quorum_at_risk|state_mismatch|peer_lagging|book_nearly_full|disk_full|certificate_expiring|kill_switch"} == 1
+        for: 1m
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.code }}"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelfinding
+
       - alert: GavelFailover
         expr: increase(gavel_failovers_total[5m]) > 0
         labels: {severity: critical}
@@ -59,7 +68,7 @@ groups:
           runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelreplicationlaghigh
 
       - alert: GavelTermChanged
-        expr: changes(gavel_raft_term[5m]) > 0
+        expr: changes(gavel_raft_term_number[5m]) > 0 or changes(gavel_raft_term[5m]) > 0
         labels: {severity: info}
         annotations:
           summary: "{{ $labels.instance }} saw an election"

@@ -27,6 +27,18 @@ tests:
         eval_time: 1m
         exp_samples: [{labels: '{cluster="fires"}', value: 1}]
 
+  - name: GavelFinding
+    interval: 5s
+    input_series:
+      - series: 'gavel_node_problem{job="gavel", cluster="fires", code="removed", severity="critical"}'
+        values: 1+0x120
+      - series: 'gavel_node_problem{job="gavel", cluster="quiet", code="maintenance", severity="warning"}'
+        values: 1+0x120
+    promql_expr_test:
+      - expr: count by (cluster, severity) (ALERTS{alertname="GavelFinding", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{cluster="fires", severity="critical"}', value: 1}]
+
   - name: GavelFailover
     interval: 5s
     input_series:

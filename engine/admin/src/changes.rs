@@ -116,7 +116,11 @@ impl Api {
                 Change::SetLimits(member, _) => {
                     ("version", self.node.venue()?.limits(member)?.1.version)
                 }
-                _ => ("term", self.node.status().replication.term.to_string()),
+                _ => {
+                    let view = self.node.health().replication;
+                    let is_number = expected.trim_matches('"') == view.term.to_string();
+                    ("term", if is_number { view.term.to_string() } else { view.term_text })
+                }
             };
             if expected.trim_matches('"') != actual {
                 let detail = format!("The {what} is {actual}, not {expected:?}. Read it again.");

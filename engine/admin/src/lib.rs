@@ -46,6 +46,9 @@ pub trait Node: Send + Sync {
     /// The state of the node, sampled after the call began.
     fn status(&self) -> Status;
 
+    /// As `status`, at less cost to the executor: `venue` may be a second old.
+    fn health(&self) -> Status;
+
     /// Sessions, members and symbols, read after the call began.
     ///
     /// # Errors

@@ -44,7 +44,7 @@ pub(crate) struct SupportBundle {
 }
 
 pub(crate) fn probe(api: &Api, call: &Call, kind: ProbeKind) -> Reply {
-    let mut reasons = health::failures(&api.node.status(), kind);
+    let mut reasons = health::failures(&api.node.health(), kind);
     let ok = reasons.is_empty();
     if call.user.is_none() {
         reasons.clear();

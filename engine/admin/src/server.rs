@@ -155,11 +155,16 @@ fn router(api: &Arc<Api>) -> Router {
         let (method, path) = route.method_and_path();
         let method =
             method.parse::<Method>().ok().and_then(|method| MethodFilter::try_from(method).ok());
+        let mut method = method.expect("routes use standard methods");
+        if matches!(route.handler, Handler::Probe(_)) {
+            // HAProxy's `option httpchk` asks with OPTIONS by default.
+            method = method.or(MethodFilter::OPTIONS);
+        }
         let api = Arc::clone(api);
         let handler = move |request| async move {
             handle(api, route, request).await.unwrap_or_else(Reply::from).into_response()
         };
-        router = router.route(path, on(method.expect("routes use standard methods"), handler));
+        router = router.route(path, on(method, handler));
     }
     let refuse = |problem: Problem| move || async move { Reply::from(problem).into_response() };
     let detail = "This path takes another method; the Allow header names it.";

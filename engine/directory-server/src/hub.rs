@@ -138,7 +138,7 @@ pub(crate) struct Hub {
 
 impl Hub {
     pub(crate) fn new(hosted: Hosted<Directory>, identity: Identity, bell: Arc<Bell>) -> Self {
-        let Hosted { replica, clock, control } = hosted;
+        let Hosted { replica, clock, control, .. } = hosted;
         let service = RefCell::new(Service::new(replica, identity, clock.now()));
         Self {
             service,

@@ -18,17 +18,46 @@ pub fn disk_bytes(directory: &Path) -> Option<(u64, u64)> {
     (failed == 0).then(|| (bytes(about.f_bavail), bytes(about.f_blocks)))
 }
 
-/// How far the time service estimates the clock to be off (ns). `None` if the clock is not
-/// synchronised or the call is not permitted.
+/// The value of `esterror` until a time daemon writes it: the kernel's `NTP_PHASE_LIMIT` (µs).
+const ERROR_UNKNOWN_US: u64 = 16_000_000;
+
+/// What the time daemon has told the kernel about the clock.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ClockDiscipline {
+    /// False also if the kernel may not be asked.
+    pub is_synchronized: bool,
+    /// The estimated distance from the time source, if the daemon reports one.
+    pub offset_ns: Option<u64>,
+}
+
+/// Asks the kernel how well the clock is kept.
 #[must_use]
-pub fn clock_offset_ns() -> Option<u64> {
+pub fn clock_discipline() -> ClockDiscipline {
     // SAFETY: all zeros is a value of the struct, which has numbers only.
     let mut state: libc::timex = unsafe { std::mem::zeroed() };
     // SAFETY: the kernel writes one struct, which is ours; with `modes` 0 it changes nothing.
     let result = unsafe { libc::adjtimex(&raw mut state) };
     let unit_ns = if state.status & libc::STA_NANO == 0 { 1_000 } else { 1 };
-    // ntpd and timesyncd report through `offset`, chrony through `esterror`.
+    let is_synchronized = result >= 0 && result != libc::TIME_ERROR;
     let offset_ns =
-        (state.offset.unsigned_abs() * unit_ns).max(state.esterror.unsigned_abs() * 1_000);
-    (result >= 0 && result != libc::TIME_ERROR).then_some(offset_ns)
+        estimate_ns(state.offset.unsigned_abs() * unit_ns, state.esterror.unsigned_abs());
+    ClockDiscipline { is_synchronized, offset_ns: offset_ns.filter(|_| is_synchronized) }
+}
+
+/// ntpd and timesyncd report through `offset`, chrony through `esterror`, phc2sys through neither.
+fn estimate_ns(offset_ns: u64, error_us: u64) -> Option<u64> {
+    let error_ns = (error_us < ERROR_UNKNOWN_US).then(|| error_us * 1_000);
+    error_ns.max((offset_ns > 0).then_some(offset_ns))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_clock_kept_by_ptp_is_not_sixteen_seconds_off() {
+        assert_eq!(estimate_ns(0, ERROR_UNKNOWN_US), None);
+        assert_eq!(estimate_ns(700, ERROR_UNKNOWN_US), Some(700));
+        assert_eq!([estimate_ns(700, 3), estimate_ns(0, 0)], [Some(3_000), Some(0)]);
+    }
 }

@@ -9,6 +9,7 @@
 use crate::admin::{self, Listener, Service};
 use crate::background::Priority::{Lowest, Normal};
 use crate::cli::Start;
+use crate::diagnosis::Diagnosis;
 use crate::member::{self, Member};
 use crate::prepare::{in_the_way, read_keys};
 use crate::ready::ReadyFile;
@@ -279,11 +280,11 @@ fn run(
         placed(probes.egress.attach(egress), timed),
     ];
     let stop = Arc::new(AtomicBool::new(false));
-    let (mut must_restart, mut control, mut held) = (None, None, None);
+    let (mut must_restart, mut control, mut held, mut peers) = (None, None, None, None);
     let supplier = member.map(|member| {
         agents.push(placed(probes.replicator.attach(member.replicator), timed));
         (must_restart, control) = (Some(member.must_restart), Some(member.control));
-        held = member.memory;
+        (held, peers) = (member.memory, Some(member.peers));
         member.supplier
     });
     let authenticator =
@@ -302,10 +303,12 @@ fn run(
     // What it takes from here on is not hot, and a limit on locked memory is none of its business.
     let _ = memory::lock_no_more();
     // The control socket must be open before the ready file appears.
-    control.iter().for_each(|control| hear_operators(start, control));
+    let diagnosis = Arc::clone(&watch.diagnosis);
+    control.iter().for_each(|control| hear_operators(start, control, &diagnosis));
     registration::start(start, address, listener.as_ref()).map_err(no_thread)?;
-    let admin = listener.map(|port| Service::start(start, port, readers, &mut handles, &control));
-    let admin = admin.transpose().map_err(no_thread)?;
+    let admin =
+        admin::start(start, (listener, readers), &mut handles, (&control, peers), &diagnosis);
+    let admin = admin.map_err(no_thread)?;
     ready.publish(address).map_err(|error| Failure::new(exit::USAGE, error))?;
     supervisor.ready(address);
     let shadow = shadow.with_read_pause(background::SHADOW_READ_PAUSE_NS);
@@ -327,7 +330,7 @@ fn run(
         return Err(member::begin_anew(held, &start.cpus));
     }
     supervisor.stopping();
-    admin.inspect(|admin| admin.stopping());
+    diagnosis.note(|facts| facts.is_stopping = true);
     say::stopping();
     control.inspect(|control| control.step_down());
     handles.stop.set(true);
@@ -350,10 +353,13 @@ fn wait_for_clients(signals: &Signals) {
 }
 
 /// Opens the control socket of a cluster's member. The node serves without it, too.
-pub(crate) fn hear_operators(start: &Start, control: &Arc<control::Replicator>) {
+pub(crate) fn hear_operators(
+    start: &Start,
+    control: &Arc<control::Replicator>,
+    diagnosis: &Arc<Diagnosis>,
+) {
     let data = &start.settings.data_dir;
-    member::changes::log_changes(data);
-    if let Err(error) = control::serve(data, Arc::clone(control)) {
+    if let Err(error) = control::serve(data, Arc::clone(control), Arc::clone(diagnosis)) {
         say::event!(
             HostLimit,
             "no control socket in {}: {error}. The node serves orders, but `gavel cluster` \

@@ -10,6 +10,7 @@
 //! Limits: [`LINE_BYTES_MAX`]; one caller at a time, for [`PATIENCE`] at most.
 //! Not here: what the answers mean (gavel-replication).
 
+use crate::diagnosis::{Diagnosis, Finding};
 use crate::members::{self, Change, Member};
 use crate::verification::Verification;
 use gavel_replication::{
@@ -45,6 +46,8 @@ const LOOK: Duration = Duration::from_micros(50);
 pub enum Request {
     /// How the member is.
     Status,
+    /// What is wrong with it. Slower than `Status`: it waits for fresh samples.
+    Findings,
     /// Let this node lead, or the one with the longest copy of the log.
     Transfer(Option<u8>),
     /// Let orders count as acknowledged once so many members have them on disk, and hold them; 0
@@ -76,6 +79,8 @@ pub enum Request {
 pub enum Answer {
     /// How the member is.
     Status(Status),
+    /// What is wrong with it, most severe first.
+    Findings(Vec<Finding>),
     /// The handover to this node has begun.
     Transferring(u8),
     /// The request was accepted: the status shows when it has taken effect.
@@ -294,6 +299,8 @@ impl Replicator {
     pub(crate) fn answer(&self, request: Request) -> Answer {
         let asked = match request {
             Request::Status => ControlRequest::Status,
+            // The control socket answers this one itself.
+            Request::Findings => return Answer::Refused("ask the control socket".into()),
             Request::Transfer(to) => ControlRequest::Transfer(to.map(NodeId)),
             Request::CheckMembers(change) => ControlRequest::CheckMembers(change.into()),
             Request::Members(change) => ControlRequest::Members(change.into()),
@@ -350,7 +357,11 @@ fn short_path(directory: &File) -> PathBuf {
 ///
 /// # Errors
 /// If the socket cannot be made, or the system refuses a thread.
-pub(crate) fn serve(data: &Path, replicator: Arc<Replicator>) -> io::Result<()> {
+pub(crate) fn serve(
+    data: &Path,
+    replicator: Arc<Replicator>,
+    diagnosis: Arc<Diagnosis>,
+) -> io::Result<()> {
     let directory = File::open(data)?;
     let path = short_path(&directory);
     match fs::remove_file(&path) {
@@ -362,18 +373,19 @@ pub(crate) fn serve(data: &Path, replicator: Arc<Replicator>) -> io::Result<()> 
     thread::Builder::new().name("gavel-control".into()).spawn(move || {
         for caller in listener.incoming().flatten() {
             // A caller that disconnects is not an error.
-            let _ = hear(&caller, &replicator);
+            let _ = hear(&caller, &replicator, &diagnosis);
         }
     })?;
     Ok(())
 }
 
-fn hear(mut caller: &UnixStream, replicator: &Replicator) -> io::Result<()> {
+fn hear(mut caller: &UnixStream, replicator: &Replicator, diagnosis: &Diagnosis) -> io::Result<()> {
     caller.set_read_timeout(Some(PATIENCE))?;
     caller.set_write_timeout(Some(PATIENCE))?;
     let mut line = String::new();
     BufReader::new(caller.take(LINE_BYTES_MAX)).read_line(&mut line)?;
     let answer = match serde_json::from_str(&line) {
+        Ok(Request::Findings) => Answer::Findings(diagnosis.findings()),
         Ok(request) => replicator.answer(request),
         Err(error) => Answer::Refused(format!("no request that this node knows: {error}")),
     };
@@ -411,7 +423,8 @@ mod tests {
         fs::create_dir_all(&data).expect("a long path");
         assert!(ask(&data, Request::Status).is_err(), "nobody is there");
         let (ends, mut links) = control_links();
-        serve(&data, Replicator::new(ends, ReadIndex::default())).expect("a socket");
+        serve(&data, Replicator::new(ends, ReadIndex::default()), Arc::default())
+            .expect("a socket");
         let mode = fs::metadata(data.join(SOCKET)).expect("a socket").permissions().mode();
         assert_eq!(mode & 0o777, 0o600, "for its owner only");
         // A stand-in for the replicator.

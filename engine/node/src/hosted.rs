@@ -5,9 +5,11 @@
 //! delays no heartbeat.
 //! Not here: the service's protocol; the admin API, which such a node does not have.
 
+use crate::admin::{self, Agents, Examiner};
 use crate::background::Priority::{Lowest, Normal};
 use crate::boot::{self, Ending, FailStop, Failure, Make, Node, no_thread};
 use crate::cli::Start;
+use crate::diagnosis::Diagnosis;
 use crate::idle::Idler;
 use crate::member::{self, Member};
 use crate::ready::ReadyFile;
@@ -39,6 +41,8 @@ pub struct Hosted<M> {
     pub clock: SystemClock,
     /// Asks the replicator, as the control socket does. It blocks.
     pub control: Box<dyn Fn(control::Request) -> control::Answer + Send>,
+    /// The node's findings, to which the service may add its own.
+    pub diagnosis: Arc<Diagnosis>,
 }
 
 /// Why the matching engine and its tools must not use this data directory, if so.
@@ -88,9 +92,13 @@ pub fn serve<M: Machine + Default + Send + 'static>(
     let ReplicaParts { replica, sequencer, journal, shadow, mut handles } =
         node.into_replica(reads.clone());
     let control = Box::new(move |request| control.answer(request));
-    let (address, waker) = service(Hosted { replica, clock: clock.clone(), control })?;
+    let diagnosis = Arc::clone(&watch.diagnosis);
+    let hosted =
+        Hosted { replica, clock: clock.clone(), control, diagnosis: Arc::clone(&diagnosis) };
+    let (address, waker) = service(hosted)?;
+    let (probes, readers) = admin::probes(&clock, false);
     let agents: Vec<Box<dyn Agent + Send>> = vec![
-        Box::new(member.replicator),
+        Box::new(probes.replicator.attach(member.replicator)),
         Box::new(Waking { sequencer, reads, waker, seen: Default::default() }),
         Box::new(FailStop(journal, Arc::clone(&ready))),
     ];
@@ -101,7 +109,10 @@ pub fn serve<M: Machine + Default + Send + 'static>(
     if !signals.is_to_serve() {
         return Ok(());
     }
-    boot::hear_operators(start, &member.control);
+    let (probed, peers) = ((readers, Agents::Hosted), Some(member.peers));
+    let examiner = Examiner::new(start, probed, &handles, peers, Arc::clone(&diagnosis));
+    diagnosis.start(move || examiner.status(), Some(Arc::clone(&member.control)));
+    boot::hear_operators(start, &member.control, &diagnosis);
     ready.publish(address).map_err(usage)?;
     supervisor.ready(address);
     say::event!(Startup, "the directory serves etcd's API and the binary protocol on {address}");
@@ -121,6 +132,7 @@ pub fn serve<M: Machine + Default + Send + 'static>(
         return Err(member::begin_anew(member.memory, &start.cpus));
     }
     supervisor.stopping();
+    diagnosis.note(|facts| facts.is_stopping = true);
     member.control.step_down();
     stop.store(true, Ordering::Release);
     tile.join();

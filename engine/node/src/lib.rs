@@ -14,6 +14,7 @@ pub mod backup;
 pub mod boot;
 pub mod cli;
 pub mod control;
+pub mod diagnosis;
 pub mod events;
 pub mod exit;
 pub mod fits;

@@ -2,7 +2,6 @@
 
 use crate::cli::Start;
 use crate::events::{self, Kind};
-use crate::set_back::ClockWarning;
 use gavel_config::Idle;
 use gavel_contract::MemoryLine;
 use gavel_io::memory::MemoryFault;
@@ -242,19 +241,6 @@ pub(crate) fn shadow(news: &ShadowNews) {
             "SNAPSHOTS STOPPED: {why}. Orders go on; the log grows, and no stored reports \
              are sent. Check the disk, then restart at a time of your choice"
         ),
-    }
-}
-
-/// The clock was set back, or has caught up.
-pub(crate) fn clock(told: ClockWarning) {
-    match told {
-        ClockWarning::Behind(by) => event!(
-            ClockBehind,
-            "THE CLOCK IS BEHIND the log by {by:.1?}: it was set back, or ran ahead before \
-             this start. Orders go on; until it has caught up the log's time goes at half speed, and \
-             cancel-on-disconnect comes late. Check what sets this clock"
-        ),
-        ClockWarning::CaughtUp => event!(ClockCaughtUp, "the clock has caught up with the log"),
     }
 }
 

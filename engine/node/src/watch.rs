@@ -1,12 +1,14 @@
-//! Watches the node from a thread that may block, and tells the operator what changed.
+//! Watches the node from a thread that may block, and passes what changed to its diagnosis.
 
 use crate::admin::Service;
+use crate::diagnosis::Diagnosis;
 use crate::say;
-use crate::set_back::SetBack;
+use crate::set_back::{ClockWarning, SetBack};
 use crate::store::NoRoom;
 use gavel_contract::Now;
 use gavel_link::{Flag, Reader};
 use gavel_pipeline::{Handles, ShadowNews};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// The state at the last poll.
@@ -15,7 +17,8 @@ pub(crate) struct Watch {
     /// What the store says of a full disk.
     full_disk: Reader<NoRoom>,
     why: String,
-    stopped: Option<Instant>,
+    is_stopped: bool,
+    pub(crate) diagnosis: Arc<Diagnosis>,
     clock: SetBack,
 }
 
@@ -26,15 +29,22 @@ impl Watch {
     pub(crate) fn new(handles: &Handles, full_disk: Reader<NoRoom>) -> Self {
         let intake = handles.intake.clone();
         let clock = SetBack::new(handles.recovered.last.time);
-        Self { intake, full_disk, why: String::new(), stopped: None, clock }
+        Self {
+            intake,
+            full_disk,
+            why: String::new(),
+            is_stopped: false,
+            diagnosis: Arc::default(),
+            clock,
+        }
     }
 
-    /// Says what changed since the last look. A full disk and a clock that was set back are said
-    /// even by a quiet node.
+    /// Notes what changed since the last look.
     pub(crate) fn look(&mut self, handles: &mut Handles, now: Now, admin: Option<&Service>) {
         admin.inspect(|admin| admin.tick(handles));
         if let Some(told) = self.clock.look(now) {
-            say::clock(told);
+            let behind = if let ClockWarning::Behind(by) = told { Some(by) } else { None };
+            self.diagnosis.note(|facts| facts.clock_behind = behind);
         }
         while let Some(news) = handles.news.pop() {
             say::shadow(&news);
@@ -42,7 +52,14 @@ impl Watch {
                 // The executor has new memory. If locking is refused, the start has said so.
                 let _ = gavel_io::memory::lock_no_more();
             }
-            admin.inspect(|admin| admin.note(&news));
+            let failure = match news {
+                ShadowNews::Snapshot { .. } => None,
+                ShadowNews::GaveUp { why, .. } | ShadowNews::Stopped { why } => {
+                    Some((Instant::now(), why))
+                }
+                _ => continue,
+            };
+            self.diagnosis.note(|facts| facts.snapshot_failure = failure);
         }
         while let Some(what) = self.full_disk.pop() {
             self.why = match what {
@@ -55,23 +72,9 @@ impl Watch {
                 ),
             };
         }
-        let stopped = self.intake.is_set();
-        match (self.stopped, stopped) {
-            (None, true) => {
-                self.stopped = Some(Instant::now());
-                say::event!(
-                    IntakeStopped,
-                    "INTAKE STOPPED: no room on the disk for more of the log. Nothing acknowledged is at risk; clients wait. Make room: intake resumes by \
-                     itself. Durable up to record {}. The system says: {}",
-                    handles.durable.read().index,
-                    self.why
-                );
-            }
-            (Some(since), false) => {
-                self.stopped = None;
-                say::event!(IntakeResumed, "intake resumed after {:.1?}", since.elapsed());
-            }
-            _ => {}
+        let is_stopped = self.intake.is_set();
+        if std::mem::replace(&mut self.is_stopped, is_stopped) != is_stopped {
+            self.diagnosis.note(|facts| facts.intake_error = is_stopped.then(|| self.why.clone()));
         }
     }
 }

@@ -3,7 +3,7 @@
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
 
 macro_rules! number {
-    ($(#[$doc:meta])* $name:ident($repr:ty)) => {
+    ($(#[$doc:meta])* $name:ident($repr:ty) without Display) => {
         $(#[$doc])*
         #[derive(
             Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash,
@@ -11,6 +11,9 @@ macro_rules! number {
         )]
         #[repr(transparent)]
         pub struct $name(pub $repr);
+    };
+    ($(#[$doc:meta])* $name:ident($repr:ty)) => {
+        number! { $(#[$doc])* $name($repr) without Display }
 
         impl core::fmt::Display for $name {
             fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
@@ -69,9 +72,25 @@ number! {
     Index(u64)
 }
 number! {
-    /// Raft term; the first is 1.
-    Term(u64)
+    /// Raft term; the first is 1. Its upper half is the cluster's generation, which rises when a
+    /// cluster is founded, restored or reduced to one node.
+    Term(u64) without Display
 }
+
+/// GENERATION:NUMBER, or the number alone in generation 0. A width aligns it to the right.
+impl core::fmt::Display for Term {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        let (generation, number) = (self.0 >> 32, self.0 & u64::from(u32::MAX));
+        if generation == 0 {
+            return core::fmt::Display::fmt(&number, f);
+        }
+        let digits = |value: u64| value.checked_ilog10().unwrap_or(0) as usize + 1;
+        let padding =
+            f.width().unwrap_or(0).saturating_sub(digits(generation) + 1 + digits(number));
+        write!(f, "{:padding$}{generation}:{number}", "")
+    }
+}
+
 number! {
     /// A node of a cluster, from 1; 0 means none. A node that returns without its disk is a
     /// different member, because the configuration also names disks.

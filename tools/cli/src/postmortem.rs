@@ -30,7 +30,7 @@ pub(crate) fn run(args: &PostmortemArgs) -> Result<Outcome> {
         return Ok(Outcome::Agrees);
     }
     for (at, event) in recording.events.iter().enumerate() {
-        let Event { time, level, id, message, pid } = event;
+        let Event { time, level, id, message, pid, .. } = event;
         println!("{}", printable(&format!("{time} {:<7} {id:<18} {message}", level.name())));
         let next = recording.events.get(at + 1);
         if next.is_none() && recording.running {

@@ -240,7 +240,7 @@ fn print(one: &Inspected) {
     println!("{}", one.file);
     if one.term > 0 {
         let mib = |bytes: u64| bytes as f64 / f64::from(1 << 20);
-        println!("  state       after record {}, term {}", one.index, one.term);
+        println!("  state       after record {}, term {}", one.index, gavel_types::Term(one.term));
         println!("  holds       {} live orders, {} sessions", one.live_orders, one.sessions);
         println!(
             "  size        {:.2} MiB, packed to {:.2} MiB ({:.2} to 1)",

@@ -127,6 +127,9 @@ fn raft(page: &mut Text, Status { replication: view, totals, .. }: &Status) {
         page.labelled(&[("state", state)], u8::from(state == role));
     }
     page.gauge("gavel_raft_term", "The term.").value(view.term);
+    // Prometheus keeps samples as doubles, which cannot tell terms above 2^53 apart.
+    page.gauge("gavel_raft_term_generation", "The term's generation.").value(view.term >> 32);
+    page.gauge("gavel_raft_term_number", "Its number in the generation.").value(view.term as u32);
     page.gauge("gavel_raft_has_leader", "1 if a leader is known.").flag(view.has_leader());
     page.gauge("gavel_raft_voters", "Voting members.").value(view.voters);
     page.gauge("gavel_raft_voters_up", "Voters that the leader reaches.")
@@ -179,7 +182,7 @@ fn host(page: &mut Text, Status { host, totals, .. }: &Status) {
     page.gauge("process_start_time_seconds", "When it began to serve.").value(host.start_time);
     page.gauge("gavel_hugepage_bytes", "Memory in huge pages at start.").value(host.hugepage_bytes);
     page.gauge("gavel_clock_synchronized", "1 if the kernel's clock is synchronised.")
-        .flag(host.clock_offset_seconds.is_some());
+        .flag(host.clock_synchronized);
     page.gauge("gavel_clock_offset_seconds", "Estimated distance from the time source.");
     if let Some(offset) = host.clock_offset_seconds {
         page.labelled(&[("source", "kernel")], offset);

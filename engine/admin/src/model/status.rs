@@ -21,7 +21,7 @@ documents! {
         pub stopping: bool,
         /// Its place in the cluster.
         pub replication: Replication,
-        /// Sessions, books and blocks, at most about a second old.
+        /// Sessions, books and blocks.
         pub venue: VenueSummary,
         /// Rates over the last second.
         pub rates: Rates,
@@ -50,6 +50,7 @@ documents! {
     }
 
     /// Something that needs attention.
+    #[derive(Eq)]
     pub struct Finding {
         /// A stable name.
         pub code: String,
@@ -59,6 +60,9 @@ documents! {
         pub summary: String,
         /// What to do.
         pub action: String,
+        /// The member that it concerns, if it concerns one.
+        #[serde(default)]
+        pub node: Option<u8>,
     }
 
     /// The answer to a health probe.
@@ -80,12 +84,19 @@ documents! {
         pub role: String,
         /// The Raft term.
         pub term: u64,
+        /// The term as GENERATION:NUMBER, or its number alone in generation 0. Unlike `term`, it
+        /// survives a reader that holds numbers as doubles.
+        #[serde(default)]
+        pub term_text: String,
         /// The leader, if one is known.
         pub leader: Option<u8>,
         /// This node serves clients.
         pub primary: bool,
         /// The acknowledgement rule.
         pub ack: String,
+        /// Voters that the rule needs, if it names a number; otherwise 0.
+        #[serde(default)]
+        pub ack_copies: usize,
         /// Voting members.
         pub voters: usize,
         /// The last record of the log.
@@ -104,6 +115,9 @@ documents! {
         pub lag_seconds: f64,
         /// The newest message from another node (Unix seconds).
         pub last_heartbeat_time: Option<f64>,
+        /// Since its start, this standby has not yet applied what the primary had committed.
+        #[serde(default)]
+        pub catching_up: bool,
         /// Part of the log was damaged and is being fetched again.
         pub repairing: bool,
         /// Why this node avoids leading although it is not in maintenance.
@@ -112,6 +126,35 @@ documents! {
         pub state_hash: Option<StateHash>,
         /// The other members. Only the leader has this view.
         pub peers: Vec<Peer>,
+        /// All members as this node knows them, itself and removed ones included.
+        #[serde(default)]
+        pub members: Vec<ClusterMember>,
+    }
+
+    /// A member, and this node's connection to it.
+    pub struct ClusterMember {
+        /// Its id.
+        pub node: u8,
+        /// joining, active, leaving or removed.
+        pub state: String,
+        /// The result of the last attempt to connect to it.
+        pub link: Link,
+    }
+
+    /// The result of an attempt to connect to a member.
+    #[derive(Copy, Eq)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Link {
+        /// No attempt has ended.
+        Unknown,
+        /// It succeeded.
+        Connected,
+        /// The host answered that no process listens.
+        PortClosed,
+        /// The host did not answer.
+        NoAnswer,
+        /// The port is open, and the handshake failed.
+        NoHandshake,
     }
 
     /// A comparison of state digests at one log index.
@@ -275,6 +318,9 @@ documents! {
     pub struct Storage {
         /// The disk is full and clients wait.
         pub intake_stopped: bool,
+        /// What the system said when it was full.
+        #[serde(default)]
+        pub intake_error: Option<String>,
         /// Room left for the data directory.
         pub disk_free_bytes: u64,
         /// Size of its file system.
@@ -310,8 +356,14 @@ documents! {
         pub resident_bytes: u64,
         /// Its memory in huge pages when it began to serve.
         pub hugepage_bytes: u64,
-        /// The kernel's estimate; null if not synchronised.
+        /// A time daemon keeps the clock.
+        #[serde(default)]
+        pub clock_synchronized: bool,
+        /// The kernel's estimate; null if it has none.
         pub clock_offset_seconds: Option<f64>,
+        /// How far the clock is behind the log's time; null if it is not.
+        #[serde(default)]
+        pub clock_behind_seconds: Option<f64>,
         /// Host settings that `gavel-tune check` would report.
         pub tuning_knobs_wrong: Option<usize>,
         /// When the TLS certificate expires (Unix seconds).
@@ -319,7 +371,32 @@ documents! {
     }
 }
 
+impl Finding {
+    /// A finding that concerns no particular member.
+    pub fn new(severity: Severity, code: &str, summary: impl Into<String>, action: &str) -> Self {
+        Self {
+            code: code.into(),
+            severity,
+            summary: summary.into(),
+            action: action.into(),
+            node: None,
+        }
+    }
+}
+
+impl std::fmt::Display for Finding {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} {}", self.summary, self.action)
+    }
+}
+
 impl Replication {
+    /// The member with this id.
+    #[must_use]
+    pub fn member(&self, node: u8) -> Option<&ClusterMember> {
+        self.members.iter().find(|member| member.node == node)
+    }
+
     /// Voters that the leader can reach, itself included; `None` at other nodes.
     #[must_use]
     pub fn voters_up(&self) -> Option<usize> {

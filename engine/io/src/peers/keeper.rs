@@ -15,7 +15,7 @@
 
 mod addresses;
 
-pub use addresses::AddressBook;
+pub use addresses::{AddressBook, DialResult};
 
 use super::refusal::{PeerCounts, Refusals, Stranger};
 use super::seal::{Answer, ClusterKey, Hello, Session, VERSIONS, Welcome, is_same};
@@ -348,17 +348,23 @@ fn dial(shared: &Shared, node: NodeId) {
             Ok(stream) => {
                 // It lives.
                 answered = probes;
-                if dials != dialled && introduce(shared, node, stream).is_ok() {
-                    (dialled, connected_to) = (dials, Some(address));
-                    continue;
+                if dials != dialled {
+                    if introduce(shared, node, stream).is_ok() {
+                        *lock(&slot.last_dial) = Some(DialResult::Connected);
+                        (dialled, connected_to) = (dials, Some(address));
+                        continue;
+                    }
+                    *lock(&slot.last_dial) = Some(DialResult::NoHandshake);
                 }
             }
             Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
+                *lock(&slot.last_dial) = Some(DialResult::PortClosed);
                 // Also after a connection: a dying process may close its port last.
                 if probes != refused && shared.tell(News::Refused { node, probe: probes }).is_ok() {
                     (answered, refused) = (probes, probes);
                 }
             }
+            Err(_) if dials != dialled => *lock(&slot.last_dial) = Some(DialResult::NoAnswer),
             Err(_) => {}
         }
         thread::park_timeout(pause);

@@ -25,7 +25,7 @@ mod seal;
 #[cfg(test)]
 mod tests;
 
-pub use keeper::{AddressBook, PeerFault};
+pub use keeper::{AddressBook, DialResult, PeerFault};
 pub use refusal::{PeerCounts, Refusal, Stranger};
 pub use seal::{ClusterKey, KeyFault};
 

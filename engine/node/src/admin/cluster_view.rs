@@ -4,8 +4,9 @@
 
 use super::observers::ReplicatorSample;
 use super::tables::snake_case;
-use gavel_admin::model::{Peer, Replication, StateHash};
+use gavel_admin::model::{ClusterMember, Link, Peer, Replication, StateHash};
 use gavel_config::ClusterSettings;
+use gavel_contract::{Copies, MemberRole};
 use gavel_raft::Role;
 use gavel_types::{Index, Nanos, NodeId, Term};
 use std::collections::VecDeque;
@@ -21,12 +22,16 @@ pub(super) struct ClusterView {
     /// The last leader that was known.
     leader: Option<NodeId>,
     last: Option<Index>,
+    /// What a leader had committed when this process first heard one.
+    first_commit: Option<Index>,
+    /// This process has applied as much.
+    has_caught_up: bool,
     pub(super) failovers: u64,
     pub(super) received_entries: u64,
 }
 
 impl ClusterView {
-    pub(super) fn take(&mut self, sample: &ReplicatorSample, at: Nanos) {
+    pub(super) fn take(&mut self, sample: &ReplicatorSample, at: Nanos, applied: Index) {
         let ReplicatorSample { status, traffic, .. } = sample;
         let before = self.last.replace(status.last).unwrap_or(status.last);
         if status.role == Role::Leader {
@@ -35,6 +40,10 @@ impl ClusterView {
             self.failovers += u64::from(took_over && !is_planned);
         } else {
             self.received_entries += status.last.0.saturating_sub(before.0);
+        }
+        if status.leader.is_some() {
+            let wanted = *self.first_commit.get_or_insert(traffic.leader_commit);
+            self.has_caught_up |= applied >= wanted || is_witness(sample);
         }
         self.leader = status.leader.or(self.leader);
         self.history.note(head(sample), at);
@@ -68,14 +77,20 @@ impl ClusterView {
             }
         });
         let slowest = slowest(sample);
+        let members = status.roster.entries().map(crate::members::Member::from);
+        let members =
+            members.map(|it| ClusterMember { node: it.node, state: it.state, link: Link::Unknown });
+        let count = |copies| if let Copies::Of(count) = copies { usize::from(count) } else { 0 };
         Replication {
             node: status.node.0,
             cluster: Some(cluster.name.clone()),
             role: snake_case(&status.role).replace('_', "-"),
             term: status.term.0,
+            term_text: status.term.to_string(),
             leader: status.leader.map(|leader| leader.0),
             primary: status.is_open,
             ack: status.rule.rule.to_string(),
+            ack_copies: count(status.rule.rule.durable).max(count(status.rule.rule.held)),
             voters: status.voters,
             last_index: status.last.0,
             durable_index: status.durable.0,
@@ -90,9 +105,11 @@ impl ClusterView {
                 .max()
                 .and_then(heard),
             impaired: status.impairment.map(crate::control::explain),
+            catching_up: !self.has_caught_up && status.role != Role::Leader,
             repairing: status.is_unsure,
             state_hash: state_hash(&status.verification),
             peers: peers.collect(),
+            members: members.collect(),
             ..Replication::default()
         }
     }
@@ -106,7 +123,13 @@ fn state_hash(status: &gavel_replication::VerifyStatus) -> Option<StateHash> {
 
 /// The end of the cluster's log, as far as this node knows.
 fn head(sample: &ReplicatorSample) -> Index {
-    sample.status.last.max(sample.traffic.leader_commit)
+    let known = if is_witness(sample) { Index(0) } else { sample.traffic.leader_commit };
+    sample.status.last.max(known)
+}
+
+/// A witness holds no log, so it is never behind.
+fn is_witness(ReplicatorSample { status, .. }: &ReplicatorSample) -> bool {
+    status.roster.entry(status.node).is_some_and(|own| own.role == MemberRole::Witness)
 }
 
 /// When the log was first seen to reach each index, ascending.

@@ -11,6 +11,7 @@
 
 mod cluster_changes;
 mod cluster_view;
+mod examiner;
 mod export;
 mod host;
 mod latency;
@@ -25,7 +26,37 @@ mod symbol_move;
 mod tables;
 mod venue_changes;
 
+pub(crate) use examiner::Examiner;
 pub(crate) use listen::{Listener, listen};
+pub(crate) use monitor::Agents;
 pub(crate) use observers::{Readers, probes};
 pub(crate) use service::Service;
 pub(crate) use settings::{Loaded, load};
+
+use crate::cli::Start;
+use crate::control::Replicator;
+use crate::diagnosis::Diagnosis;
+use gavel_admin::Node;
+use gavel_io::peers::AddressBook;
+use gavel_pipeline::Handles;
+use std::sync::Arc;
+
+/// Starts the diagnosis of a matching node, and its admin API if that has a port.
+pub(crate) fn start(
+    start: &Start,
+    (listener, readers): (Option<Listener>, Readers),
+    handles: &mut Handles,
+    (replicator, peers): (&Option<Arc<Replicator>>, Option<AddressBook>),
+    diagnosis: &Arc<Diagnosis>,
+) -> std::io::Result<Option<Arc<Service>>> {
+    let agents = if replicator.is_some() { Agents::Member } else { Agents::Single };
+    let examiner = Examiner::new(start, (readers, agents), handles, peers, Arc::clone(diagnosis));
+    let Some(listener) = listener else {
+        diagnosis.start(move || examiner.status(), replicator.clone());
+        return Ok(None);
+    };
+    let service = Service::start(start, listener, examiner, handles, replicator)?;
+    let examined = Arc::clone(&service);
+    diagnosis.start(move || examined.health(), replicator.clone());
+    Ok(Some(service))
+}

@@ -11,6 +11,7 @@ use crate::cli::Start;
 use gavel_admin::model::{
     AgentLoad, Rates, Replication, Ring, Status, Storage, Totals, VenueSummary,
 };
+use gavel_link::Watermark;
 use gavel_pipeline::Occupancy;
 use gavel_types::{Index, Nanos, OrderRejectReason};
 use std::cmp::Reverse;
@@ -24,9 +25,22 @@ const AGENTS: [&str; 6] = ["gateway", "sequencer", "journal", "executor", "egres
 const RINGS: [&str; 4] =
     ["gateway_to_sequencer", "sequencer_to_journal", "sequencer_to_executor", "executor_to_egress"];
 
+/// Which hot agents have a probe.
+#[derive(Clone, Copy)]
+pub(crate) enum Agents {
+    /// All but the replicator.
+    Single,
+    /// All.
+    Member,
+    /// Only the replicator, as on a directory node.
+    Hosted,
+}
+
 pub(super) struct Monitor {
     pub(super) readers: Readers,
-    is_member: bool,
+    /// Positions in [`AGENTS`].
+    probed: std::ops::Range<usize>,
+    applied: Watermark,
     cluster: ClusterView,
     /// Each ring's last sample, and how many found it full.
     rings: [(Occupancy, u64); RINGS.len()],
@@ -50,16 +64,23 @@ struct Reading {
 }
 
 impl Monitor {
-    pub(super) fn new(readers: Readers, is_member: bool, applied_at_start: Index) -> Self {
+    pub(super) fn new(readers: Readers, agents: Agents, applied: Watermark) -> Self {
+        let probed = match agents {
+            Agents::Single => 0..AGENTS.len() - 1,
+            Agents::Member => 0..AGENTS.len(),
+            Agents::Hosted => AGENTS.len() - 1..AGENTS.len(),
+        };
+        let applied_at_start = applied.read().index;
         let (cluster, rings, readings) = Default::default();
-        let mut monitor = Self { readers, is_member, cluster, rings, applied_at_start, readings };
+        let mut monitor =
+            Self { readers, probed, applied, cluster, rings, applied_at_start, readings };
         let first = monitor.read(monitor.readers.clock.mono());
         monitor.readings.fill(first);
         monitor
     }
 
     pub(super) fn drain(&mut self, start: &Start, loaded: &Loaded) {
-        let Self { readers, rings, cluster, .. } = self;
+        let Self { readers, rings, cluster, applied, .. } = self;
         let mut note = |nth: usize, ring: Occupancy| {
             rings[nth] =
                 (ring, rings[nth].1 + u64::from(ring.used_slots * 8 >= ring.depth_slots * 7));
@@ -73,7 +94,7 @@ impl Monitor {
         readers.egress.drain(|_| ());
         readers.replicator.drain(|sample| {
             if let Some(counts) = &sample.counts {
-                cluster.take(counts, sample.at);
+                cluster.take(counts, sample.at, applied.read().index);
             }
         });
         readers.tables.drain(&loaded.key_names, &start.settings.plan.book.symbols);
@@ -93,7 +114,7 @@ impl Monitor {
 
     /// True if every agent has been sampled at `time` or later.
     pub(super) fn is_current(&self, time: Nanos) -> bool {
-        self.agents()[..self.agent_count()].iter().all(|(at, _)| *at >= time)
+        self.agents()[self.probed.clone()].iter().all(|(at, _)| *at >= time)
     }
 
     /// An agent that was last sampled before `asked` counts as stalled.
@@ -112,9 +133,8 @@ impl Monitor {
             totals: self.totals(),
             latency: self.readers.latency.report(),
             rings: RINGS.into_iter().zip(self.rings).map(ring).collect(),
-            agents: (0..self.agent_count()).map(|nth| self.load(start, nth, asked)).collect(),
+            agents: self.probed.clone().map(|nth| self.load(start, nth, asked)).collect(),
             storage: Storage {
-                intake_stopped: journal.is_stopped,
                 written_bytes: journal.counts.bytes,
                 write_ns: journal.write_ns,
                 batch_records: journal.batch_records,
@@ -132,6 +152,7 @@ impl Monitor {
             return Replication {
                 role: "single".into(),
                 term: executor.last.counts.term.0,
+                term_text: executor.last.counts.term.to_string(),
                 primary: true,
                 ack: "local".into(),
                 voters: 1,
@@ -149,10 +170,6 @@ impl Monitor {
         let unix =
             gavel_admin::unix_seconds(SystemTime::now()) - clock.mono().since(at) as f64 / 1e9;
         Replication { applied_index, ..self.cluster.report(cluster, sample, (at, unix)) }
-    }
-
-    fn agent_count(&self) -> usize {
-        AGENTS.len() - usize::from(!self.is_member)
     }
 
     fn agents(&self) -> [(Nanos, u64); AGENTS.len()] {

@@ -48,7 +48,7 @@ pub(crate) struct Readers {
     pub(super) clock: SystemClock,
 }
 
-/// Probes that are not `is_on` do nothing.
+/// Probes that are not `is_on` publish their samples, and time no duty cycle and no request.
 pub(crate) fn probes(clock: &SystemClock, is_on: bool) -> (Probes, Readers) {
     let ([read, sequenced, matched, submitted, written, replicated, sent], latency) =
         latency::links(clock);
@@ -137,7 +137,6 @@ impl Observer<Sequencer> for SequencerObserver {
 pub(crate) struct JournalSample {
     pub(super) counts: JournalCounts,
     pub(super) durable: Index,
-    pub(super) is_stopped: bool,
     pub(super) write_ns: Histogram,
     pub(super) batch_records: Histogram,
 }
@@ -183,7 +182,7 @@ impl<S: LogStore> Observer<boot::FailStop<S>> for JournalObserver {
         self.stamper.refresh();
         self.submitted.refresh();
         let durable = journal.0.durable_mark().position.index;
-        JournalSample { durable, is_stopped: journal.0.is_stopped(), ..self.sample }
+        JournalSample { durable, ..self.sample }
     }
 }
 
@@ -204,6 +203,8 @@ pub(crate) struct ExecutorObserver {
 
 impl Observer<Executor<Book>> for ExecutorObserver {
     type Counts = ExecutorSample;
+    /// The findings about the venue need the tables.
+    const IS_NEEDED: bool = true;
 
     #[inline]
     fn after_cycle(&mut self, executor: &Executor<Book>, now: Nanos) {

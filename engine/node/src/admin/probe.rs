@@ -15,6 +15,8 @@ const RING_SLOTS: usize = 8;
 /// Reads one kind of agent, on that agent's thread.
 pub(crate) trait Observer<A> {
     type Counts;
+    /// `after_cycle` runs even while the admin API is off.
+    const IS_NEEDED: bool = false;
 
     /// Runs after every duty cycle, so it must cost a few instructions when nothing is due.
     fn after_cycle(&mut self, agent: &A, now: Nanos);
@@ -101,10 +103,12 @@ impl<A: Agent, O: Observer<A, Counts = T>, T> Agent for Probed<A, O, T> {
                 self.busy_ns += now.mono.since(since);
             }
             self.busy_since = if work > 0 { Some(now.mono) } else { None };
+        }
+        if self.probe.is_on || O::IS_NEEDED {
             self.probe.observer.after_cycle(&self.agent, now.mono);
-            if now.mono.0 >= self.due.0 {
-                self.publish(now.mono);
-            }
+        }
+        if now.mono.0 >= self.due.0 {
+            self.publish(now.mono);
         }
         work + usize::from(self.probe.observer.is_awaited())
     }

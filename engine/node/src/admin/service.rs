@@ -3,9 +3,9 @@
 //! Invariants: every wait has a deadline; the monitor is not locked while waiting.
 //! Not here: changes of the venue and of the cluster (venue_changes.rs, cluster_changes.rs).
 
-use super::monitor::{Monitor, STALL};
+use super::monitor::Monitor;
 use super::queries::Queries;
-use super::{Listener, Loaded, Readers, host};
+use super::{Examiner, Listener, Loaded, host};
 use crate::cli::Start;
 use crate::{backup, control, say};
 use gavel_admin::access::Access;
@@ -16,8 +16,8 @@ use gavel_admin::model::{
 use gavel_admin::{Node, Problem, health, lock, unix_seconds};
 use gavel_io::clock::SystemClock;
 use gavel_link::{Watermark, Writer};
-use gavel_pipeline::{Handles, ShadowNews};
-use gavel_types::{Command, Nanos, OperatorAction};
+use gavel_pipeline::Handles;
+use gavel_types::{Command, OperatorAction};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -46,12 +46,10 @@ pub(crate) struct Service {
     /// The clients' keys in force.
     pub(crate) keys: Mutex<Vec<gavel_contract::SessionKey>>,
     pub(super) export: Mutex<Option<super::symbol_move::Pages>>,
-    monitor: Mutex<Monitor>,
+    examiner: Examiner,
     shadowed: Watermark,
     snapshot: Watermark,
     wants_snapshot: AtomicBool,
-    is_stopping: AtomicBool,
-    snapshot_failure: Mutex<Option<(Instant, String)>>,
     audit_error: Mutex<Option<String>>,
     tuning: Mutex<Option<(Instant, Option<usize>)>>,
     start_time: f64,
@@ -63,23 +61,23 @@ impl Service {
     pub(crate) fn start(
         start: &Start,
         listener: Listener,
-        readers: Readers,
+        examiner: Examiner,
         handles: &mut Handles,
         replicator: &Option<Arc<control::Replicator>>,
     ) -> std::io::Result<Arc<Self>> {
+        let (clock, queries) = {
+            let readers = &examiner.monitor(&start.admin).readers;
+            (readers.clock.clone(), Arc::clone(&readers.queries))
+        };
         let service = Arc::new(Self {
             start: start.clone(),
             loaded: Mutex::new(Arc::new(start.admin.clone())),
             commands: Mutex::new(std::mem::replace(&mut handles.control, gavel_link::ring(1).0)),
-            clock: readers.clock.clone(),
-            queries: Arc::clone(&readers.queries),
+            clock,
+            queries,
             applied: handles.applied.clone(),
             commit: handles.commit.clone(),
-            monitor: Mutex::new(Monitor::new(
-                readers,
-                replicator.is_some(),
-                handles.applied.read().index,
-            )),
+            examiner,
             keys: Mutex::new(start.keys.clone()),
             export: Mutex::default(),
             replicator: replicator.clone(),
@@ -87,8 +85,6 @@ impl Service {
             shadowed: handles.shadowed.clone(),
             snapshot: handles.snapshot.clone(),
             wants_snapshot: false.into(),
-            is_stopping: false.into(),
-            snapshot_failure: Mutex::default(),
             audit_error: Mutex::default(),
             tuning: Mutex::default(),
             start_time: unix_seconds(SystemTime::now()),
@@ -108,22 +104,6 @@ impl Service {
         }
     }
 
-    /// Keeps track of whether snapshots fail.
-    pub(crate) fn note(&self, news: &ShadowNews) {
-        *lock(&self.snapshot_failure) = match news {
-            ShadowNews::Snapshot { .. } => None,
-            ShadowNews::GaveUp { why, .. } | ShadowNews::Stopped { why } => {
-                Some((Instant::now(), why.clone()))
-            }
-            _ => return,
-        };
-    }
-
-    /// From now on the node is not ready, and refuses changes.
-    pub(crate) fn stopping(&self) {
-        self.is_stopping.store(true, Relaxed);
-    }
-
     /// Reloads after SIGHUP.
     pub(crate) fn hang_up(&self) {
         if let Err(problem) = self.reload(false) {
@@ -133,20 +113,11 @@ impl Service {
 
     /// The monitor with all samples taken in.
     pub(super) fn monitor(&self) -> MutexGuard<'_, Monitor> {
-        let mut monitor = lock(&self.monitor);
-        monitor.drain(&self.start, &self.loaded());
-        monitor
-    }
-
-    /// Waits for the next samples, so that an answer shows everything that happened before it.
-    fn await_samples(&self) -> Nanos {
-        let asked = self.clock.mono();
-        wait(STALL, || self.monitor().is_current(asked).then_some(()));
-        asked
+        self.examiner.monitor(&self.loaded())
     }
 
     pub(super) fn replication(&self) -> Replication {
-        self.await_samples();
+        self.examiner.await_samples(&self.loaded(), false);
         self.monitor().replication(&self.start)
     }
 
@@ -159,10 +130,27 @@ impl Service {
         Err(Problem { leader: view.leader, ..Problem::conflict("not_primary", detail) })
     }
 
-    fn host(&self, loaded: &Loaded) -> Host {
+    /// `with_tables`: sessions and orders are counted anew.
+    fn examine(&self, with_tables: bool) -> Status {
+        let loaded = self.loaded();
+        let asked = self.examiner.await_samples(&loaded, with_tables);
+        let mut status = self.examiner.figures(&loaded, asked);
+        status.maintenance = self.is_in_maintenance.load(Relaxed);
+        status.host.certificate_expiry_time =
+            loaded.access.tls.as_ref().and_then(|tls| tls.expiry_time);
+        status.storage.audit_error = lock(&self.audit_error).clone();
+        let capacity = f64::from(loaded.settings.capacity_per_s);
+        status.rates.capacity_used_ratio =
+            (capacity > 0.0).then(|| status.rates.records_per_s / capacity);
+        health::assess(&mut status, f64::from(loaded.settings.lag_ms_max) / 1e3);
+        status
+    }
+
+    /// Adds the figures that no finding depends on.
+    fn describe_host(&self, figures: &mut Host) {
         let mut tuning = lock(&self.tuning);
         tuning.take_if(|(checked, _)| checked.elapsed() > TUNING_INTERVAL);
-        let (_, tuning_knobs_wrong) = *tuning.get_or_insert_with(|| {
+        (_, figures.tuning_knobs_wrong) = *tuning.get_or_insert_with(|| {
             let wrong = gavel_tuning::gate::not_tuned(
                 Path::new("/"),
                 &self.start.topology,
@@ -170,15 +158,13 @@ impl Service {
             );
             (Instant::now(), wrong.ok().map(|wrong| wrong.len()))
         });
-        Host {
-            start_time: self.start_time,
-            cpu_seconds: host::cpu_seconds(),
-            resident_bytes: host::resident_bytes(),
-            hugepage_bytes: self.hugepage_bytes,
-            clock_offset_seconds: gavel_io::gauges::clock_offset_ns().map(|ns| ns as f64 / 1e9),
-            tuning_knobs_wrong,
-            certificate_expiry_time: loaded.access.tls.as_ref().and_then(|tls| tls.expiry_time),
-        }
+        figures.start_time = self.start_time;
+        figures.cpu_seconds = host::cpu_seconds();
+        figures.resident_bytes = host::resident_bytes();
+        figures.hugepage_bytes = self.hugepage_bytes;
+        let clock = gavel_io::gauges::clock_discipline();
+        figures.clock_synchronized = clock.is_synchronized;
+        figures.clock_offset_seconds = clock.offset_ns.map(|ns| ns as f64 / 1e9);
     }
 
     fn take_snapshot(&self, dry_run: bool) -> Result<Applied, Problem> {
@@ -193,7 +179,7 @@ impl Service {
                 is_asked = true;
                 self.wants_snapshot.store(true, Relaxed);
             }
-            match &*lock(&self.snapshot_failure) {
+            match &self.examiner.diagnosis.facts().snapshot_failure {
                 _ if newest() >= wanted => Some(Ok(())),
                 Some((at, why)) if *at > began || began.elapsed() > CHANGE_TIMEOUT => {
                     Some(Err(Problem::conflict("snapshot_failed", format!("No snapshot: {why}."))))
@@ -236,25 +222,13 @@ impl Node for Service {
     }
 
     fn status(&self) -> Status {
-        let (asked, loaded) = (self.await_samples(), self.loaded());
-        let mut status = self.monitor().status(&self.start, asked);
-        status.version = env!("CARGO_PKG_VERSION").into();
-        status.time = unix_seconds(SystemTime::now());
-        status.maintenance = self.is_in_maintenance.load(Relaxed);
-        status.stopping = self.is_stopping.load(Relaxed);
-        status.host = self.host(&loaded);
-        host::read_storage(
-            &mut status.storage,
-            &self.start.settings,
-            status.replication.last_index,
-        );
-        status.storage.snapshot_error = lock(&self.snapshot_failure).clone().map(|(_, why)| why);
-        status.storage.audit_error = lock(&self.audit_error).clone();
-        let capacity = f64::from(loaded.settings.capacity_per_s);
-        status.rates.capacity_used_ratio =
-            (capacity > 0.0).then(|| status.rates.records_per_s / capacity);
-        health::assess(&mut status, f64::from(loaded.settings.lag_ms_max) / 1e3);
+        let mut status = self.examine(true);
+        self.describe_host(&mut status.host);
         status
+    }
+
+    fn health(&self) -> Status {
+        self.examine(false)
     }
 
     fn venue(&self) -> Result<Arc<Venue>, Problem> {
@@ -292,7 +266,7 @@ impl Node for Service {
     }
 
     fn apply(&self, change: &Change, dry_run: bool) -> Result<Applied, Problem> {
-        if self.is_stopping.load(Relaxed) {
+        if self.examiner.diagnosis.facts().is_stopping {
             return Err(Problem::conflict("stopping", "The node is shutting down."));
         }
         match change {

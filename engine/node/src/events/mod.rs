@@ -31,6 +31,9 @@ pub struct Event {
     pub level: Level,
     /// See [`Kind::id`].
     pub id: String,
+    /// The code of the finding that begins or ends with this event.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub finding: Option<String>,
     /// The node's process.
     pub pid: u32,
     /// For people; the wording may change.
@@ -44,6 +47,7 @@ impl Event {
             time: humantime::format_rfc3339_micros(time).to_string(),
             level: kind.level(),
             id: kind.id().into(),
+            finding: None,
             pid: std::process::id(),
             message: message.into(),
         }
@@ -88,6 +92,13 @@ pub(crate) fn record_in(directory: &Path) {
 /// Logs an event; as text it goes to standard error.
 pub(crate) fn emit(kind: Kind, message: &str) {
     let event = Event::now(kind, message);
+    print(console().line(&event));
+    record(event);
+}
+
+/// Logs that the finding with this code begins or ends.
+pub(crate) fn emit_finding(kind: Kind, code: &str, message: &str) {
+    let event = Event { finding: Some(code.into()), ..Event::now(kind, message) };
     print(console().line(&event));
     record(event);
 }

@@ -52,6 +52,8 @@ pub(crate) struct Member {
     pub(crate) must_restart: gavel_pipeline::RestartRequest,
     /// To ask the replicator.
     pub(crate) control: Arc<control::Replicator>,
+    /// Tells how the connections to the other nodes fare.
+    pub(crate) peers: gavel_io::peers::AddressBook,
     /// Lets the other nodes see at once that this one was killed.
     pub(crate) memory: Option<MemoryHolder>,
 }
@@ -109,7 +111,7 @@ pub(crate) fn assemble<M: Machine, I: Ingress, E: Egress>(
     };
     let votes = votes.with_marks(node.handles.durable.clone(), member.marks.clone());
     let start = member.found.start(&life);
-    let readiness = peers.readiness();
+    let (readiness, address_book) = (peers.readiness(), peers.address_book());
     let replicator = Replicator::new(&cluster.plan, &start, member.links, peers, votes, archive);
     let control = control::Replicator::new(member.control, replicator.read_index());
     let member = Member {
@@ -118,6 +120,7 @@ pub(crate) fn assemble<M: Machine, I: Ingress, E: Egress>(
         supplier: member.supplier,
         must_restart: member.must_restart,
         control,
+        peers: address_book,
         memory: hold_memory(),
     };
     Ok((node, member))

@@ -3,6 +3,7 @@
 use crossterm::style::{Color, StyledContent, Stylize};
 use gavel_admin::model::{Replication, Session, Severity, Status};
 use gavel_node::events::printable;
+use gavel_types::Term;
 use indicatif::{HumanBytes, HumanCount};
 
 const BAR_COLUMNS: f64 = 24.0;
@@ -35,6 +36,9 @@ fn verdict(status: &Status) -> Lines {
     let own = view.node;
     let leadership = match view.leader {
         _ if view.cluster.is_none() => "This single node is the primary.".into(),
+        _ if view.member(own).is_some_and(|it| it.state == "removed") => {
+            format!("This is node {own}, a former member.")
+        }
         None => format!("No primary. This is node {own}."),
         Some(leader) if leader != own => {
             format!("Node {leader} is the primary. This is node {own}, a standby.")
@@ -45,7 +49,7 @@ fn verdict(status: &Status) -> Lines {
     let (word, color) = look(status.findings.first().map(|finding| finding.severity));
     let mut lines = vec![banner(word, color, &leadership)];
     for finding in &status.findings {
-        let text = printable(&format!("! {} {}", finding.summary, finding.action));
+        let text = printable(&format!("! {finding}"));
         lines.push(text.with(look(Some(finding.severity)).1).bold());
     }
     lines
@@ -56,7 +60,10 @@ fn figures(Status { replication: view, rates, venue, storage, rings, .. }: &Stat
     let mut add =
         |label: &str, text: String| lines.push(format!("{label:9}{}", printable(&text)).stylize());
     if let Some(name) = &view.cluster {
-        add("Cluster", format!("{name}: {}, term {}, ack {}", view.role, view.term, view.ack));
+        add(
+            "Cluster",
+            format!("{name}: {}, term {}, ack {}", view.role, Term(view.term), view.ack),
+        );
     }
     let [orders, trades, rejects] = [rates.orders_per_s, rates.trades_per_s, rates.rejects_per_s]
         .map(|rate| HumanCount(rate.round() as u64));

@@ -8,7 +8,10 @@
 use crate::outcome::Outcome;
 use crate::pause::pause;
 use anyhow::{Context, Result, bail, ensure};
+use gavel_admin::model::Finding;
 use gavel_node::control::{Answer, Request, SOCKET, Status, ask};
+use gavel_node::events::printable;
+use gavel_types::Term;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -77,6 +80,14 @@ pub(crate) fn status_of(dir: &Path) -> Option<Status> {
     }
 }
 
+/// What the node on this directory finds wrong; nothing if its build cannot tell.
+fn findings_of(dir: &Path) -> Vec<Finding> {
+    match ask(dir, Request::Findings) {
+        Ok(Answer::Findings(findings)) => findings,
+        _ => Vec::new(),
+    }
+}
+
 /// Prints how the members are.
 ///
 /// # Errors
@@ -89,7 +100,12 @@ pub(super) fn status(args: &StatusArgs) -> Result<Outcome> {
         status.serves || (status.leader.is_some() && members.len() == 1 && status.role != "leader")
     });
     if args.json {
-        let nodes: Vec<&Status> = found.iter().flatten().collect();
+        let document = |(dir, status): (&PathBuf, &Option<Status>)| {
+            let mut node = serde_json::json!(status.as_ref()?);
+            node["findings"] = serde_json::json!(findings_of(dir));
+            Some(node)
+        };
+        let nodes: Vec<_> = members.iter().zip(&found).filter_map(document).collect();
         println!("{}", serde_json::json!({ "serves": serves, "nodes": nodes }));
         return Ok(Outcome::agrees_if(serves));
     }
@@ -98,32 +114,9 @@ pub(super) fn status(args: &StatusArgs) -> Result<Outcome> {
          committed"
     );
     for (dir, status) in members.iter().zip(&found) {
-        let Some(status) = status else {
-            println!("   -  does not answer: {}", dir.display());
-            continue;
-        };
-        let leader = status.leader.map_or("-".into(), |leader| leader.to_string());
-        println!(
-            "{:>4}  {:<13} {:>5}  {leader:>6}  {:<17} {:>11}  {:>11}  {:>11}{}{}",
-            status.node,
-            status.role,
-            status.term,
-            status.ack,
-            status.last,
-            status.durable,
-            status.commit,
-            if status.writes { "" } else { "  cannot write" },
-            if status.unsure { "  repairs its log" } else { "" },
-        );
-        status.impaired.iter().for_each(|why| println!("      AVOIDS LEADING: {why}"));
-        for peer in &status.peers {
-            println!(
-                "      node {}: {}, {} records behind{}",
-                peer.node,
-                if peer.answers { "answers" } else { "SILENT" },
-                peer.behind,
-                if peer.votes { "" } else { ", has no vote" },
-            );
+        match status {
+            Some(status) => print_node(status, &findings_of(dir)),
+            None => println!("   -  does not answer: {}", dir.display()),
         }
     }
     if let Some(status) = found.iter().flatten().max_by_key(|status| (status.term, status.serves)) {
@@ -140,6 +133,33 @@ pub(super) fn status(args: &StatusArgs) -> Result<Outcome> {
         println!("The rule {} holds since record {} of the log.", status.ack, status.ack_since);
     }
     Ok(Outcome::agrees_if(serves))
+}
+
+fn print_node(status: &Status, findings: &[Finding]) {
+    let leader = status.leader.map_or("-".into(), |leader| leader.to_string());
+    println!(
+        "{:>4}  {:<13} {:>5}  {leader:>6}  {:<17} {:>11}  {:>11}  {:>11}{}{}",
+        status.node,
+        status.role,
+        Term(status.term),
+        status.ack,
+        status.last,
+        status.durable,
+        status.commit,
+        if status.writes { "" } else { "  cannot write" },
+        if status.unsure { "  repairs its log" } else { "" },
+    );
+    status.impaired.iter().for_each(|why| println!("      AVOIDS LEADING: {why}"));
+    for peer in &status.peers {
+        println!(
+            "      node {}: {}, {} records behind{}",
+            peer.node,
+            if peer.answers { "answers" } else { "SILENT" },
+            peer.behind,
+            if peer.votes { "" } else { ", has no vote" },
+        );
+    }
+    findings.iter().for_each(|finding| println!("      ! {}", printable(&finding.to_string())));
 }
 
 /// Lets another node lead, and waits until it does.
@@ -169,7 +189,7 @@ pub(crate) fn hand_over(leader: &Path, to: Option<u8>) -> Result<u8> {
     match answer {
         Answer::Transferring(_) => {}
         Answer::Refused(why) => bail!("{why}"),
-        Answer::Status(_) | Answer::Proposed => {
+        _ => {
             bail!("the node answers something else: it is of another version")
         }
     }

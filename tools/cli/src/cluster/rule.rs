@@ -52,7 +52,7 @@ pub(super) fn run(args: &RuleArgs) -> Result<Outcome> {
     match ask(leader, Request::Rule { durable, held }).with_context(silent)? {
         Answer::Proposed => {}
         Answer::Refused(why) => bail!("{why}"),
-        Answer::Status(_) | Answer::Transferring(_) => {
+        _ => {
             bail!("unexpected answer: the node runs another version")
         }
     }

@@ -89,7 +89,9 @@ fn trade(cluster: &PrivateCluster, flow: &mut Flow, seconds: u64) -> Result<()> 
         flow.go_on_for(Duration::from_secs(1))?;
         let now = term(cluster).unwrap_or(known);
         if now > known {
-            bar.suspend(|| eprintln!("gavel: an election in second {second}: term {now}"));
+            bar.suspend(|| {
+                eprintln!("gavel: an election in second {second}: term {}", gavel_types::Term(now))
+            });
             known = now;
         }
         bar.inc(1);

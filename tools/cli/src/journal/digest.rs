@@ -60,7 +60,11 @@ pub(super) fn run(args: &DigestArgs) -> Result<Outcome> {
     }
     println!("book digest  {}", digest.book_digest);
     println!("node digest  {}", digest.node_digest);
-    println!("last record  index {}, term {}", digest.last_index, digest.last_term);
+    println!(
+        "last record  index {}, term {}",
+        digest.last_index,
+        gavel_types::Term(digest.last_term)
+    );
     println!("log          {} blocks, {} sessions", digest.blocks, digest.sessions);
     if let Some(cut) = &digest.cut {
         println!("cut          {cut}");

@@ -10,7 +10,7 @@ use super::{Which, words};
 use crate::outcome::Outcome;
 use anyhow::Result;
 use gavel_contract::{SegmentInfo, SegmentNo};
-use gavel_types::Nanos;
+use gavel_types::{Nanos, Term};
 use serde::Serialize;
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -120,9 +120,9 @@ fn print(survey: &Survey, ways: &[Way], lines: &[Line]) {
     for line in lines {
         let Line { segment, state, held, .. } = line;
         let number = |n: Option<u64>| n.map_or("-".to_owned(), |n| n.to_string());
-        let terms = match (held.first_term, held.last_term) {
+        let terms = match (held.first_term.map(Term), held.last_term.map(Term)) {
             (Some(first), Some(last)) if first != last => format!("{first}-{last}"),
-            (first, _) => number(first),
+            (first, _) => first.map_or("-".into(), |term| term.to_string()),
         };
         let time = |n: Option<u64>| n.map_or("-".to_owned(), |n| words::time(Nanos(n)));
         println!(

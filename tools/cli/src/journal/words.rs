@@ -40,7 +40,7 @@ pub(super) fn line(record: &LogRecord) -> String {
     let mut line = format!(
         "{:>10} {:>3} {} {:<11} {:>7} {:>9} ",
         text("index"),
-        text("term"),
+        record.stamp.term,
         text("time"),
         text("kind"),
         text("session"),
@@ -48,6 +48,9 @@ pub(super) fn line(record: &LogRecord) -> String {
     );
     if let Some(body) = fields["body"].as_object() {
         for (name, value) in body.iter().filter(|(_, value)| !means_nothing(value)) {
+            let term = value.as_u64().filter(|_| name == "last_term").map(gavel_types::Term);
+            let term = term.map(|term| json!(term.to_string()));
+            let value = term.as_ref().unwrap_or(value);
             line += &format!(" {name}={}", plain(value));
         }
     }

@@ -140,3 +140,39 @@ fn limits_are_merged_and_names_cannot_steer_the_terminal() {
     let row: Vec<_> = table.lines().nth(1).unwrap().split_whitespace().take(5).collect();
     assert_eq!(row, ["7", "500", "-", "-", "1.5"]);
 }
+
+#[test]
+fn a_stopped_member_is_not_blamed_on_the_network_by_either_status_command() {
+    let (mut cluster, all) = (Cluster::start(), &[1, 2, 3]);
+    let (primary, _) = cluster.until(all, "status", |_, it| it["replication"]["primary"] == true);
+    let stopped = primary % 3 + 1;
+    let orders = cluster.nodes.nodes().find(|node| node.0 == stopped).unwrap().1;
+    cluster.nodes.kill(orders).unwrap();
+    let rest: Vec<u8> = all.iter().copied().filter(|node| *node != stopped).collect();
+    let advice = format!("Start node {stopped}");
+    let (_, status) =
+        cluster.until(&rest, "status", |_, it| it["findings"].to_string().contains(&advice));
+    assert!(!status["findings"].to_string().contains("network"), "{status}");
+    let term = status["replication"]["term"].as_u64().unwrap();
+    assert_eq!(status["replication"]["term_text"], format!("{}:{}", term >> 32, term as u32));
+    cluster.until(&rest, "status", |_, _| {
+        let output = gavel(cluster.dir.path(), &["cluster", "status", "."]);
+        let text = String::from_utf8_lossy(&output.stdout);
+        assert!(!text.contains("42949"), "{text}");
+        text.contains(&advice)
+    });
+}
+
+#[test]
+fn status_counts_the_order_just_acknowledged_and_probes_answer_options() {
+    let venue = crate::venue::Venue::new();
+    let node = venue.node("data");
+    for orders in 1..=3 {
+        crate::venue::trade(node.addr(), "buy 1 @ 5");
+        let (_, status) = gavel_json(&venue.path("data"), &["status", "--admin", "."]);
+        assert_eq!(status["venue"]["orders"], orders);
+    }
+    let url = std::fs::read_to_string(venue.path("data/admin.url")).unwrap();
+    let client = Client::new(&url, &Credentials::default()).unwrap();
+    assert_eq!(client.send("OPTIONS /primary", &[], "").unwrap().status, 200);
+}

@@ -24,7 +24,21 @@ pub(super) struct Slot {
     /// None while the node is not dialled.
     pub(super) address: Mutex<Option<SocketAddr>>,
     pub(super) has_buffers: Mutex<bool>,
+    pub(super) last_dial: Mutex<Option<DialResult>>,
     dialler: OnceLock<Thread>,
+}
+
+/// How an attempt to connect to a node ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DialResult {
+    /// It succeeded.
+    Connected,
+    /// The host answered that no process listens.
+    PortClosed,
+    /// The host did not answer.
+    NoAnswer,
+    /// The port is open, and the handshake failed.
+    NoHandshake,
 }
 
 impl Slot {
@@ -41,6 +55,12 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 pub struct AddressBook(pub(super) Arc<Shared>);
 
 impl AddressBook {
+    /// How the last attempt to connect to this node ended, if one has.
+    #[must_use]
+    pub fn last_dial(&self, node: NodeId) -> Option<DialResult> {
+        *lock(&self.0.slot(node).last_dial)
+    }
+
     /// From now on each node is dialled at this address, or not at all.
     ///
     /// # Errors

@@ -307,8 +307,9 @@ impl Node {
         self.terminate();
         let ended = self.wait();
         ended.assert(0, &[]);
-        // Where tests run, and some have a disk in memory, is no matter of theirs.
-        let said = ended.stderr.lines().find(|line| !line.contains("NOT DURABLE"));
+        // Where tests run, and some have a small disk in memory, is no matter of theirs.
+        let is_of_disk = |line: &str| line.contains("NOT DURABLE") || line.contains("MiB left");
+        let said = ended.stderr.lines().find(|line| !is_of_disk(line));
         assert_eq!(said, None, "{ended:?}");
     }
 

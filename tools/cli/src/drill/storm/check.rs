@@ -138,6 +138,7 @@ fn check_primaries(history: &History) -> Result<(), String> {
     let (mut left, mut lower) = (0, 0);
     for (term, (first, last)) in terms {
         if left > first {
+            let (lower, term) = (gavel_types::Term(lower), gavel_types::Term(term));
             return Err(format!(
                 "two primaries: a report left term {lower} at {left} ns or later, \
                  but one of term {term} had arrived at {first} ns"

@@ -1,0 +1,34 @@
+//! Findings about the data directory and its disk.
+
+use super::Findings;
+use crate::model::Severity::{Critical, Warning};
+use crate::model::Status;
+
+/// A disk with less room than this (bytes), or than a twentieth of its size, is reported.
+const DISK_FREE_BYTES_MIN: u64 = 1 << 30;
+
+pub(super) fn check(found: &mut Findings, status: &Status) {
+    let storage = &status.storage;
+    let least = DISK_FREE_BYTES_MIN.max(storage.disk_size_bytes / 20);
+    if storage.intake_stopped {
+        let action = "Make room outside the data directory; intake resumes by itself.";
+        let cause = storage.intake_error.as_ref().map(|error| format!(" ({error})"));
+        let summary = format!(
+            "INTAKE STOPPED: the log's disk is full{}. Clients wait; nothing acknowledged is at \
+             risk.",
+            cause.unwrap_or_default()
+        );
+        found.add(Critical, "disk_full", summary, action);
+    } else if storage.disk_size_bytes > 0 && storage.disk_free_bytes < least {
+        let summary = format!("The log's disk has {} MiB left.", storage.disk_free_bytes >> 20);
+        found.add(Warning, "disk_low", summary, "Make room outside the data directory.");
+    }
+    if let Some(error) = &storage.snapshot_error {
+        let summary = format!("Snapshots fail, so the log keeps growing: {error}.");
+        found.add(Warning, "snapshot_failed", summary, "Check the disk and the node's events.");
+    }
+    if let Some(error) = &storage.audit_error {
+        let summary = format!("An audit record could not be stored: {error}.");
+        found.add(Warning, "audit_failed", summary, "Check the disk; the event log has a copy.");
+    }
+}

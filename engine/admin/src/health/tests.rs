@@ -1,0 +1,106 @@
+//! Tests of the health rules.
+
+use super::*;
+use crate::model::{AgentLoad, ClusterMember, Link, Peer};
+
+/// Which of live, ready, healthy and primary pass after a change to a healthy single node.
+fn passes(change: impl FnOnce(&mut Status)) -> [bool; 4] {
+    let mut status = Status::default();
+    status.replication.primary = true;
+    change(&mut status);
+    assess(&mut status, 1.0);
+    [ProbeKind::Live, ProbeKind::Ready, ProbeKind::Healthy, ProbeKind::Primary]
+        .map(|kind| failures(&status, kind).is_empty())
+}
+
+#[test]
+fn each_probe_fails_for_its_own_reasons() {
+    assert_eq!(passes(|_| ()), [true; 4]);
+    assert_eq!(passes(|status| status.venue.stopped = true), [true; 4]);
+    assert_eq!(passes(|status| status.maintenance = true), [true, false, true, true]);
+    assert_eq!(passes(|status| status.stopping = true), [true, false, true, false]);
+    assert_eq!(passes(|status| status.storage.intake_stopped = true), [true, false, false, false]);
+    let (agent, thread) = ("journal".into(), "main".into());
+    let stalled = AgentLoad { agent, thread, busy_ratio: 0.0, stalled: true };
+    assert_eq!(passes(|status| status.agents.push(stalled)), [false; 4]);
+    let standby = |leader, lag_seconds| {
+        let (cluster, role) = (Some("east".into()), "follower".into());
+        let view = Replication { cluster, role, leader, lag_seconds, ..Default::default() };
+        passes(|status| status.replication = view)
+    };
+    assert_eq!(standby(Some(2), 0.9), [true, true, true, false]);
+    assert_eq!(standby(Some(2), 1.1), [true, false, true, false]);
+    assert_eq!(standby(None, 0.0), [true, false, false, false]);
+}
+
+/// Node 1 of three, with its own state and its links to nodes 2 and 3.
+fn member(state: &str, links: [Link; 2]) -> Replication {
+    let member = |node, state: &str, link| ClusterMember { node, state: state.into(), link };
+    Replication {
+        node: 1,
+        cluster: Some("east".into()),
+        role: "follower".into(),
+        voters: 3,
+        members: vec![
+            member(1, state, Link::Unknown),
+            member(2, "active", links[0]),
+            member(3, "active", links[1]),
+        ],
+        ..Replication::default()
+    }
+}
+
+/// A primary whose peer 3 is silent.
+fn primary(link: Link) -> Replication {
+    let peer = |node| Peer { node, voter: true, reachable: node == 2, ..Peer::default() };
+    let view = member("active", [Link::Connected, link]);
+    let peers = vec![peer(2), peer(3)];
+    Replication { role: "leader".into(), leader: Some(1), primary: true, peers, ..view }
+}
+
+fn action(replication: Replication, code: &str) -> String {
+    let mut status = Status { replication, ..Status::default() };
+    assess(&mut status, 1.0);
+    status.findings.into_iter().find(|it| it.code == code).expect(code).action
+}
+
+#[test]
+fn the_network_is_blamed_only_when_connections_get_no_answer() {
+    for link in [Link::PortClosed, Link::NoAnswer, Link::NoHandshake, Link::Connected] {
+        let alone = action(member("active", [link; 2]), "no_leader");
+        for action in [alone, action(primary(link), "peer_down")] {
+            let blames = action.contains("Check") && action.contains("network");
+            assert_eq!(blames, link == Link::NoAnswer, "{action}");
+            assert_eq!(action.starts_with("Start node"), link == Link::PortClosed, "{action}");
+        }
+    }
+    let mixed = action(member("active", [Link::NoAnswer, Link::PortClosed]), "no_leader");
+    assert!(mixed.contains("Start node 3") && mixed.contains("network of node 2"), "{mixed}");
+}
+
+#[test]
+fn a_node_that_is_removed_joining_or_catching_up_is_not_ready() {
+    let ready = |state, catching_up| {
+        let view = member(state, [Link::Connected; 2]);
+        passes(|status| status.replication = Replication { leader: Some(2), catching_up, ..view })
+            [1]
+    };
+    assert!(ready("active", false) && !ready("active", true));
+    assert!(["removed", "leaving", "joining"].iter().all(|state| !ready(state, false)));
+}
+
+#[test]
+fn a_specific_cause_replaces_the_general_advice() {
+    let action = action(member("removed", [Link::NoAnswer; 2]), "no_leader");
+    assert!(action.contains("`removed`") && !action.contains("network"), "{action}");
+}
+
+#[test]
+fn a_primary_that_cannot_meet_its_rule_is_not_offered_to_clients() {
+    let probes = |ack_copies| {
+        passes(|status| {
+            status.replication = Replication { ack_copies, ..primary(Link::PortClosed) }
+        })
+    };
+    assert_eq!([probes(2), probes(3)], [[true; 4], [true, false, false, false]]);
+}

@@ -1,0 +1,37 @@
+//! Findings about the venue: blocks on order entry, and the book's capacity.
+
+use super::Findings;
+use crate::model::Severity::Warning;
+use crate::model::{Scope, Status};
+
+/// Most kill switches named in a finding.
+const NAMED_MAX: usize = 3;
+
+pub(super) fn check(found: &mut Findings, status: &Status) {
+    let venue = &status.venue;
+    if venue.stopped {
+        let summary = "Order entry is stopped; cancels still work.";
+        found.add(Warning, "orders_stopped", summary, "To resume, run `gavel start-orders`.");
+    }
+    if venue.sessions_stopped > 0 {
+        let summary = format!("Sessions with order entry stopped: {}.", venue.sessions_stopped);
+        let action = "See `gavel sessions`; resume with `gavel start-orders --session ID`.";
+        found.add(Warning, "sessions_stopped", summary, action);
+    }
+    if let Some(first) = venue.kill_switches.first() {
+        let mut names: Vec<_> =
+            venue.kill_switches.iter().take(NAMED_MAX).map(Scope::to_string).collect();
+        if venue.kill_switches.len() > NAMED_MAX {
+            names.push(format!("and {} more", venue.kill_switches.len() - NAMED_MAX));
+        }
+        let summary = format!("A kill switch is active for {}.", names.join(", "));
+        let target = if *first == (Scope::Venue {}) { "" } else { " ID" };
+        let action =
+            format!("To release it, run `gavel kill-switch off --{}{target}`.", first.kind());
+        found.add(Warning, "kill_switch", summary, &action);
+    }
+    if venue.orders * 10 > venue.orders_max * 9 {
+        let summary = format!("{} of {} orders are live.", venue.orders, venue.orders_max);
+        found.add(Warning, "book_nearly_full", summary, "Raise book.orders_max and restart.");
+    }
+}

@@ -1,0 +1,101 @@
+//! Collects the figures that every node has: with or without an admin API, book or directory.
+//!
+//! Invariants: the monitor is not locked while waiting, or while the disk is read.
+//! Not here: what only the admin API knows (service.rs); the health rules (gavel-admin).
+
+use super::monitor::{Agents, Monitor, STALL};
+use super::service::wait;
+use super::{Loaded, Readers, host};
+use crate::cli::Start;
+use crate::diagnosis::Diagnosis;
+use gavel_admin::model::{Link, Status};
+use gavel_admin::{health, lock, unix_seconds};
+use gavel_io::clock::SystemClock;
+use gavel_io::peers::{AddressBook, DialResult};
+use gavel_pipeline::Handles;
+use gavel_types::{Nanos, NodeId};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::SystemTime;
+
+pub(crate) struct Examiner {
+    start: Start,
+    clock: SystemClock,
+    monitor: Mutex<Monitor>,
+    /// A member's connections.
+    peers: Option<AddressBook>,
+    pub(super) diagnosis: Arc<Diagnosis>,
+}
+
+impl Examiner {
+    pub(crate) fn new(
+        start: &Start,
+        (readers, agents): (Readers, Agents),
+        handles: &Handles,
+        peers: Option<AddressBook>,
+        diagnosis: Arc<Diagnosis>,
+    ) -> Self {
+        let clock = readers.clock.clone();
+        let monitor = Mutex::new(Monitor::new(readers, agents, handles.applied.clone()));
+        Self { start: start.clone(), clock, monitor, peers, diagnosis }
+    }
+
+    /// The status of a node without an admin API.
+    pub(crate) fn status(&self) -> Status {
+        let loaded = &self.start.admin;
+        let mut status = self.figures(loaded, self.await_samples(loaded, false));
+        health::assess(&mut status, f64::from(loaded.settings.lag_ms_max) / 1e3);
+        status
+    }
+
+    /// The monitor with all samples taken in.
+    pub(super) fn monitor(&self, loaded: &Loaded) -> MutexGuard<'_, Monitor> {
+        let mut monitor = lock(&self.monitor);
+        monitor.drain(&self.start, loaded);
+        monitor
+    }
+
+    /// Waits for the next samples, so that an answer shows everything that happened before it;
+    /// `with_tables`, also for a new count of sessions and orders. Returns when it began.
+    pub(super) fn await_samples(&self, loaded: &Loaded, with_tables: bool) -> Nanos {
+        let asked = self.clock.mono();
+        if with_tables {
+            self.monitor(loaded).readers.tables.request_scan(asked);
+        }
+        wait(STALL, || {
+            let monitor = self.monitor(loaded);
+            let has_tables = !with_tables || monitor.readers.tables.began >= asked;
+            (has_tables && monitor.is_current(asked)).then_some(())
+        });
+        asked
+    }
+
+    /// The status before the health rules. An agent not sampled since `asked` counts as stalled.
+    pub(super) fn figures(&self, loaded: &Loaded, asked: Nanos) -> Status {
+        let mut status = self.monitor(loaded).status(&self.start, asked);
+        let facts = self.diagnosis.facts();
+        status.version = env!("CARGO_PKG_VERSION").into();
+        status.time = unix_seconds(SystemTime::now());
+        status.findings = facts.of_service;
+        status.stopping = facts.is_stopping;
+        status.host.clock_behind_seconds = facts.clock_behind.map(|by| by.as_secs_f64());
+        let Status { storage, replication, .. } = &mut status;
+        host::read_storage(storage, &self.start.settings, replication.last_index);
+        storage.intake_stopped = facts.intake_error.is_some();
+        storage.intake_error = facts.intake_error;
+        storage.snapshot_error = facts.snapshot_failure.map(|(_, why)| why);
+        for member in &mut replication.members {
+            let dial = self.peers.as_ref().and_then(|peers| peers.last_dial(NodeId(member.node)));
+            member.link = dial.map_or(Link::Unknown, link);
+        }
+        status
+    }
+}
+
+fn link(dial: DialResult) -> Link {
+    match dial {
+        DialResult::Connected => Link::Connected,
+        DialResult::PortClosed => Link::PortClosed,
+        DialResult::NoAnswer => Link::NoAnswer,
+        DialResult::NoHandshake => Link::NoHandshake,
+    }
+}

@@ -1,0 +1,112 @@
+//! A node's list of findings, for every reader: admin API, control socket and event log.
+//!
+//! ```text
+//! main thread (watch.rs) --Facts--+
+//! probes of the hot agents -------+--> Examiner --> Status --> health rules --> findings
+//! ```
+//!
+//! Invariants: every node has one, with or without an admin API, and so has a directory node. The
+//! events come from a thread of their own, so a slow disk delays no signal.
+//! Limits: a finding that lasts less than [`EVERY`] may not be logged.
+//! Not here: the rules (gavel-admin, `health`); collecting the figures (admin/examiner.rs).
+
+mod episodes;
+
+pub use gavel_admin::health::{ProbeKind, failures};
+pub use gavel_admin::model::{Finding, Severity, Status};
+
+use crate::member::changes::Changes;
+use crate::{control, events, say};
+use episodes::Episodes;
+use gavel_admin::lock;
+use std::sync::{Arc, Mutex, OnceLock};
+use std::thread::Thread;
+use std::time::{Duration, Instant};
+
+/// Between two examinations for the event log.
+const EVERY: Duration = Duration::from_millis(500);
+
+/// Returns the node's status with its findings. It blocks for a few milliseconds.
+type Examine = Box<dyn Fn() -> Status + Send + Sync>;
+
+/// What is known of the node beside the samples of its hot agents.
+#[derive(Clone, Default)]
+pub(crate) struct Facts {
+    pub(crate) is_stopping: bool,
+    /// While the disk is full: what the system said.
+    pub(crate) intake_error: Option<String>,
+    /// When and why the last snapshot failed, unless one has succeeded since.
+    pub(crate) snapshot_failure: Option<(Instant, String)>,
+    pub(crate) clock_behind: Option<Duration>,
+    /// The findings of a hosted service.
+    pub(crate) of_service: Vec<Finding>,
+}
+
+/// The meeting point of those who observe a node and those who show its findings.
+#[derive(Default)]
+pub struct Diagnosis {
+    facts: Mutex<Facts>,
+    examine: OnceLock<Examine>,
+    latest: Mutex<Option<Arc<Status>>>,
+    thread: OnceLock<Thread>,
+}
+
+impl Diagnosis {
+    /// The status at most about half a second ago; `None` just after the start. It does not block.
+    #[must_use]
+    pub fn latest(&self) -> Option<Arc<Status>> {
+        lock(&self.latest).clone()
+    }
+
+    /// Replaces the findings that a hosted service contributes to the node's list.
+    pub fn report(&self, findings: Vec<Finding>) {
+        lock(&self.facts).of_service = findings;
+    }
+
+    /// The findings now.
+    pub(crate) fn findings(&self) -> Vec<Finding> {
+        self.examine.get().map(|examine| examine().findings).unwrap_or_default()
+    }
+
+    pub(crate) fn facts(&self) -> Facts {
+        lock(&self.facts).clone()
+    }
+
+    /// Changes the facts, and has the findings that follow from them logged at once.
+    pub(crate) fn note(&self, change: impl FnOnce(&mut Facts)) {
+        change(&mut lock(&self.facts));
+        self.thread.get().inspect(|thread| thread.unpark());
+    }
+
+    /// Examines the node and logs what changes, until the process ends.
+    pub(crate) fn start(
+        self: &Arc<Self>,
+        examine: impl Fn() -> Status + Send + Sync + 'static,
+        replicator: Option<Arc<control::Replicator>>,
+    ) {
+        self.examine.get_or_init(|| Box::new(examine));
+        let own = Arc::clone(self);
+        let builder = std::thread::Builder::new().name("gavel-findings".into());
+        match builder.spawn(move || own.log_changes(replicator.as_deref())) {
+            Ok(spawned) => _ = self.thread.get_or_init(|| spawned.thread().clone()),
+            Err(error) => say::event!(HostLimit, "no thread to log findings: {error}"),
+        }
+    }
+
+    fn log_changes(&self, replicator: Option<&control::Replicator>) {
+        let examine = self.examine.get().expect("it is set before the thread starts");
+        let (mut episodes, mut changes) = (Episodes::default(), Changes::default());
+        loop {
+            let status = examine();
+            // A node that stops has no leader and stalled agents, which is no news.
+            if !self.facts().is_stopping {
+                replicator.inspect(|replicator| changes.log(replicator));
+                for (kind, code, message) in episodes.update(&status.findings, Instant::now()) {
+                    events::emit_finding(kind, &code, &message);
+                }
+            }
+            *lock(&self.latest) = Some(Arc::new(status));
+            std::thread::park_timeout(EVERY);
+        }
+    }
+}
