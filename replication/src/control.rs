@@ -109,7 +109,7 @@ pub struct PeerStatus {
     pub received: Index,
     /// The last record on its disk.
     pub durable: Index,
-    /// Rounds of heartbeats that it has not answered.
+    /// Heartbeat intervals whose rounds it has not answered.
     pub unanswered: u64,
 }
 
@@ -266,8 +266,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let heir = match to {
             Some(node) => Some(node).filter(|node| can_lead(*node)),
             None => {
-                let round = raft.heartbeat_round().saturating_sub(ROUNDS_OWED_MAX);
-                let answers = |node: &NodeId| raft.peer(*node).is_some_and(|p| p.round >= round);
+                let owed = |node| raft.peer(node).map(|peer| self.heartbeats_owed(peer.round));
+                let answers = |node: &NodeId| owed(*node).is_some_and(|it| it <= ROUNDS_OWED_MAX);
                 let others = config.voters.iter().filter(|node| can_lead(*node));
                 others.filter(answers).max_by_key(|node| raft.peer(*node).map(|peer| peer.durable))
             }
@@ -279,7 +279,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     #[must_use]
     pub fn status(&self) -> MemberStatus {
         let raft = self.raft();
-        let (config, heard) = (raft.config(), raft.heartbeat_round());
+        let config = raft.config();
         let peer = |node| {
             let peer = raft.peer(node)?;
             Some(PeerStatus {
@@ -288,7 +288,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 state: peer.state,
                 received: peer.received,
                 durable: peer.durable,
-                unanswered: heard.saturating_sub(peer.round),
+                unanswered: self.heartbeats_owed(peer.round),
             })
         };
         let mut peers = [None; MEMBERS_MAX];

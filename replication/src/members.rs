@@ -173,6 +173,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         if self.mono.since(self.members.looked_at) >= self.heartbeat_ns {
             self.members.looked_at = self.mono;
+            self.note_round();
             self.go_on_with_members();
             self.look_at_digests();
             self.ping();

@@ -29,7 +29,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if self.fault.is_some() {
             return;
         }
-        self.publish_read_index();
         self.publish_lease();
         let known = self.known().min(self.config_bound());
         let (commit, at) = (self.raft.commit().min(known), self.links.commit.at());

@@ -1,13 +1,14 @@
 //! Read indexes: how much of the log a node must apply before a read is linearizable.
 //!
 //! ```text
-//! reader: ask -> ticket          the leader answers by its lease, a standby asks the leader
+//! reader: ask -> ticket          a majority answers a new round of the leader's heartbeats
 //!         poll(ticket) -> index  committed here; read once it is applied
 //! ```
 //!
 //! Inputs -> outputs: tickets of any number of threads -> one question at a time -> an index.
-//! Invariants: a ticket is answered by a question that began after it. The index covers every
-//! report that had left by then, also under `local` and `held`. A diverged node answers nothing.
+//! Invariants: a ticket is answered by a question that began after it. No clock is trusted: that of
+//! a paused virtual machine does not count the pause. The index covers every report that had left
+//! by then, also under `local` and `held`. A diverged node answers nothing.
 //! Limits: a refused or lost question is repeated until it is answered; readers set deadlines.
 //! Not here: the read itself.
 //! Source: Raft thesis 6.4; SAFETY 9.
@@ -22,6 +23,8 @@ use gavel_types::{Index, Nanos, Term};
 
 /// Between a refused question and the next.
 const RETRY_NS: u64 = 1_000_000;
+/// More heartbeat intervals than a member may be silent and still count as answering.
+const INTERVALS_KEPT: usize = 32;
 
 /// Asks a replicator for read indexes, from any thread.
 #[derive(Clone, Debug, Default)]
@@ -37,8 +40,6 @@ struct Shared {
     asked: AtomicU64,
     answered: AtomicU64,
     index: AtomicU64,
-    /// 0 if there is none.
-    under_lease: AtomicU64,
 }
 
 impl ReadIndex {
@@ -52,13 +53,6 @@ impl ReadIndex {
     #[must_use]
     pub fn answered(&self) -> u64 {
         self.0.answered.load(SeqCst)
-    }
-
-    /// The read index for a caller that has just found this node's lease valid. It covers
-    /// committed records only, and needs [`Replicator::announce_commits`].
-    #[must_use]
-    pub fn under_lease(&self) -> Option<Index> {
-        Some(Index(self.0.under_lease.load(SeqCst))).filter(|index| index.0 > 0)
     }
 
     /// The record that must be applied before the read, once that is known.
@@ -83,6 +77,8 @@ pub(crate) struct Reads {
     /// Questions so far; the core knows the newest by this number.
     count: u64,
     retry_at: Nanos,
+    /// The newest round of heartbeats at each of the last intervals, the latest first.
+    rounds: [u64; INTERVALS_KEPT],
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
@@ -92,16 +88,18 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.reads.handle.clone()
     }
 
-    /// Runs before the lease is published, and before any peer hears of `commit`.
-    #[inline]
-    pub(crate) fn publish_read_index(&self) {
-        if self.outbox.announces_all {
-            let commit = self.raft.commit();
-            // Thesis 6.4: a leader knows what is committed once a record of its own term is.
-            let knows = self.raft.log().term_at(commit) == Some(self.raft.term());
-            let index = if knows && !self.has_diverged() { commit.0 } else { 0 };
-            self.reads.handle.0.under_lease.store(index, SeqCst);
-        }
+    /// Notes the newest round of heartbeats. Called once per heartbeat interval.
+    pub(crate) fn note_round(&mut self) {
+        self.reads.rounds.rotate_right(1);
+        self.reads.rounds[0] = self.raft.heartbeat_round();
+    }
+
+    /// For how many heartbeat intervals a member has been silent whose newest answer was to this
+    /// round. Reads begin rounds of their own, so the difference of two rounds overstates that.
+    pub(crate) fn heartbeats_owed(&self, answered: u64) -> u64 {
+        let intervals = self.reads.rounds.iter().position(|round| *round <= answered);
+        let rounds = self.raft.heartbeat_round().saturating_sub(answered);
+        intervals.map_or(rounds, |intervals| rounds.min(intervals as u64 + 1))
     }
 
     /// Asks for the tickets that wait.
@@ -118,10 +116,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         {
             return 0;
         }
-        // The lease must hold after the ticket was drawn.
-        self.look_at_clocks();
         self.reads.count += 1;
-        self.step(Input::Read { context: self.reads.count, kind: ReadKind::Lease });
+        self.step(Input::Read { context: self.reads.count, kind: ReadKind::Index });
         if self.out.refused.is_some() {
             self.reads.retry_at = Nanos(self.mono.0 + RETRY_NS);
             return 0;

@@ -147,3 +147,10 @@ fn planted_bugs_are_found() {
     let missed: Vec<Mutation> = BUGS.into_iter().filter(|bug| !is_found(*bug)).collect();
     assert!(missed.is_empty(), "{missed:?}");
 }
+
+// Raft thesis 6.4; SAFETY 9.
+#[test]
+fn a_leader_whose_clock_stood_still_answers_no_read_by_its_lease() {
+    let world = World::new(1, AckRule::Quorum, Begins::Given, None);
+    assert_eq!(world.confirms_a_read(), Ok(()));
+}

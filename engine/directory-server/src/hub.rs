@@ -4,7 +4,7 @@
 //! Limits: [`MAILBOX_BYTES`], [`BUFFERED_BYTES_MAX`], [`RECEIVING_BYTES_MAX`].
 
 use crate::forward::Uplink;
-use gavel_contract::{Clock, Now, ReplicatedLog};
+use gavel_contract::{Clock, ReplicatedLog};
 use gavel_directory::codec::Message;
 use gavel_directory::limits::FRAME_BYTES_MAX;
 use gavel_directory::protocol::{Call, Forward, Reply, Request, Response};
@@ -175,9 +175,7 @@ impl Hub {
 
     fn poll(&self, led_at: &mut Instant) -> (usize, u64) {
         let (mut service, mut mailboxes) = (self.service.borrow_mut(), self.mailboxes.borrow_mut());
-        // Reads by lease must count the time for which the host was suspended.
-        let now = Now { mono: self.clock.latest(), ..self.clock.now() };
-        let work = service.poll(now, &mut *mailboxes);
+        let work = service.poll(self.clock.now(), &mut *mailboxes);
         if work > 0 && service.log().outstanding() > 0 {
             gavel_io::doorbell::ring();
         }

@@ -17,8 +17,6 @@ pub enum Mutation {
     RevisionFalls,
     /// A read uses an earlier read's index.
     ReadIndexReused,
-    /// A leader that was paused reads by a lease that has run out.
-    ReadsByExpiredLease,
     /// The time that an old leader counted ends leases under the new one.
     OldLeaderEndsLeases,
     /// A watch of one key sees all keys after it.

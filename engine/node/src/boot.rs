@@ -9,6 +9,7 @@
 use crate::admin::{self, Listener, Service};
 use crate::background::Priority::{Lowest, Normal};
 use crate::cli::Start;
+use crate::clock_step::ClockStep;
 use crate::diagnosis::Diagnosis;
 use crate::member::{self, Member};
 use crate::prepare::{in_the_way, read_keys};
@@ -135,7 +136,7 @@ pub fn serve(start: Start) -> Result<(), Failure> {
     let mut log = directory
         .ahead_reader(&start.topology.housekeeping)
         .map_err(|fault| Failure::new(exit::DIRECTORY, fault))?;
-    let (node, member) = match &settings.cluster {
+    let (mut node, member) = match &settings.cluster {
         None => (alone(&start, make, &mut log, incarnation, &clock, ports)?, None),
         Some(cluster) => {
             let supply =
@@ -166,7 +167,8 @@ pub fn serve(start: Start) -> Result<(), Failure> {
         HotAlloc::Count => hot_alloc::HotMode::Count,
         HotAlloc::Abort => hot_alloc::HotMode::Abort,
     });
-    let watch = Watch::new(&node.handles, full_disk);
+    let step = ClockStep::resume(&settings.data_dir, node.sequencer.step_guard(), clock.now());
+    let watch = Watch::new(&node.handles, full_disk, step);
     readiness.extend(member.as_ref().map(|member| member.readiness));
     // Without it a parked tile looks for work at short intervals.
     let sleeper =
@@ -396,7 +398,11 @@ pub(crate) fn serve_on(
 ) -> Ending {
     loop {
         match signals.wait(Watch::EVERY) {
-            Some(Signal::Stop) => return Ending::Stop,
+            Some(Signal::Stop) => {
+                // The next start must know of a step of the clock that has only just happened.
+                look(handles);
+                return Ending::Stop;
+            }
             Some(Signal::Snapshot) => handles.snapshot_asked.add(1),
             Some(Signal::ReadAgain) => reload(),
             Some(Signal::Pause) => say::no_pause(),

@@ -297,6 +297,13 @@ impl Replicator {
     }
 
     pub(crate) fn answer(&self, request: Request) -> Answer {
+        let status = || match self.ask(ControlRequest::Status)? {
+            ControlAnswer::Status(status) => Some(Status::new(&status)),
+            _ => None,
+        };
+        if let Some(why) = crate::preconditions::objection(request, status) {
+            return Answer::Refused(why);
+        }
         let asked = match request {
             Request::Status => ControlRequest::Status,
             // The control socket answers this one itself.

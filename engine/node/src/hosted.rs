@@ -9,6 +9,7 @@ use crate::admin::{self, Agents, Examiner};
 use crate::background::Priority::{Lowest, Normal};
 use crate::boot::{self, Ending, FailStop, Failure, Make, Node, no_thread};
 use crate::cli::Start;
+use crate::clock_step::ClockStep;
 use crate::diagnosis::Diagnosis;
 use crate::idle::Idler;
 use crate::member::{self, Member};
@@ -171,7 +172,7 @@ fn recover<M: Machine + Default + 'static>(
     let log = &mut directory.ahead_reader(&start.topology.housekeeping).map_err(unusable)?;
     let logs = (log, directory.tailing_reader().map_err(unusable)?);
     let make: Make<M> = Box::new(M::default);
-    let (node, mut member) =
+    let (mut node, mut member) =
         member::assemble(cluster, (data, &plan), make, logs, incarnation, clock, (ports, None))?;
     if let Some(segment) = node.handles.recovered.unprepared {
         directory.remove_unprepared(segment, plan.journal.segment_bytes).map_err(unusable)?;
@@ -179,7 +180,8 @@ fn recover<M: Machine + Default + 'static>(
     member.replicator.0.announce_commits();
     say::recovered(&node.handles);
     readiness.push(member.readiness);
-    let watch = Watch::new(&node.handles, full_disk);
+    let step = ClockStep::resume(data, node.sequencer.step_guard(), clock.now());
+    let watch = Watch::new(&node.handles, full_disk, step);
     Ok((node, member, watch, Sleeper::new(&readiness).ok()))
 }
 

@@ -4,7 +4,7 @@
 //! values and sentences.
 //! Not here: checking and carrying out a change (gavel-replication).
 
-use crate::control::{TRY_AGAIN, not_leader};
+use crate::control::{Status, TRY_AGAIN, not_leader};
 use gavel_contract::MemberRole;
 use gavel_raft::limits::{MEMBERS_MAX, NODES_MAX};
 use gavel_replication::{MemberChange, MemberRefusal, RosterEntry, Stage};
@@ -84,6 +84,27 @@ impl Change {
             Self::Remove { node } => is_removed(node),
             Self::SetRole { node, role } => find(node, "active").is_some_and(|it| it.role == role),
         }
+    }
+
+    /// True if a node's status shows the change as complete. A node without a leader may have
+    /// missed later changes, so it can vouch only for its own removal.
+    #[must_use]
+    pub fn is_in_force(&self, status: &Status) -> bool {
+        let is_current = status.leader.is_some() || *self == Self::Remove { node: status.node };
+        is_current && self.is_done(&status.members)
+    }
+
+    /// True if these members show the change as begun or complete.
+    #[must_use]
+    pub fn has_begun(&self, members: &[Member]) -> bool {
+        members.iter().any(|it| {
+            let stays = matches!(it.state.as_str(), "joining" | "active");
+            match *self {
+                Self::Add { node, .. } => it.node == node && stays,
+                Self::Remove { node } => it.node == node && !stays,
+                Self::SetRole { node, role } => it.node == node && it.role == role && stays,
+            }
+        })
     }
 }
 

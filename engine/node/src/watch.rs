@@ -1,6 +1,7 @@
 //! Watches the node from a thread that may block, and passes what changed to its diagnosis.
 
 use crate::admin::Service;
+use crate::clock_step::ClockStep;
 use crate::diagnosis::Diagnosis;
 use crate::say;
 use crate::set_back::{ClockWarning, SetBack};
@@ -20,13 +21,14 @@ pub(crate) struct Watch {
     is_stopped: bool,
     pub(crate) diagnosis: Arc<Diagnosis>,
     clock: SetBack,
+    step: ClockStep,
 }
 
 impl Watch {
     /// How often it looks.
     pub(crate) const EVERY: Duration = Duration::from_millis(100);
 
-    pub(crate) fn new(handles: &Handles, full_disk: Reader<NoRoom>) -> Self {
+    pub(crate) fn new(handles: &Handles, full_disk: Reader<NoRoom>, step: ClockStep) -> Self {
         let intake = handles.intake.clone();
         let clock = SetBack::new(handles.recovered.last.time);
         Self {
@@ -36,12 +38,17 @@ impl Watch {
             is_stopped: false,
             diagnosis: Arc::default(),
             clock,
+            step,
         }
     }
 
     /// Notes what changed since the last look.
     pub(crate) fn look(&mut self, handles: &mut Handles, now: Now, admin: Option<&Service>) {
-        admin.inspect(|admin| admin.tick(handles));
+        let now = self.step.look(now);
+        if self.step.ahead.is_some() != self.diagnosis.facts().clock_ahead.is_some() {
+            self.diagnosis.note(|facts| facts.clock_ahead = self.step.ahead);
+        }
+        admin.inspect(|admin| admin.tick(handles, now.utc));
         if let Some(told) = self.clock.look(now) {
             let behind = if let ClockWarning::Behind(by) = told { Some(by) } else { None };
             self.diagnosis.note(|facts| facts.clock_behind = behind);

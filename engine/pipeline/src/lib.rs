@@ -61,7 +61,7 @@ pub use replica::{NoOrders, Replica, ReplicaParts};
 pub use restart::{Loaded, PassedOver, Restart, StartRefusal, StartTimes, Vouched, load};
 pub use sequencer::{
     COMMANDS_PER_CYCLE, MemberLinks, MemberTail, NextRecord, RestartCause, RestartRequest,
-    Sequencer, SequencerLinks, TailLimits,
+    Sequencer, SequencerLinks, StepGuard, TailLimits,
 };
 pub use shadow::store::scan::scan_reports;
 pub use shadow::{

@@ -62,8 +62,6 @@ pub struct Replica<M> {
     leadership: Leadership,
     /// A cluster's founder commits alone, but gets no lease before enough voters have joined.
     has_had_lease: bool,
-    /// The lease was valid at the last poll.
-    has_lease: bool,
     reads: ReadIndex,
     requested: u64,
     tickets: VecDeque<(u64, ReadTicket)>,
@@ -82,7 +80,6 @@ impl<M, S: LogStore, I: Ingress, E: Egress, R, F, C, N> Assembly<M, S, I, E, R, 
             is_disk_full: handles.intake.clone(),
             leadership: Leadership::default(),
             has_had_lease: false,
-            has_lease: false,
             reads,
             requested: 0,
             tickets: VecDeque::new(),
@@ -116,7 +113,6 @@ impl<M: Machine> ReplicatedLog for Replica<M> {
             self.leadership = Leadership { term, leader, leads };
         }
         self.has_had_lease |= self.speaker.lease.until().0 > 0;
-        self.has_lease = now.mono < self.speaker.lease.until();
         self.executor.duty_cycle(now)
     }
 
@@ -151,12 +147,6 @@ impl<M: Machine> ReplicatedLog for Replica<M> {
 
     fn request_read(&mut self) -> u64 {
         self.requested += 1;
-        // The reads came before the last poll, so no later leader can have committed before them.
-        if let Some(index) = self.reads.under_lease().filter(|_| self.has_lease) {
-            self.tickets.clear();
-            self.answered = (self.requested, index);
-            return self.requested;
-        }
         if self.tickets.len() == TICKETS_MAX {
             self.tickets.pop_back();
         }

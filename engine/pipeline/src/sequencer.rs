@@ -11,7 +11,8 @@
 //!
 //! *Log time* is UTC unless UTC is behind the log, because the clock was set back or ran ahead
 //! earlier. Log time then advances at half the speed of monotonic time until UTC has caught up. A
-//! timer takes at most twice as long, whatever the size of the clock step.
+//! timer takes at most twice as long, whatever the size of the clock step. A forward step is
+//! followed only once it has lasted (step_guard.rs).
 
 mod member;
 mod step_guard;
@@ -25,7 +26,7 @@ use gavel_link::{LogPosition, Reader, Writer};
 use gavel_types::{Command, Index, LogRecord, Nanos, Stamp, Term};
 use member::Member;
 pub use member::{MemberLinks, MemberTail, RestartCause, RestartRequest, TailLimits};
-use step_guard::StepGuard;
+pub use step_guard::StepGuard;
 
 /// Most commands stamped in one duty cycle.
 pub const COMMANDS_PER_CYCLE: usize = 256;
@@ -97,9 +98,14 @@ impl Sequencer {
         }
     }
 
-    /// Holds forward steps of the clock back, as a cluster's member must.
+    /// Fits the guard against steps of the clock to a cluster's timing.
     pub(crate) fn guarding_steps(self, timing: &ClusterTiming) -> Self {
         Self { steps: StepGuard::new(timing), ..self }
+    }
+
+    /// The guard against steps of the clock.
+    pub fn step_guard(&mut self) -> &mut StepGuard {
+        &mut self.steps
     }
 
     /// Adds trading hours.
@@ -282,7 +288,7 @@ mod tests {
     }
 
     fn at(utc: u64) -> Now {
-        Now { mono: Nanos(0), utc: Nanos(utc) }
+        Now { mono: Nanos(utc), utc: Nanos(utc) }
     }
 
     const START: NextRecord = NextRecord { next: Index(7), term: Term(2), time: Nanos(100) };
@@ -374,9 +380,29 @@ mod tests {
         assert_eq!(at(2_050, 2_000), 1);
         assert_eq!(journal_out.pop().unwrap().stamp.time, Nanos(year + 1_000));
         ticks_in.push(Nanos(year + 2_000));
-        // UTC is ahead again.
-        assert_eq!(at(2_051, year + 2_001), 1);
-        assert_eq!(journal_out.pop().unwrap().stamp.time, Nanos(year + 2_001));
+        // UTC is ahead again, and stays so.
+        let later = 60_000_000_000;
+        assert_eq!(at(2_051, year + 2_001), 0);
+        assert_eq!(at(2_051 + later, year + 2_001 + later), 1);
+        assert_eq!(journal_out.pop().unwrap().stamp.time, Nanos(year + 2_001 + later));
+    }
+
+    #[test]
+    fn a_single_nodes_clock_that_is_ahead_for_a_moment_fires_no_timer() {
+        const SECOND: u64 = 1_000_000_000;
+        let (_control_in, control) = ring(4);
+        let (mut gateway_in, gateway) = ring(4);
+        let (journal, mut journal_out) = ring(8);
+        let (executor, _executor_out) = ring(8);
+        let (mut ticks_in, ticks) = ring(4);
+        let links = SequencerLinks { control, gateway, journal, executor, ticks };
+        let mut sequencer = Sequencer::new(links, START);
+        ticks_in.push(Nanos(3_600 * SECOND));
+        assert_eq!(sequencer.duty_cycle(at(SECOND)), 0);
+        gateway_in.push(admin(1));
+        assert_eq!(sequencer.duty_cycle(Now { utc: Nanos(86_400 * SECOND), ..at(2 * SECOND) }), 1);
+        assert_eq!(journal_out.pop().unwrap().stamp.time, Nanos(2 * SECOND));
+        assert_eq!(sequencer.duty_cycle(at(3 * SECOND)), 0);
     }
 
     // A client that trades on a day that is over would be told the wrong price of it.

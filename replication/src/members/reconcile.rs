@@ -124,7 +124,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     fn new_disk(&self, node: NodeId) -> Option<DiskId> {
         let (hello, _) = self.members.hellos[usize::from(node.0)]?;
         let known = self.raft.config().disk_of(node);
-        let owed = self.raft.heartbeat_round().saturating_sub(self.raft.peer(node)?.round);
+        let owed = self.heartbeats_owed(self.raft.peer(node)?.round);
         let is_free = known == DiskId::NONE || owed > SILENT_ROUNDS;
         (hello.disk != DiskId::NONE && hello.disk != known && is_free).then_some(hello.disk)
     }
@@ -139,8 +139,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// This leader and the members that answer its heartbeats.
     pub(crate) fn answering(&self) -> NodeSet {
-        let oldest = self.raft.heartbeat_round().saturating_sub(SILENT_ROUNDS).max(1);
-        let answers = |node: &NodeId| self.raft.peer(*node).is_some_and(|it| it.round >= oldest);
+        let is_recent = |round| round > 0 && self.heartbeats_owed(round) <= SILENT_ROUNDS;
+        let answers = |node: &NodeId| self.raft.peer(*node).is_some_and(|it| is_recent(it.round));
         let others = self.raft.config().members().iter().filter(answers);
         others.fold(NodeSet::one(self.raft.id()), |nodes, node| nodes.or(NodeSet::one(node)))
     }

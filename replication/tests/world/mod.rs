@@ -165,6 +165,27 @@ impl World {
         self.until_told().map(|_| ())
     }
 
+    /// Asks a leader with a valid lease for a read, while no time passes for it and no peer runs,
+    /// as after a pause that its clocks did not count. Then the peers run again.
+    pub(crate) fn confirms_a_read(mut self) -> Verdict {
+        let leader = self.until_told()?;
+        let node = &mut self.nodes[leader - 1];
+        let reads = node.process.as_ref().expect("it leads").replicator.read_index();
+        let ticket = reads.ask();
+        (0..100).for_each(|_| _ = node.cycle(&self.net, 0, &mut self.told));
+        if reads.poll(ticket).is_some() {
+            return Err("a read was answered without a word from a peer".to_owned());
+        }
+        let asked = self.net.now.get();
+        while reads.poll(ticket).is_none() {
+            if self.net.now.get() > asked + CALM_NS {
+                return Err(format!("the read is not answered: {}", self.state()));
+            }
+            self.turn(0)?;
+        }
+        Ok(())
+    }
+
     /// Runs until one more client is answered; says by whom.
     fn until_told(&mut self) -> Result<usize, String> {
         let (begins, told) = (self.net.now.get(), self.told.len());

@@ -21,6 +21,9 @@ pub(crate) struct BackupArgs {
     /// The node's configuration, if the data directory keeps none.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
+    /// Exit with 0, not 1, if the node is a member that is cut off, behind or removed.
+    #[arg(long)]
+    allow_stale: bool,
     /// Print one line of JSON.
     #[arg(long)]
     pub(crate) json: bool,
@@ -48,26 +51,33 @@ pub(crate) struct RestoreArgs {
 
 /// Runs `gavel backup`.
 pub(crate) fn backup(args: &BackupArgs) -> Result<Outcome> {
-    report(&format!("backed up to {}", args.backup_dir.display()), args.json, || {
-        backup::create_under(&args.data_dir, args.config.as_deref(), &args.backup_dir)
-    })
+    let manifest =
+        report(&format!("backed up to {}", args.backup_dir.display()), args.json, || {
+            backup::create_under(&args.data_dir, args.config.as_deref(), &args.backup_dir)
+        })?;
+    let is_accepted = manifest.stale.is_none() || args.allow_stale;
+    if !is_accepted {
+        eprintln!("gavel: back up another member, or accept this backup with --allow-stale");
+    }
+    Ok(Outcome::agrees_if(is_accepted))
 }
 
 /// Runs `gavel restore`.
 pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
     let Some(data) = &args.data_dir else {
         let scratch = tempfile::tempdir().context("no temporary directory: set TMPDIR")?;
-        return report("checked", args.json, || backup::check(&args.backup_dir, scratch.path()));
+        report("checked", args.json, || backup::check(&args.backup_dir, scratch.path()))?;
+        return Ok(Outcome::Agrees);
     };
     let done = format!("restored to {}", data.display());
-    let outcome = report(&done, args.json, || backup::restore(&args.backup_dir, data))?;
+    report(&done, args.json, || backup::restore(&args.backup_dir, data))?;
     if !args.json {
         println!("Start the node. In a cluster, start all others with empty data directories.");
     }
-    Ok(outcome)
+    Ok(Outcome::Agrees)
 }
 
-fn report(done: &str, json: bool, work: impl FnOnce() -> Result<Manifest>) -> Result<Outcome> {
+fn report(done: &str, json: bool, work: impl FnOnce() -> Result<Manifest>) -> Result<Manifest> {
     let began = Instant::now();
     let manifest = progress::during("copying and replaying", work)?;
     let elapsed_s = began.elapsed().as_secs_f64();
@@ -76,11 +86,17 @@ fn report(done: &str, json: bool, work: impl FnOnce() -> Result<Manifest>) -> Re
         fields["elapsed_s"] = elapsed_s.into();
         println!("{fields}");
     } else {
-        let Manifest { index, created, digest, files, bytes, .. } = manifest;
+        let Manifest { index, created, digest, files, bytes, .. } = &manifest;
         println!("{} in {elapsed_s:.1} s", printable(done));
-        println!("  state   record {index}, as of {}", printable(&created));
+        println!("  state   record {index}, as of {}", printable(created));
         println!("  digest  {digest}, verified by replay");
-        println!("  size    {} in {} files", indicatif::HumanBytes(bytes), files.len());
+        println!("  size    {} in {} files", indicatif::HumanBytes(*bytes), files.len());
     }
-    Ok(Outcome::Agrees)
+    if let Some(why) = &manifest.stale {
+        let why = printable(why);
+        eprintln!(
+            "gavel: WARNING: this backup may lack acknowledged records. Its node said: {why}"
+        );
+    }
+    Ok(manifest)
 }

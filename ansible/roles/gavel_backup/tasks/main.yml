@@ -11,6 +11,8 @@
       ansible.builtin.command:
         argv: [gavel, backup, "{{ gavel_data_dir }}", "{{ gavel_backup_folder.path }}", --json]
       register: gavel_backup_made
+      # Status 1: the node is cut off or behind. That is accepted of a node that was named.
+      failed_when: gavel_backup_made.rc not in ([0, 1] if gavel_target | default('') else [0])
       changed_when: true
 
     - name: Prove that it restores

@@ -28,6 +28,14 @@ pub(super) fn check(found: &mut Findings, status: &Status) {
         found.add(Warning, "certificate_expiring", summary, action);
     }
 
+    if let Some(seconds) = status.host.clock_ahead_seconds {
+        let summary = format!(
+            "THE CLOCK HAS STEPPED AHEAD by {seconds:.1} s. The log's time does not follow yet, so \
+             nothing has expired."
+        );
+        let action = "If the step is wrong, correct the clock now: after ten seconds it counts.";
+        found.add(Warning, "clock_ahead", summary, action);
+    }
     if let Some(seconds) = status.host.clock_behind_seconds {
         let summary = format!(
             "THE CLOCK IS BEHIND the log by {seconds:.1} s: it was set back, or ran ahead earlier. \

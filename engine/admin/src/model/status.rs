@@ -364,6 +364,9 @@ documents! {
         /// How far the clock is behind the log's time; null if it is not.
         #[serde(default)]
         pub clock_behind_seconds: Option<f64>,
+        /// The size of a forward step of the clock that the log's time has not followed yet.
+        #[serde(default)]
+        pub clock_ahead_seconds: Option<f64>,
         /// Host settings that `gavel-tune check` would report.
         pub tuning_knobs_wrong: Option<usize>,
         /// When the TLS certificate expires (Unix seconds).

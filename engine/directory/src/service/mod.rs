@@ -23,7 +23,6 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::net::SocketAddr;
 use gavel_contract::{Now, ReplicatedLog};
-use gavel_types::Nanos;
 use proposer::Proposer;
 use reads::Reads;
 use watches::Watches;
@@ -212,11 +211,10 @@ impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
     }
 
     /// Does what can be done now, and returns how much that was. `now` must be read after the
-    /// requests were submitted, or leases could end early and reads be stale.
+    /// requests were submitted, or leases could end early.
     pub fn poll(&mut self, now: Now, outlet: &mut dyn Outlet) -> usize {
         self.now_ms = now.mono.0 / 1_000_000;
-        let is_blind = planted!(self.log.machine().store, ReadsByExpiredLease);
-        let mut work = self.log.poll(if is_blind { Now { mono: Nanos(0), ..now } } else { now });
+        let mut work = self.log.poll(now);
         if self.log.machine().origin.replace(self.identity.origin).is_none() {
             // A repair has put the shadow's copy in its place, and results may have been skipped.
             self.writes.mark_all_logged();

@@ -10,7 +10,7 @@ use crate::members::{Change, Role};
 use gavel_admin::Problem;
 use gavel_admin::model::{Applied, Join, Peer, Replication};
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Present in the data directory while the node is in maintenance.
 const MAINTENANCE_FILE: &str = "maintenance";
@@ -118,22 +118,22 @@ impl Service {
         summary: String,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        if change.is_done(&self.member_status()?.members) {
+        if change.is_in_force(&self.member_status()?) {
             return Ok(Applied::new(false, summary));
         }
         self.require_primary()?;
         self.ask(if dry_run { Request::CheckMembers(change) } else { Request::Members(change) })?;
-        let mut was_joining = false;
+        let (accepted, mut had_begun) = (Instant::now(), false);
         let outcome = || {
             let members = self.member_status().ok()?.members;
             if change.is_done(&members) {
                 return Some(Ok(()));
             }
-            let Change::Add { node, .. } = change else { return None };
-            let is_joining =
-                members.iter().any(|each| each.node == node && each.state == "joining");
-            let is_given_up = std::mem::replace(&mut was_joining, is_joining) && !is_joining;
-            is_given_up.then(|| Err(Problem::conflict("removed", "It was removed while joining.")))
+            let has_begun = change.has_begun(&members);
+            had_begun |= has_begun;
+            let detail = "The change was taken back, or lost with its primary. Send it again.";
+            let is_lost = !has_begun && (had_begun || accepted.elapsed() > CHANGE_TIMEOUT);
+            is_lost.then(|| Err(Problem::conflict("removed", detail)))
         };
         if !dry_run {
             let detail = "The change is not finished. See `gavel cluster status`.";

@@ -78,6 +78,7 @@ impl Examiner {
         status.findings = facts.of_service;
         status.stopping = facts.is_stopping;
         status.host.clock_behind_seconds = facts.clock_behind.map(|by| by.as_secs_f64());
+        status.host.clock_ahead_seconds = facts.clock_ahead.map(|by| by.as_secs_f64());
         let Status { storage, replication, .. } = &mut status;
         host::read_storage(storage, &self.start.settings, replication.last_index);
         storage.intake_stopped = facts.intake_error.is_some();

@@ -193,7 +193,7 @@ impl Service {
     }
 
     /// Waits until this node has executed all that was acknowledged anywhere before the call.
-    fn catch_up(&self, how: Consistency) -> Result<(), Problem> {
+    pub(super) fn catch_up(&self, how: Consistency) -> Result<(), Problem> {
         let Some(replicator) = self.replicator.as_ref().filter(|_| how != Consistency::Stale)
         else {
             return Ok(());

@@ -17,7 +17,7 @@ use gavel_admin::{Node, Problem, health, lock, unix_seconds};
 use gavel_io::clock::SystemClock;
 use gavel_link::{Watermark, Writer};
 use gavel_pipeline::Handles;
-use gavel_types::{Command, OperatorAction};
+use gavel_types::{Command, Nanos, OperatorAction};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -95,10 +95,10 @@ impl Service {
         Ok(service)
     }
 
-    /// The main thread calls this ten times a second.
-    pub(crate) fn tick(&self, handles: &mut Handles) {
+    /// The main thread calls this ten times a second, with the UTC that the log follows.
+    pub(crate) fn tick(&self, handles: &mut Handles, utc: Nanos) {
         self.monitor().tick(handles.applied.read().index, self.clock.mono());
-        self.thaw_overdue();
+        self.thaw_overdue(utc);
         if self.wants_snapshot.swap(false, Relaxed) {
             handles.snapshot_asked.add(1);
         }
@@ -203,6 +203,11 @@ impl Service {
                 "Set admin.backup_dir and reload the configuration.",
             )
         })?;
+        if let Some(why) = backup::why_stale(&self.start.settings.data_dir) {
+            let detail =
+                format!("{why} Back up another member, or use `gavel backup --allow-stale`.");
+            return Err(Problem::conflict("not_current", detail));
+        }
         let path = parent.join(format!("backup-{:.0}", unix_seconds(SystemTime::now()) * 1e3));
         let mut applied = Applied::new(true, format!("A backup is in {}.", path.display()));
         if !dry_run {

@@ -68,11 +68,11 @@ impl Service {
     }
 
     /// Takes back a move whose freeze has timed out. A Thaw that comes too late changes nothing.
-    pub(super) fn thaw_overdue(&self) {
+    pub(super) fn thaw_overdue(&self, utc: gavel_types::Nanos) {
         let Some((due, thaw)) = self.monitor().readers.executor.last.counts.next_thaw else {
             return;
         };
-        if due <= self.clock.now().utc
+        if due <= utc
             && self.is_primary()
             && let Ok(mut ring) = self.commands.try_lock()
             && ring.has_room(1)

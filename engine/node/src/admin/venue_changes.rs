@@ -33,6 +33,10 @@ impl Service {
         dry_run: bool,
     ) -> Result<Applied, Problem> {
         self.require_writable()?;
+        if action == OperatorAction::Release {
+            // A release that finds no switch is not logged, so the state must be current.
+            self.catch_up(gavel_admin::model::Consistency::Linearizable)?;
+        }
         let found = resolve(&*self.venue()?, scope)?;
         let (changed, mut summary) = describe(action, scope, &found)?;
         let cancels = matches!(action, OperatorAction::Kill | OperatorAction::MassCancel);
@@ -57,6 +61,10 @@ impl Service {
     ) -> Result<Applied, Problem> {
         let limits = parse_limits(limits)?;
         self.require_writable()?;
+        if limits == RiskLimits::default() {
+            // Removing limits that are not there is not logged, so the state must be current.
+            self.catch_up(gavel_admin::model::Consistency::Linearizable)?;
+        }
         let venue = self.venue()?;
         let (scope, before) = venue.limits(member)?;
         let found = resolve(&venue, &scope)?;

@@ -19,6 +19,9 @@ pub struct Manifest {
     pub version: String,
     /// It holds every record that was durable on its node at this time (RFC 3339).
     pub created: String,
+    /// Why that node may have lacked records that its cluster had acknowledged by then.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stale: Option<String>,
     /// The cluster of that node.
     pub cluster: Option<String>,
     /// The last record.

@@ -7,6 +7,7 @@
 //! Limits: [`ATTEMPTS_MAX`]; the memory of one machine, and room for one unpacked copy.
 //! Not here: keys and certificates; a member's vote, which must never be restored (SAFETY 15).
 
+mod currency;
 mod files;
 mod manifest;
 mod restore;
@@ -14,6 +15,7 @@ mod restore;
 use crate::stored::{self, StoredLog};
 use crate::written_under;
 use anyhow::{Context, Result, anyhow, ensure};
+pub use currency::why_stale;
 use files::Target;
 use gavel_contract::{FileName, LogReader, SegmentNo};
 use gavel_io::files::{DataFiles, parse};
@@ -46,7 +48,8 @@ impl std::fmt::Display for Damaged {
 
 impl std::error::Error for Damaged {}
 
-/// Backs a data directory up into a new or empty directory.
+/// Backs a data directory up into a new or empty directory. A backup that is [`Manifest::stale`]
+/// does not count for [`last_made`].
 ///
 /// # Errors
 /// If the log is damaged, or the backup cannot be written. Print the error with `{:#}`.
@@ -60,11 +63,12 @@ pub fn create(data: &Path, to: &Path) -> Result<Manifest> {
 /// As [`create`].
 pub fn create_under(data: &Path, config: Option<&Path>, to: &Path) -> Result<Manifest> {
     let snapshots = || snapshot::list(&mut DataFiles::new(data, 0)).ok();
-    let mut attempts = 0;
+    let (stale, mut attempts) = (why_stale(data), 0);
     loop {
         let before = snapshots();
         attempts += 1;
-        match attempt(data, config, to) {
+        match attempt(data, config, to, stale.clone()) {
+            Ok(manifest) if stale.is_some() => return Ok(manifest),
             Ok(manifest) => {
                 // The directory may be read-only or full; the backup is good all the same.
                 let _ = note_time(data, &manifest);
@@ -100,7 +104,12 @@ fn note_time(data: &Path, manifest: &Manifest) -> io::Result<()> {
     fs::rename(half, data.join(LAST_BACKUP))
 }
 
-fn attempt(data: &Path, config: Option<&Path>, to: &Path) -> Result<Manifest> {
+fn attempt(
+    data: &Path,
+    config: Option<&Path>,
+    to: &Path,
+    stale: Option<String>,
+) -> Result<Manifest> {
     let created = humantime::format_rfc3339_millis(SystemTime::now()).to_string();
     let log = StoredLog::open(data)?;
     let (text, settings) = stored::configuration(data, config)?;
@@ -128,6 +137,7 @@ fn attempt(data: &Path, config: Option<&Path>, to: &Path) -> Result<Manifest> {
         format: manifest::FORMAT,
         version: env!("CARGO_PKG_VERSION").into(),
         created,
+        stale,
         cluster: settings.cluster.map(|cluster| cluster.name),
         index: end.last.index.0,
         term: log.vote.map_or(0, |vote| vote.term.0).max(end.last.term.0),

@@ -12,7 +12,8 @@ use std::time::{Duration, Instant};
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Findings that no election or restart causes, which are therefore logged at once.
-const AT_ONCE: [&str; 10] = [
+const AT_ONCE: &[&str] = &[
+    "clock_ahead",
     "clock_behind",
     "disk_full",
     "impaired",

@@ -38,6 +38,7 @@ pub(crate) struct Facts {
     /// When and why the last snapshot failed, unless one has succeeded since.
     pub(crate) snapshot_failure: Option<(Instant, String)>,
     pub(crate) clock_behind: Option<Duration>,
+    pub(crate) clock_ahead: Option<Duration>,
     /// The findings of a hosted service.
     pub(crate) of_service: Vec<Finding>,
 }

@@ -69,6 +69,7 @@ kinds! {
     DayOrdersLeft "day_orders_left" Warning,
     ClockBehind "clock_behind" Warning,
     ClockCaughtUp "clock_caught_up" Warning,
+    ClockStepped "clock_stepped" Warning,
     Reloaded "reloaded" Info,
     ReloadFailed "reload_failed" Warning,
     AdminChange "admin_change" Info,

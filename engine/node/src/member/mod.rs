@@ -6,7 +6,7 @@
 //! Not here: what a cluster does (replication); a single node (boot.rs).
 
 pub(crate) mod changes;
-mod orphans;
+pub(crate) mod orphans;
 pub(crate) mod roster;
 pub(crate) mod setup;
 pub(crate) mod stalls;

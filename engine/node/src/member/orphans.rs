@@ -7,7 +7,7 @@
 //! Inputs -> outputs: records -> a file that is durable before they are cut off.
 //! Invariants: a file has its name only when it is whole and synced; it is never replayed.
 //! Limits: one archive at a time; [`RECORDS_MAX`] records each.
-//! Not here: which records (replication), showing them (`gavel journal`).
+//! Not here: which records (replication), showing them (`gavel journal orphans`).
 
 use gavel_contract::{StoreFault, StoreFaultKind, TailArchive};
 use gavel_types::LogRecord;
@@ -16,7 +16,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
-use zerocopy::IntoBytes;
+use zerocopy::{FromBytes, IntoBytes};
 
 const FOLDER: &str = "orphans";
 const MAGIC: &[u8; 8] = b"GAVELORP";
@@ -83,6 +83,35 @@ fn keep(folder: &Path, records: &[LogRecord]) -> io::Result<()> {
     File::open(folder)?.sync_all()
 }
 
+/// The archives of a data directory, each with its records or the reason why it cannot be read.
+///
+/// # Errors
+/// If their folder exists and cannot be listed.
+pub fn read(directory: &Path) -> io::Result<Vec<(PathBuf, io::Result<Vec<LogRecord>>)>> {
+    let entries = match fs::read_dir(directory.join(FOLDER)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+        entries => entries?,
+    };
+    let mut paths = entries.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
+    paths.retain(|path| path.extension().is_some_and(|ending| ending == "gvo"));
+    paths.sort();
+    let records = |path: &Path| decode(&fs::read(path)?).map_err(io::Error::other);
+    Ok(paths.into_iter().map(|path| (path.clone(), records(&path))).collect())
+}
+
+fn decode(bytes: &[u8]) -> Result<Vec<LogRecord>, &'static str> {
+    let (checked, crc) = bytes.split_last_chunk::<4>().ok_or("it is cut short")?;
+    let (head, body) = checked.split_first_chunk::<16>().ok_or("it is cut short")?;
+    if crc32c::crc32c(checked).to_le_bytes() != *crc {
+        return Err("its checksum is wrong");
+    }
+    if head[..8] != *MAGIC || head[8..12] != VERSION.to_le_bytes() {
+        return Err("it has another format");
+    }
+    let record = |bytes| LogRecord::read_from_bytes(bytes).map_err(|_| "it ends within a record");
+    body.chunks(size_of::<LogRecord>()).map(record).collect()
+}
+
 impl TailArchive for OrphanFiles {
     fn submit(&mut self, records: &[LogRecord]) {
         assert!(records.len() <= RECORDS_MAX, "a leader's uncommitted records are bounded");
@@ -126,5 +155,7 @@ mod tests {
         assert_eq!(bytes[16..16 + 256], *records.as_bytes());
         let crc = crc32c::crc32c(&bytes[..16 + 256]);
         assert_eq!(bytes[16 + 256..], crc.to_le_bytes());
+        assert_eq!(read(directory.path()).unwrap().remove(0).1.unwrap(), records);
+        assert!((0..bytes.len()).all(|length| decode(&bytes[..length]).is_err()));
     }
 }

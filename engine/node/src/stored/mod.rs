@@ -8,6 +8,7 @@
 
 mod records;
 
+pub use crate::member::orphans::read as read_orphans;
 use crate::prepare::flag_text;
 use crate::{alone, written_under};
 use anyhow::{Context, Result, anyhow, bail, ensure};

@@ -1,22 +1,29 @@
-//! Keeps a forward step of a member's clock out of the log until the cluster has judged it.
+//! Keeps a forward step of the clock out of the log until it has lasted.
 //!
 //! Time stamps never fall, so one stamp from a clock that jumped by a day would expire orders and
-//! close markets for good. A leader needs a few pings to learn that its clock is the wrong one.
+//! close markets for good. The monotone clock says how much time can have passed. A cluster's
+//! leader also needs the delay to learn from pings that its clock is the wrong one.
 //!
-//! Inputs -> outputs: both clocks -> UTC, as if it had not stepped in the last moments.
-//! Limits: [`HOLD_HEARTBEATS`].
+//! Inputs -> outputs: both clocks -> UTC, as if it had not stepped ahead in the last moments.
+//! Invariants: the result is never ahead of the clock. A clock that was set back for a moment is
+//! followed at once when it returns.
+//! Limits: [`STEP_MAX_NS`], [`HOLD_NS`].
 //! Not here: comparing the members' clocks (gavel-replication).
 //! Source: SAFETY 21.
 
 use gavel_contract::{ClusterTiming, Now};
 use gavel_types::Nanos;
 
-/// Heartbeats after which a step is accepted.
+/// Largest step that is followed at once.
+const STEP_MAX_NS: u64 = 500_000_000;
+/// How long a larger step must last.
+const HOLD_NS: u64 = 10_000_000_000;
+/// In a cluster it must also last so many heartbeats.
 const HOLD_HEARTBEATS: u64 = 500;
 
-#[derive(Debug, Default)]
-pub(super) struct StepGuard {
-    /// Largest step that is accepted at once; 0 for any.
+/// Decides which UTC the log's time follows.
+#[derive(Clone, Debug)]
+pub struct StepGuard {
     step_max_ns: u64,
     hold_ns: u64,
     accepted: Option<Now>,
@@ -24,24 +31,41 @@ pub(super) struct StepGuard {
     held: Option<Now>,
 }
 
+impl Default for StepGuard {
+    fn default() -> Self {
+        Self { step_max_ns: STEP_MAX_NS, hold_ns: HOLD_NS, accepted: None, held: None }
+    }
+}
+
 impl StepGuard {
+    /// The guard of a cluster's member.
     pub(super) fn new(timing: &ClusterTiming) -> Self {
-        let hold_ns = HOLD_HEARTBEATS * timing.heartbeat_ns;
-        Self { step_max_ns: timing.clock_offset_max_ns, hold_ns, accepted: None, held: None }
+        let step_max_ns = match timing.clock_offset_max_ns {
+            0 => STEP_MAX_NS,
+            bound_ns => bound_ns.min(STEP_MAX_NS),
+        };
+        let hold_ns = HOLD_NS.max(HOLD_HEARTBEATS * timing.heartbeat_ns);
+        Self { step_max_ns, hold_ns, ..Self::default() }
     }
 
+    /// Takes this reading for right, so that a clock that is ahead of it counts as having stepped.
+    pub fn trust(&mut self, now: Now) {
+        (self.accepted, self.held) = (Some(now), None);
+    }
+
+    /// The clock's UTC, less a forward step that has not lasted yet.
     #[inline]
-    pub(super) fn utc(&mut self, now: Now) -> Nanos {
+    pub fn utc(&mut self, now: Now) -> Nanos {
         let expected = |before: Now| before.utc.0 + now.mono.since(before.mono);
-        let has_stepped = |before: &Now| now.utc.0 > expected(*before) + self.step_max_ns;
-        if let Some(before) = self.accepted.filter(|it| self.step_max_ns > 0 && has_stepped(it)) {
+        let has_stepped = |before: &Now| now.utc.0.abs_diff(expected(*before)) > self.step_max_ns;
+        if let Some(before) = self.accepted.filter(has_stepped) {
             let held = self.held.filter(|it| !has_stepped(it)).unwrap_or(now);
             if now.mono.since(held.mono) < self.hold_ns {
                 self.held = Some(held);
-                return Nanos(expected(before));
+                return Nanos(expected(before)).min(now.utc);
             }
         }
-        (self.accepted, self.held) = (Some(now), None);
+        self.trust(now);
         now.utc
     }
 }
@@ -50,10 +74,17 @@ impl StepGuard {
 mod tests {
     use super::*;
 
+    /// Each reading is monotone time, the clock's UTC, and the UTC that is taken.
+    fn check(readings: &[(u64, u64, u64)]) {
+        let mut guard = StepGuard { step_max_ns: 5, hold_ns: 100, ..StepGuard::default() };
+        for &(mono, utc, taken) in readings {
+            assert_eq!(guard.utc(Now { mono: Nanos(mono), utc: Nanos(utc) }), Nanos(taken));
+        }
+    }
+
     #[test]
     fn a_large_step_counts_only_once_it_has_lasted() {
-        let mut guard = StepGuard { step_max_ns: 5, hold_ns: 100, accepted: None, held: None };
-        let readings = [
+        check(&[
             (0, 70, 70),
             (10, 85, 85),
             (20, 900, 95),
@@ -63,9 +94,12 @@ mod tests {
             (228, 5_000, 303),
             (327, 5_099, 402),
             (328, 5_100, 5_100),
-        ];
-        for (mono, utc, taken) in readings {
-            assert_eq!(guard.utc(Now { mono: Nanos(mono), utc: Nanos(utc) }), Nanos(taken));
-        }
+        ]);
+    }
+
+    #[test]
+    fn the_return_of_a_clock_that_was_set_back_for_a_moment_is_no_step() {
+        check(&[(0, 900, 900), (10, 70, 70), (20, 920, 920)]);
+        check(&[(0, 900, 900), (10, 70, 70), (110, 170, 170), (120, 1_020, 180)]);
     }
 }

@@ -1,7 +1,7 @@
 //! `gavel cluster status` and `transfer`: speaking to members that run on this host.
 //!
 //! Inputs -> outputs: data directories -> what their nodes answer.
-//! Invariants: a handover counts as done when another node says that it serves.
+//! Invariants: a handover counts as done when the former leader follows the node that was named.
 //! Limits: [`HANDOVER_MAX`].
 //! Not here: the socket (gavel-node, `control`).
 
@@ -58,6 +58,13 @@ pub(super) fn members(dir: &Path) -> Result<Vec<PathBuf>> {
          section, on the host where it runs",
         dir.display()
     );
+    let names = found.iter().filter_map(|dir| gavel_node::alone::question(dir).ok());
+    let names: std::collections::BTreeSet<_> = names.map(|it| it.cluster).collect();
+    ensure!(
+        names.len() <= 1,
+        "{} holds nodes of the clusters {names:?}: name one node's data directory",
+        dir.display()
+    );
     Ok(found)
 }
 
@@ -66,9 +73,10 @@ pub(super) fn members(dir: &Path) -> Result<Vec<PathBuf>> {
 /// # Errors
 /// If there are several, and none leads.
 pub(super) fn leader_of(members: &[PathBuf]) -> Result<&PathBuf> {
-    let leads = |dir: &&PathBuf| status_of(dir).is_some_and(|status| status.role == "leader");
-    let leader =
-        members.iter().find(leads).or_else(|| members.first().filter(|_| members.len() == 1));
+    let term = |dir| status_of(dir).filter(|status| status.role == "leader").map(|it| it.term);
+    // A deposed leader may not know yet.
+    let newest = members.iter().filter_map(|dir| Some((term(dir)?, dir))).max();
+    let leader = newest.map(|it| it.1).or_else(|| members.first().filter(|_| members.len() == 1));
     leader.context("no node there leads: an election may be under way")
 }
 
@@ -198,6 +206,9 @@ pub(crate) fn hand_over(leader: &Path, to: Option<u8>) -> Result<u8> {
         if let Some(Status { role, leader: Some(leader), .. }) = status_of(leader)
             && role == "follower"
         {
+            if let Some(to) = to.filter(|to| *to != leader) {
+                bail!("node {to} did not take over: node {leader} was elected instead");
+            }
             return Ok(leader);
         }
         pause(Duration::from_micros(200));

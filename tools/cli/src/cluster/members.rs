@@ -9,7 +9,7 @@
 use super::control::{leader_of, members, status_of};
 use crate::outcome::Outcome;
 use crate::pause::pause;
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use gavel_node::control::{Answer, Request, TRY_AGAIN, ask};
 use gavel_node::members::{Change, Member, Role};
 use std::net::SocketAddr;
@@ -110,8 +110,9 @@ impl MemberVerb {
 pub(super) fn run(verb: &MemberVerb) -> Result<Outcome> {
     let (target, change) = verb.change();
     let nodes = members(&target.dir)?;
-    let mut now = roster(&nodes).unwrap_or_default();
-    let changed = !change.is_done(&now);
+    let status = leader_of(&nodes).ok().and_then(|dir| status_of(dir));
+    let changed = !status.as_ref().is_some_and(|status| change.is_in_force(status));
+    let mut now = status.map(|status| status.members).unwrap_or_default();
     if changed {
         propose(&nodes, change)?;
     }
@@ -123,6 +124,11 @@ pub(super) fn run(verb: &MemberVerb) -> Result<Outcome> {
         }
         pause(POLL);
     };
+    ensure!(
+        target.wait == 0 || change.has_begun(&now),
+        "the change was accepted and is not in the list of members: it was taken back, or lost \
+         with its primary. Run the command again at the primary"
+    );
     if target.json {
         println!("{}", serde_json::json!({ "done": done, "changed": changed, "members": now }));
     } else {

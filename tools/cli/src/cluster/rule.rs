@@ -9,7 +9,7 @@
 use super::control::{leader_of, members, status_of};
 use crate::outcome::Outcome;
 use crate::pause::pause;
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use gavel_contract::{BadCopyRule, CopyRule};
 use gavel_node::control::{Answer, Request, Status, ask};
 use gavel_types::SetAck;
@@ -57,6 +57,11 @@ pub(super) fn run(args: &RuleArgs) -> Result<Outcome> {
         }
     }
     let now = wait(leader, &before)?;
+    ensure!(
+        now.ack.parse() == Ok(args.rule),
+        "another change came between: the rule in force is {}. Run the command again",
+        now.ack
+    );
     let weakens = weaker(&before, &now);
     if args.json {
         let line = serde_json::json!({
@@ -79,8 +84,9 @@ pub(super) fn run(args: &RuleArgs) -> Result<Outcome> {
 /// Waits until the log says another rule than it did.
 fn wait(node: &std::path::Path, before: &Status) -> Result<Status> {
     let until = Instant::now() + CHANGE_MAX;
+    let is_committed = |now: &Status| (before.ack_since + 1..=now.commit).contains(&now.ack_since);
     while Instant::now() < until {
-        if let Some(now) = status_of(node).filter(|now| now.ack_since > before.ack_since) {
+        if let Some(now) = status_of(node).filter(is_committed) {
             return Ok(now);
         }
         pause(Duration::from_micros(200));

@@ -12,6 +12,7 @@ mod diff;
 mod digest;
 mod ls;
 mod member;
+mod orphans;
 pub(crate) mod replay_log;
 mod stats;
 mod survey;
@@ -45,6 +46,8 @@ pub(crate) enum JournalVerb {
     Digest(DigestArgs),
     /// Find the first record in which two logs differ. Exit status 1 if there is one.
     Diff(diff::DiffArgs),
+    /// List the requests that a replaced primary cut off its log: whose they are, and which are lost.
+    Orphans(Source),
 }
 
 /// The log to read.
@@ -90,7 +93,7 @@ pub(crate) struct DigestArgs {
     pub(crate) json: bool,
 }
 
-/// The directory that `gavel trace` or `gavel replay-log` reads.
+/// The directory that `gavel trace`, `gavel replay-log` or `gavel journal orphans` reads.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Source {
     /// The data directory of a node, running or not [default: ./gavel-data, else /var/lib/gavel].
@@ -123,6 +126,7 @@ impl JournalVerb {
             Self::Ls(which) | Self::Verify(which) | Self::Stats(which) => which.json,
             Self::Cat(args) => args.which.json,
             Self::Diff(args) => args.json,
+            Self::Orphans(source) => source.json,
             Self::Digest(args) => args.json,
         }
     }
@@ -139,6 +143,7 @@ pub(crate) fn run(verb: &JournalVerb) -> Result<Outcome> {
         JournalVerb::Verify(which) => verify::run(which),
         JournalVerb::Stats(which) => stats::run(which),
         JournalVerb::Diff(args) => diff::run(args),
+        JournalVerb::Orphans(source) => orphans::run(source),
         JournalVerb::Digest(args) => digest::run(args),
     }
 }

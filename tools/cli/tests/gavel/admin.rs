@@ -176,3 +176,60 @@ fn status_counts_the_order_just_acknowledged_and_probes_answer_options() {
     let client = Client::new(&url, &Credentials::default()).unwrap();
     assert_eq!(client.send("OPTIONS /primary", &[], "").unwrap().status, 200);
 }
+
+#[test]
+fn commands_that_need_a_stopped_member_are_refused_and_its_survivor_backs_up_with_a_warning() {
+    let venue = crate::venue::Venue::new();
+    let mut cluster = venue.cluster(Path::new(GAVEL));
+    let addrs = cluster.addrs();
+    crate::venue::trade(addrs[0], "buy 1 @ 5");
+    crate::venue::wait("node 1 is current", || {
+        let _ = std::fs::remove_dir_all(venue.path("sound"));
+        venue.attempt("backup nodes/node-1 sound").0 == 0
+    });
+    let noted = gavel_node::backup::last_made(&venue.path("nodes/node-1"));
+    cluster.kill(addrs[2]).unwrap();
+    for (line, part) in [
+        ("transfer nodes --to 3", "node 3 cannot lead: it does not answer"),
+        ("transfer nodes --to 9", "not a member"),
+        ("rule nodes durable=3,held=3", "only 2 answer"),
+    ] {
+        crate::venue::wait(part, || {
+            let (status, answer) = venue.attempt(&format!("cluster {line}"));
+            assert_ne!(status, 0, "{line}: {answer}");
+            answer["error"].to_string().contains(part)
+        });
+    }
+    cluster.kill(addrs[1]).unwrap();
+    crate::venue::wait("node 1 is alone", || venue.attempt("cluster status nodes/node-1").0 == 1);
+    assert!(venue.json(1, "backup nodes/node-1 cut-off")["stale"].is_string());
+    venue.json(0, "backup nodes/node-1 accepted --allow-stale");
+    assert_eq!(gavel_node::backup::last_made(&venue.path("nodes/node-1")), noted);
+    venue.refuses(2, "cluster promote nodes/node-1 2", "does not lead");
+}
+
+#[test]
+fn orders_that_a_replaced_primary_cut_off_are_listed_with_their_session() {
+    use gavel_types::{CommandKind, Index, SeqNo};
+    use zerocopy::IntoBytes;
+    let venue = crate::venue::Venue::new();
+    let node = venue.node("data");
+    crate::venue::trade(node.addr(), "buy 7 @ 5");
+    let log = gavel_node::stored::StoredLog::open(&venue.path("data")).unwrap();
+    let mut records = Vec::new();
+    log.read(&log.oldest_start().unwrap(), &mut |record| records.push(*record)).unwrap();
+    let kept = *records.iter().find(|it| it.command.kind == CommandKind::NewOrder.code()).unwrap();
+    let mut lost = kept;
+    (lost.stamp.index, lost.command.client_seq) = (Index(kept.stamp.index.0 + 1), SeqNo(99));
+    let mut bytes = [b"GAVELORP\x01\0\0\0\x02\0\0\0", [kept, lost].as_bytes()].concat();
+    bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
+    std::fs::create_dir(venue.path("data/orphans")).unwrap();
+    std::fs::write(venue.path("data/orphans/a.gvo"), &bytes).unwrap();
+    let listed = venue.json(0, "journal orphans data");
+    assert_eq!(listed["lost"], 1, "{listed}");
+    assert_eq!(listed["requests"][0]["logged_at"], kept.stamp.index.0);
+    assert_eq!(listed["requests"][1]["body"]["qty"], 7);
+    assert!(listed["requests"][1]["uuid"].is_string(), "{listed}");
+    std::fs::write(venue.path("data/orphans/b.gvo"), &bytes[1..]).unwrap();
+    assert_eq!(venue.json(1, "journal orphans data")["lost"], 1);
+}

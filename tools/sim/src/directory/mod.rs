@@ -35,7 +35,6 @@ pub const BUGS: &[Bug] = &[
     ("future-watch-gets-old", Mutation::FutureWatchGetsOld),
     ("revision-falls", Mutation::RevisionFalls),
     ("read-index-reused", Mutation::ReadIndexReused),
-    ("reads-by-expired-lease", Mutation::ReadsByExpiredLease),
     ("old-leader-ends-leases", Mutation::OldLeaderEndsLeases),
     ("watch-sees-later-keys", Mutation::WatchSeesLaterKeys),
     ("forwarded-twice", Mutation::ForwardedTwice),

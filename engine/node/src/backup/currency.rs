@@ -1,0 +1,40 @@
+//! Whether the node whose directory is backed up holds its cluster's current state.
+//!
+//! Invariants: the node's own findings decide. An election that is over within [`GRACE`] is no
+//! reason for doubt.
+
+use crate::control::{Answer, Request, ask};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+const GRACE: Duration = Duration::from_secs(2);
+const POLL: Duration = Duration::from_millis(50);
+
+/// Why a backup of the member that runs on this directory may lack acknowledged records. `None`
+/// also for a single node, and for a directory on which no node runs.
+#[must_use]
+pub fn why_stale(data: &Path) -> Option<String> {
+    let began = Instant::now();
+    loop {
+        let why = doubt(data)?;
+        if began.elapsed() >= GRACE {
+            return Some(why);
+        }
+        std::thread::park_timeout(POLL);
+    }
+}
+
+fn doubt(data: &Path) -> Option<String> {
+    let Answer::Status(status) = ask(data, Request::Status).ok()? else { return None };
+    let Ok(Answer::Findings(findings)) = ask(data, Request::Findings) else {
+        // An older build has no such request.
+        return status.leader.is_none().then(|| "This node knows no primary.".into());
+    };
+    let mut doubts = findings.into_iter().filter(|finding| match finding.code.as_str() {
+        "joining" | "catching_up" => true,
+        // These stop orders, and leave the log as current as it was.
+        "disk_full" | "rule_unmet" if status.role == "leader" => false,
+        _ => finding.severity == crate::diagnosis::Severity::Critical,
+    });
+    doubts.next().map(|finding| finding.summary)
+}

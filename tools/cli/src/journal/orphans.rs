@@ -1,0 +1,122 @@
+//! `gavel journal orphans`: the requests that a replaced primary cut off its log.
+//!
+//! Inputs -> outputs: a data directory -> each client request in `orphans/`, its session, its fate.
+//! Invariants: a node archives only what it may have acknowledged. Whether a report reached the
+//! client is not recorded; a request that the present log holds is not lost.
+//! Limits: the memory of one machine. The log is compared as far back as it is kept.
+
+use super::{Source, words};
+use crate::outcome::Outcome;
+use anyhow::Result;
+use gavel_config::Settings;
+use gavel_journal::LogPoint;
+use gavel_node::stored::{StoredLog, read_orphans};
+use gavel_types::{Index, LogRecord, SeqNo, SessionSlot};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+struct Orphan {
+    record: LogRecord,
+    /// Its session's UUID and key id.
+    owner: Option<(String, u64)>,
+    /// Where the present log holds the same request.
+    logged_at: Option<Index>,
+}
+
+/// Runs the verb. It disagrees if an archive cannot be read.
+pub(super) fn run(source: &Source) -> Result<Outcome> {
+    let (log, settings) = source.open()?;
+    let (mut orphans, mut is_whole) = (BTreeMap::new(), true);
+    for (path, records) in read_orphans(source.dir()?)? {
+        match records {
+            // A record that was archived twice has the same term and index.
+            Ok(records) => orphans.extend(
+                requests(&log, &settings, &records)
+                    .into_iter()
+                    .map(|it| ((it.record.stamp.term, it.record.stamp.index), it)),
+            ),
+            Err(why) => {
+                eprintln!("gavel: {} cannot be read: {why}", path.display());
+                is_whole = false;
+            }
+        }
+    }
+    let mut orphans: Vec<Orphan> = orphans.into_values().collect();
+    if let Err(why) = find_in_log(&log, &mut orphans) {
+        eprintln!("gavel: the log cannot be compared, so every request counts as lost: {why:#}");
+    }
+    let lost = orphans.iter().filter(|orphan| orphan.logged_at.is_none()).count();
+    if source.json {
+        let requests: Vec<Value> = orphans.iter().map(document).collect();
+        println!("{}", json!({ "lost": lost, "requests": requests }));
+    } else {
+        orphans.iter().for_each(print);
+        println!("Requests that were cut off: {}; lost: {lost}.", orphans.len());
+    }
+    Ok(Outcome::agrees_if(is_whole))
+}
+
+/// The clients' requests among the records of one archive.
+fn requests(log: &StoredLog, settings: &Settings, records: &[LogRecord]) -> Vec<Orphan> {
+    let Some(first) = records.first() else { return Vec::new() };
+    let before = Index(first.stamp.index.0.saturating_sub(1));
+    // Slots are used again, so the owners are those just before the archive.
+    let replayed = log.starts().ok().and_then(|mut starts| {
+        let start: LogPoint = starts.find(|start| start.last.index <= before)?;
+        log.replay(settings, (&start, Some(before)), &mut |_, _| ()).ok()
+    });
+    let owner = |slot: SessionSlot| {
+        let session = replayed.as_ref()?.machine.sessions().get(slot.0 as usize)?;
+        session.is_negotiated().then(|| (session.uuid.to_string(), session.key_id))
+    };
+    let is_request = |record: &&LogRecord| {
+        record.command.session != SessionSlot::NONE && record.command.client_seq > SeqNo(0)
+    };
+    let orphan = |record: &LogRecord| Orphan {
+        record: *record,
+        owner: owner(record.command.session),
+        logged_at: None,
+    };
+    records.iter().filter(is_request).map(orphan).collect()
+}
+
+/// Marks the requests that the cluster kept, or that their clients sent again.
+fn find_in_log(log: &StoredLog, orphans: &mut [Orphan]) -> Result<()> {
+    let key = |record: &LogRecord| (record.command.session, record.command.client_seq);
+    let mut places: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+    for (place, orphan) in orphans.iter().enumerate() {
+        places.entry(key(&orphan.record)).or_default().push(place);
+    }
+    if places.is_empty() {
+        return Ok(());
+    }
+    let mut visit = |record: &LogRecord| {
+        for place in places.get(&key(record)).into_iter().flatten() {
+            let Orphan { record: cut, logged_at, .. } = &mut orphans[*place];
+            if record.stamp.term >= cut.stamp.term && record.command == cut.command {
+                logged_at.get_or_insert(record.stamp.index);
+            }
+        }
+    };
+    log.read(&log.oldest_start()?, &mut visit).map(drop)
+}
+
+fn document(orphan: &Orphan) -> Value {
+    let mut fields = Value::Object(words::fields(&orphan.record));
+    fields["uuid"] = json!(orphan.owner.as_ref().map(|owner| &owner.0));
+    fields["key_id"] = json!(orphan.owner.as_ref().map(|owner| owner.1));
+    fields["logged_at"] = json!(orphan.logged_at.map(|index| index.0));
+    fields
+}
+
+fn print(orphan: &Orphan) {
+    let owner = match &orphan.owner {
+        Some((uuid, key_id)) => format!("session {uuid}, key {key_id}"),
+        None => format!("the session in slot {}", orphan.record.command.session),
+    };
+    let fate = match orphan.logged_at {
+        Some(index) => format!("not lost: the log has it as record {index}"),
+        None => "LOST, and may have been acknowledged".into(),
+    };
+    println!("{}\n           {owner}: {fate}", words::line(&orphan.record));
+}
