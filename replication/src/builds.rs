@@ -27,8 +27,11 @@ pub(crate) const READS_OPERATORS: u64 = 2;
 /// A build that also answers pings.
 pub(crate) const READS_PINGS: u64 = 3;
 
+/// A build that also reads host names in a roster.
+pub(crate) const READS_NAMES: u64 = 4;
+
 /// This build.
-const READS: u64 = READS_PINGS;
+const READS: u64 = READS_NAMES;
 
 /// Heartbeats after which an unchanged advert is repeated.
 const REPEAT_HEARTBEATS: u64 = 16;

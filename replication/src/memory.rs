@@ -49,7 +49,7 @@ const RETRANSMIT_NS: u64 = 200_000_000;
 /// A voter with addresses of its own, which nothing listens on.
 #[must_use]
 pub fn roster_entry(id: u8) -> RosterEntry {
-    let at = |port| ([192, 0, 2, id], port).into();
+    let at = |port| gavel_contract::Address::Ip(([192, 0, 2, id], port).into());
     RosterEntry::voter(NodeId(id), at(9020), at(9010))
 }
 

@@ -135,8 +135,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     fn standing(&self) -> Standing {
         let (term, leader) = (self.raft.term(), self.raft.leader());
         let leads_from = self.leads_from.filter(|_| self.leads == Some(term));
-        let entry = leader.and_then(|leader| self.members.roster.entry(leader));
-        Standing { term, leader, leader_orders: entry.map(|entry| entry.orders), leads_from }
+        let leader_orders = leader.and_then(|leader| self.orders_of(leader));
+        Standing { term, leader, leader_orders, leads_from }
     }
 
     fn publish_standing(&mut self) {

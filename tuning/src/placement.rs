@@ -6,7 +6,7 @@
 use crate::cpu_set::CpuSet;
 use crate::files::Files;
 use anyhow::{Context, Result, bail};
-use gavel_config::{Host, Settings, TileCpu, Topology, decode, expand};
+use gavel_config::{Host, Settings, TileCpu, Topology, expand};
 use std::path::Path;
 
 /// The CPUs of a host, as a topology divides them.
@@ -32,7 +32,7 @@ impl Placement {
     /// If the configuration is wrong, does not fit the host, or leaves it no CPU.
     pub fn of(host: &impl Files, config: Option<&Path>, topology: Option<&str>) -> Result<Self> {
         let settings = match config {
-            Some(path) => Settings::parse(&path.display().to_string(), &text(path)?)?,
+            Some(path) => Settings::parse(&path.display().to_string(), &gavel_text::read(path)?)?,
             None => Settings::parse("defaults", "")?,
         };
         let name = topology.unwrap_or(&settings.topology);
@@ -42,7 +42,7 @@ impl Placement {
             None => {
                 let path = expand(name, |name| std::env::var(name).ok())
                     .map_err(|(what, fix)| anyhow::anyhow!("topology {name}: {what}. {fix}"))?;
-                text(&path)?
+                gavel_text::read(&path)?
             }
         };
         let online = online(host)?;
@@ -80,12 +80,6 @@ impl Placement {
             if is_pinned && !online.is_within(&node) { node } else { CpuSet::default() };
         Ok(Self { topology: topology.name.clone(), isolated, housekeeping, partition, tiles })
     }
-}
-
-fn text(path: &Path) -> Result<String> {
-    let name = path.display();
-    let bytes = std::fs::read(path).with_context(|| format!("{name} cannot be read"))?;
-    Ok(decode(&name.to_string(), &bytes)?)
 }
 
 /// Every CPU that is online.

@@ -54,7 +54,7 @@ fn member(id: u8, listen: SocketAddr, other: SocketAddr) -> Result<PeerNet> {
     Ok(PeerNet::new(&PeerOptions {
         id: NodeId(id),
         listen,
-        others: vec![(NodeId(3 - id), other)],
+        others: vec![(NodeId(3 - id), other.into())],
         cluster: "bench".into(),
         key: ClusterKey::new([1; 32]),
         configuration: 0,

@@ -11,8 +11,8 @@ use crate::ConfigError;
 use crate::file::{Cluster, File, Peer};
 use crate::settings::Check;
 use gavel_contract::{
-    AckBounds, ClusterPlan, ClusterTiming, CopyRule, MemberAddress, MemberPlan, MemberRole,
-    VerifyPlan,
+    AckBounds, Address, ClusterPlan, ClusterTiming, CopyRule, MemberAddress, MemberPlan,
+    MemberRole, VerifyPlan,
 };
 use gavel_types::{NodeId, RulesVersion};
 use std::net::SocketAddr;
@@ -29,9 +29,9 @@ pub const FOUNDING_DISK: u32 = 1;
 pub struct PeerSettings {
     pub id: NodeId,
     /// Where the other nodes reach it.
-    pub address: SocketAddr,
+    pub address: Address,
     /// Where clients reach it.
-    pub orders: SocketAddr,
+    pub orders: Address,
 }
 
 /// A cluster's member, checked.
@@ -41,6 +41,8 @@ pub struct ClusterSettings {
     pub name: String,
     /// The file that holds the key which all members know.
     pub key: PathBuf,
+    /// Where this node listens for its peers, if its entry in `peers` does not say.
+    pub listen: Option<SocketAddr>,
     /// All nodes, this one included.
     pub peers: Vec<PeerSettings>,
     /// Every limit.
@@ -63,10 +65,11 @@ impl ClusterSettings {
         self.peer(self.plan.node).expect("a node is one of its cluster's")
     }
 
-    /// Where clients are sent while this node does not lead.
+    /// Where clients are sent while this node does not lead. Host names are looked up later.
     pub(crate) fn member_addresses(&self) -> Vec<MemberAddress> {
-        let address = |peer: &PeerSettings| MemberAddress { node: peer.id, orders: peer.orders };
-        self.peers.iter().map(address).collect()
+        let address =
+            |peer: &PeerSettings| Some(MemberAddress { node: peer.id, orders: peer.orders.ip()? });
+        self.peers.iter().filter_map(address).collect()
     }
 
     /// A warning for settings that are valid but probably unintended.
@@ -157,9 +160,19 @@ impl Check<'_> {
         Ok(Some(ClusterSettings {
             name: cluster.name.clone(),
             key: cluster.key.clone().into(),
+            listen: self.peer_listen(&cluster.listen)?,
             peers,
             plan,
         }))
+    }
+
+    fn peer_listen(&self, text: &str) -> Result<Option<SocketAddr>, ConfigError> {
+        let listen = text.parse().ok().filter(|address: &SocketAddr| address.port() != 0);
+        if listen.is_none() && !text.is_empty() {
+            let fix = "Write an IP address of this host and a port, e.g. 0.0.0.0:9020";
+            return Err(self.refuse("cluster", 0, "listen", format!("is {text:?}"), fix));
+        }
+        Ok(listen)
     }
 
     fn peers(&self, cluster: &Cluster) -> Result<Vec<PeerSettings>, ConfigError> {
@@ -175,14 +188,17 @@ impl Check<'_> {
                 return Err(refuse(format!("has a node {id}"), &fix));
             }
             let parse = |key: &str, text: &String| {
-                let parsed = text.parse::<SocketAddr>().ok();
-                parsed.filter(|at| at.port() != 0 && !at.ip().is_unspecified()).ok_or_else(|| {
-                    let what = format!(
-                        "has {key} = {text:?} for node {id}, which is not a reachable \
-                             address"
-                    );
-                    refuse(what, "Write the IP address and port of that host, e.g. 10.0.0.1:9020")
-                })
+                let why = match text.parse::<Address>() {
+                    Ok(address) if address.can_be_dialled() => return Ok(address),
+                    Ok(_) => {
+                        "to listen on all interfaces, set cluster.listen or orders.listen".into()
+                    }
+                    Err(why) => why.to_string(),
+                };
+                let what = format!(
+                    "has {key} = {text:?} for node {id}, which is not a reachable address: {why}"
+                );
+                Err(refuse(what, "Write the host and its port, e.g. 10.0.0.1:9020 or gavel-1:9020"))
             };
             let peer = PeerSettings {
                 id: NodeId(*id),
@@ -197,7 +213,7 @@ impl Check<'_> {
                 .flat_map(|other| [(other.id, other.address), (other.id, other.orders)]);
             let all = all.chain([(peer.id, peer.address)]).collect::<Vec<_>>();
             for (key, at) in [("address", peer.address), ("orders", peer.orders)] {
-                let is_own = |other: &&(NodeId, SocketAddr)| key == "address" && other.0 == peer.id;
+                let is_own = |other: &&(NodeId, Address)| key == "address" && other.0 == peer.id;
                 let taken = all.iter().filter(|other| !is_own(other)).find(|other| other.1 == at);
                 if let Some((other, _)) = taken {
                     let what =
@@ -280,15 +296,25 @@ mod tests {
     }
 
     #[test]
+    fn members_have_host_names_and_listen_elsewhere() {
+        let peers = PEERS.replace("10.0.0.", "Gavel-");
+        let text = format!("[cluster]\nname = 'v'\nnode = 2\nlisten = '0.0.0.0:7'\n{peers}");
+        let cluster = Settings::parse("my.toml", &text).unwrap().cluster.unwrap();
+        assert_eq!(cluster.own().address.to_string(), "gavel-2:9020");
+        assert_eq!(cluster.listen, Some(([0; 4], 7).into()));
+    }
+
+    #[test]
     fn what_is_wrong_is_named_with_its_line_and_a_way_out() {
         let head = "[cluster]\nname = 'venue'\nnode = 1\n";
         let cases = [
             (format!("[cluster]\n{PEERS}"), "same cluster name"),
             (head.to_owned(), "List every node"),
+            (format!("{head}listen = 'db3:9020'\n{PEERS}"), "cluster.listen is"),
             (format!("{head}{}", PEERS.replace("id = 3", "id = 2")), "node 2 twice"),
             (format!("{head}{}", PEERS.replace("id = 3", "id = 32")), "between 1 and 31"),
             (
-                format!("{head}{}", PEERS.replace("'10.0.0.3:9020'", "'db3:9020'")),
+                format!("{head}{}", PEERS.replace("'10.0.0.3:9020'", "'10.0.0.300:9020'")),
                 "not a reachable",
             ),
             (format!("{head}{}", PEERS.replace("10.0.0.3", "0.0.0.0")), "not a reachable"),

@@ -1,22 +1,32 @@
 //! Decimal text to units of 10^-9, without floating point.
 
+use gavel_text::{Marks, plain};
 use gavel_types::Price;
 
-/// Parses `"12.5"` to 12_500_000_000. None if it is not a plain decimal number, has more than nine
-/// decimals, or does not fit.
-#[must_use]
-pub fn parse_decimal(text: &str) -> Option<Price> {
-    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
-    let digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
-    if whole.is_empty() || !digits(whole) || !digits(fraction) || fraction.len() > 9 {
-        return None;
+const DECIMALS_MAX: usize = 9;
+
+/// Parses `"12.5"`, or the same number in another usual spelling, to 12_500_000_000.
+///
+/// # Errors
+/// What is wrong with it, as a clause that begins with the text.
+pub fn parse_decimal(text: &str) -> Result<Price, String> {
+    let plain = plain(text, Marks::Typed).map_err(|error| format!("{error:#}"))?;
+    let (whole, fraction) = plain.split_once('.').unwrap_or((&plain, ""));
+    if whole.starts_with('-') {
+        return Err(format!("{text:?} is negative"));
     }
-    let mut value = whole.parse::<i64>().ok()?.checked_mul(1_000_000_000)?;
-    if !fraction.is_empty() {
-        let scale = 10_i64.pow(9 - fraction.len() as u32);
-        value = value.checked_add(fraction.parse::<i64>().ok()? * scale)?;
+    if fraction.len() > DECIMALS_MAX {
+        return Err(format!(
+            "{text:?} has more than nine decimals: the finest step is 0.000000001, so round it or \
+             quote a larger lot"
+        ));
     }
-    Some(Price(value))
+    format!("{whole}{fraction:0<DECIMALS_MAX$}").parse().map(Price).map_err(|_| {
+        format!(
+            "{text:?} is too large: the largest price or amount is 9223372036.854775807, so quote \
+             in thousands or millions"
+        )
+    })
 }
 
 #[cfg(test)]
@@ -25,13 +35,32 @@ mod tests {
 
     #[test]
     fn decimals_are_exact() {
-        for (text, nanos) in
-            [("0", 0), ("1", 1_000_000_000), ("0.0001", 100_000), ("12.345678901", 12_345_678_901)]
-        {
-            assert_eq!(parse_decimal(text), Some(Price(nanos)), "{text}");
+        for (text, nanos) in [
+            ("0", 0),
+            ("1", 1_000_000_000),
+            ("0.0001", 100_000),
+            ("0,25", 250_000_000),
+            ("1.500", 1_500_000_000),
+            ("0.1000000000", 100_000_000),
+            ("12.345678901", 12_345_678_901),
+            ("9223372036.854775807", i64::MAX),
+        ] {
+            assert_eq!(parse_decimal(text), Ok(Price(nanos)), "{text}");
         }
-        for text in ["", ".5", "-1", "1e3", "0.1234567890", "9300000000000000000", "1.2.3", " 1"] {
-            assert_eq!(parse_decimal(text), None, "{text}");
+    }
+
+    #[test]
+    fn a_number_that_cannot_be_a_price_is_refused_with_the_cause() {
+        for (text, said) in [
+            ("", "no number"),
+            ("1.2.3", "no number"),
+            ("-1", "negative"),
+            ("1,500", "may mean 1500 or 1.500"),
+            ("0.1234567891", "nine decimals"),
+            ("200000000000", "largest price or amount is 9223372036"),
+            ("9223372036.854775808", "too large"),
+        ] {
+            assert!(parse_decimal(text).unwrap_err().contains(said), "{text}");
         }
     }
 }

@@ -3,7 +3,7 @@
 use crate::ConfigError;
 use crate::file::File;
 use crate::settings::Check;
-use std::net::SocketAddr;
+use gavel_contract::Address;
 
 /// The checked section. default.toml explains the keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -12,7 +12,7 @@ pub struct DirectorySettings {
     pub endpoints: Vec<String>,
     pub cluster: String,
     /// `None` for the address that the node listens on.
-    pub orders: Option<SocketAddr>,
+    pub orders: Option<Address>,
     pub admin_url: Option<String>,
     pub ttl_s: u32,
 }
@@ -47,7 +47,9 @@ impl Check<'_> {
         }
         let own = file.cluster.peers.iter().find(|peer| peer.id == file.cluster.node);
         let orders = match given(&raw.orders) {
-            Some(text) => Some(text.parse().map_err(|_| refuse("orders", &text, "Write IP:PORT"))?),
+            Some(text) => {
+                Some(text.parse().map_err(|_| refuse("orders", &text, "Write HOST:PORT"))?)
+            }
             None => own.and_then(|peer| peer.orders.parse().ok()),
         };
         let ttl_s = self.range(("directory", "ttl_s"), raw.ttl_s, (1, 3_600))?;

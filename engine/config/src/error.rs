@@ -1,6 +1,6 @@
 //! Configuration errors, with file, line and advice.
 
-use crate::text::dressed;
+use crate::typography::dressed;
 use std::fmt;
 
 /// One thing wrong: where, what, and what to do about it.

@@ -110,6 +110,7 @@ section!(Cluster {
     name: String = String::new(),
     node: u8 = 0,
     key: String = "cluster.key".into(),
+    listen: String = String::new(),
     peers: Vec<Peer> = Vec::new(),
     ack: String = "quorum".into(),
     local_records_max: u64 = 4_096,

@@ -19,9 +19,9 @@ mod hours;
 mod keys;
 mod path;
 mod settings;
-mod text;
 mod topology;
 mod transport;
+mod typography;
 
 pub use admin::{AdminListen, AdminSettings, effective_keys};
 pub use changes::{changes, conventions_set};
@@ -33,7 +33,6 @@ pub use file::AdminUser;
 pub use keys::{key_entry, parse_keys};
 pub use path::{NoPath, expand};
 pub use settings::{DurableMode, HotAlloc, STP_NAMES, Settings};
-pub use text::{FILE_BYTES_MAX, decode};
 pub use topology::{AGENTS, Host, Idle, Tile, TileCpu, Topology};
 pub use transport::TransportSettings;
 

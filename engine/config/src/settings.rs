@@ -426,11 +426,13 @@ impl Check<'_> {
     fn symbol(&self, nth: usize, raw: &Symbol, orders_max: u32) -> Result<SymbolSpec, ConfigError> {
         let refuse =
             |key: &str, what: String, fix: &str| self.refuse("symbol", nth, key, what, fix);
-        let price = |key: &str, text: &str| {
-            parse_decimal(text).filter(|price| price.0 > 0).ok_or_else(|| {
-                let fix = "Write a positive decimal number of at most nine decimals, in quotes";
-                refuse(key, format!("is {text:?}"), fix)
-            })
+        let decimal = |key: &str, text: &str, fix: &str| {
+            parse_decimal(text).map_err(|why| refuse(key, format!("cannot be used: {why}"), fix))
+        };
+        let positive = "Write a positive decimal number, in quotes";
+        let price = |key: &str, text: &str| match decimal(key, text, positive)? {
+            Price(0) => Err(refuse(key, format!("is {text:?}"), positive)),
+            price => Ok(price),
         };
         let tick = price("tick", &raw.tick)?;
         if raw.qty_scale > QTY_SCALE_MAX {
@@ -441,10 +443,11 @@ impl Check<'_> {
             let names: Vec<&str> = STP_NAMES.iter().map(|(name, _)| *name).collect();
             refuse("stp", format!("is {:?}", raw.stp), &format!("Choose {}", names.join(", ")))
         })?;
-        let protection = parse_decimal(&raw.protection).ok_or_else(|| {
-            let fix = "Write a decimal number of at most nine decimals, in quotes; 0 for none";
-            refuse("protection", format!("is {:?}", raw.protection), fix)
-        })?;
+        let protection = decimal(
+            "protection",
+            &raw.protection,
+            "Write a decimal number, in quotes; 0 for none",
+        )?;
         let spec = SymbolSpec {
             symbol: SymbolId(raw.id),
             name: raw.name.clone(),

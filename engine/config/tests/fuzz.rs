@@ -62,6 +62,6 @@ fn fuzz_topology() {
 fn fuzz_decimal() {
     bolero::check!().for_each(|bytes: &[u8]| {
         let text = String::from_utf8_lossy(bytes);
-        assert!(parse_decimal(&text).is_none_or(|price| price.0 >= 0));
+        assert!(parse_decimal(&text).ok().is_none_or(|price| price.0 >= 0));
     });
 }

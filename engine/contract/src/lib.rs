@@ -10,6 +10,7 @@
 
 extern crate alloc;
 
+mod address;
 mod agent;
 mod cluster;
 mod copies;
@@ -25,6 +26,7 @@ mod storage;
 pub mod suite;
 mod transport;
 
+pub use address::{Address, BadAddress, HOST_BYTES_MAX, HostName};
 pub use agent::{Agent, Clock, Now};
 pub use cluster::{
     AckBounds, ClusterPlan, ClusterTiming, MemberAddress, MemberPlan, MemberRole, VerifyPlan,

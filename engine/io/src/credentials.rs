@@ -20,7 +20,7 @@ use zeroize::Zeroizing;
 /// The system's source of randomness. It never blocks once the system is up.
 const RANDOM: &str = "/dev/urandom";
 
-fn random() -> io::Result<Zeroizing<[u8; 32]>> {
+pub(crate) fn random() -> io::Result<Zeroizing<[u8; 32]>> {
     let mut bytes = Zeroizing::new([0; 32]);
     File::open(RANDOM)?.read_exact(&mut bytes[..])?;
     Ok(bytes)

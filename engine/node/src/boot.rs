@@ -421,6 +421,7 @@ fn read_again(
     admin: Option<&Service>,
 ) {
     admin.inspect(|admin| admin.hang_up());
+    member::network::reload_key(start);
     let (Some(path), Some(authenticator)) = (&start.settings.keys, authenticator) else {
         return say::nothing_read_again();
     };

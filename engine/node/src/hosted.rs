@@ -121,11 +121,16 @@ pub fn serve<M: Machine + Default + Send + 'static>(
     background::start(shadow, Lowest, clock.clone(), Arc::clone(&stop)).map_err(no_thread)?;
     background::start(member.supplier, Normal, clock.clone(), Arc::clone(&stop))
         .map_err(no_thread)?;
-    let ending = boot::serve_on(&signals, || {}, &mut handles, &mut |handles: &mut Handles| {
-        supervisor.look(std::slice::from_ref(&tile), Some(&member.control));
-        watch.look(handles, clock.now(), None);
-        member.must_restart.cause().is_some()
-    });
+    let ending = boot::serve_on(
+        &signals,
+        || member::network::reload_key(start),
+        &mut handles,
+        &mut |handles: &mut Handles| {
+            supervisor.look(std::slice::from_ref(&tile), Some(&member.control));
+            watch.look(handles, clock.now(), None);
+            member.must_restart.cause().is_some()
+        },
+    );
     ready.remove();
     if ending == Ending::Anew {
         say::begins_anew(member.must_restart.cause());

@@ -5,12 +5,25 @@
 //! Not here: checking and carrying out a change (gavel-replication).
 
 use crate::control::{Status, TRY_AGAIN, not_leader};
-use gavel_contract::MemberRole;
+use gavel_contract::{Address, MemberRole};
 use gavel_raft::limits::{MEMBERS_MAX, NODES_MAX};
 use gavel_replication::{MemberChange, MemberRefusal, RosterEntry, Stage};
 use gavel_types::NodeId;
 use serde::{Deserialize, Serialize};
-use std::net::SocketAddr;
+
+/// An address in JSON is its text.
+mod as_text {
+    use gavel_contract::Address;
+    use serde::{Deserialize, Deserializer, Serializer, de};
+
+    pub(super) fn serialize<S: Serializer>(address: &Address, to: S) -> Result<S::Ok, S::Error> {
+        to.collect_str(address)
+    }
+
+    pub(super) fn deserialize<'a, D: Deserializer<'a>>(from: D) -> Result<Address, D::Error> {
+        String::deserialize(from)?.parse().map_err(de::Error::custom)
+    }
+}
 
 /// What a member does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
@@ -27,15 +40,18 @@ pub enum Role {
 /// A change of the members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[expect(clippy::large_enum_variant, reason = "one change exists at a time")]
 pub enum Change {
     /// Add a node.
     Add {
         /// Its id.
         node: u8,
         /// Where other nodes reach it.
-        address: SocketAddr,
+        #[serde(with = "as_text")]
+        address: Address,
         /// Where clients reach it.
-        orders: SocketAddr,
+        #[serde(with = "as_text")]
+        orders: Address,
         /// What it is to do.
         role: Role,
         /// A member to remove once the new one is active.
@@ -65,9 +81,11 @@ pub struct Member {
     /// joining, active, leaving or removed.
     pub state: String,
     /// Where other nodes reach it.
-    pub address: SocketAddr,
+    #[serde(with = "as_text")]
+    pub address: Address,
     /// Where clients reach it.
-    pub orders: SocketAddr,
+    #[serde(with = "as_text")]
+    pub orders: Address,
 }
 
 impl Change {
@@ -164,14 +182,14 @@ pub(crate) fn explain(refusal: MemberRefusal) -> String {
         MemberRefusal::NotLeader(leader) => not_leader(leader),
         MemberRefusal::Busy => format!("the primary is new, or is handing over: {TRY_AGAIN}"),
         MemberRefusal::OldBuild(node) => format!(
-            "node {node} runs a build that cannot change members, or has only just connected: \
-             upgrade it first, or {TRY_AGAIN}"
+            "node {node} runs a build that cannot change members or read host names, or has \
+             only just connected: upgrade it first, or {TRY_AGAIN}"
         ),
         MemberRefusal::BadId(node) => {
             format!("{node} is not a node id: ids lie between 1 and {}", NODES_MAX - 1)
         }
         MemberRefusal::BadAddress(address) => {
-            format!("{address} cannot be reached: give the IP address and port of the new node")
+            format!("{address} cannot be reached: give the host and port of the new node")
         }
         MemberRefusal::AddressTaken(address, node) => {
             format!("node {node} already uses {address}: every node needs two ports of its own")

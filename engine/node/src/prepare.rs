@@ -2,18 +2,15 @@
 //!
 //! Inputs -> outputs: the command line, the environment, files -> a checked [`Start`].
 //! Invariants: every error names the flag, or the file and line, that caused it.
-//! Limits: [`FILE_BYTES_MAX`] for each file.
+//! Limits: [`gavel_text::FILE_BYTES_MAX`] for each file.
 //! Not here: what configurations mean (gavel-config), the data directory (boot.rs).
 
 use crate::boot;
 use crate::cli::{Args, Start};
-use gavel_config::{
-    ConfigError, FILE_BYTES_MAX, Settings, Topology, decode, expand, line_of, parse_keys,
-};
+use gavel_config::{ConfigError, Settings, Topology, expand, line_of, parse_keys};
 use gavel_contract::SessionKey;
 use gavel_io::credentials;
-use std::fs::File;
-use std::io::{ErrorKind, Read};
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 /// What stands in errors for a file where a flag is to blame.
@@ -71,16 +68,15 @@ impl Asked<'_> {
             let what = format!("names {}, which cannot be read: {why}", whole(path).display());
             self.refuse(&what, fix)
         };
-        let mut bytes = Vec::new();
-        let read = File::open(path)
-            .and_then(|file| file.take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes));
-        match read {
-            Ok(_) if bytes.len() <= FILE_BYTES_MAX => decode(&path.display().to_string(), &bytes),
-            Ok(_) => {
-                let why = format!("it has more than {} MiB", FILE_BYTES_MAX >> 20);
-                Err(unreadable(&why, "Check that this is the right file"))
+        match gavel_text::read(path) {
+            Ok(text) => Ok(text),
+            Err(gavel_text::Error::Text { file, why }) => {
+                Err(ConfigError { file, line: Some(why.line), what: why.what, fix: why.fix.into() })
             }
-            Err(error) => Err(match error.kind() {
+            Err(gavel_text::Error::Io { error, .. }) => Err(match error.kind() {
+                ErrorKind::FileTooLarge => {
+                    unreadable(&error.to_string(), "Check that this is the right file")
+                }
                 ErrorKind::NotFound if path.is_relative() => unreadable(
                     "there is no such file",
                     "A relative path begins where gaveld is started: write the whole path",

@@ -11,10 +11,14 @@ use crate::say;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use gavel_admin::client::{Client, Credentials, Error};
 use gavel_config::DirectorySettings;
+use gavel_io::peers::Lookup;
 use serde_json::{Value, json};
 use std::net::SocketAddr;
 use std::thread;
 use std::time::Duration;
+
+/// Between two looks for the result of a look-up.
+const LOOKUP_POLL: Duration = Duration::from_millis(50);
 
 /// Starts the thread on the caller's CPUs. It ends with the process, and the lease runs out.
 pub(crate) fn start(
@@ -23,24 +27,22 @@ pub(crate) fn start(
     admin: Option<&Listener>,
 ) -> std::io::Result<()> {
     let Some(settings) = start.settings.directory.clone() else { return Ok(()) };
-    let (orders, cluster) = (settings.orders.unwrap_or(listening), &settings.cluster);
-    if orders.ip().is_unspecified() {
+    let orders = settings.orders.unwrap_or(listening.into());
+    if !orders.can_be_dialled() {
         say::event!(Unregistered, "clients cannot connect to {orders}: set directory.orders");
         return Ok(());
     }
-    let url = settings.admin_url.clone().or_else(|| Some(admin?.url_at(orders.ip())));
-    let put = |(prefix, value): (&str, Option<String>)| {
-        let key = BASE64_STANDARD.encode(format!("/gavel/{prefix}/{cluster}/{orders}"));
-        Some(json!({ "request_put": { "key": key, "value": BASE64_STANDARD.encode(value?) } }))
-    };
-    let keys = [("clusters", Some(orders.to_string())), ("admin", url)];
-    let puts = keys.into_iter().filter_map(put).collect();
-    let registration = Registration { settings, puts, lease: Value::Null };
+    let url = settings.admin_url.clone().or_else(|| Some(admin?.url_at(&orders)));
+    let lookup = Lookup::new(orders, listening);
+    let registration = Registration { settings, url, lookup, puts: Vec::new(), lease: Value::Null };
     thread::Builder::new().name("gavel-register".into()).spawn(|| registration.run()).map(drop)
 }
 
 struct Registration {
     settings: DirectorySettings,
+    url: Option<String>,
+    /// The directory lists IP addresses, so a host name is looked up.
+    lookup: Lookup,
     puts: Vec<Value>,
     /// Null until the keys are stored.
     lease: Value,
@@ -52,6 +54,7 @@ impl Registration {
         let (endpoints, mut failures) = (self.settings.endpoints.clone(), 0);
         for endpoint in endpoints.iter().cycle() {
             let error = loop {
+                self.follow_address(period);
                 if let Err(error) = self.renew(endpoint, period) {
                     break error;
                 }
@@ -68,6 +71,27 @@ impl Registration {
             if failures % endpoints.len() == 0 {
                 thread::park_timeout(period / 4);
             }
+        }
+    }
+
+    /// Waits until the node has an address, and takes a new lease if that has changed.
+    fn follow_address(&mut self, period: Duration) {
+        let orders = loop {
+            self.lookup.refresh(period);
+            match self.lookup.found().first() {
+                Some(orders) => break *orders,
+                None => thread::park_timeout(LOOKUP_POLL),
+            }
+        };
+        let cluster = &self.settings.cluster;
+        let put = |(prefix, value): (&str, Option<String>)| {
+            let key = BASE64_STANDARD.encode(format!("/gavel/{prefix}/{cluster}/{orders}"));
+            Some(json!({ "request_put": { "key": key, "value": BASE64_STANDARD.encode(value?) } }))
+        };
+        let keys = [("clusters", Some(orders.to_string())), ("admin", self.url.clone())];
+        let puts: Vec<_> = keys.into_iter().filter_map(put).collect();
+        if puts != self.puts {
+            (self.puts, self.lease) = (puts, Value::Null);
         }
     }
 

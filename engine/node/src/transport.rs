@@ -64,7 +64,11 @@ pub(crate) fn redirects(
         let Some(cluster) = &settings.cluster else {
             return Err(refuse("peers", "is set on a node without a cluster", "Remove it"));
         };
-        let udp = specific("peers", cluster.own().address, "this node in cluster.peers")?;
+        let listen = cluster.listen.or(cluster.own().address.ip()).ok_or_else(|| {
+            let fix = "Give cluster.listen the interface's IPv4 address and a fixed port";
+            refuse("peers", "cannot serve a host name", fix)
+        })?;
+        let udp = specific("peers", listen, "cluster.listen or this node in cluster.peers")?;
         match redirects.first_mut().filter(|orders| orders.interface == interface) {
             Some(both) => both.udp = beside_gateway("peers", "sequencer").map(|()| udp)?,
             None => redirects.push(Redirect { interface, tcp: None, udp }),

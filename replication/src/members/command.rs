@@ -7,9 +7,10 @@
 //! Not here: carrying the change out (reconcile.rs).
 
 use super::roster::{Roster, RosterEntry, Stage, is_id};
+use crate::builds::READS_NAMES;
 use crate::replicator::{Replicator, planted};
 use core::net::SocketAddr;
-use gavel_contract::{CopyRule, MemberRole, Peers, TailArchive, VoteStore};
+use gavel_contract::{Address, CopyRule, MemberRole, Peers, TailArchive, VoteStore};
 use gavel_raft::limits::MEMBERS_MAX;
 use gavel_raft::{NodeSet, Role};
 use gavel_types::NodeId;
@@ -32,14 +33,14 @@ pub enum MemberRefusal {
     NotLeader(Option<NodeId>),
     /// The leader is new, or is handing over.
     Busy,
-    /// That node answers heartbeats and has not reported a roster.
+    /// That node answers heartbeats and has not reported a roster, or cannot read host names.
     OldBuild(NodeId),
     /// The id is out of range.
     BadId(NodeId),
     /// No node can be reached at this address.
-    BadAddress(SocketAddr),
+    BadAddress(Address),
     /// That node uses the address.
-    AddressTaken(SocketAddr, NodeId),
+    AddressTaken(Address, NodeId),
     /// The id belongs to a member with another role or other addresses, or to one that is leaving.
     IdTaken(NodeId),
     /// That node is not a member.
@@ -85,6 +86,11 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         let config = self.raft.config();
         let roster = changed(&self.members.roster, change, config.members())?;
+        if let Some(node) =
+            self.builds.reading_less(others, READS_NAMES).filter(|_| roster.has_names())
+        {
+            return Err(MemberRefusal::OldBuild(node));
+        }
         // The voters once all pending removals are done, without those that must still catch up.
         let voters_under = |roster: &Roster| {
             let going = roster.nodes(|entry| !entry.stays() || entry.role == MemberRole::Learner);
@@ -140,7 +146,7 @@ fn changed(
             Some(entry) => RosterEntry { stage: Stage::Leaving, replaces: None, ..*entry },
             // It was taken out of the configuration file first.
             None if members.has(node) => {
-                let unknown = SocketAddr::from(([0; 4], 0));
+                let unknown = SocketAddr::from(([0; 4], 0)).into();
                 RosterEntry { stage: Stage::Leaving, ..RosterEntry::voter(node, unknown, unknown) }
             }
             None => return Err(MemberRefusal::Unknown(node)),
@@ -182,7 +188,7 @@ fn added(roster: &Roster, new: RosterEntry) -> Result<RosterEntry, MemberRefusal
         };
     }
     for at in [new.address, new.orders] {
-        if at.port() == 0 || at.ip().is_unspecified() {
+        if !at.can_be_dialled() {
             return Err(MemberRefusal::BadAddress(at));
         }
         if let Some(other) = present().find(|entry| entry.address == at || entry.orders == at) {

@@ -10,17 +10,20 @@
 //! Not here: how it reaches the other nodes and the disk (sync.rs).
 
 use core::net::{IpAddr, Ipv6Addr, SocketAddr};
-use gavel_contract::MemberRole;
+use gavel_contract::{Address, HOST_BYTES_MAX, HostName, MemberRole};
 use gavel_raft::NodeSet;
 use gavel_raft::limits::{NODES_MAX, NUMBER_MAX};
 use gavel_types::{NodeId, Term};
 
-const VERSION_BYTES: usize = 16;
-const ADDRESS_BYTES: usize = 18;
-const ENTRY_BYTES: usize = 4 + 2 * ADDRESS_BYTES;
+pub(super) const VERSION_BYTES: usize = 16;
+/// An address is a name with its length, or 16 bytes of IP address; then a port.
+const ENTRY_BYTES_MAX: usize = 4 + 2 * (1 + HOST_BYTES_MAX + 2);
+/// Set beside an entry's role if its first, or its second, address is a name. Builds from before
+/// host names read every roster that has none.
+const NAMED: [u8; 2] = [0x40, 0x80];
 
 /// Longest encoded roster.
-pub const ROSTER_BYTES_MAX: usize = VERSION_BYTES + NODES_MAX * ENTRY_BYTES;
+pub const ROSTER_BYTES_MAX: usize = VERSION_BYTES + NODES_MAX * ENTRY_BYTES_MAX;
 
 /// Roles and stages, in the order of their codes.
 const ROLES: [MemberRole; 3] = [MemberRole::Voter, MemberRole::Witness, MemberRole::Learner];
@@ -60,15 +63,15 @@ pub struct RosterEntry {
     /// The member that leaves once this one is active.
     pub replaces: Option<NodeId>,
     /// Where other nodes reach it.
-    pub address: SocketAddr,
+    pub address: Address,
     /// Where clients reach it.
-    pub orders: SocketAddr,
+    pub orders: Address,
 }
 
 impl RosterEntry {
     /// An active voter, as the configuration file lists it.
     #[must_use]
-    pub fn voter(node: NodeId, address: SocketAddr, orders: SocketAddr) -> Self {
+    pub fn voter(node: NodeId, address: Address, orders: Address) -> Self {
         let (role, stage) = (MemberRole::Voter, Stage::Active);
         Self { node, role, stage, replaces: None, address, orders }
     }
@@ -101,6 +104,11 @@ impl Roster {
     #[must_use]
     pub fn is_edited(&self) -> bool {
         self.version > RosterVersion::default()
+    }
+
+    /// True if a member, past or present, has a host name.
+    pub(crate) fn has_names(&self) -> bool {
+        self.entries().any(|entry| entry.address.ip().is_none() || entry.orders.ip().is_none())
     }
 
     /// A node's entry.
@@ -142,12 +150,21 @@ impl Roster {
         put(&self.version.edit.to_le_bytes());
         for entry in self.entries() {
             let replaces = entry.replaces.map_or(0, |node| node.0);
-            put(&[entry.node.0, entry.role as u8, entry.stage as u8, replaces]);
-            for address in [entry.address, entry.orders] {
-                put(&match address.ip() {
-                    IpAddr::V4(ip) => ip.to_ipv6_mapped().octets(),
-                    IpAddr::V6(ip) => ip.octets(),
-                });
+            let addresses = [&entry.address, &entry.orders];
+            let named = addresses.iter().zip(NAMED).filter(|(address, _)| address.ip().is_none());
+            let role = named.fold(entry.role as u8, |role, (_, flag)| role | flag);
+            put(&[entry.node.0, role, entry.stage as u8, replaces]);
+            for address in addresses {
+                match address {
+                    Address::Ip(address) => put(&match address.ip() {
+                        IpAddr::V4(ip) => ip.to_ipv6_mapped().octets(),
+                        IpAddr::V6(ip) => ip.octets(),
+                    }),
+                    Address::Named(host, _) => {
+                        put(&[host.as_str().len() as u8]);
+                        put(host.as_str().as_bytes());
+                    }
+                }
                 put(&address.port().to_le_bytes());
             }
         }
@@ -158,14 +175,14 @@ impl Roster {
     #[must_use]
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let (term, rest) = bytes.split_first_chunk()?;
-        let (edit, rest) = rest.split_first_chunk()?;
-        let (term, edit) = (u64::from_le_bytes(*term), u64::from_le_bytes(*edit));
-        let (entries, rest) = rest.as_chunks();
-        if !rest.is_empty() || entries.len() > NODES_MAX || term.max(edit) > NUMBER_MAX {
-            return None;
+        let (edit, mut rest) = rest.split_first_chunk().map(|(edit, rest)| (*edit, rest))?;
+        let (term, edit) = (u64::from_le_bytes(*term), u64::from_le_bytes(edit));
+        let version = RosterVersion { term: Term(term), edit };
+        let mut roster = Self { version, ..Self::default() };
+        while !rest.is_empty() {
+            roster.put(decode_entry(&mut rest)?);
         }
-        let roster: Self = entries.iter().map(decode_entry).collect::<Option<_>>()?;
-        Some(Self { version: RosterVersion { term: Term(term), edit }, ..roster })
+        (term.max(edit) <= NUMBER_MAX).then_some(roster)
     }
 }
 
@@ -173,21 +190,31 @@ pub(super) fn is_id(node: NodeId) -> bool {
     (1..NODES_MAX).contains(&usize::from(node.0))
 }
 
-fn decode_entry(bytes: &[u8; ENTRY_BYTES]) -> Option<RosterEntry> {
-    let address = |at: usize| {
-        let (ip, rest) = bytes[at..].split_first_chunk::<16>()?;
-        let port = u16::from_le_bytes(*rest.first_chunk()?);
-        Some(SocketAddr::new(Ipv6Addr::from(*ip).to_canonical(), port))
-    };
+fn decode_entry(bytes: &mut &[u8]) -> Option<RosterEntry> {
+    let [node, role, stage, replaces] = take(bytes)?;
     let id = |byte: u8| Some(NodeId(byte)).filter(|node| is_id(*node));
     Some(RosterEntry {
-        node: id(bytes[0])?,
-        role: *ROLES.get(usize::from(bytes[1]))?,
-        stage: *STAGES.get(usize::from(bytes[2]))?,
-        replaces: id(bytes[3]),
-        address: address(4)?,
-        orders: address(4 + ADDRESS_BYTES)?,
+        node: id(node)?,
+        role: *ROLES.get(usize::from(role & !(NAMED[0] | NAMED[1])))?,
+        stage: *STAGES.get(usize::from(stage))?,
+        replaces: id(replaces),
+        address: decode_address(bytes, role & NAMED[0] != 0)?,
+        orders: decode_address(bytes, role & NAMED[1] != 0)?,
     })
+}
+
+fn decode_address(bytes: &mut &[u8], is_named: bool) -> Option<Address> {
+    if is_named {
+        let [len] = take(bytes)?;
+        let host = core::str::from_utf8(bytes.split_off(..usize::from(len))?).ok()?;
+        return Some(Address::Named(HostName::new(host).ok()?, u16::from_le_bytes(take(bytes)?)));
+    }
+    let ip = Ipv6Addr::from(take::<16>(bytes)?).to_canonical();
+    Some(SocketAddr::new(ip, u16::from_le_bytes(take(bytes)?)).into())
+}
+
+fn take<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
+    bytes.split_off(..N)?.try_into().ok()
 }
 
 #[cfg(test)]
@@ -201,7 +228,10 @@ mod tests {
             role: ROLES[usize::from(id) % ROLES.len()],
             stage: STAGES[usize::from(id) % STAGES.len()],
             replaces: (id > 4).then_some(NodeId(2)),
-            address: ([10, 0, 0, id], 9020).into(),
+            address: match id % 2 {
+                0 => Address::Ip(([10, 0, 0, id], 9020).into()),
+                _ => Address::Named(HostName::new(&"a".repeat(HOST_BYTES_MAX)).unwrap(), 9020),
+            },
             orders: "[fd00::7]:9010".parse().unwrap(),
         };
         let mut roster: Roster = (1..=31).map(entry).collect();
@@ -213,8 +243,18 @@ mod tests {
     }
 
     #[test]
+    fn a_roster_without_names_has_the_bytes_that_earlier_builds_read() {
+        let roster = Roster::from_iter([crate::memory::roster_entry(2)]);
+        let ip = roster.entries().next().unwrap().address.ip().unwrap().ip();
+        let IpAddr::V4(ip) = ip else { panic!("the tests' members have IPv4 addresses") };
+        let at = |port: u16| [&ip.to_ipv6_mapped().octets()[..], &port.to_le_bytes()].concat();
+        let bytes = [&[0; VERSION_BYTES][..], &[2, 0, 1, 0], &at(9020), &at(9010)].concat();
+        assert_eq!(roster.encode(&mut [0; ROSTER_BYTES_MAX]), bytes);
+    }
+
+    #[test]
     fn arbitrary_bytes_decode_without_a_panic() {
-        bolero::check!().with_type().for_each(|entry: &[u8; ENTRY_BYTES]| {
+        bolero::check!().with_type().for_each(|entry: &[u8; 40]| {
             let _ = Roster::decode(&[&[0; VERSION_BYTES], &entry[..]].concat());
         });
     }

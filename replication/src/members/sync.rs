@@ -15,9 +15,10 @@
 //! Limits: [`REPORT_HEARTBEATS`], [`LINGER_HEARTBEATS`].
 //! Not here: the file and the sockets (the node).
 
-use super::roster::{ROSTER_BYTES_MAX, Roster, RosterVersion, Stage};
+use super::roster::{ROSTER_BYTES_MAX, Roster, RosterVersion, Stage, VERSION_BYTES};
 use crate::notes::Note;
 use crate::replicator::{Replicator, planted};
+use core::net::SocketAddr;
 use gavel_contract::{Lane, Peers, TailArchive, VoteStore};
 use gavel_link::{Reader, Writer, ring};
 use gavel_raft::limits::NODES_MAX;
@@ -44,6 +45,7 @@ pub struct RosterUpdate {
 pub struct RosterLinks {
     updates: Writer<RosterUpdate>,
     stored: Reader<RosterVersion>,
+    resolved: Reader<(NodeId, SocketAddr)>,
 }
 
 /// The host's ends.
@@ -53,13 +55,17 @@ pub struct RosterEnds {
     pub updates: Reader<RosterUpdate>,
     /// Versions that are durable.
     pub stored: Writer<RosterVersion>,
+    /// Where clients reach a member whose `orders` is a host name.
+    pub resolved: Writer<(NodeId, SocketAddr)>,
 }
 
 /// Makes the links.
 #[must_use]
 pub fn roster_links() -> (RosterEnds, RosterLinks) {
     let ((updates_in, updates), (stored_in, stored)) = (ring(2), ring(2));
-    (RosterEnds { updates, stored: stored_in }, RosterLinks { updates: updates_in, stored })
+    let (resolved_in, resolved) = ring(NODES_MAX);
+    let ends = RosterEnds { updates, stored: stored_in, resolved: resolved_in };
+    (ends, RosterLinks { updates: updates_in, stored, resolved })
 }
 
 /// What a node has on its disk.
@@ -76,6 +82,7 @@ pub(super) struct RosterSync {
     /// The last update that the host was given.
     handed: Option<(RosterVersion, NodeSet)>,
     reports: [Option<Report>; NODES_MAX],
+    resolved: [Option<SocketAddr>; NODES_MAX],
     /// This node's last report, since when, and who was sent it.
     sent: Option<Report>,
     sent_at: Nanos,
@@ -92,6 +99,7 @@ impl RosterSync {
             stored,
             handed: None,
             reports: [None; NODES_MAX],
+            resolved: [None; NODES_MAX],
             sent: None,
             sent_at: Nanos(0),
             sent_to: NodeSet::EMPTY,
@@ -118,22 +126,32 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         while let Some(version) = self.links.roster.stored.pop() {
             self.members.sync.stored = version;
         }
+        while let Some((node, orders)) = self.links.roster.resolved.pop() {
+            self.members.sync.resolved[usize::from(node.0)] = Some(orders);
+        }
         if self.mono >= self.members.sync.lingers_until {
             self.members.sync.lingering = NodeSet::EMPTY;
         }
-        let (roster, dialled) = (self.members.roster, self.dialled());
-        let wanted = Some((roster.version, dialled));
+        let (version, dialled) = (self.members.roster.version, self.dialled());
+        let wanted = Some((version, dialled));
         if self.members.sync.handed != wanted && self.links.roster.updates.has_room(1) {
-            self.links.roster.updates.push(RosterUpdate { roster, dialled });
+            self.links.roster.updates.push(RosterUpdate { roster: self.members.roster, dialled });
             self.members.sync.handed = wanted;
         }
         self.down = self.down.and(dialled);
-        if self.members.sync.stored == roster.version && self.votes.are_settled() {
+        if self.members.sync.stored == version && self.votes.are_settled() {
             self.send_report(dialled);
         }
         if self.raft.role() == Role::Leader && self.majority_reports(|_| true) {
             self.members.sync.read_in = self.raft.term();
         }
+    }
+
+    /// Where clients reach a member; None while its name has not been looked up.
+    #[inline]
+    pub(crate) fn orders_of(&self, node: NodeId) -> Option<SocketAddr> {
+        let entry = self.members.roster.entry(node)?;
+        entry.orders.ip().or_else(|| self.members.sync.resolved[usize::from(node.0)])
     }
 
     /// The nodes that this node connects to: none once it is removed.
@@ -165,7 +183,12 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         for node in dialled.without(sync.sent_to).iter() {
             let mut buffer = [0; ROSTER_BYTES_MAX];
-            let bytes = self.members.roster.encode(&mut buffer);
+            let mut bytes = self.members.roster.encode(&mut buffer);
+            // No peer adopts a configuration file's roster, and an older build could not read its
+            // host names.
+            if !self.members.roster.is_edited() {
+                bytes = &bytes[..VERSION_BYTES];
+            }
             let note = Note::Roster { term: report.term, disk: report.disk, bytes };
             let head = note.head(self.raft.id(), node);
             if self.peers.send(node, Lane::Stream, head.bytes(), bytes) {

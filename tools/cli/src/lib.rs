@@ -36,7 +36,6 @@ mod session;
 pub mod snapshot;
 pub mod steer;
 pub mod storm;
-mod text;
 mod trade;
 
 use args::{Args, Verb};

@@ -1,11 +1,12 @@
 //! Names and addresses of sessions.
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use gavel_client::Key;
 use gavel_types::SessionUuid;
 use std::collections::hash_map::RandomState;
 use std::fmt::Write;
 use std::hash::BuildHasher;
+use std::io::ErrorKind;
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::Path;
 
@@ -32,25 +33,26 @@ pub(crate) fn new_operator_uuid() -> SessionUuid {
 }
 
 /// The addresses behind `HOST:PORT`, or behind several with commas between them: the nodes of a
-/// cluster.
+/// cluster. A name that has no address now is left out while another has one: its node may be down.
 pub(crate) fn resolve(text: &str) -> Result<Vec<SocketAddr>> {
-    let mut addrs = Vec::new();
+    let (mut addrs, mut unknown) = (Vec::new(), Vec::new());
     for node in text.split(',').map(str::trim) {
-        let found = node.to_socket_addrs().with_context(|| format!("{node} is no HOST:PORT"))?;
-        let before = addrs.len();
-        addrs.extend(found);
-        ensure!(addrs.len() > before, "{node} has no address");
+        match node.to_socket_addrs() {
+            Ok(found) => addrs.extend(found),
+            Err(error) if error.kind() == ErrorKind::InvalidInput => {
+                bail!("{node} is no HOST:PORT: {error}")
+            }
+            Err(error) => unknown.push(format!("{node} has no address: {error}")),
+        }
     }
+    ensure!(!addrs.is_empty(), "{}", unknown.join("; "));
+    unknown.iter().for_each(|why| eprintln!("{why}. Trying the other nodes."));
     Ok(addrs)
 }
 
 /// A client's key, as `gaveld --make-key` wrote it.
 pub(crate) fn read_key(path: &Path) -> Result<Key> {
-    let text = std::fs::read_to_string(path)
-        .with_context(|| format!("the key {} cannot be read", path.display()))?;
-    Key::from_text(&text).with_context(|| {
-        format!("{} is not a key file from gaveld --make-key (64 hex digits)", path.display())
-    })
+    Key::read(path).context("this needs a key file from gaveld --make-key")
 }
 
 /// Bytes as lower-case hex digits.

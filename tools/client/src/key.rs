@@ -5,9 +5,12 @@
 //! Not here: what is signed (gavel-wire's `credentials`).
 
 use ed25519_dalek::SigningKey;
+use gavel_text::Flaw;
 use gavel_types::{Nanos, SessionUuid};
 use gavel_wire::client::Credentials;
 use gavel_wire::credentials::{Signed, signed_bytes};
+use std::path::Path;
+use zeroize::Zeroizing;
 
 /// A secret key.
 #[derive(Clone, PartialEq, Eq)]
@@ -26,20 +29,31 @@ impl Key {
         Self(SigningKey::from_bytes(seed))
     }
 
-    /// Reads a key file: 64 hex digits, and lines that begin with `#`. None if it is no such text.
+    /// Reads a key file, however an editor has saved it.
+    ///
+    /// # Errors
+    /// If it cannot be read, or does not hold exactly one key: with the line and the cause.
+    pub fn read(path: &Path) -> Result<Self, gavel_text::Error> {
+        let text = Zeroizing::new(gavel_text::read(path)?);
+        let file = path.display().to_string();
+        Self::parse(&text).map_err(|why| gavel_text::Error::Text { file, why })
+    }
+
+    /// Reads the text of a key file: 64 hex digits, and lines that begin with `#`. None if it is no
+    /// such text.
     #[must_use]
     pub fn from_text(text: &str) -> Option<Self> {
-        let mut lines = text.lines().map(str::trim);
-        let mut lines = lines.by_ref().filter(|line| !line.is_empty() && !line.starts_with('#'));
-        let (digits, rest) = (lines.next()?, lines.next());
-        if digits.len() != 64 || !digits.is_ascii() || rest.is_some() {
-            return None;
+        Self::parse(text).ok()
+    }
+
+    fn parse(text: &str) -> Result<Self, Flaw> {
+        match &gavel_text::secrets(text)?[..] {
+            [seed] => Ok(Self::from_seed(seed)),
+            seeds => {
+                let what = format!("the file holds {} keys", seeds.len());
+                Err(Flaw { line: text.lines().count(), what, fix: "Keep one key in a file" })
+            }
         }
-        let mut seed = [0; 32];
-        for (at, byte) in seed.iter_mut().enumerate() {
-            *byte = u8::from_str_radix(&digits[2 * at..2 * at + 2], 16).ok()?;
-        }
-        Some(Self::from_seed(&seed))
     }
 
     /// The public key, for the engine's key file.
@@ -71,6 +85,7 @@ mod tests {
         let digits = "0123456789abcdef".repeat(4);
         let key = Key::from_text(&format!("# desk 1\n\n  {digits}\n")).unwrap();
         assert_eq!(key, Key::from_text(&digits).unwrap());
+        assert_eq!(Key::from_text(&format!("\u{feff}# Notepad\r\n{digits}\r\n")).unwrap(), key);
         assert!(!format!("{key:?}").contains("0123456789"), "the secret is not shown");
         for wrong in ["", "abc", &digits[1..], &format!("{digits}\n{digits}"), &"é".repeat(32)] {
             assert_eq!(Key::from_text(wrong), None, "{wrong:?}");

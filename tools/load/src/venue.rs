@@ -13,7 +13,6 @@ use gavel_config::Settings;
 use rustix::process::Pid;
 use std::collections::HashMap;
 use std::fs;
-use std::io::Read;
 use std::net::SocketAddr;
 use std::os::fd::AsFd;
 use toml::{Table, Value};
@@ -127,11 +126,7 @@ impl Venue {
 pub(crate) fn configuration(scenario: &Scenario) -> Result<Table> {
     let mut table = Table::new();
     if let Some(path) = &scenario.config {
-        let (name, mut bytes) = (path.display().to_string(), Vec::new());
-        let most = gavel_config::FILE_BYTES_MAX as u64 + 1;
-        let read = fs::File::open(path).and_then(|file| file.take(most).read_to_end(&mut bytes));
-        read.with_context(|| format!("{name} cannot be read"))?;
-        let text = gavel_config::decode(&name, &bytes)?;
+        let (name, text) = (path.display().to_string(), gavel_text::read(path)?);
         // Errors name the user's own lines.
         Settings::parse(&name, &text)?;
         table = text.parse()?;

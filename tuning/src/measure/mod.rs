@@ -95,7 +95,7 @@ fn whole(asked: &Asked, jitter: &[Jitter], pairs: &[Between]) -> Value {
 /// The jitter of an earlier measurement.
 fn earlier(path: &Path) -> Result<Vec<Jitter>> {
     let name = path.display();
-    let text = fs::read_to_string(path).with_context(|| format!("{name} cannot be read"))?;
+    let text = gavel_text::read(path)?;
     let unlike = || format!("{name} is not what `gavel-tune measure --json` prints");
     let mut whole: Value = serde_json::from_str(&text).with_context(unlike)?;
     serde_json::from_value(whole["jitter"].take()).with_context(unlike)

@@ -104,3 +104,14 @@ fn a_primary_that_cannot_meet_its_rule_is_not_offered_to_clients() {
     };
     assert_eq!([probes(2), probes(3)], [[true; 4], [true, false, false, false]]);
 }
+
+#[test]
+fn a_peer_that_is_refused_is_named_with_the_cause_in_place_of_the_network() {
+    let (address, cause, cure) = ("10.0.0.3".into(), "another key".into(), "Copy it".into());
+    let refused = crate::model::LinkTrouble::Refused { node: 3, address, cause, cure };
+    let with = |view| Replication { link_troubles: vec![refused.clone()], ..view };
+    assert_eq!(action(with(primary(Link::NoHandshake)), "peer_refused"), "Copy it.");
+    assert!(action(with(primary(Link::NoHandshake)), "peer_down").contains("`peer_refused`"));
+    let alone = with(member("active", [Link::NoHandshake; 2]));
+    assert!(action(alone, "no_leader").contains("`peer_refused`"));
+}

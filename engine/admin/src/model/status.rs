@@ -129,6 +129,43 @@ documents! {
         /// All members as this node knows them, itself and removed ones included.
         #[serde(default)]
         pub members: Vec<ClusterMember>,
+        /// What is wrong between this node and others.
+        #[serde(default)]
+        pub link_troubles: Vec<LinkTrouble>,
+    }
+
+    /// A fault between this node and another, with a known cause.
+    #[serde(rename_all = "snake_case", tag = "kind")]
+    pub enum LinkTrouble {
+        /// Their handshakes fail.
+        Refused {
+            /// The node that was dialled, or that the other end claims to be.
+            node: u8,
+            /// The IP address of the other end.
+            address: String,
+            /// Why.
+            cause: String,
+            /// What to do.
+            cure: String,
+        },
+        /// The node does not answer, and its host name cannot be looked up.
+        Unresolved {
+            /// Its id.
+            node: u8,
+            /// Its name and port.
+            address: String,
+            /// What the system said.
+            error: String,
+        },
+        /// TCP works, and UDP does not.
+        UdpDropped {
+            /// Its id.
+            node: u8,
+            /// Its datagrams do not arrive here.
+            inbound: bool,
+            /// This node's datagrams do not arrive there.
+            outbound: bool,
+        },
     }
 
     /// A member, and this node's connection to it.

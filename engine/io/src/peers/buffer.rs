@@ -7,7 +7,11 @@
 
 use super::compression::{Compressor, decompress};
 use super::express::{DEFERRAL, EXPRESS, Merger};
-use super::seal::{DATAGRAM_HEAD_BYTES, DatagramHead, FRAME_HEAD_BYTES, FrameHead, Session};
+use super::seal::{
+    COMPRESSED, DATAGRAM_HEAD_BYTES, DatagramHead, FRAME_HEAD_BYTES, FrameHead, PLAIN, PROBE_LANE,
+    REPORT, Session,
+};
+use super::udp_check::{PROBE, UdpCheck};
 use super::{OUT_BYTES, io_bytes};
 use gavel_contract::{DATAGRAM_BYTES_MAX, PEER_FRAME_BYTES_MAX};
 use gavel_types::NodeId;
@@ -65,6 +69,10 @@ impl Outgoing {
         self.is_over = false;
     }
 
+    pub(super) fn session(&self) -> Option<&Session> {
+        self.link.as_ref().map(|(_, session)| session)
+    }
+
     pub(super) fn is_connected(&self) -> bool {
         self.link.is_some() && !self.is_over
     }
@@ -78,6 +86,15 @@ impl Outgoing {
 
     /// Queues a frame; it leaves with the next flush.
     pub(super) fn push(&mut self, head: &[u8], body: &[u8]) -> bool {
+        self.push_kind(PLAIN, head, body)
+    }
+
+    /// Queues a report of udp_check.rs. One for which there is no room is left out.
+    pub(super) fn push_report(&mut self, report: &[u8]) {
+        self.push_kind(REPORT, report, &[]);
+    }
+
+    fn push_kind(&mut self, kind: u8, head: &[u8], body: &[u8]) -> bool {
         let bytes = head.len() + body.len();
         assert!(bytes <= PEER_FRAME_BYTES_MAX, "a frame has a longest length");
         if self.is_over || bytes > self.room_bytes() {
@@ -91,9 +108,12 @@ impl Outgoing {
         let (before, frame) = self.buffer[self.end..].split_at_mut(FRAME_HEAD_BYTES);
         frame[..head.len()].copy_from_slice(head);
         frame[head.len()..bytes].copy_from_slice(body);
-        let compressed = self.compressor.compress(&mut frame[..bytes]);
+        let compressed =
+            if kind == PLAIN { self.compressor.compress(&mut frame[..bytes]) } else { None };
         let frame = &frame[..compressed.unwrap_or(bytes)];
-        before.copy_from_slice(session.seal_frame(frame, compressed.is_some()).as_bytes());
+        before.copy_from_slice(
+            session.seal_frame(frame, compressed.map_or(kind, |_| COMPRESSED)).as_bytes(),
+        );
         self.end += FRAME_HEAD_BYTES + frame.len();
         self.deferred_until = None;
         true
@@ -114,7 +134,7 @@ impl Outgoing {
         }
         let queued = &self.buffer[self.sent + waiting..self.end];
         let (sealed, frame) = FrameHead::ref_from_prefix(queued).expect("a frame has a head");
-        let is_short = sealed.is_compressed == 0 && frame.len() <= DATAGRAM_BYTES_MAX;
+        let is_short = sealed.kind == PLAIN && frame.len() <= DATAGRAM_BYTES_MAX;
         if let Some((_, session)) = self.link.as_ref().filter(|_| is_short && until.is_some()) {
             let count = session.stream_frames.into();
             let head = DatagramHead { from: own.0 | EXPRESS, count, tag: sealed.tag };
@@ -151,7 +171,7 @@ impl Outgoing {
     /// whose key it needs, or if it is too long for this lane.
     pub(super) fn seal_datagram(
         &mut self,
-        own: NodeId,
+        (own, lane): (NodeId, u8),
         head: &[u8],
         body: &[u8],
         into: &mut [u8; DATAGRAM_HEAD_BYTES + DATAGRAM_BYTES_MAX],
@@ -159,7 +179,8 @@ impl Outgoing {
         let (_, session) = self.link.as_mut()?;
         let bytes = head.len() + body.len();
         assert!(bytes <= DATAGRAM_BYTES_MAX, "what is longer travels on the stream");
-        let datagram_head = session.seal_datagram(own, head, body);
+        let from = if lane == PROBE_LANE { own.0 | PROBE } else { own.0 };
+        let datagram_head = session.seal_datagram(lane, from, head, body);
         Some(join(&[datagram_head.as_bytes(), head, body], into))
     }
 }
@@ -177,12 +198,15 @@ pub(super) struct Incoming {
     link: Link,
     buffer: Box<[u8]>,
     merger: Merger,
+    pub(super) udp: UdpCheck,
     taken: usize,
     end: usize,
     pub(super) is_readable: bool,
     /// The sender said that it is over: there may be bytes before that, and no edge tells of it
     /// again.
     pub(super) is_ending: bool,
+    /// The connection's key is no longer accepted.
+    pub(super) is_withdrawn: bool,
 }
 
 impl Incoming {
@@ -192,10 +216,12 @@ impl Incoming {
             link: None,
             buffer,
             merger: Merger::new(),
+            udp: UdpCheck::default(),
             taken: 0,
             end: 0,
             is_readable: false,
             is_ending: false,
+            is_withdrawn: false,
         }
     }
 
@@ -204,15 +230,21 @@ impl Incoming {
         self.link = Some((stream, session));
         self.merger.reset();
         (self.taken, self.end) = (0, 0);
-        (self.is_readable, self.is_ending) = (true, false);
+        (self.is_readable, self.is_ending, self.is_withdrawn) = (true, false, false);
+        self.udp = UdpCheck::default();
     }
 
     pub(super) fn disconnect(&mut self) {
         self.link = None;
+        self.udp = UdpCheck::default();
     }
 
-    pub(super) fn opens_datagram(&mut self, head: &DatagramHead, frame: &[u8]) -> bool {
-        self.link.as_mut().is_some_and(|(_, session)| session.opens_datagram(head, frame))
+    pub(super) fn session(&self) -> Option<&Session> {
+        self.link.as_ref().map(|(_, session)| session)
+    }
+
+    pub(super) fn opens_datagram(&mut self, lane: u8, head: &DatagramHead, frame: &[u8]) -> bool {
+        self.link.as_mut().is_some_and(|(_, session)| session.opens_datagram(lane, head, frame))
     }
 
     /// Keeps a frame of the stream that came as a datagram; false if it is not the sender's.
@@ -229,6 +261,9 @@ impl Incoming {
     /// # Errors
     /// If the connection is over: true if it brought something that is not its sender's.
     pub(super) fn next(&mut self, into: &mut [u8]) -> Result<Option<usize>, bool> {
+        if std::mem::take(&mut self.is_withdrawn) {
+            return Err(false);
+        }
         loop {
             if let Some(bytes) = self.take(into)? {
                 return Ok(Some(bytes));
@@ -254,10 +289,10 @@ impl Incoming {
 
     fn take(&mut self, into: &mut [u8]) -> Result<Option<usize>, bool> {
         let Some((_, session)) = &mut self.link else { return Ok(None) };
-        if let Some(frame) = self.merger.next() {
-            return Ok(Some(join(&[frame], into)));
-        }
         let (head, frame) = loop {
+            if let Some(frame) = self.merger.next() {
+                return Ok(Some(join(&[frame], into)));
+            }
             let waiting = &self.buffer[self.taken..self.end];
             let Ok((head, rest)) = FrameHead::ref_from_prefix(waiting) else { return Ok(None) };
             let bytes = head.bytes.get() as usize;
@@ -269,11 +304,13 @@ impl Incoming {
                 return Err(true);
             }
             self.taken += FRAME_HEAD_BYTES + bytes;
-            if self.merger.on_stream(session.stream_frames) {
-                break (head, frame);
+            match self.merger.on_stream(session.stream_frames) {
+                true if head.kind == REPORT => self.udp.on_report(frame),
+                true => break (head, frame),
+                false => {}
             }
         };
-        if head.is_compressed != 0 {
+        if head.kind == COMPRESSED {
             return decompress(frame, into).map(Some).ok_or(true);
         }
         Ok(Some(join(&[frame], into)))

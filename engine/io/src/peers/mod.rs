@@ -20,14 +20,18 @@ mod compression;
 mod datagrams;
 mod express;
 mod keeper;
+mod key;
+mod lookup;
 mod refusal;
 mod seal;
 #[cfg(test)]
 mod tests;
+mod udp_check;
 
-pub use keeper::{AddressBook, DialResult, PeerFault};
+pub use keeper::{AddressBook, DialResult, PeerFault, PeerTrouble, PeerWatch};
+pub use key::{ClusterKey, KeyFault};
+pub use lookup::{Lookup, listen_address};
 pub use refusal::{PeerCounts, Refusal, Stranger};
-pub use seal::{ClusterKey, KeyFault};
 
 use crate::clock::lease_clocks;
 use crate::xdp::Device;
@@ -36,17 +40,18 @@ use buffer::{Incoming, Outgoing};
 use datagrams::Datagrams;
 use express::EXPRESS;
 use gavel_contract::{
-    DATAGRAM_BYTES_MAX, Lane, LeaseClocks, PEER_FRAME_BYTES_MAX, PeerEvent, Peers,
+    Address, DATAGRAM_BYTES_MAX, Lane, LeaseClocks, PEER_FRAME_BYTES_MAX, PeerEvent, Peers,
 };
 use gavel_types::NodeId;
 use keeper::{Keeper, News};
 use mio::unix::SourceFd;
 use mio::{Events, Interest, Poll, Token};
-use seal::{DATAGRAM_HEAD_BYTES, DatagramHead};
+use seal::{DATAGRAM_HEAD_BYTES, DATAGRAM_LANE, DatagramHead, PROBE_LANE};
 use std::io;
 use std::net::SocketAddr;
 use std::os::fd::{AsRawFd, RawFd};
 use std::time::Duration;
+use udp_check::PROBE;
 
 /// Bytes that may wait for one node's socket.
 pub const OUT_BYTES: usize = 4 << 20;
@@ -67,7 +72,7 @@ pub struct PeerOptions {
     /// Where it listens, for streams and datagrams.
     pub listen: SocketAddr,
     /// The other nodes and their addresses.
-    pub others: Vec<(NodeId, SocketAddr)>,
+    pub others: Vec<(NodeId, Address)>,
     /// The cluster's name: a node of another one is refused.
     pub cluster: String,
     /// What every member knows, and no stranger.
@@ -101,6 +106,19 @@ impl Peer {
             into: Incoming::new(),
             is_up: false,
         }
+    }
+
+    /// What the network does not take now is lost, as any datagram may be.
+    fn send_datagram(
+        &mut self,
+        udp: &Datagrams,
+        of: (NodeId, u8),
+        head: &[u8],
+        body: &[u8],
+    ) -> bool {
+        let mut datagram = [0; DATAGRAM_HEAD_BYTES + DATAGRAM_BYTES_MAX];
+        let sealed = self.out.seal_datagram(of, head, body, &mut datagram).zip(self.address);
+        sealed.is_some_and(|(bytes, to)| udp.send(to, self.route, &datagram[..bytes]))
     }
 }
 
@@ -197,6 +215,12 @@ impl PeerNet {
         self.keeper.address_book()
     }
 
+    /// To read what is wrong, and to change the keys.
+    #[must_use]
+    pub fn peer_watch(&self) -> PeerWatch {
+        self.keeper.watch()
+    }
+
     fn place(&self, id: NodeId) -> Option<usize> {
         self.places.get(usize::from(id.0)).copied().flatten().map(usize::from)
     }
@@ -243,9 +267,29 @@ impl PeerNet {
                     return Some(PeerEvent::Refused(node));
                 }
                 News::Refused { .. } => {}
+                News::Tick => self.tick(),
             }
         }
         None
+    }
+
+    /// Ends the connections of a key that was withdrawn, and checks that datagrams arrive.
+    #[cold]
+    fn tick(&mut self) {
+        for peer in &mut self.peers {
+            peer.out.is_over |= peer.out.session().is_some_and(|it| self.keeper.is_withdrawn(it));
+            peer.into.is_withdrawn =
+                peer.into.session().is_some_and(|it| self.keeper.is_withdrawn(it));
+            if peer.out.session().is_some_and(|session| session.checks_udp) {
+                let probe = (self.keeper.id(), PROBE_LANE);
+                peer.send_datagram(&self.udp, probe, &[0; DATAGRAM_BYTES_MAX], &[]);
+                peer.out.push_report(&peer.into.udp.tick());
+            }
+            let check = &peer.into.udp;
+            let lost = [check.is_lost_inbound, check.is_lost_outbound];
+            self.keeper.set_udp_lost(peer.id, lost.map(|is_lost| is_lost && peer.is_up));
+        }
+        self.keeper.end_tick();
     }
 
     fn begin_round(&mut self) {
@@ -291,14 +335,20 @@ impl PeerNet {
                 break;
             };
             let split = DatagramHead::split(&self.datagram[..bytes]);
-            let place = split.and_then(|(head, _)| self.place(NodeId(head.from & !EXPRESS)));
+            let place =
+                split.and_then(|(head, _)| self.place(NodeId(head.from & !(EXPRESS | PROBE))));
             if let Some(((head, frame), place)) = split.zip(place) {
                 let (peer, is_express) = (&mut self.peers[place], head.from & EXPRESS != 0);
                 if is_express && peer.into.accept_express(head, frame) {
                     continue;
                 }
-                if !is_express && peer.into.opens_datagram(head, frame) {
+                let lane = if head.from & PROBE == 0 { DATAGRAM_LANE } else { PROBE_LANE };
+                if !is_express && peer.into.opens_datagram(lane, head, frame) {
                     peer.route = route;
+                    if lane == PROBE_LANE {
+                        peer.into.udp.on_probe();
+                        continue;
+                    }
                     into[..frame.len()].copy_from_slice(frame);
                     return Some(PeerEvent::Frame { from: peer.id, bytes: frame.len() });
                 }
@@ -339,21 +389,18 @@ impl Peers for PeerNet {
     fn send(&mut self, to: NodeId, lane: Lane, head: &[u8], body: &[u8]) -> bool {
         let Some(place) = self.place(to) else { return false };
         let peer = &mut self.peers[place];
+        let is_udp_lost = peer.into.udp.is_lost_outbound;
         match lane {
-            Lane::Stream => match peer.address.filter(|_| peer.route.is_some()) {
+            Lane::Stream => match peer.address.filter(|_| peer.route.is_some() && !is_udp_lost) {
                 Some(to) => peer.out.push_express(self.keeper.id(), (head, body), |datagram| {
                     self.udp.send(to, peer.route, datagram)
                 }),
                 None => peer.out.push(head, body),
             },
             Lane::Datagram => {
-                let own = self.keeper.id();
-                let mut datagram = [0; DATAGRAM_HEAD_BYTES + DATAGRAM_BYTES_MAX];
-                let sealed = peer.out.seal_datagram(own, head, body, &mut datagram);
-                // What the network does not take now is lost, as anything on this lane may be.
-                sealed
-                    .zip(peer.address)
-                    .is_some_and(|(bytes, to)| self.udp.send(to, peer.route, &datagram[..bytes]))
+                let own = (self.keeper.id(), DATAGRAM_LANE);
+                peer.send_datagram(&self.udp, own, head, body)
+                    | (is_udp_lost && peer.out.push(head, body))
             }
         }
     }

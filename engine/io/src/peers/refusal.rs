@@ -4,6 +4,7 @@
 //! Limits: [`NAMED_MAX`] lines in [`NAMED_FOR`], however many hosts connect.
 //! Not here: the handshake (seal.rs).
 
+use super::NODES_MAX;
 use super::seal::VERSIONS;
 use gavel_types::NodeId;
 use std::fmt;
@@ -14,6 +15,8 @@ use std::time::{Duration, Instant};
 
 const NAMED_MAX: usize = 64;
 const NAMED_FOR: Duration = Duration::from_secs(60);
+/// A refusal is a present trouble for this long. A refused node dials again far more often.
+const RECENT_FOR: Duration = Duration::from_secs(3);
 
 /// Why a connection is not one of the cluster's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,6 +29,8 @@ pub enum Stranger {
     Cluster,
     /// It expects this other node at our address.
     Address(NodeId),
+    /// It is this node, and not the one that was dialled.
+    Other(NodeId),
     /// It has this id, which is this node's own or out of range.
     Id(NodeId),
     /// It does not know the key.
@@ -46,45 +51,60 @@ pub enum Stranger {
 pub struct Refusal {
     /// The other end.
     pub address: SocketAddr,
+    /// The node that was dialled, or that the other end claims to be.
+    pub node: NodeId,
     /// The cause.
     pub why: Stranger,
 }
 
-impl fmt::Display for Refusal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "refused the peer at {}: ", self.address)?;
-        match self.why {
-            Stranger::Protocol => write!(f, "it is not a Gavel node. Clients use the order port"),
-            Stranger::Version => write!(
-                f,
-                "it speaks none of the peer protocol's versions {} to {}. Upgrade the older node",
+impl Stranger {
+    /// Why the peer is refused.
+    #[must_use]
+    pub fn cause(&self) -> String {
+        match self {
+            Self::Protocol => "it is not a Gavel node".into(),
+            Self::Version => format!(
+                "it speaks none of the peer protocol's versions {} to {}",
                 VERSIONS.start(),
                 VERSIONS.end()
             ),
-            Stranger::Cluster => write!(
-                f,
-                "it belongs to another cluster. Compare cluster.name and cluster.peers at both nodes"
-            ),
-            Stranger::Address(node) => write!(
-                f,
-                "it expects node {node} at this node's address. Give all nodes the same \
-                 cluster.peers, and each its own cluster.node"
-            ),
-            Stranger::Id(node) => write!(
-                f,
-                "it calls itself node {node}, which is this node's id or no valid one. Check its \
-                 cluster.node"
-            ),
-            Stranger::Key => {
-                write!(f, "it has another key. Copy one cluster.key file to every node")
+            Self::Cluster => "it belongs to another cluster".into(),
+            Self::Address(node) => format!("it expects node {node} at this node's address"),
+            Self::Other(node) => format!("node {node} answers at that address"),
+            Self::Id(node) => {
+                format!("it calls itself node {node}, which is this node's id or no valid one")
             }
-            Stranger::Configuration { node, ours, theirs } => write!(
-                f,
+            Self::Key => "it has another key".into(),
+            Self::Configuration { node, ours, theirs } => format!(
                 "node {node} would match orders otherwise: the digest of its instruments and \
-                 conventions is {theirs:016x}, and {ours:016x} here. Give all nodes the same \
-                 [[symbol]] and [conventions] sections, and start again"
+                 conventions is {theirs:016x}, and {ours:016x} here"
             ),
         }
+    }
+
+    /// What an operator does about it.
+    #[must_use]
+    pub fn cure(&self) -> &'static str {
+        match self {
+            Self::Protocol => "Clients use the order port, and nodes the address in cluster.peers",
+            Self::Version => "Upgrade the older node",
+            Self::Cluster => "Compare cluster.name and cluster.peers at both nodes",
+            Self::Address(_) | Self::Other(_) => {
+                "Give all nodes the same cluster.peers, and each its own cluster.node"
+            }
+            Self::Id(_) => "Check its cluster.node",
+            Self::Key => "Copy one cluster.key file to every node, and reload them",
+            Self::Configuration { .. } => {
+                "Give all nodes the same [[symbol]] and [conventions] sections, and start again"
+            }
+        }
+    }
+}
+
+impl fmt::Display for Refusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { address, why, .. } = self;
+        write!(f, "refused the peer at {address}: {}. {}", why.cause(), why.cure())
     }
 }
 
@@ -108,31 +128,59 @@ pub(super) struct Refusals {
     /// In the order of the fields of [`PeerCounts`].
     counts: [AtomicU64; 5],
     named: Mutex<Vec<(IpAddr, Stranger, Instant)>>,
+    /// By node id: its last refusal.
+    last: Mutex<[Option<(Refusal, Instant)>; NODES_MAX]>,
     name: fn(Refusal),
 }
 
 impl Refusals {
     pub(super) fn new(name: fn(Refusal)) -> Self {
-        Self { counts: Default::default(), named: Mutex::default(), name }
+        Self { counts: Default::default(), named: Mutex::default(), last: Mutex::default(), name }
     }
 
     /// Not for a hot thread.
-    pub(super) fn add(&self, address: SocketAddr, why: Stranger) {
+    pub(super) fn add(&self, address: SocketAddr, node: NodeId, why: Stranger) {
+        let address = SocketAddr::new(address.ip().to_canonical(), address.port());
+        let refusal = Refusal { address, node, why };
+        // What is no Gavel node has no id.
+        if why != Stranger::Protocol {
+            self.set_last(node, Some((refusal, Instant::now())));
+        }
         let mut named = self.named.lock().unwrap_or_else(PoisonError::into_inner);
         named.retain(|(.., at)| at.elapsed() < NAMED_FOR);
         let is_new = named.iter().all(|(host, cause, _)| (*host, *cause) != (address.ip(), why));
         if is_new && named.len() < NAMED_MAX {
             named.push((address.ip(), why, Instant::now()));
-            (self.name)(Refusal { address, why });
+            (self.name)(refusal);
         }
         let [protocol, elsewhere, key, configuration, _] = &self.counts;
         let count = match why {
             Stranger::Protocol | Stranger::Version => protocol,
-            Stranger::Cluster | Stranger::Address(_) | Stranger::Id(_) => elsewhere,
+            Stranger::Cluster | Stranger::Address(_) | Stranger::Other(_) | Stranger::Id(_) => {
+                elsewhere
+            }
             Stranger::Key => key,
             Stranger::Configuration { .. } => configuration,
         };
         count.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// A handshake with the node has succeeded.
+    pub(super) fn forget(&self, node: NodeId) {
+        self.set_last(node, None);
+    }
+
+    fn set_last(&self, node: NodeId, refusal: Option<(Refusal, Instant)>) {
+        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(last) = last.get_mut(usize::from(node.0)) {
+            *last = refusal;
+        }
+    }
+
+    /// The nodes that are being refused.
+    pub(super) fn recent(&self) -> Vec<Refusal> {
+        let last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        last.iter().flatten().filter(|(_, at)| at.elapsed() < RECENT_FOR).map(|it| it.0).collect()
     }
 
     pub(super) fn add_frame(&self) {

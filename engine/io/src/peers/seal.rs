@@ -2,114 +2,49 @@
 //!
 //! ```text
 //! dialler  -> Hello: versions, cluster, from, to, configuration, nonce
-//! acceptor -> Welcome: configuration, nonce, version, proof (keyed digest of both greetings)
-//! dialler  -> Proof
-//! then:       length, tag, bytes                    tag = keyed digest of bytes, lane, count
+//! acceptor -> Welcome: configuration, nonce, version, a proof for each of its keys
+//! dialler  -> Proof, under a key that both have       proof = keyed digest of role and greetings
+//! then:       length, kind, tag, bytes                tag = keyed digest of bytes, kind, lane, count
 //! ```
 //!
-//! Inputs -> outputs: a file -> a key; two greetings -> a session key; bytes -> a tag.
+//! Version 4 adds the acceptor's second proof, its reason for a refusal, and the check of datagrams.
+//!
+//! Inputs -> outputs: two greetings -> a session key; bytes -> a tag.
 //! Invariants: a session's key is a function of both nonces, so nothing of one connection can be
-//! played into another; each tag counts once.
+//! played into another; each tag counts once; proofs and tags are compared in constant time.
 //! Limits: tags of [`TAG_BYTES`].
-//! Not here: secrecy: frames are not encrypted. A cluster's network is its own.
+//! Not here: secrecy: frames are not encrypted (docs/cluster.md).
 //! Source: the BLAKE3 paper, keyed hashing and key derivation.
 
+use super::key::{ClusterKey, KEYS_MAX, Key};
 use super::refusal::Stranger;
 use gavel_types::NodeId;
 use std::ops::RangeInclusive;
-use std::path::Path;
+use subtle::ConstantTimeEq;
 use zerocopy::little_endian::{U32, U64};
-use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
+use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout, Unaligned};
+use zeroize::Zeroizing;
 
 /// Bytes of a frame's tag.
 pub(super) const TAG_BYTES: usize = 16;
 
 /// Versions of the frames that this build speaks. A connection uses the newest that both sides do.
-pub(super) const VERSIONS: RangeInclusive<u8> = 3..=3;
+pub(super) const VERSIONS: RangeInclusive<u8> = 3..=4;
+
+/// In the place of a version: the acceptor refuses, and its `configuration` says why.
+const REFUSED: u8 = 0;
 
 const MAGIC: [u8; 4] = *b"GVLP";
 
-/// Shortest text of a key: 32 bytes in hexadecimal digits.
-const KEY_DIGITS: usize = 64;
+/// What a frame of the stream holds: a message, one as an LZ4 block, or a report of udp_check.rs.
+pub(super) const PLAIN: u8 = 0;
+pub(super) const COMPRESSED: u8 = 1;
+pub(super) const REPORT: u8 = 2;
 
-/// What every member of a cluster knows.
-#[derive(Clone)]
-pub struct ClusterKey([u8; 32]);
-
-impl std::fmt::Debug for ClusterKey {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("ClusterKey")
-    }
-}
-
-/// A file that holds no key that can be used.
-#[derive(Debug, thiserror::Error)]
-pub enum KeyFault {
-    /// It cannot be read.
-    #[error(
-        "the cluster's key file {path} cannot be read: {error}. Copy it from another node, and give \
-         it to the node's user; `gavel cluster key FILE` makes the first one"
-    )]
-    Unreadable { path: String, error: std::io::Error },
-    /// Other users can read the file.
-    #[error("others can read the cluster's key file {path} (mode {mode:03o}): chmod 600 {path}")]
-    Exposed {
-        path: String,
-        /// Its permissions.
-        mode: u32,
-    },
-    /// It holds something else.
-    #[error(
-        "{path} holds no cluster key: 64 hexadecimal digits are expected. Make one with \
-         `gavel cluster key {path}`, and copy it to every node"
-    )]
-    Malformed { path: String },
-}
-
-impl ClusterKey {
-    /// A key that was made elsewhere.
-    #[must_use]
-    pub const fn new(bytes: [u8; 32]) -> Self {
-        Self(bytes)
-    }
-
-    /// Reads a key's file: 64 hexadecimal digits; lines that begin with # are comments.
-    ///
-    /// # Errors
-    /// [`KeyFault`] if it cannot be read, or others can read it too, or it holds no key.
-    pub fn read(file: &Path) -> Result<Self, KeyFault> {
-        use std::os::unix::fs::PermissionsExt;
-        let path = file.display().to_string();
-        let unreadable = |error| KeyFault::Unreadable { path: path.clone(), error };
-        let mode = std::fs::metadata(file).map_err(unreadable)?.permissions().mode() & 0o777;
-        if crate::credentials::is_exposed(file, mode) {
-            return Err(KeyFault::Exposed { path, mode });
-        }
-        let text = std::fs::read_to_string(file).map_err(unreadable)?;
-        Self::parse(&text).ok_or(KeyFault::Malformed { path })
-    }
-
-    fn parse(text: &str) -> Option<Self> {
-        let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim);
-        let mut lines = lines.filter(|line| !line.is_empty() && !line.starts_with('#'));
-        let digits = lines.next().filter(|digits| digits.len() == KEY_DIGITS)?;
-        if lines.next().is_some() || !digits.is_ascii() {
-            return None;
-        }
-        let mut key = [0; 32];
-        for (byte, pair) in key.iter_mut().zip(digits.as_bytes().chunks_exact(2)) {
-            *byte = u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok()?;
-        }
-        Some(Self(key))
-    }
-
-    /// A digest that only members can make: of a purpose and both greetings.
-    fn derive(&self, purpose: &[u8], hello: &Hello, answer: &Answer) -> [u8; 32] {
-        let mut hasher = blake3::Hasher::new_keyed(&self.0);
-        hasher.update(purpose).update(hello.as_bytes()).update(answer.as_bytes());
-        *hasher.finalize().as_bytes()
-    }
-}
+/// The lanes, each with tags of its own.
+const STREAM_LANE: u8 = 0;
+pub(super) const DATAGRAM_LANE: u8 = 1;
+pub(super) const PROBE_LANE: u8 = 2;
 
 /// What a dialler says first.
 #[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
@@ -143,11 +78,27 @@ pub(super) struct Answer {
 #[repr(C)]
 pub(super) struct Welcome {
     pub(super) answer: Answer,
-    proof: [u8; 32],
+    /// Version 3 has only the first.
+    proofs: [Proof; KEYS_MAX],
 }
 
-/// What a dialler proves in turn.
+/// Shows that a side knows a key.
 pub(super) type Proof = [u8; 32];
+
+impl Answer {
+    fn proofs(&self) -> usize {
+        match self.version {
+            REFUSED => 0,
+            ..4 => 1,
+            _ => KEYS_MAX,
+        }
+    }
+
+    /// The length of the Welcome that begins with this.
+    pub(super) fn welcome_bytes(&self) -> usize {
+        size_of::<Self>() + self.proofs() * size_of::<Proof>()
+    }
+}
 
 impl Hello {
     pub(super) fn new(cluster: &str, from: NodeId, to: NodeId, answer: Answer) -> Self {
@@ -164,14 +115,24 @@ impl Hello {
         }
     }
 
-    /// The acceptor's side: the answer, what the dialler has to prove, and the session.
-    pub(super) fn answer(
+    /// A digest that only members can make: of a purpose and both greetings.
+    fn derive(&self, key: &Key, purpose: &[u8], answer: &Answer) -> [u8; 32] {
+        key.hasher()
+            .update(purpose)
+            .update(self.as_bytes())
+            .update(answer.as_bytes())
+            .finalize()
+            .into()
+    }
+
+    /// The acceptor's answer.
+    pub(super) fn welcome(
         &self,
-        key: &ClusterKey,
+        keys: &ClusterKey,
         cluster: &str,
         own: NodeId,
         answer: Answer,
-    ) -> Result<(Welcome, Proof, Session), Stranger> {
+    ) -> Result<Welcome, Stranger> {
         if self.magic != MAGIC {
             return Err(Stranger::Protocol);
         }
@@ -185,32 +146,66 @@ impl Hello {
         if self.to != own.0 {
             return Err(Stranger::Address(NodeId(self.to)));
         }
-        let proof = key.derive(b"acceptor", self, &answer);
-        let expected = key.derive(b"dialler", self, &answer);
-        Ok((Welcome { answer, proof }, expected, Session::new(key, self, &answer)))
+        let proofs = keys.0.each_ref().map(|key| self.derive(key, b"acceptor", &answer));
+        Ok(Welcome { answer, proofs })
     }
 
-    /// The dialler's side: its proof and the session, if the acceptor knows the key.
+    /// What the acceptor says in the place of a Welcome; None if the dialler would not understand.
+    /// It has no proof, so it serves only to tell the dialler's operator.
+    pub(super) fn refusal(&self, why: Stranger, own: NodeId) -> Option<Answer> {
+        let code = match why {
+            Stranger::Version => 1,
+            Stranger::Cluster => 2,
+            Stranger::Address(_) | Stranger::Id(_) => 3,
+            _ => return None,
+        };
+        let configuration = U64::from_bytes([code, own.0, 0, 0, 0, 0, 0, 0]);
+        (self.version_max >= 4).then_some(Answer { configuration, ..Answer::new_zeroed() })
+    }
+
+    /// The dialler's side: its proof and the session, if the acceptor knows one of the keys. The
+    /// newer key is preferred.
     pub(super) fn accept(
         &self,
-        key: &ClusterKey,
+        keys: &ClusterKey,
         welcome: &Welcome,
     ) -> Result<(Proof, Session), Stranger> {
-        let expected = key.derive(b"acceptor", self, &welcome.answer);
-        if !is_same(&expected, &welcome.proof) {
-            return Err(Stranger::Key);
+        let answer = &welcome.answer;
+        if !VERSIONS.contains(&answer.version) {
+            return Err(match (answer.version, answer.configuration.to_bytes()) {
+                (REFUSED, [1, ..]) => Stranger::Version,
+                (REFUSED, [2, ..]) => Stranger::Cluster,
+                (REFUSED, [3, id, ..]) => Stranger::Other(NodeId(id)),
+                _ => Stranger::Protocol,
+            });
         }
-        if !VERSIONS.contains(&welcome.answer.version) {
-            return Err(Stranger::Version);
-        }
-        let proof = key.derive(b"dialler", self, &welcome.answer);
-        Ok((proof, Session::new(key, self, &welcome.answer)))
+        let is_shared = |key: &&Key| {
+            let expected = self.derive(key, b"acceptor", answer);
+            welcome.proofs[..answer.proofs()].iter().any(|proof| is_same(proof, &expected))
+        };
+        let key = keys.0.iter().rfind(is_shared).ok_or(Stranger::Key)?;
+        Ok((self.derive(key, b"dialler", answer), Session::new(key, self, answer)))
+    }
+
+    /// The acceptor's session, if the dialler knows one of the keys.
+    pub(super) fn admit(
+        &self,
+        keys: &ClusterKey,
+        Welcome { answer, .. }: &Welcome,
+        proof: &Proof,
+    ) -> Result<Session, Stranger> {
+        let key = keys.0.iter().find(|key| is_same(proof, &self.derive(key, b"dialler", answer)));
+        key.map(|key| Session::new(key, self, answer)).ok_or(Stranger::Key)
     }
 }
 
-/// Compares in a time that says nothing of where they differ.
-pub(super) fn is_same(one: &[u8; 32], other: &[u8; 32]) -> bool {
-    blake3::Hash::from_bytes(*one) == blake3::Hash::from_bytes(*other)
+fn is_same(one: &Proof, other: &Proof) -> bool {
+    one.ct_eq(other).into()
+}
+
+/// As one number, which takes a few instructions for each frame.
+fn is_same_tag(one: [u8; TAG_BYTES], other: [u8; TAG_BYTES]) -> bool {
+    u128::from_ne_bytes(one).ct_eq(&u128::from_ne_bytes(other)).into()
 }
 
 fn name_digest(cluster: &str) -> [u8; 16] {
@@ -222,9 +217,14 @@ fn name_digest(cluster: &str) -> [u8; 16] {
 /// One connection's key, and how many frames went over each lane.
 #[derive(Clone)]
 pub(super) struct Session {
-    key: [u8; 32],
+    key: Zeroizing<[u8; 32]>,
+    /// Of the cluster key that it was made with.
+    pub(super) fingerprint: u64,
+    /// The peer takes part in the check of datagrams.
+    pub(super) checks_udp: bool,
     pub(super) stream_frames: u64,
-    datagrams: u64,
+    /// Of datagrams, and of probes.
+    datagrams: [u64; 2],
 }
 
 /// Before each frame of a stream.
@@ -232,8 +232,8 @@ pub(super) struct Session {
 #[repr(C)]
 pub(super) struct FrameHead {
     pub(super) bytes: U32,
-    /// Not 0: the bytes are an LZ4 block.
-    pub(super) is_compressed: u8,
+    /// [`PLAIN`], [`COMPRESSED`] or [`REPORT`].
+    pub(super) kind: u8,
     pub(super) tag: [u8; TAG_BYTES],
 }
 
@@ -257,8 +257,14 @@ impl DatagramHead {
 }
 
 impl Session {
-    fn new(key: &ClusterKey, hello: &Hello, answer: &Answer) -> Self {
-        Self { key: key.derive(b"session", hello, answer), stream_frames: 0, datagrams: 0 }
+    fn new(key: &Key, hello: &Hello, answer: &Answer) -> Self {
+        Self {
+            key: Zeroizing::new(hello.derive(key, b"session", answer)),
+            fingerprint: key.fingerprint(),
+            checks_udp: answer.version >= 4,
+            stream_frames: 0,
+            datagrams: [0; 2],
+        }
     }
 
     fn tag(&self, lane: u8, count: u64, head: &[u8], body: &[u8]) -> [u8; TAG_BYTES] {
@@ -271,35 +277,42 @@ impl Session {
     }
 
     /// The head of the stream's next frame.
-    pub(super) fn seal_frame(&mut self, frame: &[u8], is_compressed: bool) -> FrameHead {
+    pub(super) fn seal_frame(&mut self, frame: &[u8], kind: u8) -> FrameHead {
         self.stream_frames += 1;
-        let is_compressed = u8::from(is_compressed);
-        let tag = self.tag(0, self.stream_frames, frame, &[is_compressed]);
-        FrameHead { bytes: (frame.len() as u32).into(), is_compressed, tag }
+        let tag = self.tag(STREAM_LANE, self.stream_frames, frame, &[kind]);
+        FrameHead { bytes: (frame.len() as u32).into(), kind, tag }
     }
 
     /// True of the stream's next frame, as its sender sealed it.
     pub(super) fn opens_frame(&mut self, head: &FrameHead, frame: &[u8]) -> bool {
-        self.seal_frame(frame, head.is_compressed != 0).tag == head.tag
+        is_same_tag(self.seal_frame(frame, head.kind).tag, head.tag)
     }
 
     /// True of an uncompressed frame of the stream that came as a datagram.
     pub(super) fn opens_express(&self, head: &DatagramHead, frame: &[u8]) -> bool {
-        self.tag(0, head.count.get(), frame, &[0]) == head.tag
+        is_same_tag(self.tag(STREAM_LANE, head.count.get(), frame, &[PLAIN]), head.tag)
     }
 
-    pub(super) fn seal_datagram(&mut self, from: NodeId, head: &[u8], body: &[u8]) -> DatagramHead {
-        self.datagrams += 1;
-        let tag = self.tag(1, self.datagrams, head, body);
-        DatagramHead { from: from.0, count: self.datagrams.into(), tag }
+    pub(super) fn seal_datagram(
+        &mut self,
+        lane: u8,
+        from: u8,
+        head: &[u8],
+        body: &[u8],
+    ) -> DatagramHead {
+        let sent = &mut self.datagrams[usize::from(lane == PROBE_LANE)];
+        *sent += 1;
+        let count = *sent;
+        DatagramHead { from, count: count.into(), tag: self.tag(lane, count, head, body) }
     }
 
-    /// True of a datagram that is newer than all before it, and this session's.
-    pub(super) fn opens_datagram(&mut self, head: &DatagramHead, frame: &[u8]) -> bool {
-        let count = head.count.get();
-        let is_good = count > self.datagrams && self.tag(1, count, frame, &[]) == head.tag;
+    /// True of a datagram that is newer than all before it on its lane, and this session's.
+    pub(super) fn opens_datagram(&mut self, lane: u8, head: &DatagramHead, frame: &[u8]) -> bool {
+        let (count, at) = (head.count.get(), usize::from(lane == PROBE_LANE));
+        let is_good =
+            count > self.datagrams[at] && is_same_tag(self.tag(lane, count, frame, &[]), head.tag);
         if is_good {
-            self.datagrams = count;
+            self.datagrams[at] = count;
         }
         is_good
     }
@@ -309,7 +322,9 @@ impl Session {
 mod tests {
     use super::*;
 
-    const KEY: ClusterKey = ClusterKey([7; 32]);
+    fn keys(old: u8, new: u8) -> ClusterKey {
+        ClusterKey::pair([old; 32], [new; 32])
+    }
 
     fn answer(nonce: u8) -> Answer {
         Answer { configuration: 9.into(), nonce: [nonce; 32], version: *VERSIONS.end() }
@@ -319,59 +334,75 @@ mod tests {
         Hello::new("venue", NodeId(1), NodeId(2), answer(3))
     }
 
+    fn welcome(hello: &Hello, keys: &ClusterKey) -> Welcome {
+        hello.welcome(keys, "venue", NodeId(2), answer(4)).unwrap()
+    }
+
+    /// The sessions of dialler and acceptor.
+    fn shake(hello: Hello, dialler: &ClusterKey, acceptor: &ClusterKey) -> Option<[Session; 2]> {
+        let welcome = welcome(&hello, acceptor);
+        let (proof, session) = hello.accept(dialler, &welcome).ok()?;
+        Some([session, hello.admit(acceptor, &welcome, &proof).ok()?])
+    }
+
     #[test]
-    fn two_that_know_the_key_share_a_session_and_others_do_not() {
-        let hello = hello();
-        let (welcome, expected, mut theirs) =
-            hello.answer(&KEY, "venue", NodeId(2), answer(4)).unwrap();
-        let (proof, mut ours) = hello.accept(&KEY, &welcome).unwrap();
-        assert!(is_same(&proof, &expected));
-        let [first, _, third] = [(); 3].map(|()| ours.seal_frame(b"ab", false));
+    fn a_frame_opens_once_and_only_as_it_was_sealed() {
+        let [mut ours, mut theirs] = shake(hello(), &keys(7, 7), &keys(7, 7)).unwrap();
+        let [first, _, third] = [PLAIN, PLAIN, COMPRESSED].map(|kind| ours.seal_frame(b"ab", kind));
         assert!(theirs.opens_frame(&first, b"ab"));
         assert!(!theirs.opens_frame(&first, b"ab"), "a tag counts once");
-        assert!(!theirs.opens_frame(&FrameHead { is_compressed: 1, ..third }, b"ab"));
-        assert_eq!(hello.accept(&ClusterKey([8; 32]), &welcome).err(), Some(Stranger::Key));
-        let mut changed = welcome;
+        assert!(!theirs.opens_frame(&FrameHead { kind: REPORT, ..third }, b"ab"));
+    }
+
+    #[test]
+    fn two_nodes_connect_if_they_have_a_key_in_common() {
+        let all = [(7, 7), (7, 8), (8, 7), (8, 8), (8, 9)];
+        for (one, other) in all.into_iter().flat_map(|one| all.map(|other| (one, other))) {
+            let is_shared = [one.0, one.1].iter().any(|key| [other.0, other.1].contains(key));
+            let sessions = shake(hello(), &keys(one.0, one.1), &keys(other.0, other.1));
+            assert_eq!(sessions.map(|[a, b]| a.key == b.key), is_shared.then_some(true));
+        }
+    }
+
+    #[test]
+    fn a_handshake_that_is_changed_reflected_or_replayed_proves_nothing() {
+        let (hello, key) = (hello(), keys(7, 7));
+        let good = welcome(&hello, &key);
+        let mut changed = good;
         changed.answer.configuration = 8.into();
-        assert_eq!(hello.accept(&KEY, &changed).err(), Some(Stranger::Key), "it is proved, too");
-        let refused = |cluster, own| hello.answer(&KEY, cluster, own, answer(4)).err();
-        assert_eq!(refused("another", NodeId(2)), Some(Stranger::Cluster));
-        assert_eq!(refused("venue", NodeId(3)), Some(Stranger::Address(NodeId(2))));
+        let lowered = welcome(&Hello { version_max: 3, ..hello }, &key);
+        let earlier = welcome(&Hello { nonce: [1; 32], ..hello }, &key);
+        for welcome in [changed, lowered, earlier] {
+            assert_eq!(hello.accept(&key, &welcome).err(), Some(Stranger::Key));
+        }
+        assert_eq!(hello.admit(&key, &good, &good.proofs[0]).err(), Some(Stranger::Key));
+        let (proof, _) = hello.accept(&key, &good).unwrap();
+        let later = hello.welcome(&key, "venue", NodeId(2), answer(5)).unwrap();
+        assert_eq!(hello.admit(&key, &later, &proof).err(), Some(Stranger::Key));
     }
 
     #[test]
     fn the_newest_version_that_both_sides_speak_is_chosen() {
         let chosen = |version_min, version_max| {
             let hello = Hello { version_min, version_max, ..hello() };
-            let answered = hello.answer(&KEY, "venue", NodeId(2), answer(4));
-            answered.map(|(welcome, ..)| welcome.answer.version)
+            let answered = hello.welcome(&keys(7, 7), "venue", NodeId(2), answer(4));
+            answered.map(|welcome| (welcome.answer.version, welcome.answer.welcome_bytes()))
         };
-        let (oldest, newest) = VERSIONS.into_inner();
-        assert_eq!(chosen(oldest, newest + 2), Ok(newest));
-        assert_eq!(chosen(1, oldest), Ok(oldest));
-        assert_eq!(chosen(newest + 1, newest + 2), Err(Stranger::Version));
-        assert_eq!(chosen(1, oldest - 1), Err(Stranger::Version));
+        assert_eq!(chosen(3, 6), Ok((4, 105)));
+        assert_eq!(chosen(1, 3), Ok((3, 73)));
+        assert_eq!(chosen(5, 6), Err(Stranger::Version));
+        assert_eq!(chosen(1, 2), Err(Stranger::Version));
     }
 
     #[test]
     fn a_datagram_counts_once_and_an_older_one_not_at_all() {
-        let hello = hello();
-        let (welcome, _, mut theirs) = hello.answer(&KEY, "venue", NodeId(2), answer(4)).unwrap();
-        let (_, mut ours) = hello.accept(&KEY, &welcome).unwrap();
-        let first = ours.seal_datagram(NodeId(1), b"one", b"");
-        let second = ours.seal_datagram(NodeId(1), b"t", b"wo");
-        assert!(!theirs.opens_datagram(&second, b"twa"), "another text");
-        assert!(theirs.opens_datagram(&second, b"two"));
-        assert!(!theirs.opens_datagram(&second, b"two"), "twice");
-        assert!(!theirs.opens_datagram(&first, b"one"), "late");
-    }
-
-    #[test]
-    fn a_key_is_64_digits_and_nothing_else() {
-        let digits = "0aF1".repeat(16);
-        assert!(ClusterKey::parse(&format!("# of the venue\n\n {digits} \r\n")).is_some());
-        for text in ["", "abc", &digits[1..], &format!("{digits}\n{digits}"), &"é".repeat(32)] {
-            assert!(ClusterKey::parse(text).is_none(), "{text:?}");
-        }
+        let [mut ours, mut theirs] = shake(hello(), &keys(7, 7), &keys(7, 7)).unwrap();
+        let first = ours.seal_datagram(DATAGRAM_LANE, 1, b"one", b"");
+        let second = ours.seal_datagram(DATAGRAM_LANE, 1, b"t", b"wo");
+        assert!(!theirs.opens_datagram(PROBE_LANE, &second, b"two"), "another lane");
+        assert!(!theirs.opens_datagram(DATAGRAM_LANE, &second, b"twa"), "another text");
+        assert!(theirs.opens_datagram(DATAGRAM_LANE, &second, b"two"));
+        assert!(!theirs.opens_datagram(DATAGRAM_LANE, &second, b"two"), "twice");
+        assert!(!theirs.opens_datagram(DATAGRAM_LANE, &first, b"one"), "late");
     }
 }

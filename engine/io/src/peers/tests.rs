@@ -12,7 +12,7 @@ fn options(id: u8, at: [SocketAddr; 2], key: u8) -> PeerOptions {
     PeerOptions {
         id: NodeId(id),
         listen: at[own],
-        others: vec![(NodeId(3 - id), at[other])],
+        others: vec![(NodeId(3 - id), at[other].into())],
         cluster: "venue".into(),
         key: ClusterKey::new([key; 32]),
         configuration: 5,
@@ -125,7 +125,7 @@ fn a_node_that_is_refused_is_named_once_with_the_cause() {
         let _two = PeerNet::new(&other).unwrap();
         let (began, mut into) = (Instant::now(), vec![0; PEER_FRAME_BYTES_MAX]);
         let count = |counts: PeerCounts| counts.elsewhere + counts.key + counts.configuration;
-        while count(one.counts()) < 4 {
+        while count(one.counts()) < 20 {
             assert_eq!(one.poll(&mut into), None, "no node is up");
             assert!(began.elapsed() < Duration::from_secs(20), "{:?}", one.counts());
             std::thread::yield_now();
@@ -134,9 +134,10 @@ fn a_node_that_is_refused_is_named_once_with_the_cause() {
     };
     assert_eq!(named(|other| other.cluster = "another".into()), [Stranger::Cluster]);
     assert_eq!(named(|other| other.key = ClusterKey::new([8; 32])), [Stranger::Key]);
-    assert_eq!(named(|other| other.id = NodeId(40)), [Stranger::Id(NodeId(40))]);
+    assert!(named(|other| other.id = NodeId(40)).contains(&Stranger::Id(NodeId(40))));
     let misaddressed = named(|other| (other.id, other.others[0].0) = (NodeId(4), NodeId(3)));
-    assert_eq!(misaddressed, [Stranger::Address(NodeId(3))]);
+    assert!(misaddressed.contains(&Stranger::Address(NodeId(3))), "{misaddressed:?}");
+    assert!(misaddressed.contains(&Stranger::Other(NodeId(4))), "{misaddressed:?}");
     let differs = Stranger::Configuration { node: NodeId(2), ours: 5, theirs: 6 };
     assert_eq!(named(|other| other.configuration = 6), [differs]);
 }
@@ -220,7 +221,7 @@ fn a_node_is_dialled_while_the_address_book_has_it() {
         |id| PeerNet::new(&PeerOptions { others: Vec::new(), ..options(id, at, 7) }).unwrap();
     let (mut one, mut two) = (alone(1), alone(2));
     for _ in 0..2 {
-        one.address_book().update(|node| (node == NodeId(2)).then_some(at[1])).unwrap();
+        one.address_book().update(|node| (node == NodeId(2)).then_some(at[1].into())).unwrap();
         until(&mut [&mut one, &mut two], &mut into, |event| *event == PeerEvent::Up(NodeId(2)));
         assert!(one.send(NodeId(2), Lane::Stream, b"x", b""));
         until(&mut [&mut two, &mut one], &mut into, is_frame);
@@ -228,4 +229,95 @@ fn a_node_is_dialled_while_the_address_book_has_it() {
         until(&mut [&mut one, &mut two], &mut into, |event| *event == PeerEvent::Down(NodeId(2)));
         assert!(!one.send(NodeId(2), Lane::Stream, b"x", b""));
     }
+}
+
+/// Polls all of them until the first has a trouble that matches.
+fn until_trouble(nets: &mut [&mut PeerNet], wanted: impl Fn(&PeerTrouble) -> bool) {
+    let (began, mut into) = (Instant::now(), vec![0; PEER_FRAME_BYTES_MAX]);
+    while !nets[0].peer_watch().troubles().iter().any(&wanted) {
+        nets.iter_mut().for_each(|net| while net.poll(&mut into).is_some() {});
+        assert!(began.elapsed() < Duration::from_secs(20), "the trouble shows");
+        std::thread::yield_now();
+    }
+}
+
+#[test]
+fn a_node_that_nobody_dials_learns_why_it_is_refused() {
+    let at = [free_address(), free_address()];
+    let elsewhere = PeerOptions { cluster: "another".into(), others: vec![], ..options(2, at, 7) };
+    let (mut one, _two) = (PeerNet::new(&options(1, at, 7)).unwrap(), PeerNet::new(&elsewhere));
+    let refusal = Refusal { address: at[1], node: NodeId(2), why: Stranger::Cluster };
+    until_trouble(&mut [&mut one], |trouble| *trouble == PeerTrouble::Refused(refusal));
+}
+
+#[test]
+fn datagrams_that_are_dropped_in_one_direction_are_named_and_take_the_stream() {
+    let mut into = vec![0; PEER_FRAME_BYTES_MAX];
+    let (mut one, mut two) = connected(&mut into);
+    let sink = std::net::UdpSocket::bind(LOCAL).unwrap();
+    one.peers[0].address = Some(sink.local_addr().unwrap());
+    let dropped = |node, inbound| PeerTrouble::UdpDropped { node, inbound, outbound: !inbound };
+    until_trouble(&mut [&mut one, &mut two], |trouble| *trouble == dropped(NodeId(2), false));
+    until_trouble(&mut [&mut two, &mut one], |trouble| *trouble == dropped(NodeId(1), true));
+    assert!(one.send(NodeId(2), Lane::Datagram, b"ack", b""));
+    until(&mut [&mut two, &mut one], &mut into, is_frame);
+    assert_eq!(&into[..3], b"ack");
+}
+
+#[test]
+fn a_withdrawn_key_ends_its_connections_and_the_new_one_makes_others() {
+    let mut into = vec![0; PEER_FRAME_BYTES_MAX];
+    let (mut one, mut two) = connected(&mut into);
+    assert!(one.peer_watch().set_keys(ClusterKey::new([8; 32])));
+    until(&mut [&mut one, &mut two], &mut into, |event| *event == PeerEvent::Down(NodeId(2)));
+    let is_key =
+        |it: &PeerTrouble| matches!(it, PeerTrouble::Refused(it) if it.why == Stranger::Key);
+    until_trouble(&mut [&mut one, &mut two], is_key);
+    assert!(one.peers[0].into.session().is_none() && one.peers[0].out.session().is_none());
+    assert!(two.peer_watch().set_keys(ClusterKey::pair([7; 32], [8; 32])));
+    until(&mut [&mut one, &mut two], &mut into, |event| *event == PeerEvent::Up(NodeId(2)));
+}
+
+fn by_name(at: [SocketAddr; 2]) -> PeerNet {
+    let others = vec![(NodeId(2), format!("localhost:{}", at[1].port()).parse().unwrap())];
+    PeerNet::new(&PeerOptions { others, ..options(1, at, 7) }).unwrap()
+}
+
+// SAFETY 12: a name may lead to a host where the node never ran.
+#[test]
+fn a_refusal_at_a_name_proves_death_only_where_the_node_was_met() {
+    let (at, mut into) = ([free_address(), free_address()], vec![0; PEER_FRAME_BYTES_MAX]);
+    let mut one = by_name(at);
+    one.probe(NodeId(2));
+    let two = PeerNet::new(&PeerOptions { others: vec![], ..options(2, at, 7) }).unwrap();
+    assert_eq!(until(&mut [&mut one], &mut into, |_| true), PeerEvent::Up(NodeId(2)));
+    drop(two);
+    until(&mut [&mut one], &mut into, |event| *event == PeerEvent::Down(NodeId(2)));
+    one.probe(NodeId(2));
+    until(&mut [&mut one], &mut into, |event| *event == PeerEvent::Refused(NodeId(2)));
+    // The node returns at another address, which its name does not have yet.
+    let mut two = PeerNet::new(&options(2, [at[0], free_address()], 7)).unwrap();
+    until(&mut [&mut two, &mut one], &mut into, |event| *event == PeerEvent::Up(NodeId(1)));
+    assert!(two.send(NodeId(1), Lane::Stream, b"x", b""));
+    until(&mut [&mut one, &mut two], &mut into, is_frame);
+    one.probe(NodeId(2));
+    for _ in 0..2 {
+        let news = std::iter::repeat_with(|| one.keeper.news()).flatten().next();
+        assert!(matches!(news, Some(News::Tick)), "the old address says nothing of it");
+        one.keeper.end_tick();
+    }
+}
+
+#[test]
+fn connections_that_say_nothing_do_not_keep_a_member_out() {
+    let (at, mut into) = ([free_address(), free_address()], vec![0; PEER_FRAME_BYTES_MAX]);
+    let mut one = PeerNet::new(&options(1, at, 7)).unwrap();
+    let connect = |_| std::net::TcpStream::connect(at[0]).unwrap();
+    let silent: Vec<_> = (0..keeper::greeting::GREETINGS_MAX).map(connect).collect();
+    let mut two = PeerNet::new(&options(2, at, 7)).unwrap();
+    until(&mut [&mut two, &mut one], &mut into, |event| *event == PeerEvent::Up(NodeId(1)));
+    let newest = silent.last().unwrap();
+    newest.set_nonblocking(true).unwrap();
+    let waits = newest.peek(&mut [0]).map_err(|error| error.kind());
+    assert_eq!(waits, Err(io::ErrorKind::WouldBlock), "the member did not wait for its end");
 }

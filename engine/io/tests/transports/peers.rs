@@ -17,7 +17,7 @@ fn node(place: usize) -> PeerNet {
     let options = PeerOptions {
         id: NodeId(1 + place as u8),
         listen: AT[place].into(),
-        others: vec![(NodeId(2 - place as u8), AT[1 - place].into())],
+        others: vec![(NodeId(2 - place as u8), std::net::SocketAddr::from(AT[1 - place]).into())],
         cluster: "venue".into(),
         key: ClusterKey::new([7; 32]),
         configuration: 5,

@@ -99,7 +99,8 @@ impl Service {
 
     pub(super) fn join(&self, join: &Join, dry_run: bool) -> Result<Applied, Problem> {
         let parse = |text: &str| {
-            text.parse().map_err(|_| Problem::invalid(format!("{text:?} is not IP:PORT.")))
+            text.parse()
+                .map_err(|why| Problem::invalid(format!("{text:?} is not HOST:PORT: {why}.")))
         };
         let (node, address, orders) = (join.node, parse(&join.address)?, parse(&join.orders)?);
         let role = if join.learner { Role::Learner } else { Role::Voter };

@@ -84,6 +84,7 @@ impl Examiner {
         storage.intake_stopped = facts.intake_error.is_some();
         storage.intake_error = facts.intake_error;
         storage.snapshot_error = facts.snapshot_failure.map(|(_, why)| why);
+        replication.link_troubles = crate::member::network::troubles();
         for member in &mut replication.members {
             let dial = self.peers.as_ref().and_then(|peers| peers.last_dial(NodeId(member.node)));
             member.link = dial.map_or(Link::Unknown, link);

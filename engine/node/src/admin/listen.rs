@@ -66,9 +66,10 @@ impl Listener {
     }
 
     /// The URL for other hosts: `ip` stands in if the port listens on every address.
-    pub(crate) fn url_at(&self, ip: std::net::IpAddr) -> String {
-        let host = if ip.is_ipv6() { format!("//[{ip}]:") } else { format!("//{ip}:") };
-        self.url.replace("//localhost:", &host)
+    pub(crate) fn url_at(&self, orders: &gavel_contract::Address) -> String {
+        let orders = orders.to_string();
+        let host = orders.trim_end_matches(|letter: char| letter.is_ascii_digit());
+        self.url.replace("//localhost:", &format!("//{host}"))
     }
 
     fn publish(&self, file: &Path) {

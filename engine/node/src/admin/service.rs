@@ -291,7 +291,7 @@ impl Node for Service {
             Change::Snapshot => self.take_snapshot(dry_run),
             Change::Backup => self.back_up(dry_run),
             Change::Reload => self.reload(dry_run).inspect(|_| {
-                if !dry_run && self.start.settings.keys.is_some() {
+                if !dry_run {
                     // The main thread owns the authenticator. A valid signal is always raised.
                     let _ = signal_hook::low_level::raise(signal_hook::consts::SIGHUP);
                 }

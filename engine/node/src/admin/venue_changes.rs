@@ -221,9 +221,7 @@ fn describe(
 fn parse_limits(limits: &Limits) -> Result<RiskLimits, Problem> {
     let decimal = |name: &str, text: &Option<String>| {
         let Some(text) = text else { return Ok(Price(0)) };
-        gavel_config::parse_decimal(text).ok_or_else(|| {
-            Problem::invalid(format!("{name} is {text:?}. Write a decimal up to 9223372036."))
-        })
+        gavel_config::parse_decimal(text).map_err(|why| Problem::invalid(format!("{name}: {why}.")))
     };
     if limits.rate_per_s > 0 && limits.rate_burst == 0 {
         return Err(Problem::invalid("rate_per_s needs a rate_burst of at least 1."));

@@ -56,8 +56,8 @@ impl Manifest {
             format!("{} is no complete backup: cannot read {NAME}", backup.display())
         })?;
         let damaged = |why: &dyn std::fmt::Display| Damaged(format!("{}: {why}", path.display()));
-        let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text);
-        let json: serde_json::Value = serde_json::from_slice(text).map_err(|why| damaged(&why))?;
+        let text = gavel_text::decode(&text).map_err(|why| damaged(&why))?;
+        let json: serde_json::Value = serde_json::from_str(&text).map_err(|why| damaged(&why))?;
         ensure!(
             json["format"] == FORMAT,
             "{} has format {}, and this build reads format {FORMAT}: use the build that made it",

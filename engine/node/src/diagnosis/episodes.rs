@@ -24,6 +24,7 @@ const AT_ONCE: &[&str] = &[
     "removed",
     "sessions_stopped",
     "state_mismatch",
+    "udp_dropped",
 ];
 
 /// The kinds of the events with which a finding begins and ends.

@@ -6,6 +6,7 @@
 //! Not here: what a cluster does (replication); a single node (boot.rs).
 
 pub(crate) mod changes;
+pub(crate) mod network;
 pub(crate) mod orphans;
 pub(crate) mod roster;
 pub(crate) mod setup;
@@ -20,7 +21,7 @@ use gavel_io::clock::{SystemClock, lease_clocks};
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_io::memory_holder::MemoryHolder;
-use gavel_io::peers::{ClusterKey, PeerNet, PeerOptions};
+use gavel_io::peers::{ClusterKey, PeerNet, PeerOptions, listen_address};
 use gavel_io::signals;
 use gavel_io::storage::TailingReader;
 use gavel_io::{cpu, hot_alloc};
@@ -96,7 +97,7 @@ pub(crate) fn assemble<M: Machine, I: Ingress, E: Egress>(
     if let Some(former) = former.map_err(|what| Failure::new(exit::DIRECTORY, what))? {
         member.found.term = member.found.term.max(former.term);
     }
-    roster::start(data, roster, member.roster, peers.address_book())
+    roster::start(data, roster, member.roster, &peers)
         .map_err(|error| Failure::new(exit::USAGE, error))?;
     let named = member.found.belong(&vote.body);
     let body = member.found.vote(&vote.body);
@@ -112,6 +113,7 @@ pub(crate) fn assemble<M: Machine, I: Ingress, E: Egress>(
     let votes = votes.with_marks(node.handles.durable.clone(), member.marks.clone());
     let start = member.found.start(&life);
     let (readiness, address_book) = (peers.readiness(), peers.address_book());
+    network::watch(peers.peer_watch());
     let replicator = Replicator::new(&cluster.plan, &start, member.links, peers, votes, archive);
     let control = control::Replicator::new(member.control, replicator.read_index());
     let member = Member {
@@ -148,10 +150,12 @@ fn peer_options(
 ) -> PeerOptions {
     let own = cluster.own();
     let others = roster.entries().filter(|peer| peer.node != own.id && peer.stays());
+    let others: Vec<_> = others.map(|peer| (peer.node, peer.address)).collect();
+    let addresses: Vec<_> = others.iter().map(|(_, address)| *address).collect();
     PeerOptions {
         id: own.id,
-        listen: own.address,
-        others: others.map(|peer| (peer.node, peer.address)).collect(),
+        listen: cluster.listen.unwrap_or_else(|| listen_address(&own.address, &addresses)),
+        others,
         cluster: cluster.name.clone(),
         key,
         configuration,

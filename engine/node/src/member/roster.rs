@@ -6,10 +6,11 @@
 //! Limits: [`POLL`], [`RETRY`].
 //! Not here: what a roster means (gavel-replication).
 
+use super::network::OrderAddresses;
 use crate::members::Member;
 use crate::say;
 use gavel_config::ClusterSettings;
-use gavel_io::peers::AddressBook;
+use gavel_io::peers::{AddressBook, PeerNet};
 use gavel_replication::{ROSTER_BYTES_MAX, Roster, RosterEnds, RosterEntry, RosterUpdate};
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
@@ -80,12 +81,14 @@ pub(super) fn start(
     data: &Path,
     mut stored: Roster,
     mut ends: RosterEnds,
-    book: AddressBook,
+    peers: &PeerNet,
 ) -> io::Result<()> {
-    let data = data.to_owned();
+    let (data, book) = (data.to_owned(), peers.address_book());
+    let mut orders = OrderAddresses::new(peers);
     let mut pending = None;
     let run = move || {
         loop {
+            orders.refresh(&stored, &mut ends.resolved);
             thread::park_timeout(POLL);
             pending = std::iter::from_fn(|| ends.updates.pop()).last().or(pending);
             let Some(update) = pending.as_ref().filter(|_| ends.stored.has_room(1)) else {

@@ -30,7 +30,8 @@ pub(super) fn check_directory(data: &Path, cluster: &ClusterSettings) -> Result<
 pub(crate) fn warn_of_address(start: &Start) {
     let Some(cluster) = &start.settings.cluster else { return };
     let (listen, announced) = (start.settings.listen, cluster.own().orders);
-    if listen != announced && !(listen.ip().is_unspecified() && listen.port() == announced.port()) {
+    let is_host = listen.ip().is_unspecified() || announced.ip().is_none_or(|it| it == listen);
+    if !is_host || listen.port() != announced.port() {
         say::event!(
             ConfigSuspect,
             "cluster.peers sends clients to {announced}, and this node listens on {listen}. Unless a \

@@ -1,7 +1,7 @@
 //! The command lines of the verbs that use the admin API.
 
 use gavel_admin::model::{Scope, Target};
-use std::net::SocketAddr;
+use gavel_contract::Address;
 use std::num::NonZeroU32;
 use std::path::PathBuf;
 
@@ -93,11 +93,11 @@ pub(crate) enum AdminVerb {
         /// Its id.
         node: u8,
         /// Where the other nodes reach it.
-        #[arg(long, value_name = "IP:PORT")]
-        address: SocketAddr,
+        #[arg(long, value_name = "HOST:PORT")]
+        address: Address,
         /// Where clients reach it.
-        #[arg(long, value_name = "IP:PORT")]
-        orders: SocketAddr,
+        #[arg(long, value_name = "HOST:PORT")]
+        orders: Address,
         /// It does not vote.
         #[arg(long)]
         learner: bool,

@@ -92,7 +92,7 @@ fn ask(node: &Node, verb: &AdminVerb) -> Result<Answer> {
             Ok((bundle, |bundle| Ok(vec![format!("{bundle:#}")])))
         }
         V::Config(ConfigVerb::Validate { file, .. }) => {
-            let body = json!({ "text": file.as_deref().map(node::read_text).transpose()? });
+            let body = json!({ "text": file.as_deref().map(gavel_text::read).transpose()? });
             Ok((node.call("POST /admin/config/validate", &[], &body.to_string())?, print::check))
         }
         V::Config(ConfigVerb::Reload(change)) => post("config/reload", json!({}), change),
@@ -110,6 +110,7 @@ fn ask(node: &Node, verb: &AdminVerb) -> Result<Answer> {
             post(&format!("session/{}/disconnect", encode(session)), json!({}), change)
         }
         V::Join { node, address, orders, learner, change } => {
+            let (address, orders) = (address.to_string(), orders.to_string());
             let body =
                 json!({ "node": node, "address": address, "orders": orders, "learner": learner });
             post("join_cluster", body, change)

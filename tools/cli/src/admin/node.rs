@@ -7,8 +7,6 @@ use gavel_admin::client::{Client, Credentials, encode};
 use gavel_admin::tls::Identity;
 use gavel_admin::{Problem, URL_FILE};
 use serde_json::Value;
-use std::fs;
-use std::io::Read;
 use std::path::Path;
 use std::time::Duration;
 
@@ -25,7 +23,7 @@ pub(super) struct Node {
 impl UserArgs {
     pub(crate) fn credentials(&self) -> Result<Credentials> {
         let [token, ca_pem, chain, key] = [&self.token_file, &self.ca, &self.cert, &self.key]
-            .map(|path| path.as_deref().map(read_text).transpose());
+            .map(|path| path.as_deref().map(gavel_text::read).transpose());
         Ok(Credentials {
             token: token?.map(|token| token.trim().into()),
             ca_pem: ca_pem?,
@@ -100,19 +98,10 @@ impl Node {
 /// The admin URL of the node that runs on a data directory. The port of a stopped node may be
 /// another node's by now.
 fn url_of(data_dir: &Path) -> Result<String> {
-    let url =
-        read_text(&data_dir.join(URL_FILE)).context("no node with an admin API was found there")?;
-    let process: Option<u32> = read_text(&data_dir.join("LOCK"))?.trim().parse().ok();
+    let url = gavel_text::read(&data_dir.join(URL_FILE))
+        .context("no node with an admin API was found there")?;
+    let process: Option<u32> = gavel_text::read(&data_dir.join("LOCK"))?.trim().parse().ok();
     let runs = process.is_some_and(|id| Path::new(&format!("/proc/{id}")).exists());
     ensure!(runs, "no node runs on {}", data_dir.display());
     Ok(url.trim().into())
-}
-
-pub(super) fn read_text(path: &Path) -> Result<String> {
-    let (name, mut bytes) = (path.display().to_string(), Vec::new());
-    let most = gavel_config::FILE_BYTES_MAX;
-    let read =
-        fs::File::open(path).and_then(|file| file.take(most as u64 + 1).read_to_end(&mut bytes));
-    ensure!(read.with_context(|| format!("{name} cannot be read"))? <= most, "{name} is too large");
-    Ok(gavel_config::decode(&name, &bytes)?)
 }

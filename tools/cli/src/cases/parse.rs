@@ -13,8 +13,8 @@ pub(super) use command::{AmendCase, CaseSide, CaseStp, CaseTif, Command, NewCase
 pub(super) use steering::{Killing, Limits, Party, Steering, SymbolCase};
 
 use super::needs;
-use crate::text::Source;
 use anyhow::{Context, Result, anyhow, bail, ensure};
+use gavel_text::Source;
 use std::path::Path;
 
 /// Longest text of cases, which are in memory whole.
@@ -74,7 +74,7 @@ pub(super) fn read(path: &Path) -> Result<CaseFile> {
     let source = Source::open(path)?;
     let name = source.name().to_owned();
     let (mut lines, mut text, mut ended) = (source.lines()?, String::new(), 0);
-    while let Some(line) = lines.next()? {
+    while let Some(line) = lines.next_line()? {
         let line = line.into_owned();
         // Empty lines were passed over, and count.
         text.push_str(&"\n".repeat(lines.number() - ended));

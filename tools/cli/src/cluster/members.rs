@@ -10,9 +10,9 @@ use super::control::{leader_of, members, status_of};
 use crate::outcome::Outcome;
 use crate::pause::pause;
 use anyhow::{Context, Result, bail, ensure};
+use gavel_contract::Address;
 use gavel_node::control::{Answer, Request, TRY_AGAIN, ask};
 use gavel_node::members::{Change, Member, Role};
-use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -68,11 +68,11 @@ pub struct Target {
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub struct NewNode {
     /// Where the other nodes reach the new one.
-    #[arg(long, value_name = "IP:PORT")]
-    address: SocketAddr,
+    #[arg(long, value_name = "HOST:PORT")]
+    address: Address,
     /// Where clients reach it.
-    #[arg(long, value_name = "IP:PORT")]
-    orders: SocketAddr,
+    #[arg(long, value_name = "HOST:PORT")]
+    orders: Address,
     /// What it is to do.
     #[arg(long, value_enum, default_value = "voter")]
     role: Role,

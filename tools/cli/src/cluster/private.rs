@@ -105,8 +105,7 @@ impl PrivateCluster {
         };
         fs::create_dir_all(&dir).with_context(|| format!("{} cannot be made", dir.display()))?;
         let base = match &setup.config {
-            Some(path) => fs::read_to_string(path)
-                .with_context(|| format!("{} cannot be read", path.display()))?,
+            Some(path) => gavel_text::read(path)?,
             None => String::new(),
         };
         ensure!(
@@ -396,6 +395,6 @@ mod tests {
         let settings = section(2, "held", &dir.path().join("a.key"), &first);
         let settings = gavel_config::Settings::parse("node-2.toml", &settings).unwrap();
         let cluster = settings.cluster.unwrap();
-        assert_eq!((cluster.own().address, cluster.own().orders), first[1]);
+        assert_eq!(cluster.own().address.ip().zip(cluster.own().orders.ip()), Some(first[1]));
     }
 }

@@ -55,8 +55,7 @@ fn start(args: &UpArgs, dir: &Path) -> Result<Vec<PrivateDirectory>> {
     setup.flags = vec![format!("--quota-mib={quota_mib}"), format!("--history-mib={history_mib}")];
     if let Some(path) = &args.config {
         let name = path.display().to_string();
-        let bytes = std::fs::read(path).with_context(|| format!("{name} cannot be read"))?;
-        setup.config = gavel_config::decode(&name, &bytes)?;
+        setup.config = gavel_text::read(path)?;
         let is_alone = gavel_config::Settings::parse(&name, &setup.config)?.cluster.is_none();
         ensure!(is_alone, "{name} has a [cluster] section: `gavel directory serve` runs that node");
     }

@@ -9,7 +9,7 @@
 use super::{DigestArgs, segment_bytes};
 use crate::outcome::Outcome;
 use crate::progress;
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Result, bail, ensure};
 use gavel_book::Book;
 use gavel_config::Settings;
 use gavel_contract::{Machine, Outbox};
@@ -79,7 +79,7 @@ pub(super) fn run(args: &DigestArgs) -> Result<Outcome> {
 pub(crate) fn settings(config: Option<&Path>) -> Result<Settings> {
     let Some(path) = config else { return Ok(Settings::embedded()) };
     let name = path.display().to_string();
-    let text = std::fs::read_to_string(path).with_context(|| format!("{name} cannot be read"))?;
+    let text = gavel_text::read(path)?;
     Settings::parse(&name, &text).map_err(|error| anyhow::anyhow!("{error}"))
 }
 

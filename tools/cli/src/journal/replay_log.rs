@@ -20,7 +20,7 @@ pub(crate) struct ReplayLogArgs {
     #[command(flatten)]
     pub(crate) source: Source,
     /// The last record to execute [default: the end of the log].
-    #[arg(long, value_name = "INDEX", value_parser = crate::text::typed::<u64>)]
+    #[arg(long, value_name = "INDEX", value_parser = gavel_text::typed::<u64>)]
     until: Option<u64>,
     /// Show this symbol's book: its id, or its name in the configuration.
     #[arg(long, value_name = "SYMBOL")]

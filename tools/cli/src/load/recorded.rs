@@ -1,7 +1,7 @@
 //! The arrival times of a recorded day.
 
-use crate::text::{Marks, Source, Table, plain};
 use anyhow::{Context, Result, ensure};
+use gavel_text::{Marks, Source, Table, plain};
 use std::path::Path;
 
 /// The first column of a table, in seconds, counted from its first row: `rows_max` at most, and
@@ -12,7 +12,7 @@ use std::path::Path;
 pub fn recorded_times(path: &Path, seconds: f64, rows_max: usize) -> Result<Vec<f64>> {
     let mut table = Table::new(Source::open(path)?.lines()?);
     let (mut first, mut times) = (None, Vec::new());
-    while let Some(row) = table.next()? {
+    while let Some(row) = table.next_row()? {
         if first.is_none() && row.has_no_number() {
             continue;
         }

@@ -15,8 +15,8 @@
 //! Limits: memory for one line; a book file that is asked for rows in no order is kept on the disk.
 //! Not here: how texts are saved (`text`), what lines mean to an engine.
 
-use crate::text::{Row, Source, Table, shown, whole};
 use anyhow::{Context, Result, bail, ensure};
+use gavel_text::{Row, Source, Table, shown, whole};
 use gavel_types::Side;
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -103,7 +103,7 @@ impl Script {
 
     /// The next line; None at the end.
     pub(crate) fn next(&mut self) -> Result<Option<Line>> {
-        while let Some(row) = self.table.next()? {
+        while let Some(row) = self.table.next_row()? {
             match parse(&row) {
                 Ok(line) => {
                     self.lines += 1;
@@ -247,7 +247,7 @@ impl BookFile {
 
     fn next(&mut self) -> Result<Option<Vec<i64>>> {
         let mut titles = 0;
-        while let Some(row) = self.table.next()? {
+        while let Some(row) = self.table.next_row()? {
             match parse_row(&row, usize::from(self.levels)) {
                 Ok(numbers) => return Ok(Some(numbers)),
                 Err(_) if self.read == 0 && titles < TITLES_MAX && row.has_no_number() => {

@@ -34,7 +34,7 @@ const SECTIONS: &[&str] = &[
 /// If the venue's is no configuration: its line is named.
 pub(super) fn configuration(path: &Path) -> Result<NamedTempFile> {
     let name = path.display().to_string();
-    let text = std::fs::read_to_string(path).with_context(|| format!("{name} cannot be read"))?;
+    let text = gavel_text::read(path)?;
     Settings::parse(&name, &text)?;
     let mut file = NamedTempFile::new().context("no temporary file can be made (TMPDIR)")?;
     file.write_all(for_a_replay(&text)?.as_bytes()).context("the private node's configuration")?;

@@ -2,11 +2,11 @@
 //!
 //! Names of values are those of the configuration where it has them.
 
-use crate::text::{Marks, plain, typed};
 use clap::builder::{ArgGroup, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand, ValueEnum};
 use gavel_client::{Application, Bands, KillParty, RiskLimits, RiskParty, Steer, SymbolRules};
 use gavel_config::{STP_NAMES, parse_decimal};
+use gavel_text::typed;
 use gavel_types::{
     Account, BandAction, KillAction, Price, Qty, SessionSlot, StpInstruction, SymbolId,
     TradingPhase,
@@ -77,13 +77,13 @@ pub struct DefineArgs {
     #[arg(long, value_name = "ID", value_parser = symbol)]
     symbol: SymbolId,
     /// Smallest price step.
-    #[arg(long, value_name = "PRICE", value_parser = price)]
+    #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
     tick: Price,
     /// Lowest price accepted; one tick if left out.
-    #[arg(long, value_name = "PRICE", value_parser = price)]
+    #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
     price_min: Option<Price>,
     /// Highest price accepted.
-    #[arg(long, value_name = "PRICE", value_parser = price)]
+    #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
     price_max: Price,
     /// Smallest quantity step.
     #[arg(long, value_name = "QTY", default_value_t = 1, value_parser = typed::<u64>)]
@@ -98,7 +98,7 @@ pub struct DefineArgs {
     #[arg(long, value_name = "NAME", default_value = "allow", value_parser = stp_parser())]
     stp: StpInstruction,
     /// How far from the other side's best price a market order trades; 0 for any distance.
-    #[arg(long, value_name = "PRICE", default_value = "0", value_parser = price)]
+    #[arg(long, value_name = "PRICE", default_value = "0", value_parser = parse_decimal)]
     protection: Price,
 }
 
@@ -111,7 +111,7 @@ pub struct PhaseArgs {
     /// The phase.
     phase: Phase,
     /// Reference price; unchanged if left out.
-    #[arg(long, value_name = "PRICE", value_parser = price)]
+    #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
     reference: Option<Price>,
 }
 
@@ -123,13 +123,13 @@ pub struct BandsArgs {
     #[arg(long, value_name = "ID", value_parser = symbol)]
     symbol: SymbolId,
     /// Lowest limit price accepted.
-    #[arg(long, value_name = "PRICE", value_parser = price)]
+    #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
     low: Option<Price>,
     /// Highest limit price accepted.
-    #[arg(long, value_name = "PRICE", value_parser = price)]
+    #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
     high: Option<Price>,
     /// Maximum distance of a trade from the last trade's price.
-    #[arg(long, value_name = "PRICE", value_parser = price)]
+    #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
     dynamic: Option<Price>,
     /// Action when an order breaches a band.
     #[arg(long, default_value = "reject", requires = "band")]
@@ -157,14 +157,14 @@ pub struct RiskArgs {
     #[arg(long, value_name = "QTY", default_value_t = 0, value_parser = typed::<u64>)]
     qty_max: u64,
     /// Largest price times quantity of one order.
-    #[arg(long, value_name = "AMOUNT", default_value = "0", value_parser = price)]
+    #[arg(long, value_name = "AMOUNT", default_value = "0", value_parser = parse_decimal)]
     notional_max: Price,
     /// Largest position in one symbol, counting live orders as filled (accounts only).
     #[arg(long, value_name = "QTY", default_value_t = 0, value_parser = typed::<u64>)]
     #[arg(conflicts_with = "session")]
     position_max: u64,
     /// Maximum distance of an order's price from the last trade.
-    #[arg(long, value_name = "PRICE", default_value = "0", value_parser = price)]
+    #[arg(long, value_name = "PRICE", default_value = "0", value_parser = parse_decimal)]
     collar: Price,
     /// Maximum number of live orders.
     #[arg(long, value_name = "COUNT", default_value_t = 0, value_parser = typed::<u32>)]
@@ -244,11 +244,6 @@ enum Switch {
     HaltTrading,
     /// Orders are accepted again.
     Reinstate,
-}
-
-fn price(text: &str) -> Result<Price, String> {
-    let plain = plain(text, Marks::Typed).map_err(|error| format!("{error:#}"))?;
-    parse_decimal(&plain).ok_or_else(|| "write a decimal number of at most nine decimals".into())
 }
 
 fn symbol(text: &str) -> Result<SymbolId, String> {

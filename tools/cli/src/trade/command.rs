@@ -1,6 +1,6 @@
 //! What a trader types.
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_config::parse_decimal;
 use gavel_types::{Price, Qty, Side, SymbolId, TimeInForce};
 
@@ -69,19 +69,18 @@ fn number(word: &str) -> Result<u64> {
     number.with_context(|| format!("{word:?} is no order number, such as 1 or #1"))
 }
 
-/// A missing price is never a market order, and a comma is never guessed at.
+/// A missing price is never a market order, and an ambiguous comma is never guessed at.
 fn terms(words: &[&str]) -> Result<Terms> {
     let [qty, price, options @ ..] = words else {
         bail!("give a quantity and a price: 10 @ 99.50, or 10 @ market");
     };
     let whole = qty.parse().ok().filter(|qty| *qty > 0).map(Qty);
-    let qty =
-        whole.with_context(|| format!("{qty:?} is no quantity: write digits only, above 0"))?;
+    let qty = whole.with_context(|| {
+        format!("{qty:?} is no quantity: write digits only, from 1 to {}", u64::MAX)
+    })?;
     let price = match *price {
         "market" | "mkt" => None,
-        _ => Some(parse_decimal(price).with_context(|| {
-            format!("{price:?} is no price: write it like 99.50, with at most nine decimals")
-        })?),
+        _ => Some(parse_decimal(price).map_err(|why| anyhow!("no price: {why}"))?),
     };
     let mut terms = Terms { qty, price, time_in_force: None, is_post_only: false };
     for option in options {
@@ -109,14 +108,15 @@ mod tests {
     fn an_order_may_be_typed_in_several_ways() {
         let price = Some(Price(99_500_000_000));
         let terms = Terms { qty: Qty(10), price, time_in_force: None, is_post_only: false };
-        for line in ["buy 10 @ 99.50", "B 10@99.5\r\n", " buy\t10 at 99.5", "buy 10 99.5"] {
+        for line in ["buy 10 @ 99.50", "B 10@99.5\r\n", " buy\t10 at 99.5", "buy 10 99,5"] {
             assert_eq!(parse(line).unwrap(), Some(Command::New(Side::Buy, terms)), "{line}");
         }
     }
 
     #[test]
     fn a_slip_is_never_an_order() {
-        let slips = ["10", "10 @", "1,000 @ 9", "10 @ 9,5", "1 000 @ 9", "-1 @ 9", "1 @ 9 gtc ioc"];
+        let slips =
+            ["10", "10 @", "1,000 @ 9", "10 @ 9,500", "1 000 @ 9", "-1 @ 9", "1 @ 9 gtc ioc"];
         for slip in slips {
             assert!(parse(&format!("buy {slip}")).is_err(), "{slip}");
         }

@@ -13,11 +13,12 @@ use crate::outcome::{self, Broken, Outcome};
 use crate::{ladder, session};
 use anyhow::{Context, Result, ensure};
 use blotter::{BOOK_REQUEST, Blotter, Tone};
-use command::{Command, HELP, LINE_BYTES_MAX};
+use command::{Command, HELP};
 use gavel_client::{Application, Client, ClientConfig, Event, Follow};
+use gavel_text::Lines;
 use gavel_types::limits::MD_DEPTH_MAX;
 use gavel_types::{Account, MarketDataQuery, MdReqId, SessionUuid, SymbolId};
-use std::io::{self, BufRead, BufReader, IsTerminal, Read};
+use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::Duration;
@@ -180,17 +181,16 @@ impl<'a> Desk<'a> {
 fn run_script(desk: &mut Desk<'_>) -> Result<Outcome> {
     // The history of a resumed session is not this script's output.
     desk.blotter.notices.clear();
-    let (lines, mut number, mut is_refused) = (read_lines(), 0, false);
+    let (lines, mut is_refused) = (read_lines(), false);
     loop {
         desk.settle()?;
         is_refused |= desk.print_notices();
-        let line = match lines.recv_timeout(POLL_EVERY) {
-            Ok(line) => line,
+        let (number, line) = match lines.recv_timeout(POLL_EVERY) {
+            Ok(line) => line?,
             Err(RecvTimeoutError::Timeout) => continue,
             Err(RecvTimeoutError::Disconnected) => break,
         };
-        number += 1;
-        let ran = line.map_err(Into::into).and_then(|line| run_line(desk, &line));
+        let ran = run_line(desk, &line);
         if ran.with_context(|| format!("line {number}"))? == Some(Command::Quit) {
             break;
         }
@@ -212,19 +212,18 @@ fn run_line(desk: &mut Desk<'_>, line: &str) -> Result<Option<Command>> {
     Ok(Some(command))
 }
 
-/// Reads on a thread of its own, so that the session stays alive while input waits.
-fn read_lines() -> Receiver<io::Result<String>> {
-    let (sender, lines) = mpsc::sync_channel(1);
+/// Numbered lines, read on a thread of their own, so that the session stays alive while input waits.
+fn read_lines() -> Receiver<Result<(usize, String)>> {
+    let (sender, receiver) = mpsc::sync_channel(1);
     std::thread::spawn(move || {
-        let mut input = BufReader::new(encoding_rs_io::DecodeReaderBytes::new(io::stdin()));
-        loop {
-            let mut line = Vec::new();
-            let read = (&mut input).take(LINE_BYTES_MAX as u64 + 1).read_until(b'\n', &mut line);
-            let text = String::from_utf8_lossy(&line).into_owned();
-            if matches!(read, Ok(0)) || sender.send(read.map(|_| text)).is_err() {
-                return;
+        let read = Lines::new("standard input".into(), io::stdin()).and_then(|mut lines| {
+            while let Some(line) = lines.next_line()?.map(String::from) {
+                sender.send(Ok((lines.number(), line)))?;
             }
-        }
+            Ok(())
+        });
+        // The script may have ended before its input.
+        let _ = read.map_err(|error| sender.send(Err(error)));
     });
-    lines
+    receiver
 }

@@ -12,6 +12,7 @@ mod join;
 mod journal;
 mod members;
 mod monitoring;
+mod network;
 mod reads;
 mod replay;
 mod rule;

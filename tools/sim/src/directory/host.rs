@@ -51,7 +51,7 @@ impl Outlet for Mailboxes {
     }
 
     fn forward(&mut self, leader: SocketAddr, forward: Forward) {
-        let to = (0..NODES).find(|at| roster_entry(*at as u8 + 1).orders == leader);
+        let to = (0..NODES).find(|at| roster_entry(*at as u8 + 1).orders == leader.into());
         self.uplink.push_back((to.expect("a leader is a member"), forward));
     }
 }

@@ -184,9 +184,9 @@ pub fn main(mut args: impl Iterator<Item = OsString>) -> Option<ExitCode> {
     let mut worst = 0;
     for file in &files {
         let name = file.to_string_lossy();
-        let status = match std::fs::read_to_string(file) {
+        let status = match gavel_text::read(file.as_ref()) {
             Err(fault) => {
-                eprintln!("{name}: cannot be read: {fault}");
+                eprintln!("{fault}");
                 2
             }
             Ok(text) => match play(&text, None) {

@@ -59,13 +59,14 @@ const NODE: &[&str] = &[
     "journal",
     "replication",
     "pipeline",
+    "text",
     "config",
     "io",
     "admin",
     "tuning",
 ];
 const DIRECTORY_SERVER: &[&str] = &["contract", "directory", "pipeline", "io", "node"];
-const TUNING: &[&str] = &["types", "contract", "config", "io"];
+const TUNING: &[&str] = &["types", "contract", "text", "config", "io"];
 /// Tools and benches may know every room, and each other.
 const ANYTHING: &[&str] = &["*"];
 
@@ -86,8 +87,9 @@ const ROOMS: &[Room] = &[
     room("engine/journal", Layer::Log, &["types", "contract", "link"]),
     room("replication", Layer::Log, &["types", "contract", "link", "raft"]),
     room("engine/pipeline", Layer::Pipeline, PIPELINE),
-    room("engine/config", Layer::Rim, &["types", "contract"]),
-    room("engine/io", Layer::Rim, &["types", "contract"]),
+    room("engine/text", Layer::Rim, &[]),
+    room("engine/config", Layer::Rim, &["types", "contract", "text"]),
+    room("engine/io", Layer::Rim, &["types", "contract", "text"]),
     room("engine/admin", Layer::Rim, &[]),
     room("engine/node", Layer::Node, NODE),
     room("engine/directory-server", Layer::Node, DIRECTORY_SERVER),

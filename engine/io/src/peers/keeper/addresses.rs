@@ -6,11 +6,12 @@
 //! Not here: who the members are (replication).
 
 use super::super::{NODES_MAX, Peer};
-use super::{News, Shared, dial};
+use super::dialler::dial;
+use super::{News, Shared};
+use gavel_contract::Address;
 use gavel_types::NodeId;
 use std::io;
-use std::net::SocketAddr;
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread::{self, Thread};
 
@@ -21,8 +22,14 @@ pub(super) struct Slot {
     pub(super) dials: AtomicU32,
     /// Questions whether the process lives.
     pub(super) probes: AtomicU32,
+    /// Connections that were accepted from the node.
+    pub(super) accepts: AtomicU32,
     /// None while the node is not dialled.
-    pub(super) address: Mutex<Option<SocketAddr>>,
+    pub(super) address: Mutex<Option<Address>>,
+    /// Why its name cannot be looked up, while it does not answer.
+    pub(super) lookup_failure: Mutex<Option<String>>,
+    /// Whether datagrams from it, and to it, are dropped.
+    pub(super) udp_lost: [AtomicBool; 2],
     pub(super) has_buffers: Mutex<bool>,
     pub(super) last_dial: Mutex<Option<DialResult>>,
     dialler: OnceLock<Thread>,
@@ -65,7 +72,7 @@ impl AddressBook {
     ///
     /// # Errors
     /// If the system refuses a thread. The call can be repeated.
-    pub fn update(&self, address_of: impl Fn(NodeId) -> Option<SocketAddr>) -> io::Result<()> {
+    pub fn update(&self, address_of: impl Fn(NodeId) -> Option<Address>) -> io::Result<()> {
         let mut threads = lock(&self.0.threads);
         for node in (1..NODES_MAX as u8).map(NodeId).filter(|node| *node != self.0.id) {
             let (slot, address) = (self.0.slot(node), address_of(node));

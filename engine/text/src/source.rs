@@ -5,23 +5,19 @@
 //! rewound, so it is copied to an unnamed temporary file.
 //! Limits: [`PIPE_BYTES_MAX`]; one reader at a time.
 
+use super::encoding::peek;
 use super::{Lines, PIPE_BYTES_MAX};
-use anyhow::{Context, Result, bail, ensure};
-use encoding_rs::{Encoding, UTF_16BE, UTF_16LE};
-use encoding_rs_io::DecodeReaderBytesBuilder;
+use anyhow::{Context, Result, ensure};
 use std::fs::File;
-use std::io::{BufReader, Cursor, Read, Seek};
+use std::io::{BufReader, Read, Seek};
 use std::path::Path;
-
-/// Bytes by which kinds of files are told apart.
-const HEAD_BYTES: usize = 4;
 
 /// Bytes that are read from a file at one time.
 const READ_BYTES: usize = 256 << 10;
 
 /// A text that can be read again.
 #[derive(Debug)]
-pub(crate) struct Source {
+pub struct Source {
     name: String,
     file: File,
 }
@@ -31,7 +27,7 @@ impl Source {
     ///
     /// # Errors
     /// If it cannot be read, or a pipe brings more than [`PIPE_BYTES_MAX`].
-    pub(crate) fn open(path: &Path) -> Result<Self> {
+    pub fn open(path: &Path) -> Result<Self> {
         Self::bounded(path, PIPE_BYTES_MAX)
     }
 
@@ -48,7 +44,7 @@ impl Source {
     }
 
     /// As messages call it.
-    pub(crate) fn name(&self) -> &str {
+    pub fn name(&self) -> &str {
         &self.name
     }
 
@@ -56,14 +52,14 @@ impl Source {
     ///
     /// # Errors
     /// If it cannot be read, or is no text.
-    pub(crate) fn lines(&self) -> Result<Lines> {
+    pub fn lines(&self) -> Result<Lines> {
         let opened = self.file.try_clone().and_then(|mut file| {
             file.rewind()?;
             Ok(file)
         });
-        let text = opened.map_err(Into::into).and_then(|file| decoded(unpacked(file)?));
+        let text = opened.map_err(Into::into).and_then(unpacked);
         let text = text.with_context(|| format!("{} cannot be read", self.name))?;
-        Ok(Lines::new(self.name.clone(), text))
+        Lines::new(self.name.clone(), text)
     }
 }
 
@@ -81,46 +77,17 @@ fn keep(pipe: File, name: &str, bytes_max: u64) -> Result<File> {
     Ok(kept)
 }
 
-/// The first bytes, and everything from the beginning.
-fn peek(mut from: impl Read) -> Result<([u8; HEAD_BYTES], impl Read)> {
-    let mut bytes = Vec::with_capacity(HEAD_BYTES);
-    from.by_ref().take(HEAD_BYTES as u64).read_to_end(&mut bytes)?;
-    let mut head = [0; HEAD_BYTES];
-    head[..bytes.len()].copy_from_slice(&bytes);
-    Ok((head, Cursor::new(bytes).chain(from)))
-}
-
 fn unpacked(file: File) -> Result<Box<dyn Read>> {
     let (head, file) = peek(file)?;
     let file = BufReader::with_capacity(READ_BYTES, file);
-    Ok(match head {
+    Ok(match head[..] {
         [0x1f, 0x8b, ..] => Box::new(flate2::bufread::MultiGzDecoder::new(file)),
         // A frame, or one that a reader is to skip.
-        [0x28, 0xb5, 0x2f, 0xfd] | [0x50..=0x5f, 0x2a, 0x4d, 0x18] => {
+        [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => {
             Box::new(zstd::Decoder::with_buffer(file)?)
         }
-        [b'P', b'K', 3, 4] => bail!(
-            "it is a workbook or a ZIP archive: save the sheet as CSV, or unpack the archive first"
-        ),
-        [0xd0, 0xcf, 0x11, 0xe0] => bail!("it is a workbook: save the sheet as CSV"),
-        [0xfd, b'7', b'z', b'X'] => bail!("it is packed with xz: unpack it first"),
-        [b'7', b'z', 0xbc, 0xaf] => bail!("it is packed with 7-Zip: unpack it first"),
-        [b'B', b'Z', b'h', b'1'..=b'9'] => bail!("it is packed with bzip2: unpack it first"),
         _ => Box::new(file),
     })
-}
-
-/// UTF-8, or bytes of a code page: what is UTF-16 is known by its mark, or by its zeros.
-fn decoded(text: Box<dyn Read>) -> Result<Box<dyn Read>> {
-    let (head, text) = peek(text)?;
-    let unmarked: Option<&'static Encoding> = match head.map(|byte| byte == 0) {
-        [false, true, false, true] => Some(UTF_16LE),
-        [true, false, true, false] => Some(UTF_16BE),
-        _ => None,
-    };
-    let mut builder = DecodeReaderBytesBuilder::new();
-    builder.utf8_passthru(true).strip_bom(true).encoding(unmarked);
-    Ok(Box::new(builder.build(text)))
 }
 
 #[cfg(test)]
@@ -142,7 +109,7 @@ mod tests {
 
     fn read(source: &Source) -> Result<Vec<String>> {
         let (mut lines, mut found) = (source.lines()?, Vec::new());
-        while let Some(line) = lines.next()? {
+        while let Some(line) = lines.next_line()? {
             found.push(line.into_owned());
         }
         Ok(found)

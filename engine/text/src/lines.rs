@@ -4,14 +4,15 @@
 //! Invariants: numbers of lines are those that an editor shows.
 //! Limits: [`LINE_BYTES_MAX`], [`TEXT_BYTES_MAX`].
 
-use super::{LINE_BYTES_MAX, TEXT_BYTES_MAX};
+use super::encoding::decoded;
+use super::{Flaw, LINE_BYTES_MAX, TEXT_BYTES_MAX};
 use anyhow::{Context, Result, ensure};
 use encoding_rs::WINDOWS_1252;
 use std::borrow::Cow;
 use std::io::{BufRead, BufReader, Read};
 
 /// A text that is read.
-pub(crate) struct Lines {
+pub struct Lines {
     name: String,
     reader: BufReader<Box<dyn Read>>,
     line: Vec<u8>,
@@ -25,8 +26,13 @@ pub(crate) struct Lines {
 }
 
 impl Lines {
-    pub(super) fn new(name: String, text: Box<dyn Read>) -> Self {
-        Self {
+    /// Begins to read. Messages call the text `name`.
+    ///
+    /// # Errors
+    /// If it cannot be read, or is no text.
+    pub fn new(name: String, bytes: impl Read + 'static) -> Result<Self> {
+        let text = decoded(bytes).with_context(|| format!("{name} cannot be read"))?;
+        Ok(Self {
             name,
             reader: BufReader::with_capacity(64 << 10, text),
             line: Vec::new(),
@@ -35,16 +41,20 @@ impl Lines {
             is_behind_cr: false,
             line_bytes_max: LINE_BYTES_MAX,
             text_bytes_max: TEXT_BYTES_MAX,
-        }
+        })
     }
 
     /// The next line that is not empty; None at the end.
     ///
     /// # Errors
     /// If the text cannot be read on, or exceeds a limit.
-    pub(crate) fn next(&mut self) -> Result<Option<Cow<'_, str>>> {
+    pub fn next_line(&mut self) -> Result<Option<Cow<'_, str>>> {
         while self.take()? {
-            let is_empty = self.line.iter().all(u8::is_ascii_whitespace);
+            if memchr::memchr(0, &self.line).is_some() {
+                return Err(Flaw::zeros(self.number)).context(self.name.clone());
+            }
+            let bare = self.line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&self.line);
+            let is_empty = bare.iter().all(|byte| byte.is_ascii_whitespace() || *byte == 0x1A);
             if !is_empty {
                 return Ok(Some(decode(&self.line)));
             }
@@ -53,12 +63,12 @@ impl Lines {
     }
 
     /// Number of the last line, from 1.
-    pub(crate) fn number(&self) -> usize {
+    pub fn number(&self) -> usize {
         self.number
     }
 
     /// File and line, as messages name them.
-    pub(crate) fn place(&self) -> String {
+    pub fn place(&self) -> String {
         format!("{}:{}", self.name, self.number)
     }
 
@@ -108,12 +118,13 @@ impl Lines {
 /// What is no UTF-8 was saved in a code page. All that is looked at is in each of them as in this
 /// one, which has the space that groups digits besides.
 fn decode(line: &[u8]) -> Cow<'_, str> {
+    let line = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(line);
     let text = match std::str::from_utf8(line) {
         Ok(text) => Cow::Borrowed(text),
         Err(_) => WINDOWS_1252.decode_without_bom_handling(line).0,
     };
     // A mark stands within a text where files were joined.
-    let is_around = |c: char| c.is_whitespace() || c == '\u{feff}';
+    let is_around = |c: char| c.is_whitespace() || matches!(c, '\u{feff}' | '\u{1A}');
     match text {
         Cow::Borrowed(text) => Cow::Borrowed(text.trim_matches(is_around)),
         Cow::Owned(text) => Cow::Owned(text.trim_matches(is_around).to_owned()),
@@ -125,7 +136,7 @@ mod tests {
     use super::*;
 
     fn lines(text: &'static [u8]) -> Lines {
-        Lines::new("day.csv".into(), Box::new(text))
+        Lines::new("day.csv".into(), text).unwrap()
     }
 
     #[test]
@@ -138,7 +149,7 @@ mod tests {
         ] {
             let mut lines = lines(text);
             let mut found = Vec::new();
-            while let Some(line) = lines.next().unwrap().map(Cow::into_owned) {
+            while let Some(line) = lines.next_line().unwrap().map(Cow::into_owned) {
                 found.push((lines.number, line));
             }
             let wanted = [(1, "a"), (3, "b"), (4, "c")].map(|(at, line)| (at, line.to_owned()));
@@ -148,18 +159,18 @@ mod tests {
 
     #[test]
     fn a_code_page_is_no_obstacle() {
-        assert_eq!(lines(b"1\xa0000;Z\xfcrich").next().unwrap().unwrap(), "1\u{a0}000;Zürich");
+        assert_eq!(lines(b"1\xa0000;Z\xfcrich").next_line().unwrap().unwrap(), "1\u{a0}000;Zürich");
     }
 
     #[test]
     fn a_line_and_a_text_have_an_end() {
         let mut long = Lines { line_bytes_max: 3, ..lines(b"abc\nabcd\n") };
-        assert!(long.next().is_ok());
-        let error = long.next().unwrap_err().to_string();
+        assert!(long.next_line().is_ok());
+        let error = long.next_line().unwrap_err().to_string();
         assert!(error.starts_with("day.csv:2: the line is longer than 3 bytes"), "{error}");
         let mut much = Lines { text_bytes_max: 4, ..lines(b"abc\na\n") };
-        assert!(much.next().is_ok());
-        let error = much.next().unwrap_err().to_string();
+        assert!(much.next_line().is_ok());
+        let error = much.next_line().unwrap_err().to_string();
         assert!(error.starts_with("day.csv:2: the text is longer than 4 bytes"), "{error}");
     }
 }

@@ -10,14 +10,14 @@ use std::borrow::Cow;
 use std::str::FromStr;
 
 /// Largest power of ten, either way: beyond all that Gavel counts in.
-const EXPONENT_MAX: i32 = 40;
+const EXPONENT_MAX: u32 = 40;
 
 /// Decimals that a spreadsheet shows of a number with an exponent; more are rounded away.
 const ROUNDED_DECIMALS: usize = 5;
 
 /// What points and commas mean between digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Marks {
+pub enum Marks {
     /// A comma groups, a point is before decimals: so where commas separate fields.
     English,
     /// A point is before decimals; a comma may be either: so on a command line.
@@ -26,21 +26,39 @@ pub(crate) enum Marks {
     Any,
 }
 
+/// A type of whole numbers, with the bounds that a refusal names.
+pub trait Whole: FromStr {
+    const BOUNDS: (i128, i128);
+}
+
+macro_rules! wholes {
+    ($($name:ty),*) => {
+        $(impl Whole for $name {
+            const BOUNDS: (i128, i128) = (<$name>::MIN as i128, <$name>::MAX as i128);
+        })*
+    };
+}
+
+wholes!(u8, u16, u32, u64, usize, i32, i64);
+
 /// A whole number.
 ///
 /// # Errors
 /// If it is none, or not one of that type.
-pub(crate) fn whole<N: FromStr>(text: &str, marks: Marks) -> Result<N> {
+pub fn whole<N: Whole>(text: &str, marks: Marks) -> Result<N> {
     let plain = read(text, marks, true)?;
     ensure!(!plain.contains('.'), "{text:?} is not a whole number");
-    plain.parse().map_err(|_| anyhow!("{text:?} is out of range"))
+    let (least, most) = N::BOUNDS;
+    plain.parse().map_err(|_| {
+        anyhow!("{text:?} is out of range: the least is {least}, and the largest {most}")
+    })
 }
 
 /// A whole number on a command line.
 ///
 /// # Errors
 /// As for [`whole`], in words.
-pub(crate) fn typed<N: FromStr>(text: &str) -> Result<N, String> {
+pub fn typed<N: Whole>(text: &str) -> Result<N, String> {
     whole(text, Marks::Typed).map_err(|error| format!("{error:#}"))
 }
 
@@ -48,12 +66,12 @@ pub(crate) fn typed<N: FromStr>(text: &str) -> Result<N, String> {
 ///
 /// # Errors
 /// If it is none, or may be two.
-pub(crate) fn plain(text: &str, marks: Marks) -> Result<Cow<'_, str>> {
+pub fn plain(text: &str, marks: Marks) -> Result<Cow<'_, str>> {
     read(text, marks, false)
 }
 
 /// True for what is written with digits and their marks alone, whether it can be read or not.
-pub(crate) fn is_like_number(text: &str) -> bool {
+pub fn is_like_number(text: &str) -> bool {
     let text = text.trim_start_matches(['+', '-', '\u{2212}']);
     let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, ""));
     let is_part = |c: char| c.is_ascii_digit() || is_mark(c);
@@ -83,7 +101,10 @@ fn read(text: &str, marks: Marks, is_whole: bool) -> Result<Cow<'_, str>> {
             (0, divided.with_context(|| format!("{text:?} has two meanings"))?)
         }
     };
-    ensure!(exponent.abs() <= EXPONENT_MAX, "{text:?} is out of range");
+    ensure!(
+        exponent.unsigned_abs() <= EXPONENT_MAX,
+        "{text:?} is out of range: an exponent is at most {EXPONENT_MAX}"
+    );
     let digits = ungrouped(groups).filter(|_| decimals.bytes().all(|byte| byte.is_ascii_digit()));
     let digits = digits.with_context(none)?;
     ensure!(
@@ -213,6 +234,7 @@ mod tests {
             ("1e", Marks::Any, "is no number"),
             ("1.5.5", Marks::Any, "is no number"),
             ("1e99", Marks::Any, "out of range"),
+            ("1e-2147483648", Marks::Any, "out of range"),
             ("1,000", Marks::Typed, "may mean 1000 or 1.000"),
             ("1,000", Marks::Any, "may mean 1000 or 1.000"),
             ("1.000", Marks::Any, "may mean 1000 or 1.000"),

@@ -19,7 +19,7 @@ const ERRORS: &[&str] =
     &["#N/A", "#REF!", "#DIV/0!", "#VALUE!", "#NAME?", "#NUM!", "#NULL!", "#SPILL!", "#CALC!"];
 
 /// A text of rows that is read.
-pub(crate) struct Table {
+pub struct Table {
     lines: Lines,
     separator: u8,
     splitter: Reader,
@@ -29,7 +29,7 @@ pub(crate) struct Table {
 
 /// One row.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Row<'a> {
+pub struct Row<'a> {
     text: &'a str,
     /// Where each field ends.
     ends: &'a [usize],
@@ -37,7 +37,7 @@ pub(crate) struct Row<'a> {
 }
 
 impl Table {
-    pub(crate) fn new(lines: Lines) -> Self {
+    pub fn new(lines: Lines) -> Self {
         Self {
             lines,
             separator: b',',
@@ -48,7 +48,7 @@ impl Table {
     }
 
     /// File and line of the last row.
-    pub(crate) fn place(&self) -> String {
+    pub fn place(&self) -> String {
         self.lines.place()
     }
 
@@ -57,9 +57,9 @@ impl Table {
     /// # Errors
     /// If the text cannot be read on, a quote is open at the end of a line, or a row has more than
     /// [`FIELDS_MAX`] fields.
-    pub(crate) fn next(&mut self) -> Result<Option<Row<'_>>> {
+    pub fn next_row(&mut self) -> Result<Option<Row<'_>>> {
         loop {
-            let Some(line) = self.lines.next()? else { return Ok(None) };
+            let Some(line) = self.lines.next_line()? else { return Ok(None) };
             if is_remark(&line) {
                 continue;
             }
@@ -126,22 +126,23 @@ impl<'a> Row<'a> {
     }
 
     /// Fields, but empty ones at the end.
-    pub(crate) fn len(&self) -> usize {
+    #[expect(clippy::len_without_is_empty, reason = "a row has a field")]
+    pub fn len(&self) -> usize {
         self.ends.len()
     }
 
     /// A field without white space around it.
-    pub(crate) fn field(&self, at: usize) -> Option<&'a str> {
+    pub fn field(&self, at: usize) -> Option<&'a str> {
         (at < self.len()).then(|| self.at(at))
     }
 
     /// How numbers are written where fields are separated so.
-    pub(crate) fn marks(&self) -> Marks {
+    pub fn marks(&self) -> Marks {
         if self.separator == b',' { Marks::English } else { Marks::Any }
     }
 
     /// True if no field is a number: such a row says what the others hold.
-    pub(crate) fn has_no_number(&self) -> bool {
+    pub fn has_no_number(&self) -> bool {
         (0..self.len()).all(|at| !is_like_number(self.at(at)))
     }
 }
@@ -156,14 +157,14 @@ impl std::fmt::Display for Row<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::text::Source;
+    use crate::Source;
 
     fn rows(text: &str) -> Result<Vec<Vec<String>>> {
         let dir = tempfile::tempdir()?;
         let path = dir.path().join("day.csv");
         std::fs::write(&path, text)?;
         let (mut table, mut rows) = (Table::new(Source::open(&path)?.lines()?), Vec::new());
-        while let Some(row) = table.next()? {
+        while let Some(row) = table.next_row()? {
             rows.push((0..row.len()).map(|at| row.at(at).to_owned()).collect());
         }
         Ok(rows)

@@ -1,0 +1,129 @@
+//! The thread that dials one node, and tells when that node's port refuses a connection.
+//!
+//! Invariants: a refusal is reported only for an attempt that began after the probe was requested
+//! (SAFETY 12). A host name may lead to an address that the node has left, so there a refusal
+//! counts only if the process that last connected to this node has proved itself at that address.
+//! Limits: [`DIAL`], [`LOOKUP_EVERY`].
+
+use super::super::lookup::Lookup;
+use super::addresses::{DialResult, lock};
+use super::greeting::challenge;
+use super::{News, PAUSE, Shared};
+use gavel_contract::Address;
+use gavel_types::NodeId;
+use std::io::{self, Write};
+use std::net::{SocketAddr, TcpStream};
+use std::sync::atomic::Ordering;
+use std::thread;
+use std::time::Duration;
+
+/// How long a connection may take to come about.
+const DIAL: Duration = Duration::from_millis(250);
+/// The pause between attempts doubles from this to [`PAUSE`]: a process that dies closes its port
+/// within milliseconds, and that is what failover waits for.
+const PAUSE_MIN: Duration = Duration::from_micros(250);
+/// The name of a node that does not answer is looked up again this often.
+const LOOKUP_EVERY: Duration = Duration::from_millis(500);
+
+/// What the other threads have asked for, as counts.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+struct Asked {
+    dials: u32,
+    probes: u32,
+    /// Connections that the node made to this one; always 0 for a node with an IP address.
+    accepts: u32,
+}
+
+struct Dialler<'a> {
+    shared: &'a Shared,
+    node: NodeId,
+    /// What has been carried out.
+    done: Asked,
+    /// The last probe that was answered with a refusal.
+    refused: u32,
+    connected_to: Option<Address>,
+    /// Where the node last proved itself.
+    proved_at: Option<SocketAddr>,
+}
+
+pub(super) fn dial(shared: &Shared, node: NodeId) {
+    let (slot, done) = (shared.slot(node), Asked::default());
+    let mut dialler =
+        Dialler { shared, node, done, refused: 0, connected_to: None, proved_at: None };
+    let (mut lookup, mut pause) = (None::<Lookup>, PAUSE_MIN);
+    while !shared.is_over() {
+        let address = *lock(&slot.address);
+        let is_named = address.is_some_and(|address| address.ip().is_none());
+        // Read before the attempt: a refusal answers only what was asked before it began.
+        let asked = Asked {
+            dials: slot.dials.load(Ordering::Acquire),
+            probes: slot.probes.load(Ordering::Acquire),
+            accepts: if is_named { slot.accepts.load(Ordering::Acquire) } else { 0 },
+        };
+        if dialler.connected_to.is_some() && dialler.connected_to != address {
+            dialler.connected_to.take_if(|_| shared.tell(News::Moved(node)).is_ok());
+            thread::park_timeout(PAUSE);
+            continue;
+        }
+        let Some(address) = address.filter(|_| asked != dialler.done) else {
+            *lock(&slot.lookup_failure) = None;
+            pause = PAUSE_MIN;
+            thread::park();
+            continue;
+        };
+        lookup.take_if(|lookup| *lookup.address() != address);
+        let lookup = lookup.get_or_insert_with(|| Lookup::new(address, shared.listen));
+        if lookup.found().iter().any(|at| dialler.attempt(address, *at, asked).is_ok()) {
+            continue;
+        }
+        lookup.refresh(LOOKUP_EVERY);
+        *lock(&slot.lookup_failure) = lookup.failure().map(str::to_owned);
+        thread::park_timeout(pause);
+        pause = PAUSE.min(2 * pause);
+    }
+}
+
+impl Dialler<'_> {
+    /// Carries out what was asked, at one IP address of the node.
+    fn attempt(&mut self, address: Address, at: SocketAddr, asked: Asked) -> io::Result<()> {
+        let (shared, node) = (self.shared, self.node);
+        let is_its_own = address.ip().is_some()
+            || (self.proved_at, self.done.accepts) == (Some(at), asked.accepts);
+        let is_dialling = asked.dials != self.done.dials;
+        let note = |result| *lock(&shared.slot(node).last_dial) = Some(result);
+        let mut stream = TcpStream::connect_timeout(&at, DIAL).inspect_err(|error| {
+            let is_refused = error.kind() == io::ErrorKind::ConnectionRefused;
+            if is_refused || is_dialling {
+                note(if is_refused { DialResult::PortClosed } else { DialResult::NoAnswer });
+            }
+            // Also after a connection: a dying process may close its port last.
+            if is_refused
+                && is_its_own
+                && asked.probes != self.refused
+                && shared.tell(News::Refused { node, probe: asked.probes }).is_ok()
+            {
+                (self.done.probes, self.refused) = (asked.probes, asked.probes);
+            }
+        })?;
+        // A process holds the port.
+        self.done.probes = asked.probes;
+        if self.done == asked {
+            return Ok(());
+        }
+        let (proof, session) = challenge(shared, node, &stream).inspect_err(|_| {
+            if is_dialling {
+                note(DialResult::NoHandshake);
+            }
+        })?;
+        note(DialResult::Connected);
+        (self.proved_at, self.done.accepts) = (Some(at), asked.accepts);
+        shared.refusals.forget(node);
+        if is_dialling {
+            stream.write_all(&proof)?;
+            let news = |stream| News::Dialled { node, address: at, stream, session };
+            shared.hand_over(node, stream, news)?;
+            (self.done.dials, self.connected_to) = (asked.dials, Some(address));
+        }
+        Ok(())
+    }
+}

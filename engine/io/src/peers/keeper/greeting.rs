@@ -1,0 +1,163 @@
+//! Both sides of the handshake on a socket, and the thread that accepts.
+//!
+//! Invariants: connections that prove nothing cannot keep a member out. A greeting ends after
+//! [`GREETING`] however slowly its bytes come, and at [`GREETINGS_MAX`] the host with the most
+//! greetings loses its oldest.
+//! Not here: the messages and their proofs (seal.rs).
+
+use super::super::NODES_MAX;
+use super::super::refusal::Stranger;
+use super::super::seal::{Answer, Hello, Proof, VERSIONS, Welcome};
+use super::addresses::lock;
+use super::{News, PAUSE, Shared};
+use gavel_types::NodeId;
+use std::cmp::Reverse;
+use std::io::{self, Read, Write};
+use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex};
+use std::thread;
+use std::time::{Duration, Instant};
+use zerocopy::{FromZeros, IntoBytes};
+
+/// Greetings at one time.
+pub(in crate::peers) const GREETINGS_MAX: usize = 32;
+/// How long a whole greeting may take.
+const GREETING: Duration = Duration::from_secs(2);
+
+/// A socket during its greeting.
+struct Timed<'a> {
+    stream: &'a TcpStream,
+    until: Instant,
+}
+
+impl<'a> Timed<'a> {
+    fn new(stream: &'a TcpStream) -> io::Result<Self> {
+        stream.set_write_timeout(Some(GREETING))?;
+        Ok(Self { stream, until: Instant::now() + GREETING })
+    }
+}
+
+impl Read for Timed<'_> {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        // A timeout of zero is refused, which ends the greeting.
+        self.stream.set_read_timeout(Some(self.until.saturating_duration_since(Instant::now())))?;
+        self.stream.read(into)
+    }
+}
+
+/// The sockets of accepted connections that have proved nothing yet, oldest first.
+type Unproven = Mutex<Vec<(SocketAddr, TcpStream)>>;
+
+/// The thread that accepts.
+pub(super) fn accept(shared: &Arc<Shared>, listener: &TcpListener) {
+    let unproven = Arc::new(Unproven::default());
+    while !shared.is_over() {
+        let Ok((stream, address)) = listener.accept() else {
+            // Too many open files, or the end.
+            thread::park_timeout(PAUSE);
+            continue;
+        };
+        let Ok(handle) = stream.try_clone() else { continue };
+        make_room(&mut lock(&unproven));
+        // Each greeting's thread holds one reference: those that were cut short must end first.
+        while Arc::strong_count(&unproven) > 2 * GREETINGS_MAX {
+            thread::park_timeout(PAUSE / 20);
+        }
+        lock(&unproven).push((address, handle));
+        let forget = move |all: &Unproven| lock(all).retain(|(other, _)| *other != address);
+        let (shared, all) = (Arc::clone(shared), Arc::clone(&unproven));
+        let run = move || {
+            let news = greet(&shared, &stream, address);
+            forget(&all);
+            if let Some((node, session)) = news {
+                shared.slot(node).accepts.fetch_add(1, Ordering::AcqRel);
+                shared.slot(node).wake();
+                // If this fails, the peer dials again.
+                let _ = shared.hand_over(node, stream, |stream| News::Accepted {
+                    node,
+                    stream,
+                    session,
+                });
+            }
+        };
+        if thread::Builder::new().name("gavel-greet".into()).spawn(run).is_err() {
+            forget(&unproven);
+        }
+    }
+}
+
+fn make_room(unproven: &mut Vec<(SocketAddr, TcpStream)>) {
+    if unproven.len() < GREETINGS_MAX {
+        return;
+    }
+    let host = |at: usize| unproven[at].0.ip();
+    let from_host = |at| unproven.iter().filter(|(other, _)| other.ip() == host(at)).count();
+    let oldest = (0..unproven.len()).min_by_key(|at| Reverse(from_host(*at))).unwrap_or(0);
+    // It may have ended by itself.
+    let _ = unproven.remove(oldest).1.shutdown(Shutdown::Both);
+}
+
+fn answer(shared: &Shared) -> io::Result<Answer> {
+    let (configuration, nonce) = (shared.configuration.into(), *crate::credentials::random()?);
+    Ok(Answer { configuration, nonce, version: *VERSIONS.end() })
+}
+
+/// Holds a member's configuration against this node's.
+fn compare(shared: &Shared, node: NodeId, theirs: u64) -> Result<(), Stranger> {
+    let ours = shared.configuration;
+    if theirs == ours { Ok(()) } else { Err(Stranger::Configuration { node, ours, theirs }) }
+}
+
+/// The acceptor's side. None if the peer is refused, or went away as a probe does.
+fn greet(
+    shared: &Shared,
+    mut stream: &TcpStream,
+    address: SocketAddr,
+) -> Option<(NodeId, super::Session)> {
+    let (mut timed, mut hello) = (Timed::new(stream).ok()?, Hello::new_zeroed());
+    timed.read_exact(hello.as_mut_bytes()).ok()?;
+    let (node, keys) = (NodeId(hello.from), lock(&shared.keys).clone());
+    let refuse = |why| shared.refusals.add(address, node, why);
+    // Any id that knows the key is welcome: it may have joined while this node was down.
+    let is_other = (1..NODES_MAX).contains(&usize::from(node.0)) && node != shared.id;
+    let welcome = hello.welcome(&keys, &shared.cluster, shared.id, answer(shared).ok()?);
+    let welcome = match welcome.and_then(|it| is_other.then_some(it).ok_or(Stranger::Id(node))) {
+        Ok(welcome) => welcome,
+        Err(why) => {
+            refuse(why);
+            stream.write_all(hello.refusal(why, shared.id)?.as_bytes()).ok()?;
+            return None;
+        }
+    };
+    stream.write_all(&welcome.as_bytes()[..welcome.answer.welcome_bytes()]).ok()?;
+    let mut proof = Proof::default();
+    timed.read_exact(&mut proof).ok()?;
+    let session = hello.admit(&keys, &welcome, &proof).map_err(refuse).ok()?;
+    compare(shared, node, hello.configuration.get()).map_err(refuse).ok()?;
+    Some((node, session))
+}
+
+/// The dialler's side, up to the acceptor's proof. Returns the dialler's proof and the session.
+pub(super) fn challenge(
+    shared: &Shared,
+    node: NodeId,
+    mut stream: &TcpStream,
+) -> io::Result<(Proof, super::Session)> {
+    let (mut timed, address) = (Timed::new(stream)?, stream.peer_addr()?);
+    let hello = Hello::new(&shared.cluster, shared.id, node, answer(shared)?);
+    stream.write_all(hello.as_bytes())?;
+    let mut welcome = Welcome::new_zeroed();
+    timed.read_exact(welcome.answer.as_mut_bytes())?;
+    let proofs = size_of::<Answer>()..welcome.answer.welcome_bytes();
+    timed.read_exact(&mut welcome.as_mut_bytes()[proofs])?;
+    let accepted = hello.accept(&lock(&shared.keys), &welcome);
+    // A refused acceptor gets a proof all the same, so that it names this node too.
+    let proof = accepted.as_ref().map_or(Proof::default(), |(proof, _)| *proof);
+    let theirs = welcome.answer.configuration.get();
+    accepted.and_then(|both| compare(shared, node, theirs).map(|()| both)).map_err(|why| {
+        let _ = stream.write_all(&proof);
+        shared.refusals.add(address, node, why);
+        io::ErrorKind::PermissionDenied.into()
+    })
+}

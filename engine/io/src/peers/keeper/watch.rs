@@ -1,0 +1,85 @@
+//! The peer network as housekeeping threads see it: its troubles, and its keys.
+//!
+//! Not here: findings and events (the node).
+
+use super::super::key::ClusterKey;
+use super::super::refusal::Refusal;
+use super::super::udp_check::TICK;
+use super::addresses::lock;
+use super::{NODES_MAX, News, Shared};
+use gavel_contract::Address;
+use gavel_types::NodeId;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+/// What is wrong between this node and another.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PeerTrouble {
+    /// Handshakes fail.
+    Refused(Refusal),
+    /// The node's host name cannot be looked up, and the node does not answer.
+    Unresolved { node: NodeId, address: Address, error: String },
+    /// Its stream works, and datagrams from it or to it are dropped.
+    UdpDropped { node: NodeId, inbound: bool, outbound: bool },
+}
+
+/// A handle on a running [`PeerNet`](super::super::PeerNet). Not for a hot thread.
+#[derive(Clone)]
+pub struct PeerWatch(pub(super) Arc<Shared>);
+
+impl std::fmt::Debug for PeerWatch {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("PeerWatch")
+    }
+}
+
+impl PeerWatch {
+    /// What is wrong now.
+    #[must_use]
+    pub fn troubles(&self) -> Vec<PeerTrouble> {
+        let mut found =
+            Vec::from_iter(self.0.refusals.recent().into_iter().map(PeerTrouble::Refused));
+        for node in (1..NODES_MAX as u8).map(NodeId) {
+            let slot = self.0.slot(node);
+            let failure = lock(&slot.lookup_failure).clone();
+            if let Some((error, address)) = failure.zip(*lock(&slot.address)) {
+                found.push(PeerTrouble::Unresolved { node, address, error });
+            }
+            let [inbound, outbound] = slot.udp_lost.each_ref().map(|it| it.load(Ordering::Relaxed));
+            if inbound || outbound {
+                found.push(PeerTrouble::UdpDropped { node, inbound, outbound });
+            }
+        }
+        found
+    }
+
+    /// How often this node and that one have connected. Each time, its name may have got another
+    /// address.
+    #[must_use]
+    pub fn connections(&self, node: NodeId) -> u32 {
+        self.0.slot(node).accepts.load(Ordering::Relaxed)
+    }
+
+    /// Accepts these keys from now on. Connections under another key end at the next tick.
+    /// Returns true if the keys are not those that were in force.
+    pub fn set_keys(&self, keys: ClusterKey) -> bool {
+        let (mut in_force, mut is_changed) = (lock(&self.0.keys), false);
+        for (fingerprint, key) in self.0.fingerprints.iter().zip(&keys.0) {
+            is_changed |=
+                fingerprint.swap(key.fingerprint(), Ordering::AcqRel) != key.fingerprint();
+        }
+        *in_force = keys;
+        is_changed
+    }
+}
+
+/// The thread that tells the hot half of each tick, so that it need not read a clock.
+pub(super) fn tick(shared: &Shared) {
+    while !shared.is_over() {
+        std::thread::park_timeout(TICK);
+        // A hot half that stands still is owed one tick, not all.
+        if !shared.is_tick_due.swap(true, Ordering::AcqRel) && shared.tell(News::Tick).is_err() {
+            shared.is_tick_due.store(false, Ordering::Release);
+        }
+    }
+}

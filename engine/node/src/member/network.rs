@@ -1,0 +1,114 @@
+//! The peer network while a member runs: its keys, its troubles, and its members' host names.
+//!
+//! Invariants: a process has one peer network. A key file that cannot be used changes nothing.
+//! Limits: [`LOOKUP_EVERY`], [`RETRY_EVERY`].
+//! Not here: sockets and handshakes (gavel-io).
+
+use crate::cli::Start;
+use crate::say;
+use gavel_admin::model::LinkTrouble;
+use gavel_io::peers::{ClusterKey, Lookup, PeerNet, PeerTrouble, PeerWatch, Refusal};
+use gavel_link::Writer;
+use gavel_replication::{Roster, Stage};
+use gavel_types::NodeId;
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::OnceLock;
+use std::time::{Duration, Instant};
+
+/// A name that clients are redirected to is looked up this often.
+const LOOKUP_EVERY: Duration = Duration::from_secs(10);
+/// It is looked up this often while that fails, and for [`LOOKUP_EVERY`] after its node connected:
+/// the name service may learn of a new address later than the node's peers do.
+const RETRY_EVERY: Duration = Duration::from_millis(500);
+
+static NETWORK: OnceLock<PeerWatch> = OnceLock::new();
+
+/// Makes the process's peer network known to reloads and to the status.
+pub(super) fn watch(network: PeerWatch) {
+    NETWORK.get_or_init(|| network);
+}
+
+/// What is wrong between this node and its peers; nothing on a single node.
+pub(crate) fn troubles() -> Vec<LinkTrouble> {
+    let shown = |trouble| match trouble {
+        PeerTrouble::Refused(Refusal { address, node, why }) => LinkTrouble::Refused {
+            node: node.0,
+            address: address.ip().to_string(),
+            cause: why.cause(),
+            cure: why.cure().into(),
+        },
+        PeerTrouble::Unresolved { node, address, error } => {
+            LinkTrouble::Unresolved { node: node.0, address: address.to_string(), error }
+        }
+        PeerTrouble::UdpDropped { node, inbound, outbound } => {
+            LinkTrouble::UdpDropped { node: node.0, inbound, outbound }
+        }
+    };
+    NETWORK.get().into_iter().flat_map(PeerWatch::troubles).map(shown).collect()
+}
+
+/// Reads the cluster's key file again.
+pub(crate) fn reload_key(start: &Start) {
+    let Some((cluster, network)) = start.settings.cluster.as_ref().zip(NETWORK.get()) else {
+        return;
+    };
+    match ClusterKey::read(&cluster.key) {
+        Ok(keys) => {
+            let which = if keys.count() == 1 { "one key is" } else { "two keys are" };
+            if network.set_keys(keys) {
+                let file = cluster.key.display();
+                say::event!(Reloaded, "read {file} again: {which} accepted from peers");
+            }
+        }
+        Err(why) => say::event!(ReloadFailed, "{why}. The cluster key stays as it was"),
+    }
+}
+
+/// Looks up the members' `orders` names, because a redirect carries an IP address.
+pub(super) struct OrderAddresses {
+    network: PeerWatch,
+    own: SocketAddr,
+    names: BTreeMap<NodeId, Name>,
+}
+
+struct Name {
+    lookup: Lookup,
+    /// The count of the node's connections, and when it last changed.
+    connections: (u32, Instant),
+    told: Option<SocketAddr>,
+}
+
+impl OrderAddresses {
+    pub(super) fn new(peers: &PeerNet) -> Self {
+        Self { network: peers.peer_watch(), own: peers.local_address(), names: BTreeMap::new() }
+    }
+
+    /// Tells the replicator of each address that is new. Never blocks.
+    pub(super) fn refresh(&mut self, roster: &Roster, to: &mut Writer<(NodeId, SocketAddr)>) {
+        self.names.retain(|node, name| {
+            roster.entry(*node).is_some_and(|entry| entry.orders == *name.lookup.address())
+        });
+        for entry in
+            roster.entries().filter(|it| it.orders.ip().is_none() && it.stage != Stage::Removed)
+        {
+            let name = self.names.entry(entry.node).or_insert_with(|| Name {
+                lookup: Lookup::new(entry.orders, self.own),
+                connections: (0, Instant::now()),
+                told: None,
+            });
+            let connections = self.network.connections(entry.node);
+            if connections != name.connections.0 {
+                name.connections = (connections, Instant::now());
+            }
+            let is_unsure =
+                name.lookup.failure().is_some() || name.connections.1.elapsed() < LOOKUP_EVERY;
+            name.lookup.refresh(if is_unsure { RETRY_EVERY } else { LOOKUP_EVERY });
+            let found = name.lookup.found().first().copied();
+            if let Some(orders) = found.filter(|_| found != name.told && to.has_room(1)) {
+                to.push((entry.node, orders));
+                name.told = found;
+            }
+        }
+    }
+}

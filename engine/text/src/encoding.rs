@@ -1,0 +1,233 @@
+//! Encodings and line ends, as editors and shells produce them.
+//!
+//! Inputs -> outputs: bytes -> UTF-8, as a stream or as a whole text.
+//! Invariants: an encoding is taken from a byte-order mark, or from zero bytes that only UTF-16
+//! has. A whole text is never read in a code page, because it may hold paths and names.
+//! Limits: [`FILE_BYTES_MAX`].
+
+use encoding_rs::{Encoding, UTF_16BE, UTF_16LE};
+use encoding_rs_io::DecodeReaderBytesBuilder;
+use std::fs::File;
+use std::io::{self, Cursor, Read};
+use std::path::Path;
+use zeroize::Zeroizing;
+
+/// Most bytes of a file that is read whole: a configuration of 65,536 instruments takes 12 MiB.
+pub const FILE_BYTES_MAX: usize = 64 << 20;
+
+const SAVE_AS_UTF_8: &str = "Save the file as UTF-8: editors offer it as \"encoding\"";
+
+/// What is wrong with a text, where, and what to do.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("line {line}: {what}. {fix}")]
+pub struct Flaw {
+    /// From 1.
+    pub line: usize,
+    pub what: String,
+    pub fix: &'static str,
+}
+
+/// Why a file gave no text.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    #[error("{file} cannot be read: {error}")]
+    Io { file: String, error: io::Error },
+    #[error("{file}:{}: {}. {}", .why.line, .why.what, .why.fix)]
+    Text { file: String, why: Flaw },
+}
+
+impl Flaw {
+    pub(crate) fn new(line: usize, what: impl Into<String>, fix: &'static str) -> Self {
+        Self { line, what: what.into(), fix }
+    }
+
+    pub(crate) fn zeros(line: usize) -> Self {
+        let fix = "Write the file again, in one encoding: a crash leaves zeros in a file that was \
+                   being saved, and PowerShell's >> adds UTF-16 to any file";
+        Self::new(line, "there are zero bytes", fix)
+    }
+}
+
+/// The text of a file or a pipe, with LF at the end of its lines.
+///
+/// # Errors
+/// If it cannot be read, has more than [`FILE_BYTES_MAX`], or is no text.
+pub fn read(path: &Path) -> Result<String, Error> {
+    read_at_most(path, FILE_BYTES_MAX)
+}
+
+/// As [`read`], with a lower limit.
+///
+/// # Errors
+/// As for [`read`].
+pub fn read_at_most(path: &Path, bytes_max: usize) -> Result<String, Error> {
+    let (file, mut bytes) = (path.display().to_string(), Zeroizing::new(Vec::new()));
+    let read =
+        File::open(path).and_then(|it| it.take(bytes_max as u64 + 1).read_to_end(&mut bytes));
+    match read {
+        Ok(_) if bytes.len() <= bytes_max => {
+            decode(&bytes).map_err(|why| Error::Text { file, why })
+        }
+        Ok(_) => {
+            let why = format!("it has more than {} MiB", bytes_max >> 20);
+            Err(Error::Io { file, error: io::Error::new(io::ErrorKind::FileTooLarge, why) })
+        }
+        Err(error) => Err(Error::Io { file, error }),
+    }
+}
+
+/// The text in these bytes, with LF at the end of its lines.
+///
+/// # Errors
+/// If they are neither UTF-8 nor UTF-16, or damaged: with the line where that shows.
+pub fn decode(bytes: &[u8]) -> Result<String, Flaw> {
+    let text = match encoding(bytes)? {
+        Some(utf_16) => {
+            // Another program may have added a line end of one byte.
+            let is_padded = bytes.len() % 2 == 1 && bytes[bytes.len() - 1].is_ascii_whitespace();
+            let whole = &bytes[..bytes.len() - usize::from(is_padded)];
+            let (text, is_damaged) = utf_16.decode_without_bom_handling(whole);
+            if let Some(at) = text.find(char::REPLACEMENT_CHARACTER).filter(|_| is_damaged) {
+                let what = "the file is UTF-16 up to here, and invalid from here on";
+                return Err(Flaw::new(line_after(&text.as_bytes()[..at]), what, SAVE_AS_UTF_8));
+            }
+            text
+        }
+        None => std::str::from_utf8(bytes).map(Into::into).map_err(|error| {
+            let (before, rest) = bytes.split_at(error.valid_up_to());
+            if rest.contains(&0) {
+                return Flaw::zeros(line_after(before));
+            }
+            let what = format!(
+                "this is not UTF-8: byte 0x{:02X} looks like a letter of a code page (\"ANSI\")",
+                rest[0]
+            );
+            Flaw::new(line_after(before), what, SAVE_AS_UTF_8)
+        })?,
+    };
+    if let Some(at) = text.find('\0') {
+        return Err(Flaw::zeros(line_after(&text.as_bytes()[..at])));
+    }
+    Ok(plain_lines(&text))
+}
+
+/// Without byte-order marks, which begin a line where files were joined, and without the end mark
+/// of DOS; every line end becomes LF.
+pub(crate) fn plain_lines(text: &str) -> String {
+    let mut plain = String::with_capacity(text.len());
+    for line in text.trim_end_matches('\u{1A}').split_inclusive('\n') {
+        let bare = line.strip_suffix('\n').map(|bare| bare.trim_end_matches('\r'));
+        let letters = bare.unwrap_or(line).trim_start_matches('\u{feff}').chars();
+        plain.extend(letters.map(|letter| if letter == '\r' { '\n' } else { letter }));
+        plain.extend(bare.map(|_| '\n'));
+    }
+    plain
+}
+
+/// Line (from 1) of what follows these bytes, whatever ends its lines.
+fn line_after(before: &[u8]) -> usize {
+    let count = |end: u8| before.iter().filter(|byte| **byte == end).count();
+    count(b'\n').max(count(b'\r')) + 1
+}
+
+/// The UTF-16 that a file's first bytes announce; None for UTF-8 and code pages.
+fn encoding(head: &[u8]) -> Result<Option<&'static Encoding>, Flaw> {
+    const UNPACK: &str = "Unpack it first";
+    let (what, fix) = match head {
+        [0xFF, 0xFE, 0, 0, ..] | [0, 0, 0xFE, 0xFF, ..] => ("this is UTF-32", SAVE_AS_UTF_8),
+        [0xFF, 0xFE, ..] | [1..=u8::MAX, 0, 1..=u8::MAX, 0, ..] => return Ok(Some(UTF_16LE)),
+        [0xFE, 0xFF, ..] | [0, 1..=u8::MAX, 0, 1..=u8::MAX, ..] => return Ok(Some(UTF_16BE)),
+        [b'P', b'K', 3, 4, ..] => {
+            ("it is a workbook or a ZIP archive", "Unpack the archive, or save the sheet as CSV")
+        }
+        [0xd0, 0xcf, 0x11, 0xe0, ..] => ("it is a workbook", "Save the sheet as CSV"),
+        [b'{', b'\\', b'r', b't', ..] => ("it is rich text (RTF)", "Save it as plain text"),
+        [0x1f, 0x8b, ..] => ("it is packed with gzip", UNPACK),
+        [0x28, 0xb5, 0x2f, 0xfd, ..] => ("it is packed with zstd", UNPACK),
+        [0xfd, b'7', b'z', b'X', ..] => ("it is packed with xz", UNPACK),
+        [b'7', b'z', 0xbc, 0xaf, ..] => ("it is packed with 7-Zip", UNPACK),
+        // The block's mark tells it from a token that begins with these letters.
+        [b'B', b'Z', b'h', b'1'..=b'9', b'1', b'A', ..] => ("it is packed with bzip2", UNPACK),
+        _ => return Ok(None),
+    };
+    Err(Flaw::new(1, what, fix))
+}
+
+/// The first bytes, and everything from the beginning. It does not wait beyond a line's end, so a
+/// person's first short line is not held back.
+pub(crate) fn peek(mut from: impl Read) -> io::Result<(Vec<u8>, impl Read)> {
+    let (mut head, mut chunk) = (Vec::new(), [0; 8]);
+    while head.len() < chunk.len() && !head.contains(&b'\n') {
+        match from.read(&mut chunk) {
+            Ok(0) => break,
+            Ok(bytes) => head.extend_from_slice(&chunk[..bytes]),
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok((head.clone(), Cursor::new(head).chain(from)))
+}
+
+/// A stream as UTF-8, or as the bytes of its code page.
+pub(crate) fn decoded(bytes: impl Read + 'static) -> anyhow::Result<Box<dyn Read>> {
+    let (head, bytes) = peek(bytes)?;
+    Ok(match encoding(&head)? {
+        None => Box::new(bytes),
+        utf_16 => Box::new(DecodeReaderBytesBuilder::new().encoding(utf_16).build(bytes)),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Lines;
+
+    const TEXT: &str = "# Börse\n[node]\ndata_dir = \"./ü\"\n";
+
+    fn utf_16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
+        text.encode_utf16().flat_map(bytes).collect()
+    }
+
+    #[test]
+    fn a_file_is_read_alike_whole_and_by_lines_however_it_was_saved() {
+        let marked = format!("\u{FEFF}{TEXT}");
+        let saved = [
+            TEXT.into(),
+            marked.clone().into_bytes(),
+            marked.replace('\n', "\r\n").into_bytes(),
+            utf_16(&marked, u16::to_le_bytes),
+            utf_16(&marked, u16::to_be_bytes),
+            utf_16(TEXT, u16::to_le_bytes),
+            utf_16(TEXT, u16::to_be_bytes),
+            TEXT.replace('\n', "\r").into(),
+            TEXT.replacen('\n', "\r", 1).into(),
+            TEXT.replace("[node]", "\u{FEFF}[node]").into(),
+            format!("{TEXT}\u{1A}").into(),
+        ];
+        for bytes in saved {
+            assert_eq!(decode(&bytes).as_deref(), Ok(TEXT), "{bytes:02x?}");
+            let mut lines = Lines::new("my.toml".into(), Cursor::new(bytes)).unwrap();
+            let lines = std::iter::from_fn(|| Some(lines.next_line().unwrap()?.into_owned()));
+            assert_eq!(lines.collect::<Vec<_>>(), TEXT.lines().collect::<Vec<_>>());
+        }
+        assert_eq!(decode(b"").as_deref(), Ok(""));
+    }
+
+    #[test]
+    fn what_is_no_text_is_named_with_its_line() {
+        let mut cut = utf_16("\u{FEFF}a\nb", u16::to_le_bytes);
+        cut.extend([0, 0xD8, b'x', 0]);
+        let cases: [(&[u8], usize, &str); 6] = [
+            (b"[node]\r\n# B\xF6rse\r\n", 2, "not UTF-8: byte 0xF6"),
+            (b"[node]\r# B\xF6rse\r", 2, "code page"),
+            (b"\xFF\xFE\0\0[\0\0\0", 1, "UTF-32"),
+            (b"[node]\n\n\0\0\0", 3, "zero bytes"),
+            (b"\x1f\x8b\x08", 1, "gzip"),
+            (&cut, 2, "UTF-16 up to here"),
+        ];
+        for (bytes, line, part) in cases {
+            let flaw = decode(bytes).unwrap_err();
+            assert!(flaw.line == line && flaw.what.contains(part), "{flaw}");
+        }
+    }
+}

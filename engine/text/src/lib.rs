@@ -1,0 +1,50 @@
+//! Text as people, spreadsheets and data vendors save it.
+//!
+//! Every file that a person hands to a node, a tool or the SDK is read here.
+//!
+//! Inputs -> outputs: a path (a file, a pipe, `-` for standard input) -> a whole text, secret keys,
+//! lines, rows of fields, numbers.
+//! Invariants: compression, encoding, line ends, separators and number formats do not change the
+//! result. Ambiguous input is refused with file, line and cause.
+//! Limits: [`FILE_BYTES_MAX`] of a whole text; [`LINE_BYTES_MAX`], [`TEXT_BYTES_MAX`] and
+//! [`PIPE_BYTES_MAX`] of one that is read by lines, with memory for one line.
+//! Not here: what the text means.
+#![forbid(unsafe_code)]
+
+mod encoding;
+mod lines;
+mod number;
+mod secret;
+#[cfg(feature = "tables")]
+mod source;
+#[cfg(feature = "tables")]
+mod table;
+
+pub use encoding::{Error, FILE_BYTES_MAX, Flaw, decode, read, read_at_most};
+pub use lines::Lines;
+pub use number::{Marks, Whole, is_like_number, plain, typed, whole};
+pub use secret::secrets;
+#[cfg(feature = "tables")]
+pub use source::Source;
+#[cfg(feature = "tables")]
+pub use table::{Row, Table};
+
+/// Longest line. The longest of a recorded day lists the fills of one order, at 25 bytes each.
+pub const LINE_BYTES_MAX: usize = 1 << 20;
+
+/// Longest text, unpacked: a bound for what a small packed file may unfold to.
+pub const TEXT_BYTES_MAX: u64 = 16 << 30;
+
+/// Most bytes that are taken from a pipe: they are kept in a temporary file.
+pub const PIPE_BYTES_MAX: u64 = 1 << 30;
+
+/// Characters of a text that a message repeats.
+const SHOWN_MAX: usize = 80;
+
+/// A text as a message repeats it: in quotes, and not at any length.
+pub fn shown(text: &str) -> String {
+    match text.char_indices().nth(SHOWN_MAX) {
+        Some((end, _)) => format!("{:?}...", &text[..end]),
+        None => format!("{text:?}"),
+    }
+}
