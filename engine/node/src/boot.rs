@@ -404,7 +404,7 @@ pub(crate) fn serve_on(
                 return Ending::Stop;
             }
             Some(Signal::Snapshot) => handles.snapshot_asked.add(1),
-            Some(Signal::ReadAgain) => reload(),
+            Some(Signal::ReadAgain) => crate::reload::run(&reload),
             Some(Signal::Pause) => say::no_pause(),
             None => {}
         }

@@ -58,6 +58,10 @@ pub(crate) struct Args {
     /// Validate the configuration and the topology, then exit.
     #[arg(long)]
     check: bool,
+    /// Have the node with this process id read its keys again, wait for the result, then exit. For
+    /// the unit's ExecReload.
+    #[arg(long, value_name = "PID", value_parser = clap::value_parser!(u32).range(1..))]
+    reload: Option<u32>,
     /// Print the default configuration with every key explained, then exit.
     #[arg(long)]
     print_config: bool,
@@ -142,6 +146,8 @@ pub fn run_with(
         print(&TOPOLOGIES.map(|(_, text)| format!("{text}\n")).concat())
     } else if let Some(path) = &args.make_key {
         make_key(path)
+    } else if let Some(process) = args.reload {
+        crate::reload::request(process)
     } else if args.check {
         match prepare(args, Vec::new()) {
             Ok(start) => {
@@ -184,6 +190,7 @@ fn serve(mut args: Args, life: impl FnOnce(Start) -> Result<(), boot::Failure>) 
         Ok(start) => start,
         Err(error) => return refuse(&error),
     };
+    crate::reload::prepare(&start.text);
     match if is_loader { crate::transport::run_loader(&start) } else { life(start) } {
         Ok(()) => exit::OK,
         Err(failure) => {

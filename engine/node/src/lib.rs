@@ -27,6 +27,7 @@ mod preconditions;
 mod prepare;
 mod ready;
 mod registration;
+mod reload;
 mod say;
 mod set_back;
 mod signals;

@@ -18,6 +18,7 @@ pub use kinds::{Kind, Level};
 use recorder::Recorder;
 use serde::{Deserialize, Serialize};
 use sink::Sink;
+use std::cell::RefCell;
 use std::path::Path;
 use std::sync::OnceLock;
 use std::time::SystemTime;
@@ -58,6 +59,11 @@ static CONSOLE: OnceLock<Console> = OnceLock::new();
 static LINES: OnceLock<Sink<Line>> = OnceLock::new();
 static RECORDER: OnceLock<Sink<Event>> = OnceLock::new();
 
+thread_local! {
+    /// See [`collect`].
+    static COLLECTED: RefCell<Option<(Kind, Vec<String>)>> = const { RefCell::new(None) };
+}
+
 /// Starts the console's thread. Before that, or if the system refuses it, callers write themselves.
 pub(crate) fn begin(format: LogFormat, quiet: bool) {
     CONSOLE.get_or_init(|| Console::new(format, quiet));
@@ -91,9 +97,22 @@ pub(crate) fn record_in(directory: &Path) {
 
 /// Logs an event; as text it goes to standard error.
 pub(crate) fn emit(kind: Kind, message: &str) {
+    // A thread that is ending has no such variable, and collects nothing.
+    let _ = COLLECTED.try_with(|collected| {
+        if let Some((_, messages)) = collected.borrow_mut().as_mut().filter(|it| it.0 == kind) {
+            messages.push(message.into());
+        }
+    });
     let event = Event::now(kind, message);
     print(console().line(&event));
     record(event);
+}
+
+/// Runs `work`, and returns the messages of the events of this kind that it has logged.
+pub(crate) fn collect(kind: Kind, work: impl FnOnce()) -> Vec<String> {
+    COLLECTED.set(Some((kind, Vec::new())));
+    work();
+    COLLECTED.take().map(|(_, messages)| messages).unwrap_or_default()
 }
 
 /// Logs that the finding with this code begins or ends.

@@ -191,3 +191,23 @@ fn every_program_and_verb_has_a_manual_page() {
         assert!(text.contains(part), "{text}");
     }
 }
+
+#[test]
+fn a_reload_that_the_node_refuses_fails_the_units_reload_command() {
+    let venue = Venue::new();
+    let runtime = venue.path("");
+    let environment = [("RUNTIME_DIRECTORY", runtime.to_str().unwrap())];
+    let node = Service::start(&venue, &["--admin", "127.0.0.1:0"], &environment);
+    said(&venue, "Serving orders");
+    let reload = || {
+        let words = ["node", "--reload", &node.0.id().to_string()];
+        Command::new(GAVEL).args(words).envs(environment).output().unwrap()
+    };
+    assert!(reload().status.success());
+    fs::write(venue.path("venue.toml"), "[admin]\nno_such_key = 1\n").unwrap();
+    let refused = reload();
+    assert_eq!(refused.status.code(), Some(2));
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("no_such_key"), "{refused:?}");
+    fs::write(venue.path("venue.toml"), crate::venue::CONFIG).unwrap();
+    assert!(reload().status.success());
+}

@@ -1,0 +1,121 @@
+//! Tells the service manager whether a reload has worked, which a signal alone cannot.
+//!
+//! ```text
+//! gaveld --reload PID --SIGHUP--> the node --$RUNTIME_DIRECTORY/reloads--> exit status
+//! ```
+//!
+//! The file holds the number of reloads so far, then a line for each failure of the last one.
+//!
+//! Invariants: a reload has failed if it has logged `reload_failed`. A systemd credential is a copy
+//! made at the start, so reading it again is a failure too: what was withdrawn would stay valid.
+//! Limits: [`ANSWER_MAX`].
+//! Not here: what is reloaded (boot.rs, hosted.rs).
+//! Source: systemd.service(5), `ExecReload=`; systemd.exec(5), `LoadCredential=`.
+
+use crate::events::{self, Kind};
+use crate::{exit, say};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+use std::time::{Duration, Instant};
+
+const NAME: &str = "reloads";
+/// Longest wait for the node's answer; less than systemd's default timeout.
+const ANSWER_MAX: Duration = Duration::from_secs(30);
+const POLL: Duration = Duration::from_millis(10);
+
+/// The configuration keys that name a systemd credential.
+static COPIED: OnceLock<Vec<String>> = OnceLock::new();
+
+/// Called once by a node that starts with this configuration.
+pub(crate) fn prepare(configuration: &str) {
+    COPIED.get_or_init(|| copied_keys(configuration));
+    if let Some(file) = file().filter(|file| !file.exists()) {
+        answer(&file, 0, &[]);
+    }
+}
+
+/// Runs a reload in the node, and leaves its result for [`request`].
+pub(crate) fn run(reload: impl Fn()) {
+    let failures = events::collect(Kind::ReloadFailed, || {
+        reload();
+        for key in COPIED.get().into_iter().flatten() {
+            let why = format!(
+                "{key} names a systemd credential, which is a copy made at the start: a change of \
+                 its file takes effect only by `systemctl restart`"
+            );
+            // The cluster's key rarely changes, and must not fail every reload of the others.
+            let kind = if key == "cluster.key" { Kind::ConfigSuspect } else { Kind::ReloadFailed };
+            events::emit(kind, &why);
+        }
+    });
+    if let Some(file) = file() {
+        answer(&file, read(&file).map_or(0, |(count, _)| count) + 1, &failures);
+    }
+}
+
+/// `gaveld --reload`: has the node with this process id reload, and returns the exit status.
+pub(crate) fn request(process: u32) -> u8 {
+    let failures = ask(process).unwrap_or_else(|why| vec![why]);
+    failures.iter().for_each(|why| say::event!(ReloadFailed, "{why}"));
+    if failures.is_empty() { exit::OK } else { exit::USAGE }
+}
+
+fn ask(process: u32) -> Result<Vec<String>, String> {
+    let file = file().ok_or(
+        "--reload is for ExecReload= of a unit with RuntimeDirectory=. Elsewhere, run `gavel \
+         config reload`, or send SIGHUP",
+    )?;
+    let before = read(&file);
+    gavel_io::signals::hang_up(process)
+        .map_err(|error| format!("process {process} cannot be signalled: {error}"))?;
+    let Some((before, _)) = before else {
+        say::event!(Reloaded, "the node is an older build: its events say whether it has reloaded");
+        return Ok(Vec::new());
+    };
+    let began = Instant::now();
+    while began.elapsed() < ANSWER_MAX {
+        if let Some((_, failures)) = read(&file).filter(|(count, _)| *count > before) {
+            return Ok(failures);
+        }
+        std::thread::park_timeout(POLL);
+    }
+    Err(format!("the node has not confirmed the reload within {ANSWER_MAX:?}: read its events"))
+}
+
+fn copied_keys(configuration: &str) -> Vec<String> {
+    let is_copy = |value: &str| {
+        value.contains("CREDENTIALS_DIRECTORY") || value.contains("/run/credentials/")
+    };
+    let keys = gavel_config::effective_keys(configuration).into_iter();
+    keys.filter(|(_, (value, _))| is_copy(value)).map(|(key, _)| key).collect()
+}
+
+fn file() -> Option<PathBuf> {
+    let directories = std::env::var_os("RUNTIME_DIRECTORY")?;
+    std::env::split_paths(&directories).next().map(|directory| directory.join(NAME))
+}
+
+fn read(file: &Path) -> Option<(u64, Vec<String>)> {
+    let text = fs::read_to_string(file).ok()?;
+    let mut lines = text.lines();
+    Some((lines.next()?.parse().ok()?, lines.map(String::from).collect()))
+}
+
+fn answer(file: &Path, count: u64, failures: &[String]) {
+    let lines = failures.iter().map(|why| events::printable(why) + "\n");
+    let (text, half) =
+        (format!("{count}\n{}", lines.collect::<String>()), file.with_extension("tmp"));
+    // Without an answer the request fails by its timeout.
+    let _ = fs::write(&half, text).and_then(|()| fs::rename(&half, file));
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn files_that_systemd_has_copied_are_recognised() {
+        let text = "[sessions]\nkeys = '$CREDENTIALS_DIRECTORY/keys'\n[admin]\ntls_key = '/etc/key'\n\
+                    users = [{ name = 'a', role = 'viewer', token_file = '/run/credentials/g/t' }]";
+        assert_eq!(super::copied_keys(text), ["admin.users", "sessions.keys"]);
+    }
+}
