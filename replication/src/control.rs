@@ -7,7 +7,7 @@
 
 use crate::builds::READS_OPERATORS;
 use crate::fitness::Impairment;
-use crate::members::{MemberChange, MemberRefusal, Roster};
+use crate::members::{MemberChange, MemberRefusal, Roster, Stage};
 use crate::replicator::Replicator;
 use crate::verify::VerifyStatus;
 use gavel_contract::{
@@ -24,6 +24,9 @@ const REQUESTS_MAX: usize = 4;
 
 /// Rounds of heartbeats that a member may owe and still be let lead without being named.
 pub const ROUNDS_OWED_MAX: u64 = 3;
+
+/// A status names a leader that has been silent for less than this, or two election timeouts.
+const LEADER_SILENCE_NS_MIN: u64 = 1_000_000_000;
 
 /// An operator's request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -275,6 +278,19 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         heir.ok_or(TransferRefusal::CannotLead)
     }
 
+    /// The leader, unless this node has lost touch with it. The core of a node that never campaigns,
+    /// such as a learner or a removed member, remembers its last leader for ever.
+    fn live_leader(&self) -> Option<NodeId> {
+        let own = self.raft.id();
+        let is_removed =
+            self.members.roster.entry(own).is_some_and(|it| it.stage == Stage::Removed);
+        let patience_ns = LEADER_SILENCE_NS_MIN.max(2 * self.raft.election_timeout_ns());
+        self.raft.leader().filter(|leader| {
+            let heard_at = self.traffic.peers[usize::from(leader.0)].heard_at;
+            *leader == own || (!is_removed && self.mono.since(heard_at) < patience_ns)
+        })
+    }
+
     /// How this member is.
     #[must_use]
     pub fn status(&self) -> MemberStatus {
@@ -298,7 +314,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             node: raft.id(),
             role: raft.role(),
             term: raft.term(),
-            leader: raft.leader(),
+            leader: self.live_leader(),
             rule: self.rules.now(),
             promise: self.promise(),
             bounds: self.bounds,

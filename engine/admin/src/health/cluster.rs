@@ -33,6 +33,9 @@ fn membership(found: &mut Findings, view: &Replication, lag_max_seconds: f64) {
             let action = "A new cluster forms once all of its nodes run. To join a running \
                           cluster, run `gavel cluster add` at its primary.";
             found.add(Warning, "joining", summary, action);
+            if link_advice(&links(view)).is_none() {
+                found.explains("no_leader");
+            }
         }
         Some("joining") => {
             let summary = "This node is joining: it copies the log and has no vote yet.";
@@ -50,9 +53,7 @@ fn membership(found: &mut Findings, view: &Replication, lag_max_seconds: f64) {
 
 fn leadership(found: &mut Findings, view: &Replication) {
     if !view.has_leader() {
-        let others = view.members.iter().filter(|it| it.node != view.node && it.state != "removed");
-        let advice = link_advice(&others.map(|it| (it.node, it.link)).collect::<Vec<_>>());
-        let action = advice.unwrap_or_else(|| {
+        let action = link_advice(&links(view)).unwrap_or_else(|| {
             "Every member is connected. An election takes a moment; if this lasts, run `gavel \
              cluster status` on the others: one may be paused, or unable to lead."
                 .into()
@@ -118,6 +119,12 @@ fn quorum(found: &mut Findings, view: &Replication) {
         let summary = format!("{up} of {voters} voters are up: the cluster can lose no other.");
         found.add(Warning, "quorum_at_risk", summary, "Do not restart any other node.");
     }
+}
+
+/// This node's connection to each other member.
+fn links(view: &Replication) -> Vec<(u8, Link)> {
+    let others = view.members.iter().filter(|it| it.node != view.node && it.state != "removed");
+    others.map(|it| (it.node, it.link)).collect()
 }
 
 /// What to do about the members that this node cannot connect to; `None` if there are none.

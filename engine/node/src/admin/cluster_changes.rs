@@ -80,7 +80,12 @@ impl Service {
             self.set_maintenance(enabled)?;
             if hands_over {
                 let other = |now: &Replication| now.leader.filter(|leader| *leader != now.node);
-                leader = self.hand_over(Request::Maintenance(true), other)?.leader;
+                let still_leads = |problem: Problem| {
+                    let rest = "This node is in maintenance, and hands over as soon as it can.";
+                    Problem { detail: format!("{} {rest}", problem.detail), ..problem }
+                };
+                leader =
+                    self.hand_over(Request::Maintenance(true), other).map_err(still_leads)?.leader;
             }
         }
         let mut summary =

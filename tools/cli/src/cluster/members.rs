@@ -134,6 +134,10 @@ pub(super) fn run(verb: &MemberVerb) -> Result<Outcome> {
     } else {
         now.iter().for_each(|member| println!("{member}"));
         println!("{}", if done { tolerance(&now) } else { UNFINISHED.into() });
+        let peers = leader_of(&nodes).ok().and_then(|dir| status_of(dir)).map(|it| it.peers);
+        for peer in peers.iter().flatten().filter(|peer| peer.votes && !peer.answers) {
+            println!("Node {} does not answer, and counts as failed.", peer.node);
+        }
     }
     Ok(Outcome::agrees_if(done || target.wait == 0))
 }

@@ -233,3 +233,16 @@ fn orders_that_a_replaced_primary_cut_off_are_listed_with_their_session() {
     std::fs::write(venue.path("data/orphans/b.gvo"), &bytes[1..]).unwrap();
     assert_eq!(venue.json(1, "journal orphans data")["lost"], 1);
 }
+
+#[test]
+fn a_learner_whose_primary_is_gone_does_not_call_itself_healthy() {
+    let venue = crate::venue::Venue::new();
+    let mut cluster = venue.cluster(Path::new(GAVEL));
+    let addrs = cluster.addrs();
+    crate::venue::trade(addrs[0], "buy 1 @ 5");
+    crate::venue::wait("node 3 is a learner", || venue.attempt("cluster demote nodes 3").0 == 0);
+    let status = || venue.attempt("status --admin nodes/node-3").1;
+    crate::venue::wait("it is healthy", || status()["findings"] == serde_json::json!([]));
+    addrs[..2].iter().for_each(|addr| cluster.kill(*addr).unwrap());
+    crate::venue::wait("it misses the primary", || finds(&status(), "no_leader"));
+}
