@@ -31,7 +31,7 @@ pub(crate) const READS_PINGS: u64 = 3;
 pub(crate) const READS_NAMES: u64 = 4;
 
 /// This build.
-const READS: u64 = READS_NAMES;
+pub(crate) const READS: u64 = READS_NAMES;
 
 /// Heartbeats after which an unchanged advert is repeated.
 const REPEAT_HEARTBEATS: u64 = 16;

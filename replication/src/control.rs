@@ -156,6 +156,8 @@ pub struct MemberStatus {
     pub matching_rules_max: RulesVersion,
     /// A connected member whose build reads fewer kinds of records than this one.
     pub old_build: Option<NodeId>,
+    /// A connected member whose build reads less than this one.
+    pub earlier_build: Option<NodeId>,
     /// The members.
     pub roster: Roster,
     /// What the comparison of their states has found.
@@ -328,6 +330,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             matching_rules: self.versions.logged,
             matching_rules_max: self.versions.newest(),
             old_build: self.builds.reading_less(config.members(), READS_OPERATORS),
+            earlier_build: self.builds.reading_less(config.members(), crate::builds::READS),
             roster: self.roster_status(),
             verification: self.verify_status(),
             is_unsure: raft.is_unsure(),

@@ -214,3 +214,76 @@ groups:
         annotations:
           summary: "Prometheus is watching {{ $labels.cluster }}; this alert always fires"
           runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldeadmansswitch
+
+  # They expect the job "gavel-directory".
+  - name: gavel-directory
+    rules:
+      - alert: GavelDirectoryDown
+        expr: up{job="gavel-directory"} == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldirectorydown
+
+      - alert: GavelDirectoryNoLeader
+        expr: max by (job, cluster) (gavel_directory_has_leader) == 0
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "The directory {{ $labels.cluster }} has no leader"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldirectorynoleader
+
+      - alert: GavelDirectoryFinding
+        expr: gavel_directory_problem{code!~"maintenance|no_leader|store_full|peer_lagging"} == 1
+        for: 1m
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.code }}"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldirectoryfinding
+
+      - alert: GavelDirectoryQuotaNearlyUsed
+        expr: gavel_directory_live_bytes / gavel_directory_quota_bytes > 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The directory {{ $labels.cluster }} uses over 80 % of its quota"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldirectoryquotanearlyused
+
+      - alert: GavelDirectoryFull
+        expr: gavel_directory_store_full == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The directory {{ $labels.cluster }} refuses puts and new leases"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldirectoryfull
+
+      - alert: GavelDirectoryErrors
+        expr: sum by (job, cluster, instance, error) (rate(gavel_directory_errors_total{code=~"Unavailable|ResourceExhausted"}[1m])) > 0.1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} fails requests with {{ $labels.error }}"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldirectoryerrors
+
+      - alert: GavelDirectoryLoginsRefused
+        expr: sum by (job, cluster, instance) (rate(gavel_directory_errors_total{error=~"AuthFailed|InvalidToken|UserEmpty|PermissionDenied|TlsRequired"}[1m])) > 0.1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps refusing clients for their credentials"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldirectoryloginsrefused
+
+      - alert: GavelDirectorySlow
+        expr: histogram_quantile(0.99, rate(gavel_directory_request_duration_seconds_bucket[1m])) > 0.25
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Of the {{ $labels.kind }}s at {{ $labels.instance }}, one in a hundred takes over 250 ms"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldirectoryslow
+
+      - alert: GavelDirectoryLagging
+        expr: gavel_directory_peer_lag_records > 100000 or gavel_directory_apply_lag_records > 100000
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A node of the directory {{ $labels.cluster }} is far behind"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldirectorylagging

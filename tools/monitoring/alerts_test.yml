@@ -384,3 +384,123 @@ tests:
       - expr: count by (cluster) (ALERTS{alertname="GavelDeadMansSwitch", alertstate="firing"})
         eval_time: 1m
         exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelDirectoryDown
+    interval: 5s
+    input_series:
+      - series: 'up{job="gavel-directory", cluster="fires"}'
+        values: 0+0x120
+      - series: 'up{job="gavel-directory", cluster="quiet"}'
+        values: 1+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelDirectoryDown", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelDirectoryNoLeader
+    interval: 5s
+    input_series:
+      - series: 'gavel_directory_has_leader{job="gavel-directory", cluster="fires"}'
+        values: 0+0x120
+      - series: 'gavel_directory_has_leader{job="gavel-directory", cluster="quiet"}'
+        values: 1+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelDirectoryNoLeader", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelDirectoryFinding
+    interval: 5s
+    input_series:
+      - series: 'gavel_directory_problem{job="gavel-directory", cluster="fires", code="port_unprotected"}'
+        values: 1+0x120
+      - series: 'gavel_directory_problem{job="gavel-directory", cluster="quiet", code="maintenance"}'
+        values: 1+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelDirectoryFinding", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelDirectoryQuotaNearlyUsed
+    interval: 5s
+    input_series:
+      - series: 'gavel_directory_live_bytes{job="gavel-directory", cluster="fires"}'
+        values: 81+0x120
+      - series: 'gavel_directory_live_bytes{job="gavel-directory", cluster="quiet"}'
+        values: 80+0x120
+      - series: 'gavel_directory_quota_bytes{job="gavel-directory", cluster="fires"}'
+        values: 100+0x120
+      - series: 'gavel_directory_quota_bytes{job="gavel-directory", cluster="quiet"}'
+        values: 100+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelDirectoryQuotaNearlyUsed", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelDirectoryFull
+    interval: 5s
+    input_series:
+      - series: 'gavel_directory_store_full{job="gavel-directory", cluster="fires"}'
+        values: 1+0x120
+      - series: 'gavel_directory_store_full{job="gavel-directory", cluster="quiet"}'
+        values: 0+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelDirectoryFull", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelDirectoryErrors
+    interval: 5s
+    input_series:
+      - series: 'gavel_directory_errors_total{job="gavel-directory", cluster="fires", code="Unavailable"}'
+        values: 0+5x120
+      - series: 'gavel_directory_errors_total{job="gavel-directory", cluster="quiet", code="Unavailable"}'
+        values: 0+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelDirectoryErrors", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelDirectoryLoginsRefused
+    interval: 5s
+    input_series:
+      - series: 'gavel_directory_errors_total{job="gavel-directory", cluster="fires", error="AuthFailed"}'
+        values: 0+5x120
+      - series: 'gavel_directory_errors_total{job="gavel-directory", cluster="quiet", error="AuthFailed"}'
+        values: 0+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelDirectoryLoginsRefused", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelDirectorySlow
+    interval: 5s
+    input_series:
+      - series: 'gavel_directory_request_duration_seconds_bucket{job="gavel-directory", cluster="fires", le="0.25"}'
+        values: 0+90x120
+      - series: 'gavel_directory_request_duration_seconds_bucket{job="gavel-directory", cluster="quiet", le="0.25"}'
+        values: 0+100x120
+      - series: 'gavel_directory_request_duration_seconds_bucket{job="gavel-directory", cluster="fires", le="0.5"}'
+        values: 0+100x120
+      - series: 'gavel_directory_request_duration_seconds_bucket{job="gavel-directory", cluster="quiet", le="0.5"}'
+        values: 0+100x120
+      - series: 'gavel_directory_request_duration_seconds_bucket{job="gavel-directory", cluster="fires", le="+Inf"}'
+        values: 0+100x120
+      - series: 'gavel_directory_request_duration_seconds_bucket{job="gavel-directory", cluster="quiet", le="+Inf"}'
+        values: 0+100x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelDirectorySlow", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelDirectoryLagging
+    interval: 5s
+    input_series:
+      - series: 'gavel_directory_peer_lag_records{job="gavel-directory", cluster="fires"}'
+        values: 100001+0x120
+      - series: 'gavel_directory_peer_lag_records{job="gavel-directory", cluster="quiet"}'
+        values: 100000+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelDirectoryLagging", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]

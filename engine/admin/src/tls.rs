@@ -5,11 +5,14 @@
 use std::sync::Arc;
 use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::pki_types::pem::PemObject;
-use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
+use tokio_rustls::rustls::server::danger::ClientCertVerifier;
 use tokio_rustls::rustls::{ClientConfig, RootCertStore, ServerConfig};
 use x509_cert::Certificate;
 use x509_cert::der::Decode;
+
+pub use tokio_rustls::TlsConnector as Connector;
 
 /// A certificate chain and its private key.
 pub struct Identity {
@@ -23,6 +26,7 @@ pub struct Identity {
 #[derive(Debug)]
 pub struct ServerTls {
     pub(crate) config: Arc<ServerConfig>,
+    verifier: Arc<dyn ClientCertVerifier>,
     /// When the certificate expires (Unix seconds).
     pub expiry_time: Option<f64>,
 }
@@ -50,14 +54,34 @@ impl ServerTls {
         let config = ServerConfig::builder_with_provider(provider())
             .with_safe_default_protocol_versions()
             .expect("ring supports TLS 1.3")
-            .with_client_cert_verifier(verifier)
+            .with_client_cert_verifier(Arc::clone(&verifier))
             .with_single_cert(chain, private_key(&identity.key_pem)?)
             .map_err(unusable)?;
-        Ok(Self { config: Arc::new(config), expiry_time })
+        Ok(Self { config: Arc::new(config), verifier, expiry_time })
+    }
+
+    /// Accepts connections, and offers these application protocols (ALPN).
+    #[must_use]
+    pub fn acceptor(&self, protocols: &[&str]) -> tokio_rustls::TlsAcceptor {
+        let mut config = ServerConfig::clone(&self.config);
+        config.alpn_protocols = protocols.iter().map(|name| name.as_bytes().into()).collect();
+        Arc::new(config).into()
+    }
+
+    /// The common name of a client's certificate, if it is valid now under this authority.
+    #[must_use]
+    pub fn client_name(&self, chain: &[CertificateDer<'_>]) -> Option<String> {
+        let (own, issuers) = chain.split_first().filter(|_| self.verifier.offer_client_auth())?;
+        self.verifier.verify_client_cert(own, issuers, UnixTime::now()).ok()?;
+        subject_name(own)
     }
 }
 
-pub(crate) fn client(ca_pem: &str, identity: Option<&Identity>) -> Result<ClientConfig, String> {
+/// A client's side: it trusts the authorities in `ca_pem`.
+///
+/// # Errors
+/// As [`ServerTls::new`].
+pub fn client(ca_pem: &str, identity: Option<&Identity>) -> Result<ClientConfig, String> {
     let builder = ClientConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
         .expect("ring supports TLS 1.3")

@@ -58,28 +58,8 @@ impl Check<'_> {
         let listen = raw.listen.parse();
         let listen =
             listen.map_err(|fix| refuse("listen", &format!("is {:?}", raw.listen), fix))?;
-        let tls = path(&raw.tls_cert).zip(path(&raw.tls_key));
-        for (key, value) in
-            [("tls_cert", &raw.tls_cert), ("tls_key", &raw.tls_key), ("client_ca", &raw.client_ca)]
-        {
-            if tls.is_none() && !value.is_empty() {
-                return Err(refuse(key, "is set, but TLS is not", "Set both tls_cert and tls_key"));
-            }
-        }
-        if raw.users.is_empty() && !raw.client_ca.is_empty() {
-            let fix = "List the certificates' common names in admin.users";
-            return Err(refuse("client_ca", "is set, but there are no users", fix));
-        }
-        for (nth, AdminUser { name, token_file, .. }) in raw.users.iter().enumerate() {
-            if name.is_empty() || raw.users[..nth].iter().any(|other| other.name == *name) {
-                let what = format!("has an empty or repeated name: {name:?}");
-                return Err(refuse("users", &what, "Give each user a name of its own"));
-            }
-            if token_file.is_none() && raw.client_ca.is_empty() {
-                let what = format!("gives {name:?} no way to authenticate");
-                return Err(refuse("users", &what, "Give it a token_file, or set admin.client_ca"));
-            }
-        }
+        let tls =
+            self.tls_and_users("admin", [&raw.tls_cert, &raw.tls_key, &raw.client_ca], &raw.users)?;
         Ok(AdminSettings {
             listen,
             tls,
@@ -90,6 +70,38 @@ impl Check<'_> {
             lag_ms_max: self.range(("admin", "lag_ms_max"), raw.lag_ms_max, (50, 3_600_000))?,
             capacity_per_s: raw.capacity_per_s,
         })
+    }
+
+    /// Checks the keys that `[admin]` and `[directory_server]` share. Returns certificate and key.
+    pub(crate) fn tls_and_users(
+        &self,
+        section: &str,
+        [cert, key, client_ca]: [&String; 3],
+        users: &[AdminUser],
+    ) -> Result<Option<(PathBuf, PathBuf)>, ConfigError> {
+        let refuse = |key, what: &str, fix: &str| self.refuse(section, 0, key, what.into(), fix);
+        let tls = (!cert.is_empty() && !key.is_empty()).then(|| (cert.into(), key.into()));
+        for (key, value) in [("tls_cert", cert), ("tls_key", key), ("client_ca", client_ca)] {
+            if tls.is_none() && !value.is_empty() {
+                return Err(refuse(key, "is set, but TLS is not", "Set both tls_cert and tls_key"));
+            }
+        }
+        if users.is_empty() && !client_ca.is_empty() {
+            let fix = format!("List the certificates' common names in {section}.users");
+            return Err(refuse("client_ca", "is set, but there are no users", &fix));
+        }
+        for (nth, AdminUser { name, token_file, .. }) in users.iter().enumerate() {
+            if name.is_empty() || users[..nth].iter().any(|other| other.name == *name) {
+                let what = format!("has an empty or repeated name: {name:?}");
+                return Err(refuse("users", &what, "Give each user a name of its own"));
+            }
+            if token_file.is_none() && client_ca.is_empty() {
+                let what = format!("gives {name:?} no way to authenticate");
+                let fix = format!("Give it a token_file, or set {section}.client_ca");
+                return Err(refuse("users", &what, &fix));
+            }
+        }
+        Ok(tls)
     }
 }
 

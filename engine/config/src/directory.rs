@@ -4,6 +4,7 @@ use crate::ConfigError;
 use crate::file::File;
 use crate::settings::Check;
 use gavel_contract::Address;
+use std::path::PathBuf;
 
 /// The checked section. default.toml explains the keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,6 +16,18 @@ pub struct DirectorySettings {
     pub orders: Option<Address>,
     pub admin_url: Option<String>,
     pub ttl_s: u32,
+    pub login: DirectoryLogin,
+}
+
+/// What the node trusts and presents when it registers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DirectoryLogin {
+    /// `None` for plain HTTP.
+    pub ca: Option<PathBuf>,
+    /// A client certificate and its key.
+    pub identity: Option<(PathBuf, PathBuf)>,
+    /// A user, and the file with its password.
+    pub user: Option<(String, PathBuf)>,
 }
 
 impl Check<'_> {
@@ -32,12 +45,13 @@ impl Check<'_> {
         let given = |text: &String| (!text.is_empty()).then(|| text.clone());
         let mut endpoints = Vec::new();
         for text in &raw.endpoints {
-            let bare = text.trim_start_matches("http://").trim_end_matches('/');
+            let scheme = if raw.ca.is_empty() { "http://" } else { "https://" };
+            let bare = text.trim_start_matches(scheme).trim_end_matches('/');
             let parts = bare.rsplit_once(':').filter(|(host, port)| {
                 is_word(host) && port.parse::<u16>().is_ok() && !host.contains(',')
             });
             parts.ok_or_else(|| {
-                refuse("endpoints", text, "Write one HOST:PORT an entry, without TLS")
+                refuse("endpoints", text, "Write one HOST:PORT an entry; directory.ca turns TLS on")
             })?;
             endpoints.push(bare.to_owned());
         }
@@ -59,6 +73,30 @@ impl Check<'_> {
             orders,
             admin_url: given(&raw.admin_url),
             ttl_s,
+            login: self.directory_login(file)?,
         }))
+    }
+
+    fn directory_login(&self, file: &File) -> Result<DirectoryLogin, ConfigError> {
+        let raw = &file.directory;
+        let needs = [
+            ("tls_cert", &raw.tls_cert, "tls_key", &raw.tls_key),
+            ("tls_key", &raw.tls_key, "tls_cert", &raw.tls_cert),
+            ("tls_cert", &raw.tls_cert, "ca", &raw.ca),
+            ("user", &raw.user, "token_file", &raw.token_file),
+            ("token_file", &raw.token_file, "user", &raw.user),
+        ];
+        if let Some((key, _, other, _)) =
+            needs.iter().find(|it| !it.1.is_empty() && it.3.is_empty())
+        {
+            let what = format!("is set, but directory.{other} is not");
+            return Err(self.refuse("directory", 0, key, what, "Set both"));
+        }
+        let path = |text: &String| (!text.is_empty()).then(|| PathBuf::from(text));
+        Ok(DirectoryLogin {
+            ca: path(&raw.ca),
+            identity: path(&raw.tls_cert).zip(path(&raw.tls_key)),
+            user: path(&raw.token_file).map(|file| (raw.user.clone(), file)),
+        })
     }
 }

@@ -53,6 +53,24 @@ section!(Directory {
     orders: String = String::new(),
     admin_url: String = String::new(),
     ttl_s: u32 = 6,
+    ca: String = String::new(),
+    tls_cert: String = String::new(),
+    tls_key: String = String::new(),
+    user: String = String::new(),
+    token_file: String = String::new(),
+});
+section!(DirectoryServer {
+    quota_mib: u32 = 2_048,
+    history_mib: u32 = 256,
+    progress_ms: u32 = 600_000,
+    tls_cert: String = String::new(),
+    tls_key: String = String::new(),
+    client_ca: String = String::new(),
+    peer_ca: String = String::new(),
+    peer_name: String = String::new(),
+    allow_plaintext: bool = false,
+    users: Vec<AdminUser> = Vec::new(),
+    roles: Vec<DirectoryRole> = Vec::new(),
 });
 section!(Sessions {
     sessions_max: u32 = 256,
@@ -145,11 +163,24 @@ section!(
         hours: Vec<Hours> = Vec::new(),
         cluster: Cluster = Cluster::default(),
         directory: Directory = Directory::default(),
+        directory_server: DirectoryServer = DirectoryServer::default(),
         symbol: Vec<Symbol> = Vec::new(),
     }
 );
 
-/// A user of the admin API.
+/// A role of the directory: the prefixes of the keys that its users may read and write.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DirectoryRole {
+    pub name: String,
+    #[serde(default)]
+    pub read: Vec<String>,
+    /// These may be read too.
+    #[serde(default)]
+    pub write: Vec<String>,
+}
+
+/// A user of the admin API or of the directory.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AdminUser {

@@ -63,6 +63,8 @@ pub struct Settings {
     pub admin: crate::AdminSettings,
     /// Where the node registers, if it does.
     pub directory: Option<crate::DirectorySettings>,
+    /// Only a directory node uses it.
+    pub directory_server: crate::DirectoryServerSettings,
     /// How blocks are made durable.
     pub durable_mode: DurableMode,
     /// Most bytes a second written of snapshots and stored reports; 0 for no bound.
@@ -200,6 +202,7 @@ impl Check<'_> {
             transport: self.transport(raw)?,
             admin: self.admin(raw)?,
             directory: self.directory(raw)?,
+            directory_server: self.directory_server(raw)?,
             durable_mode,
             files_bytes_per_s_max: u64::from(raw.snapshots.write_mib_per_s_max) * MIB as u64,
             keys: Some(&raw.sessions.keys).filter(|path| !path.is_empty()).map(PathBuf::from),

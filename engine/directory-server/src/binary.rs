@@ -1,40 +1,47 @@
 //! A connection of the binary protocol.
 //!
+//! Invariants: only its first frame can carry credentials, so a connection has one user.
 //! Limits: a frame above [`FRAME_BYTES_MAX`] is refused by its length, and ends the connection.
 //! A client with [`BACKLOG_BYTES_MAX`] of unread responses is disconnected.
 
-use crate::hub::{Framing, Hub, Port, race};
+use crate::access::Credential;
+use crate::hub::{Hub, race};
+use crate::listen::{Connection, Reader, Writer};
+use crate::port::{Framing, Port};
 use gavel_directory::Error;
 use gavel_directory::codec::{Message, take_frame};
 use gavel_directory::limits::{FRAME_BYTES_MAX, REPLY_BYTES_MAX};
-use gavel_directory::protocol::{Call, Request};
+use gavel_directory::protocol::{Call, PREFACE, Request};
 use std::io;
 use std::rc::Rc;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
-use tokio::net::tcp::{ReadHalf, WriteHalf};
 
 const READ_BYTES: usize = 16 << 10;
 const BACKLOG_BYTES_MAX: usize = 2 * REPLY_BYTES_MAX;
 
-pub(crate) async fn serve(hub: &Rc<Hub>, stream: &mut TcpStream) -> io::Result<()> {
-    let (port, (reader, writer)) = (hub.open(Framing::Binary, false), stream.split());
+pub(crate) async fn serve(hub: &Rc<Hub>, connection: Connection) -> io::Result<()> {
+    let Connection { mut reader, writer, peer } = connection;
+    reader.read_exact(&mut [0; PREFACE.len()]).await?;
+    let caller = hub.access.borrow().caller(&peer, Credential::None);
+    let port = hub.open(Framing::Binary, Some(caller));
     race(write(&port, writer), read(&port, reader)).await
 }
 
-async fn write(port: &Port, mut writer: WriteHalf<'_>) -> io::Result<()> {
+async fn write(port: &Port, mut writer: Writer) -> io::Result<()> {
     while let Ok(bytes) = port.take().await {
         writer.write_all(&bytes).await?;
+        writer.flush().await?;
     }
-    Ok(())
+    writer.shutdown().await
 }
 
-async fn read(port: &Port, mut reader: ReadHalf<'_>) -> io::Result<()> {
-    let mut buffer = Vec::with_capacity(READ_BYTES);
+async fn read(port: &Port, mut reader: Reader) -> io::Result<()> {
+    let (mut buffer, partial) = (Vec::with_capacity(READ_BYTES), port.hub.partial());
+    let mut is_first = true;
     while port.backlog().0 < BACKLOG_BYTES_MAX && reader.read_buf(&mut buffer).await? > 0 {
         let was_full = buffer.len() >= READ_BYTES;
-        let taken = submit(port, &buffer).map(|used| drop(buffer.drain(..used)));
-        if let Err(error) = taken.and_then(|()| port.keep_partial(&mut buffer)) {
+        let taken = submit(port, &buffer, &mut is_first).map(|used| drop(buffer.drain(..used)));
+        if let Err(error) = taken.and_then(|()| partial.keep(&mut buffer)) {
             port.answer(0, Err(error));
             // The writer gets one turn to send the reason.
             tokio::task::yield_now().await;
@@ -48,7 +55,7 @@ async fn read(port: &Port, mut reader: ReadHalf<'_>) -> io::Result<()> {
 }
 
 /// Submits the complete frames, and returns their length.
-fn submit(port: &Port, buffer: &[u8]) -> Result<usize, Error> {
+fn submit(port: &Port, buffer: &[u8], is_first: &mut bool) -> Result<usize, Error> {
     let mut rest = buffer;
     loop {
         if rest.first_chunk().is_some_and(|len| u32::from_le_bytes(*len) as usize > FRAME_BYTES_MAX)
@@ -57,12 +64,20 @@ fn submit(port: &Port, buffer: &[u8]) -> Result<usize, Error> {
         }
         let Some(frame) = take_frame(&mut rest) else { return Ok(buffer.len() - rest.len()) };
         let request = Request::decode(frame)?;
+        match (&request.call, std::mem::take(is_first)) {
+            (Call::Authenticate(it), true) => {
+                port.present(Credential::password(&it.name, &it.password));
+            }
+            (Call::Forward(it), true) => port.present(Credential::Node(it.proof.clone())),
+            _ => {}
+        }
         if let Call::Forward(forward) = &request.call {
+            port.authorize(&request.call)?;
             port.hub.wake();
             if !port.hub.service.borrow_mut().take_forward(forward) {
                 return Err(Error::NotLeader);
             }
-        } else {
+        } else if let Some(request) = port.admit(request) {
             port.submit(request);
         }
     }

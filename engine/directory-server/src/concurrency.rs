@@ -1,10 +1,12 @@
 //! etcd's Lock and Election services, on the keys that its Go clients use for the same purpose.
 //!
 //! A candidate owns the key `name/lease`. The one with the oldest key holds the lock.
-//! Invariants: a lock is granted only while its key, and so its lease, still exists.
+//! Invariants: a lock is granted only while its key, and so its lease, still exists. A call that is
+//! given up never deletes a key that holds the lock: an earlier call may have been granted it.
 
-use crate::hub::{Framing, Hub, Port};
-use gavel_directory::codec::{Message, take_grpc_message};
+use crate::hub::Hub;
+use crate::port::{Framing, Port};
+use gavel_directory::codec::{Message, take_frame};
 use gavel_directory::etcd::*;
 use gavel_directory::limits::FRAME_BYTES_MAX;
 use gavel_directory::protocol::{Call, Reply};
@@ -68,66 +70,118 @@ async fn first(hub: &Rc<Hub>, name: &[u8], revision: i64) -> Result<RangeRespons
     hub.call(Call::Range(RangeRequest { revision, ..by_age(name, SortOrder::ASCEND, 1) })).await
 }
 
-/// Deletes the key of a candidate that leaves before it has won.
-struct Withdrawal<'a>(&'a Rc<Hub>, Option<Bytes>);
+/// Takes a candidate out of the queue when its call ends without the lock.
+struct Withdrawal<'a> {
+    hub: &'a Rc<Hub>,
+    /// `None` once the lock is granted.
+    candidate: Option<LeaderKey>,
+    /// The call has granted the lease itself, so no client knows of it.
+    owns_lease: bool,
+}
 
 impl Drop for Withdrawal<'_> {
     fn drop(&mut self) {
-        if let Some(key) = self.1.take() {
-            self.0.open(Framing::Grpc, false).submit(Call::Delete(DeleteRequest::key(key)).into());
+        if let Some(candidate) = self.candidate.take() {
+            // If it fails, the key stays until its lease ends.
+            tokio::task::spawn_local(withdraw(Rc::clone(self.hub), candidate, self.owns_lease));
         }
     }
+}
+
+async fn withdraw(hub: Rc<Hub>, candidate: LeaderKey, owns_lease: bool) -> Result<(), Error> {
+    let LeaderKey { name, key, mut rev, lease } = candidate;
+    if owns_lease {
+        return hub.call::<Done>(Call::Revoke(LeaseId { id: lease, keys: false })).await.map(drop);
+    }
+    let delete = Op::Delete(DeleteRequest::key(&key));
+    if rev == 0 {
+        // The delete never runs. It makes this a write, which follows the call's own in the log.
+        let (success, failure) = (vec![Op::Range(RangeRequest::key(&key))], vec![delete.clone()]);
+        let read = Call::Txn(TxnRequest { compare: Vec::new(), success, failure });
+        let Some(own) = hub.call::<TxnResponse>(read).await?.into_kvs().pop() else {
+            return Ok(());
+        };
+        rev = own.create_revision;
+    }
+    // One transaction decides, because the key may come to hold the lock at any moment.
+    let none_is_older = Compare {
+        result: CompareResult::GREATER,
+        target: CompareTarget::CREATE,
+        create_revision: rev - 1,
+        ..Compare::prefix(prefix(&name))
+    };
+    let failure = vec![Op::Txn(TxnRequest::when(Compare::created_at(&key, rev), [delete]))];
+    let leave = TxnRequest { failure, ..TxnRequest::when(none_is_older, []) };
+    hub.call::<TxnResponse>(Call::Txn(leave)).await.map(drop)
 }
 
 async fn acquire(hub: &Rc<Hub>, request: Candidacy) -> Result<CampaignResponse, Error> {
     /// For a candidate without a lease, as in etcd (s).
     const DEFAULT_TTL: i64 = 60;
     let Candidacy { name, mut lease, value } = request;
-    if lease == 0 {
+    let owns_lease = lease == 0;
+    if owns_lease {
         let grant = GrantRequest { ttl: DEFAULT_TTL, ..GrantRequest::default() };
         lease = hub.call::<LeaseResponse>(Call::Grant(grant)).await?.id;
     }
     let key = Bytes::new([prefix(&name), format!("{lease:x}").into()].concat());
-    let mut withdrawal = Withdrawal(hub, Some(key.clone()));
-    // A repeated request changes nothing, so observers see no new proclamation.
-    let put = Op::Put(PutRequest { lease, ..PutRequest::new(&key, &value) });
-    let is_same = Compare { target: CompareTarget::VALUE, value, ..Compare::key(&key) };
-    let read = Op::Range(RangeRequest::key(&key));
-    let enter =
-        TxnRequest { failure: vec![put, read.clone()], ..TxnRequest::when(is_same, [read]) };
-    let entered = hub.call::<TxnResponse>(Call::Txn(enter)).await?.into_kvs();
-    let rev = entered.first().ok_or(Error::SessionExpired)?.create_revision;
+    let mut leader = LeaderKey { name, key, rev: 0, lease };
+    let mut withdrawal = Withdrawal { hub, candidate: Some(leader.clone()), owns_lease };
+    let mut is_repeat = enter(hub, &mut leader, &value).await?;
     loop {
-        let last_two =
-            RangeRequest { max_create_revision: rev, ..by_age(&name, SortOrder::DESCEND, 2) };
+        withdrawal.candidate = Some(leader.clone());
+        let descending = by_age(&leader.name, SortOrder::DESCEND, 2);
+        let last_two = RangeRequest { max_create_revision: leader.rev, ..descending };
         let RangeResponse { header, kvs, .. } = hub.call(Call::Range(last_two)).await?;
         match &kvs[..] {
-            [own] if own.key == key => {
-                withdrawal.1 = None;
-                return Ok(CampaignResponse {
-                    header,
-                    leader: LeaderKey { name, key, rev, lease },
-                });
+            [own] if own.key == leader.key => {
+                withdrawal.candidate = None;
+                return Ok(CampaignResponse { header, leader });
             }
-            [own, ahead] if own.key == key => {
+            [own, ahead] if own.key == leader.key => {
                 let watches = [&own.key, &ahead.key].map(WatchCreate::key);
                 next_change(hub, &watches, header.revision).await?;
+            }
+            // The call that this one repeats has withdrawn the key that they shared.
+            _ if is_repeat => {
+                let entered = enter(hub, &mut leader, &value).await;
+                is_repeat = entered.map_err(|error| match error {
+                    Error::LeaseNotFound => Error::SessionExpired,
+                    error => error,
+                })?;
             }
             _ => return Err(Error::SessionExpired),
         }
     }
 }
 
+/// Puts the candidate's key and notes its revision. True if the key was there already.
+async fn enter(hub: &Rc<Hub>, candidate: &mut LeaderKey, value: &Bytes) -> Result<bool, Error> {
+    let key = &candidate.key;
+    // A repeated request changes nothing, so observers see no new proclamation.
+    let put = Op::Put(PutRequest { lease: candidate.lease, ..PutRequest::new(key, value) });
+    let is_same =
+        Compare { target: CompareTarget::VALUE, value: value.clone(), ..Compare::key(key) };
+    let read = Op::Range(RangeRequest::key(key));
+    let enter =
+        TxnRequest { failure: vec![put, read.clone()], ..TxnRequest::when(is_same, [read]) };
+    let entered = hub.call::<TxnResponse>(Call::Txn(enter)).await?;
+    let was_same = entered.succeeded;
+    let own = entered.into_kvs().pop().ok_or(Error::SessionExpired)?;
+    candidate.rev = own.create_revision;
+    Ok(was_same || own.version > 1)
+}
+
 /// Waits for a change after this revision, and returns its revision; 0 if it is compacted.
 async fn next_change(hub: &Rc<Hub>, watches: &[WatchCreate], after: i64) -> Result<i64, Error> {
-    let port = hub.open(Framing::Grpc, false);
+    let port = hub.open(Framing::Messages, None);
     for watch in watches {
         let watch = WatchCreate { start_revision: after + 1, ..watch.clone() };
         port.submit(Call::Watch(WatchRequest::Create(watch)).into());
     }
     loop {
         let mut rest = &port.take().await?[..];
-        while let Some(message) = take_grpc_message(&mut rest) {
+        while let Some(message) = take_frame(&mut rest) {
             let response = WatchResponse::decode(message)?;
             match response.events.first() {
                 Some(event) => return Ok(event.kv.mod_revision),

@@ -1,9 +1,10 @@
-//! One call of etcd's API, whichever way it came: request messages in, gRPC messages out.
+//! One call of etcd's API, whichever way it came: requests in, frames of response messages out.
 
-use crate::hub::{Framing, Hub, Port};
-use crate::{concurrency, maintenance};
+use crate::access::Caller;
+use crate::hub::Hub;
+use crate::port::{Framing, Port};
+use crate::{concurrency, maintenance, probes};
 use gavel_directory::Error;
-use gavel_directory::codec::{Message, Raw};
 use gavel_directory::protocol::{Call, Method};
 use std::rc::Rc;
 use std::task::{Context, Poll};
@@ -15,15 +16,16 @@ const BACKLOG_BYTES_MAX: usize = 1 << 20;
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Shape {
     Unary,
+    /// One request, and responses until the client leaves.
+    Feed,
     /// A response for each request, until the requests end.
     Echo,
-    /// Responses until the client leaves.
+    /// Any number of requests, and responses until the client leaves.
     Endless,
 }
 
 pub(crate) struct Exchange {
-    pub(crate) port: Rc<Port>,
-    tag: u64,
+    port: Rc<Port>,
     shape: Shape,
     requests: u64,
     is_input_over: bool,
@@ -32,65 +34,85 @@ pub(crate) struct Exchange {
 }
 
 impl Exchange {
-    pub(crate) fn new(hub: &Rc<Hub>, method: &Method, needs_leader: bool) -> Self {
+    /// Refuses a caller without a role before its requests are read.
+    pub(crate) fn new(
+        hub: &Rc<Hub>,
+        method: &Method,
+        caller: Caller,
+        needs_leader: bool,
+    ) -> Result<Self, Error> {
         let shape = match method.json_path {
-            "watch" | "election/observe" => Shape::Endless,
+            "watch" => Shape::Endless,
+            "election/observe" | "health/watch" => Shape::Feed,
             "lease/keepalive" => Shape::Echo,
             _ => Shape::Unary,
         };
-        let port = Rc::new(hub.open(Framing::Grpc, needs_leader));
-        Self { port, tag: method.tag, shape, requests: 0, is_input_over: false, task: None }
+        if let Err(error) = caller.role
+            && !matches!(method.json_path, "auth/authenticate" | "health/check" | "health/watch")
+        {
+            hub.mailboxes.borrow_mut().tally.count(error);
+            return Err(error);
+        }
+        let port = Rc::new(hub.open(Framing::Messages, Some(caller)));
+        let may_last =
+            shape != Shape::Unary || matches!(method.json_path, "lock/lock" | "election/campaign");
+        if needs_leader || may_last {
+            port.describe(needs_leader, may_last);
+        }
+        Ok(Self { port, shape, requests: 0, is_input_over: false, task: None })
     }
 
     pub(crate) fn is_stream(&self) -> bool {
         self.shape != Shape::Unary
     }
 
-    pub(crate) fn wants_input(&self) -> bool {
-        !self.is_input_over && self.port.backlog().0 < BACKLOG_BYTES_MAX
+    /// False if the method takes exactly one request.
+    pub(crate) fn takes_many(&self) -> bool {
+        matches!(self.shape, Shape::Echo | Shape::Endless)
     }
 
-    pub(crate) fn submit(&mut self, message: &[u8]) -> Result<(), Error> {
+    pub(crate) fn wants_input(&self) -> bool {
+        !self.is_input_over && (self.requests == 0 || self.port.backlog().0 < BACKLOG_BYTES_MAX)
+    }
+
+    pub(crate) fn submit(&mut self, call: Call) {
         if self.is_input_over {
-            return Ok(());
-        }
-        let mut call = Call::Unset;
-        call.merge_field(self.tag, Raw::Bytes(message), 2)?;
-        let port = Rc::clone(&self.port);
-        match call {
-            Call::MoveLeader(request) => {
-                self.task = Some(spawn_local(async move {
-                    port.answer(0, maintenance::move_leader(&port.hub, request.target_id).await);
-                }));
-            }
-            call if concurrency::handles(&call) => {
-                self.task = Some(spawn_local(async move {
-                    port.answer(0, concurrency::run(&port, call).await);
-                }));
-            }
-            call => port.submit(call.into()),
+            return;
         }
         self.requests += 1;
-        self.is_input_over = !self.is_stream() || self.task.is_some();
-        Ok(())
-    }
-
-    /// The client will send no more. A unary call without a message gets an empty one.
-    pub(crate) fn end_input(&mut self) -> Result<(), Error> {
-        if !self.is_stream() {
-            self.submit(&[])?;
+        self.is_input_over = !self.takes_many();
+        let (request, port) = (call.into(), Rc::clone(&self.port));
+        let Some(request) = port.admit(request) else { return };
+        if !matches!(request.call, Call::MoveLeader(_) | Call::WatchHealth(_))
+            && !concurrency::handles(&request.call)
+        {
+            return port.submit(request);
         }
-        self.is_input_over = true;
-        Ok(())
+        self.task = Some(spawn_local(async move {
+            let result = match request.call {
+                Call::MoveLeader(it) => maintenance::move_leader(&port.hub, it.target_id).await,
+                Call::WatchHealth(it) => probes::watch_health(&port, &it.service).await,
+                call => concurrency::run(&port, call).await,
+            };
+            port.answer(0, result);
+        }));
     }
 
-    /// The next whole messages; None when the call is complete.
+    /// The client will send no more.
+    pub(crate) fn end_input(&mut self) {
+        self.is_input_over = true;
+    }
+
+    /// The next whole frames; None when the call is complete.
     pub(crate) fn poll_output(&self, cx: &Context<'_>) -> Poll<Result<Option<Vec<u8>>, Error>> {
-        let is_complete = self.is_input_over
-            && self.shape != Shape::Endless
-            && self.port.backlog().1 >= self.requests;
         match self.port.poll_take(cx) {
-            Poll::Pending if is_complete => Poll::Ready(Ok(None)),
+            Poll::Pending
+                if self.is_input_over
+                    && matches!(self.shape, Shape::Unary | Shape::Echo)
+                    && self.port.backlog().1 >= self.requests =>
+            {
+                Poll::Ready(Ok(None))
+            }
             taken => taken.map_ok(Some),
         }
     }

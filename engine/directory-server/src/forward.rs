@@ -1,12 +1,17 @@
 //! A standby's connection to the leader, which carries its clients' writes.
 //!
 //! Invariants: a connection serves one term; after a failure all unanswered writes are sent again,
-//! and the leader skips those that it has.
+//! and the leader skips those that it has. With TLS the leader shows its certificate; the standby
+//! always shows that it has the cluster's key.
 
+use crate::access::binding_of;
 use crate::hub::{Hub, race};
+use crate::listen::{Reader, Writer};
+use gavel_contract::ReplicatedLog;
 use gavel_directory::codec::Message;
 use gavel_directory::limits::{PENDING_BYTES_MAX, REQUEST_TIMEOUT_MS};
-use gavel_directory::protocol::{Call, Forward, PREFACE, Request};
+use gavel_directory::protocol::{Call, Forward, PREFACE, Request, Response};
+use gavel_directory::{Bytes, Error};
 use std::future::poll_fn;
 use std::io;
 use std::net::SocketAddr;
@@ -16,15 +21,27 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep_until, timeout};
+use tokio_rustls::rustls::pki_types::ServerName;
 
 const RETRY: Duration = Duration::from_millis(5);
 const CONNECT: Duration = Duration::from_millis(REQUEST_TIMEOUT_MS / 4);
+/// Forwarding is reported as failing once it has for so long. A change of leader takes less.
+const FAILING: Duration = Duration::from_secs(1);
+/// It is no longer reported after so long without a write.
+const FORGET: Duration = Duration::from_secs(60);
+/// Longest response that is read from the leader.
+const REFUSAL_BYTES_MAX: u32 = 256;
+
+/// Why a connection ended, and what to do if that goes on.
+type Failure = (String, &'static str);
 
 /// Writes that wait for the connection.
 #[derive(Default)]
 pub(crate) struct Uplink {
     /// The leader and its term.
     target: Option<(SocketAddr, u64)>,
+    /// The connection's first frame, which gets the proof, and the frames after it.
+    first: Option<Forward>,
     bytes: Vec<u8>,
     waker: Option<Waker>,
 }
@@ -34,8 +51,10 @@ impl Uplink {
         let target = Some((leader, forward.term));
         if std::mem::replace(&mut self.target, target) != target {
             self.bytes.clear();
+            self.first = Some(forward);
+        } else {
+            Request::from(Call::Forward(forward)).frame(&mut self.bytes);
         }
-        Request::from(Call::Forward(forward)).frame(&mut self.bytes);
         self.waker.take().into_iter().for_each(Waker::wake);
     }
 }
@@ -51,35 +70,118 @@ async fn until<T>(hub: &Hub, look: impl Fn(&mut Uplink) -> Option<T>) -> T {
 }
 
 pub(crate) async fn run(hub: Rc<Hub>) {
+    let mut failing_since = None;
     loop {
-        let target = until(&hub, |uplink| uplink.target).await;
+        // A failure is reported while writes keep meeting it.
+        let Ok(target) = timeout(FORGET, until(&hub, |uplink| uplink.target)).await else {
+            (failing_since, *hub.forward_failure.borrow_mut()) = (None, None);
+            continue;
+        };
         let is_over = |it: &mut Uplink| {
-            (it.target != Some(target) || it.bytes.len() > 2 * PENDING_BYTES_MAX).then_some(())
+            (it.target != Some(target) || it.bytes.len() > 2 * PENDING_BYTES_MAX).then_some(None)
         };
         let connection = async {
-            // Whatever the failure, the remedy is a new connection.
-            let _ = send(&hub, target.0).await;
+            let failure = send(&hub, target).await;
             sleep_until(Instant::now() + RETRY).await;
+            Some(failure)
         };
-        race(until(&hub, is_over), connection).await;
+        let began = Instant::now();
+        let failure = race(until(&hub, is_over), connection).await;
+        if failure.is_none() || began.elapsed() > 2 * CONNECT {
+            failing_since = None;
+        }
+        let has_lasted = |_: &Failure| failing_since.get_or_insert(began).elapsed() > FAILING;
+        hub.forward_failure.replace(failure.filter(has_lasted));
         hub.mailboxes.borrow_mut().uplink = Uplink::default();
         hub.service.borrow_mut().resend();
         hub.wake();
     }
 }
 
-async fn send(hub: &Hub, leader: SocketAddr) -> io::Result<()> {
-    let mut stream = timeout(CONNECT, TcpStream::connect(leader)).await??;
-    stream.set_nodelay(true)?;
-    let (mut reader, mut writer) = stream.split();
+/// Sends writes until the connection fails. Whatever the failure, the remedy is a new connection.
+async fn send(hub: &Hub, (leader, term): (SocketAddr, u64)) -> Failure {
+    let broken = |error: io::Error| {
+        let action = match error.get_ref() {
+            Some(cause) if cause.is::<tokio_rustls::rustls::Error>() => {
+                "Give all nodes TLS, with certificates from directory_server.peer_ca that name \
+                 their client addresses or directory_server.peer_name."
+            }
+            _ => "Check that this node reaches the leader's client address.",
+        };
+        (format!("the connection to the leader at {leader} fails: {error}"), action)
+    };
+    let connected = timeout(CONNECT, connect(hub, leader)).await;
+    let (mut reader, mut writer, proof) = match connected.unwrap_or_else(|late| Err(late.into())) {
+        Ok(connected) => connected,
+        Err(error) => return broken(error),
+    };
     let write = async {
-        writer.write_all(PREFACE).await?;
+        let is_own = |it: &Uplink| it.target == Some((leader, term));
+        let first = until(hub, |it| if is_own(it) { it.first.take() } else { None }).await;
+        let mut bytes = PREFACE.to_vec();
+        Request::from(Call::Forward(Forward { proof, ..first })).frame(&mut bytes);
         loop {
+            writer.write_all(&bytes).await?;
+            writer.flush().await?;
             let take =
                 |it: &mut Uplink| Some(std::mem::take(&mut it.bytes)).filter(|it| !it.is_empty());
-            writer.write_all(&until(hub, take).await).await?;
+            bytes = until(hub, take).await;
         }
     };
     // The leader sends nothing but a refusal.
-    race(write, async { reader.read_u8().await.map(drop) }).await
+    let read = async {
+        let mut len = timeout(FAILING, reader.read_u32_le()).await;
+        if len.is_err() {
+            hub.forward_failure.take();
+            len = Ok(reader.read_u32_le().await);
+        }
+        let mut frame = vec![0; len??.min(REFUSAL_BYTES_MAX) as usize];
+        reader.read_exact(&mut frame).await?;
+        Ok(Response::decode(&frame).ok().and_then(|it| it.refusal()).unwrap_or(Error::Malformed))
+    };
+    race(read, write).await.map_or_else(broken, |refusal| {
+        let action = match refusal {
+            Error::AuthFailed => "Give all nodes the same cluster key, and reload them.",
+            Error::TlsRequired => "Give this node TLS too, in [directory_server].",
+            _ => "See the findings of the leader.",
+        };
+        (format!("the leader at {leader} refuses them: {refusal}"), action)
+    })
+}
+
+/// `None` if its client address is an IP address.
+fn host_name_of_leader(hub: &Hub) -> Option<String> {
+    let (leader, _) = hub.service.borrow_mut().log().leadership().leader?;
+    let status = hub.member.borrow();
+    let address = status.as_ref()?.members.iter().find(|member| member.node == leader.0)?.orders;
+    let text = address.ip().is_none().then(|| address.to_string())?;
+    Some(text.rsplit_once(':')?.0.into())
+}
+
+/// Returns the connection, and the proof that belongs to it.
+async fn connect(hub: &Hub, leader: SocketAddr) -> io::Result<(Reader, Writer, Bytes)> {
+    let dial = || async {
+        let stream = TcpStream::connect(leader).await?;
+        stream.set_nodelay(true).map(|()| stream)
+    };
+    let (connector, name, takes_plaintext) = {
+        let access = hub.access.borrow();
+        let name = access.files.settings.peer_name.clone().or_else(|| host_name_of_leader(hub));
+        (access.files.peer_tls.clone(), name, access.takes_plaintext())
+    };
+    if let Some(connector) = connector {
+        let name = name.map_or(Ok(leader.ip().into()), ServerName::try_from);
+        match connector.connect(name.map_err(io::Error::other)?, dial().await?).await {
+            Ok(stream) => {
+                let proof = hub.access.borrow().proof(Some(binding_of(stream.get_ref().1)));
+                let (reader, writer) = tokio::io::split(stream);
+                return Ok((Box::new(reader), Box::new(writer), proof));
+            }
+            // While TLS is introduced node by node, the leader may not have it yet.
+            Err(_) if takes_plaintext => {}
+            Err(error) => return Err(error),
+        }
+    }
+    let (reader, writer) = dial().await?.into_split();
+    Ok((Box::new(reader), Box::new(writer), hub.access.borrow().proof(None)))
 }

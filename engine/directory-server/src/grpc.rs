@@ -1,172 +1,276 @@
-//! gRPC on HTTP/2.
+//! One gRPC call. tonic reads and writes its messages, compression and status; prost decodes them.
 //!
-//! Why not tonic: the mailboxes hold encoded messages already, which leaves a five-byte prefix and
-//! two trailers to do.
-//! Limits: [`STREAMS_MAX`]; a message above [`FRAME_BYTES_MAX`] is refused by its prefix.
-//! Source: the gRPC project's "gRPC over HTTP2".
+//! tonic's router is not used: it needs handlers that can move between threads, and the service runs
+//! on one thread without locks.
+//! Limits: [`FRAME_BYTES_MAX`] for a message, also after decompression.
+//! Source: the gRPC project's "gRPC over HTTP2", "Compression" and "Status codes".
 
+use crate::access::{Credential, Peer};
 use crate::exchange::Exchange;
+use crate::http2::{Headers, Received};
 use crate::hub::Hub;
-use crate::listen::GREETING;
+use crate::port::Partial;
+use bytes::{Buf, BufMut};
+use futures_util::{Stream, StreamExt};
 use gavel_directory::Error;
-use gavel_directory::codec::take_grpc_message;
 use gavel_directory::limits::FRAME_BYTES_MAX;
-use gavel_directory::protocol::METHODS;
-use h2::server::SendResponse;
-use h2::{Reason, RecvStream, SendStream};
-use hyper::body::Bytes;
-use hyper::header::{CONTENT_TYPE, HeaderName, HeaderValue};
-use hyper::{HeaderMap, Request, Response};
-use std::future::poll_fn;
+use gavel_directory::protocol::{Call, METHODS};
+use hyper::body::{Body, Bytes, Frame};
+use hyper::header::{ALLOW, CONTENT_TYPE, HeaderValue};
+use hyper::{HeaderMap, Method, Request, Response, StatusCode};
+use std::pin::Pin;
 use std::rc::Rc;
-use std::task::{Context, Poll};
-use tokio::io::{AsyncRead, AsyncWrite};
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+use tokio::time::{Instant, Sleep, sleep_until};
+use tonic::codec::{BufferSettings, CompressionEncoding, DecodeBuf, Decoder};
+use tonic::codec::{EncodeBody, EncodeBuf, Encoder};
+use tonic::{Code, Status, Streaming};
 
-/// Most calls under way on one connection.
-const STREAMS_MAX: u32 = 65_536;
-const STREAM_WINDOW_BYTES: u32 = 1 << 20;
-const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
-const HEADER_BYTES_MAX: u32 = 64 << 10;
-/// Bytes of one call that wait inside the HTTP/2 library.
-const SEND_BUFFER_BYTES: usize = 64 << 10;
+const GRPC: &str = "application/grpc";
+/// tonic's buffers begin small, because every call allocates two.
+const BUFFER_BYTES: usize = 256;
+/// Messages that are ready together are sent together, up to this.
+const BATCH_BYTES: usize = 32 << 10;
 
-pub(crate) async fn serve(
-    hub: &Rc<Hub>,
-    io: impl AsyncRead + AsyncWrite + Unpin,
-) -> Result<(), h2::Error> {
-    let handshake = h2::server::Builder::new()
-        .max_concurrent_streams(STREAMS_MAX)
-        .max_pending_accept_reset_streams(STREAMS_MAX as usize)
-        .initial_window_size(STREAM_WINDOW_BYTES)
-        .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
-        .max_header_list_size(HEADER_BYTES_MAX)
-        .max_send_buffer_size(SEND_BUFFER_BYTES)
-        .handshake(io);
-    let handshake = tokio::time::timeout(GREETING, handshake).await;
-    let mut connection = handshake.map_err(|_| Reason::SETTINGS_TIMEOUT)??;
-    while let Some((request, respond)) = connection.accept().await.transpose()? {
-        begin(hub, request, respond);
+fn content_type(headers: &HeaderMap) -> &[u8] {
+    headers.get(CONTENT_TYPE).map_or(&[], HeaderValue::as_bytes)
+}
+
+/// True if the request is meant as a gRPC call, even a faulty one.
+pub(crate) fn concerns(request: &Request<Received>) -> bool {
+    content_type(request.headers()).starts_with(GRPC.as_bytes())
+        || METHODS.iter().any(|it| it.grpc_path == request.uri().path())
+}
+
+fn status_of(error: Error) -> Status {
+    Status::new(Code::from_i32(error.grpc_code().into()), error.text())
+}
+
+/// Undoes tonic's encoding of the spaces in a status message. The specification leaves them as they
+/// are, and so does etcd; clients that compare the text, such as our SDK, rely on that.
+pub(crate) fn keep_spaces(headers: &mut HeaderMap) {
+    if let Some(message) = headers.get_mut("grpc-message")
+        && let Ok(Ok(plain)) =
+            message.to_str().map(|it| HeaderValue::try_from(it.replace("%20", " ")))
+    {
+        *message = plain;
     }
-    Ok(())
 }
 
-fn begin(hub: &Rc<Hub>, request: Request<RecvStream>, mut respond: SendResponse<Bytes>) {
-    let Some(method) = METHODS.iter().find(|it| it.grpc_path == request.uri().path()) else {
-        if request.uri().path() == "/grpc.health.v1.Health/Check" {
-            tokio::task::spawn_local(report_serving(request.into_body(), respond));
-            return;
-        }
-        // It fails only if the client has left.
-        let _ = respond.send_response(head(trailers(Some(Error::Unimplemented))), true);
-        return;
-    };
-    let needs_leader = request.headers().get("hasleader").is_some_and(|value| value == "true");
-    let exchange = Exchange::new(hub, method, needs_leader);
-    let (body, partial) = (request.into_body(), Vec::new());
-    tokio::task::spawn_local(Stream { exchange, body, partial, respond, sender: None }.run());
+/// A refusal before any message is sent ("Trailers-Only").
+fn refusal(status: Status) -> Headers {
+    let mut response = status.into_http::<()>();
+    keep_spaces(response.headers_mut());
+    let encodings = HeaderValue::from_static("identity,gzip");
+    response.headers_mut().insert("grpc-accept-encoding", encodings);
+    response.into()
 }
 
-/// gRPC's own health check, which probes and load balancers use. As in etcd, it needs no leader.
-async fn report_serving(
-    mut body: RecvStream,
-    mut respond: SendResponse<Bytes>,
-) -> Result<(), h2::Error> {
-    /// A message with `status: SERVING`.
-    const SERVING: &[u8] = b"\0\0\0\0\x02\x08\x01";
-    while body.data().await.transpose()?.is_some() {}
-    let mut sender = respond.send_response(head(HeaderMap::new()), false)?;
-    sender.send_data(Bytes::from_static(SERVING), false)?;
-    sender.send_trailers(trailers(None))
-}
-
-fn head(mut headers: HeaderMap) -> Response<()> {
-    headers.insert(CONTENT_TYPE, const { HeaderValue::from_static("application/grpc") });
-    let mut response = Response::new(());
-    *response.headers_mut() = headers;
+/// A refusal of what is no gRPC request, which a plain HTTP client must not take for a success.
+fn http_refusal(status: StatusCode, why: &str) -> Headers {
+    let mut response = refusal(Status::internal(why));
+    *response.status_mut() = status;
+    response.headers_mut().insert(ALLOW, HeaderValue::from_static("POST"));
     response
 }
 
-fn trailers(error: Option<Error>) -> HeaderMap {
-    let mut trailers = HeaderMap::new();
-    let code = error.map_or(const { HeaderValue::from_static("0") }, |it| it.grpc_code().into());
-    trailers.insert(const { HeaderName::from_static("grpc-status") }, code);
-    if let Some(error) = error {
-        trailers.insert("grpc-message", HeaderValue::from_static(error.text()));
+/// Checks a call's headers.
+pub(crate) fn begin(
+    hub: &Rc<Hub>,
+    peer: &Rc<Peer>,
+    request: Request<Received>,
+) -> Result<Responses, Headers> {
+    let (head, body) = request.into_parts();
+    let format = content_type(&head.headers).strip_prefix(GRPC.as_bytes());
+    let format = format.map(|rest| rest.strip_prefix(b"+proto").unwrap_or(rest));
+    if head.method != Method::POST {
+        return Err(http_refusal(StatusCode::METHOD_NOT_ALLOWED, "a gRPC call is a POST"));
+    } else if !matches!(format, Some([] | [b';', ..])) {
+        let why = "the content-type must be application/grpc";
+        return Err(http_refusal(StatusCode::UNSUPPORTED_MEDIA_TYPE, why));
     }
-    trailers
+    let (path, headers) = (head.uri.path(), &head.headers);
+    let method = METHODS.iter().find(|it| it.grpc_path == path).ok_or_else(|| {
+        let is_auth = path.starts_with("/etcdserverpb.Auth/");
+        refusal(status_of(if is_auth { Error::UsersAreConfigured } else { Error::Unimplemented }))
+    })?;
+    let encoding = encoding(headers).map_err(refusal)?;
+    let deadline = deadline(headers).map_err(refusal)?.map(|at| Box::pin(sleep_until(at)));
+    let needs_leader = headers.get("hasleader").is_some_and(|value| value == "true");
+    let caller = hub.access.borrow().caller(peer, Credential::of(headers));
+    let exchange = Exchange::new(hub, method, caller, needs_leader);
+    let exchange = exchange.map_err(|error| refusal(status_of(error)))?;
+    let partial = Arc::new(hub.partial());
+    let decoder = Calls { tag: method.tag, partial: Arc::clone(&partial) };
+    let body = Counted { body, partial };
+    let requests = Streaming::new_request(decoder, body, encoding, Some(FRAME_BYTES_MAX));
+    Ok(Responses { exchange, requests: Some(requests), only: None, ready: Bytes::new(), deadline })
 }
 
-struct Stream {
+/// Waits for the first message, so that an early refusal needs no body.
+pub(crate) async fn respond(
+    mut responses: Responses,
+) -> Result<Response<impl Body<Data = Bytes>>, Headers> {
+    let first = responses.next().await.unwrap_or_else(|| Err(Status::ok(""))).map_err(refusal)?;
+    let messages = futures_util::stream::iter([Ok(first)]).chain(responses);
+    let body = EncodeBody::new_server(Encoded, messages, None, Default::default(), None);
+    let mut response = Response::new(body);
+    response.headers_mut().insert(CONTENT_TYPE, const { HeaderValue::from_static(GRPC) });
+    Ok(response)
+}
+
+fn encoding(headers: &HeaderMap) -> Result<Option<CompressionEncoding>, Status> {
+    match headers.get("grpc-encoding").map(HeaderValue::as_bytes) {
+        None | Some(b"identity") => Ok(None),
+        Some(b"gzip") => Ok(Some(CompressionEncoding::Gzip)),
+        Some(other) => Err(Status::unimplemented(format!(
+            "the grpc-encoding {} is not supported: compress with gzip, or not at all",
+            other.escape_ascii()
+        ))),
+    }
+}
+
+fn deadline(headers: &HeaderMap) -> Result<Option<Instant>, Status> {
+    let Some(value) = headers.get("grpc-timeout") else { return Ok(None) };
+    let timeout = value.as_bytes().split_last().and_then(|(unit, digits)| {
+        let count: u32 = str::from_utf8(digits).ok().filter(|it| it.len() <= 8)?.parse().ok()?;
+        let unit = match unit {
+            b'H' => Duration::from_secs(3_600),
+            b'M' => Duration::from_secs(60),
+            b'S' => Duration::from_secs(1),
+            b'm' => Duration::from_millis(1),
+            b'u' => Duration::from_micros(1),
+            b'n' => Duration::from_nanos(1),
+            _ => return None,
+        };
+        unit.checked_mul(count)
+    });
+    let timeout = timeout.ok_or_else(|| Status::internal("malformed grpc-timeout"))?;
+    Ok(Instant::now().checked_add(timeout))
+}
+
+/// The response messages of a call. Polling it also takes the call's requests.
+pub(crate) struct Responses {
     exchange: Exchange,
-    body: RecvStream,
-    partial: Vec<u8>,
-    respond: SendResponse<Bytes>,
-    /// Once the response's headers are sent.
-    sender: Option<SendStream<Bytes>>,
+    /// `None` once the client has sent all.
+    requests: Option<Streaming<Call>>,
+    /// The request of a method that takes one. It runs when it is known to be the only one.
+    only: Option<Call>,
+    /// Frames from the exchange that are not passed on yet.
+    ready: Bytes,
+    deadline: Option<Pin<Box<Sleep>>>,
 }
 
-impl Stream {
-    async fn run(mut self) -> Result<(), h2::Error> {
-        let error = loop {
-            match poll_fn(|cx| self.poll_next(cx)).await {
-                Ok(Some(bytes)) => self.send(bytes.into()).await?,
-                ended => break ended.err(),
+impl Responses {
+    fn receive(&mut self, request: Option<Result<Call, Status>>) -> Result<(), Status> {
+        let miscounted = || Status::unimplemented("this method takes exactly one request message");
+        let request = request.transpose().map_err(|status| match status.code() {
+            // tonic's code for a message above the limit is not the specification's.
+            Code::OutOfRange => Status::resource_exhausted(status.message()),
+            _ => status,
+        });
+        match (request?, self.exchange.takes_many()) {
+            (Some(call), true) => self.exchange.submit(call),
+            (Some(call), false) => self.only.replace(call).map_or(Ok(()), |_| Err(miscounted()))?,
+            (None, takes_many) => {
+                if !takes_many {
+                    self.exchange.submit(self.only.take().ok_or_else(miscounted)?);
+                }
+                self.exchange.end_input();
+                self.requests = None;
             }
-        };
-        match &mut self.sender {
-            Some(sender) => sender.send_trailers(trailers(error)),
-            None => self.respond.send_response(head(trailers(error)), true).map(drop),
-        }
-    }
-
-    fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<Result<Option<Vec<u8>>, Error>> {
-        while self.exchange.wants_input()
-            && let Poll::Ready(chunk) = self.body.poll_data(cx)
-        {
-            match chunk {
-                Some(Ok(chunk)) => self.take(&chunk)?,
-                None if self.partial.is_empty() => self.exchange.end_input()?,
-                _ => return Poll::Ready(Err(Error::Malformed)),
-            }
-        }
-        let output = self.exchange.poll_output(cx);
-        let mut reset = || match &mut self.sender {
-            Some(sender) => sender.poll_reset(cx),
-            None => self.respond.poll_reset(cx),
-        };
-        if output.is_pending() && reset().is_ready() { Poll::Ready(Ok(None)) } else { output }
-    }
-
-    fn take(&mut self, chunk: &[u8]) -> Result<(), Error> {
-        self.body.flow_control().release_capacity(chunk.len()).map_err(|_| Error::Malformed)?;
-        self.partial.extend_from_slice(chunk);
-        let mut rest = &self.partial[..];
-        while let Some([is_compressed, len @ ..]) = rest.first_chunk::<5>() {
-            if u32::from_be_bytes(*len) as usize > FRAME_BYTES_MAX {
-                return Err(Error::RequestTooLarge);
-            } else if *is_compressed != 0 {
-                return Err(Error::Unimplemented);
-            }
-            let Some(message) = take_grpc_message(&mut rest) else { break };
-            self.exchange.submit(message)?;
-        }
-        let used = self.partial.len() - rest.len();
-        self.partial.drain(..used);
-        self.exchange.port.keep_partial(&mut self.partial)
-    }
-
-    async fn send(&mut self, mut bytes: Bytes) -> Result<(), h2::Error> {
-        let sender = match &mut self.sender {
-            Some(sender) => sender,
-            none => none.insert(self.respond.send_response(head(HeaderMap::new()), false)?),
-        };
-        while !bytes.is_empty() {
-            sender.reserve_capacity(bytes.len().min(SEND_BUFFER_BYTES));
-            while sender.capacity() == 0 {
-                poll_fn(|cx| sender.poll_capacity(cx)).await.ok_or(Reason::CANCEL)??;
-            }
-            sender.send_data(bytes.split_to(sender.capacity().min(bytes.len())), false)?;
         }
         Ok(())
+    }
+}
+
+impl Stream for Responses {
+    type Item = Result<Bytes, Status>;
+
+    fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        while self.exchange.wants_input()
+            && let Some(Poll::Ready(next)) = self.requests.as_mut().map(|it| it.poll_next_unpin(cx))
+        {
+            self.receive(next)?;
+        }
+        if self.ready.is_empty() {
+            match self.exchange.poll_output(cx).map_err(status_of)? {
+                Poll::Ready(Some(frames)) => self.ready = frames.into(),
+                Poll::Ready(None) => return Poll::Ready(None),
+                Poll::Pending => {
+                    let Some(deadline) = &mut self.deadline else { return Poll::Pending };
+                    ready!(deadline.as_mut().poll(cx));
+                    let passed = Status::deadline_exceeded("context deadline exceeded");
+                    return Poll::Ready(Some(Err(passed)));
+                }
+            }
+        }
+        let len = self.ready.get_u32_le() as usize;
+        Poll::Ready(Some(Ok(self.ready.split_to(len))))
+    }
+}
+
+/// A request's body, with the bytes that wait in tonic for the rest of their message counted.
+struct Counted {
+    body: Received,
+    partial: Arc<Partial>,
+}
+
+impl Body for Counted {
+    type Data = Bytes;
+    type Error = Status;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+        let frame = ready!(Pin::new(&mut self.body).poll_frame(cx));
+        Poll::Ready(frame.map(|frame| {
+            // Not CANCELLED, which tonic would take for the orderly end of the requests.
+            let frame = frame.map_err(|error| Status::internal(error.to_string()))?;
+            let bytes = self.partial.bytes() + frame.data_ref().map_or(0, Bytes::len);
+            self.partial.set(bytes).map(|()| frame).map_err(status_of)
+        }))
+    }
+}
+
+/// Decodes the requests of one method.
+struct Calls {
+    tag: u32,
+    partial: Arc<Partial>,
+}
+
+impl Decoder for Calls {
+    type Item = Call;
+    type Error = Status;
+
+    fn decode(&mut self, message: &mut DecodeBuf<'_>) -> Result<Option<Call>, Status> {
+        self.partial.set(0).map_err(status_of)?;
+        let call = Call::decode_inner(self.tag, message.chunk());
+        message.advance(message.remaining());
+        call.map(Some).map_err(|error| Status::internal(error.to_string()))
+    }
+
+    fn buffer_settings(&self) -> BufferSettings {
+        BufferSettings::new(BUFFER_BYTES, BATCH_BYTES)
+    }
+}
+
+/// Responses are encoded when they enter their mailbox, where their bytes are counted.
+struct Encoded;
+
+impl Encoder for Encoded {
+    type Item = Bytes;
+    type Error = Status;
+
+    fn encode(&mut self, message: Bytes, out: &mut EncodeBuf<'_>) -> Result<(), Status> {
+        out.put_slice(&message);
+        Ok(())
+    }
+
+    fn buffer_settings(&self) -> BufferSettings {
+        BufferSettings::new(BUFFER_BYTES, BATCH_BYTES)
     }
 }

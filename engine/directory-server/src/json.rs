@@ -3,12 +3,20 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD, URL_SAFE_NO_PAD};
-use gavel_directory::codec::{Descriptor, Kind, Raw};
+use gavel_directory::codec::{Descriptor, Kind};
+use prost::encoding::{self, WireType};
 use serde_json::Value;
 use std::fmt::Write;
 
+/// A field's value on the wire.
+#[derive(Clone, Copy)]
+enum Raw<'a> {
+    Varint(u64),
+    Bytes(&'a [u8]),
+}
+
 /// The fields of the message that `tag` holds.
-pub(crate) fn fields_of(parent: &[Descriptor], tag: u64) -> &'static [Descriptor] {
+pub(crate) fn fields_of(parent: &[Descriptor], tag: u32) -> &'static [Descriptor] {
     match parent.iter().find(|field| field.tag == tag).map(|field| field.kind) {
         Some(Kind::Message(fields)) => fields(),
         _ => &[],
@@ -44,16 +52,16 @@ fn put(value: &Value, field: &Descriptor, out: &mut Vec<u8>) -> Result<(), Strin
     let raw = match field.kind {
         Kind::Bool => Raw::Varint(value.as_bool().ok_or("expected true or false")?.into()),
         Kind::Signed => {
-            let number = value.as_i64().or_else(|| text.ok()?.parse().ok());
+            let number = integer(value).and_then(|it| i64::try_from(it).ok());
             Raw::Varint(number.ok_or("expected a 64-bit integer")? as u64)
         }
         Kind::Unsigned => {
-            let number = value.as_u64().or_else(|| text.ok()?.parse().ok());
+            let number = integer(value).and_then(|it| u64::try_from(it).ok());
             Raw::Varint(number.ok_or("expected an unsigned 64-bit integer")?)
         }
         Kind::Enum(names) => {
             let named = names.iter().position(|name| text == Ok(name)).map(|at| at as u64);
-            let number = named.or(value.as_u64());
+            let number = named.or_else(|| integer(value)?.try_into().ok());
             Raw::Varint(number.ok_or_else(|| format!("expected one of {}", names.join(", ")))?)
         }
         Kind::Text => Raw::Bytes(text?.as_bytes()),
@@ -69,13 +77,37 @@ fn put(value: &Value, field: &Descriptor, out: &mut Vec<u8>) -> Result<(), Strin
             Raw::Bytes(&bytes)
         }
     };
-    raw.put(field.tag, out);
+    match raw {
+        Raw::Varint(number) => encoding::uint64::encode(field.tag, &number, out),
+        Raw::Bytes(bytes) => encoding::bytes::encode(field.tag, &bytes.to_vec(), out),
+    }
     Ok(())
+}
+
+/// A number or a string. `1.0` and `1e3` are integers too, as far as a double is exact.
+fn integer(value: &Value) -> Option<i128> {
+    const EXACT: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
+    let (whole, real) = match value {
+        Value::Number(number) => (number.as_i128(), number.as_f64()),
+        Value::String(text) => (text.parse().ok(), text.parse().ok()),
+        _ => return None,
+    };
+    whole.or(real.filter(|it| it.fract() == 0.0 && it.abs() < EXACT).map(|it| it as i128))
+}
+
+/// The next field of a message that we have encoded, which has no other wire types than these.
+fn take_field<'a>(bytes: &mut &'a [u8]) -> Option<(u32, Raw<'a>)> {
+    let (tag, wire) = encoding::decode_key(bytes).ok()?;
+    let number = encoding::decode_varint(bytes).ok()?;
+    match wire {
+        WireType::Varint => Some((tag, Raw::Varint(number))),
+        _ => Some((tag, Raw::Bytes(bytes.split_off(..number as usize)?))),
+    }
 }
 
 /// `bytes` come from our own encoder, which keeps a repeated field's values together.
 pub(crate) fn from_protobuf(mut bytes: &[u8], fields: &[Descriptor], out: &mut String) {
-    let mut values = std::iter::from_fn(|| Raw::take(&mut bytes).ok()).peekable();
+    let mut values = std::iter::from_fn(|| take_field(&mut bytes)).peekable();
     out.push('{');
     while let Some((tag, raw)) = values.next() {
         let field = fields.iter().find(|it| it.tag == tag).expect("the encoder has these fields");
@@ -106,4 +138,18 @@ fn write_value(raw: Raw<'_>, field: &Descriptor, out: &mut String) {
         (Raw::Varint(number), _) => write!(out, "\"{number}\""),
     };
     written.expect("a string takes any text");
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn an_integer_may_have_a_zero_fraction_or_an_exponent() {
+        let taken = [json!(1.0), json!("1e3"), json!("-9223372036854775807"), json!(u64::MAX)];
+        let expected = [1, 1_000, (i64::MIN + 1).into(), u64::MAX.into()];
+        assert_eq!(taken.map(|it| integer(&it)), expected.map(Some));
+        assert_eq!([json!(1.5), json!(1e18), json!("NaN")].map(|it| integer(&it)), [None; 3]);
+    }
 }

@@ -2,38 +2,102 @@
 //!
 //! Inputs -> outputs: a command line -> a serving process and its exit status.
 //! Invariants: one thread runs the service and all connections; consensus runs on another.
-//! Limits: those of gavel-directory, and the buffers in hub.rs.
+//! Limits: those of gavel-directory, and the buffers in port.rs.
 //! Not here: what requests mean (gavel-directory), the node's life cycle (gavel-node).
 #![forbid(unsafe_code)]
 
+mod access;
 mod authority;
 mod binary;
 mod concurrency;
 mod exchange;
+mod findings;
 mod forward;
+mod gateway;
 mod grpc;
-mod http1;
+mod http;
+mod http2;
 mod hub;
 mod json;
 mod listen;
 mod maintenance;
 mod metrics;
+mod port;
+mod probes;
+mod roles;
 
-use gavel_directory::Quota;
-use gavel_directory::service::Identity;
+use access::Access;
+use gavel_config::DirectoryServerSettings;
+use gavel_contract::ReplicatedLog;
+use gavel_directory::service::{Identity, Service};
+use gavel_directory::{Directory, Quota};
 use gavel_node::boot::Failure;
 use gavel_node::cli::Start;
+use gavel_node::directory_files::{self, Loaded};
 use gavel_node::{exit, hosted};
+use gavel_pipeline::Replica;
+use listen::{Order, Running};
 use std::ffi::OsString;
 use std::hash::{BuildHasher, RandomState};
+use std::net::SocketAddr;
 use std::process::ExitCode;
+use std::task::Waker;
 
-/// Runs a node with gaveld's command line; returns when it has stopped.
-pub fn run(args: impl IntoIterator<Item = OsString>, quota: Quota) -> ExitCode {
-    gavel_node::cli::run_with(args, |start| serve(&start, quota))
+/// Flags that override the keys of the same name in `[directory_server]`.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct QuotaFlags {
+    pub quota_mib: Option<u32>,
+    pub history_mib: Option<u32>,
 }
 
-fn serve(start: &Start, quota: Quota) -> Result<(), Failure> {
+impl QuotaFlags {
+    fn access(self, mut files: Loaded) -> Access {
+        let settings = &mut files.settings;
+        settings.quota_mib = self.quota_mib.unwrap_or(settings.quota_mib);
+        settings.history_mib = self.history_mib.unwrap_or(settings.history_mib);
+        Access::new(files)
+    }
+}
+
+fn configure(service: &mut Service<Replica<Directory>>, settings: &DirectoryServerSettings) {
+    let [live_bytes, history_bytes] =
+        [settings.quota_mib, settings.history_mib].map(|mib| u64::from(mib) << 20);
+    service.configure(Quota { live_bytes, history_bytes }, settings.progress_ms.into());
+}
+
+struct Server<'a> {
+    start: &'a Start,
+    flags: QuotaFlags,
+    running: Running,
+}
+
+impl hosted::Service for Server<'_> {
+    fn address(&self) -> SocketAddr {
+        self.running.address
+    }
+
+    fn waker(&self) -> Waker {
+        self.running.waker.clone()
+    }
+
+    fn reload(&self) -> Result<(), String> {
+        let files = directory_files::read_again(self.start).map_err(|error| error.to_string());
+        let result = files.as_ref().map(drop).map_err(String::clone);
+        self.running.order(Order::Reload(files.map(|files| self.flags.access(files).into())));
+        result
+    }
+
+    fn drain(&self) {
+        self.running.order(Order::Drain);
+    }
+}
+
+/// Runs a node with gaveld's command line; returns when it has stopped.
+pub fn run(args: impl IntoIterator<Item = OsString>, flags: QuotaFlags) -> ExitCode {
+    gavel_node::cli::run_with(args, |start| serve(&start, flags))
+}
+
+fn serve(start: &Start, flags: QuotaFlags) -> Result<(), Failure> {
     let usage = |what: &str| Failure { code: exit::USAGE, what: what.into() };
     let Some(cluster) = &start.settings.cluster else {
         return Err(usage(
@@ -45,19 +109,29 @@ fn serve(start: &Start, quota: Quota) -> Result<(), Failure> {
         return Err(usage("a directory node has one tile: set node.topology to \"shared\""));
     }
     if start.settings.keys.is_some() {
-        return Err(usage("the directory does not authenticate clients: remove sessions.keys"));
+        return Err(usage(
+            "a directory has no order sessions: replace sessions.keys by directory_server.users",
+        ));
     }
     let identity = Identity {
         cluster_id: xxhash_rust::xxh3::xxh3_64(cluster.name.as_bytes()),
         member_id: cluster.plan.node.0.into(),
         origin: RandomState::new().hash_one(0) >> 1,
-        quota,
+        quota: Quota::DEFAULT,
     };
-    let address = start.settings.listen;
-    hosted::serve(start, |hosted| {
-        listen::start(address, hosted, identity).map_err(|error| Failure {
+    let files = directory_files::read(start).map_err(|error| usage(&error.to_string()))?;
+    let (address, data) = (start.settings.listen, &start.settings.data_dir);
+    hosted::serve(start, |mut hosted: hosted::Hosted<Directory>| {
+        let is_empty = hosted.replica.machine().usage().revision == 1;
+        let joining_file = findings::mark_joining(data, is_empty).map_err(|error| Failure {
+            code: exit::DIRECTORY,
+            what: format!("cannot write in {}: {error}", data.display()),
+        })?;
+        let running = listen::start((address, flags.access(files)), hosted, identity, joining_file);
+        let running = running.map_err(|error| Failure {
             code: exit::ADDRESS,
             what: format!("cannot serve clients on {address}: {error}. Name another with --listen"),
-        })
+        })?;
+        Ok(Server { start, flags, running })
     })
 }

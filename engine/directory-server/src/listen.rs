@@ -1,10 +1,10 @@
 //! The service's thread and its port. A connection's first bytes tell its protocol.
 //!
-//! Limits: [`CONNECTIONS_MAX`], [`GREETING`].
+//! Limits: [`CONNECTIONS_MAX`], [`GREETING`], [`DRAIN`].
 
-use crate::authority::WithoutAuthority;
-use crate::hub::{Bell, Hub};
-use crate::{binary, forward, grpc, http1};
+use crate::access::{Access, Peer};
+use crate::hub::{Bell, Counted, Hub, race};
+use crate::{binary, findings, forward, http, http2};
 use gavel_directory::Directory;
 use gavel_directory::protocol::PREFACE;
 use gavel_directory::service::Identity;
@@ -13,14 +13,16 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::io;
 use std::net::SocketAddr;
 use std::panic::{set_hook, take_hook};
+use std::path::PathBuf;
 use std::rc::Rc;
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 use std::task::Waker;
 use std::time::Duration;
-use tokio::io::{AsyncReadExt, join};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::{LocalSet, spawn_local};
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, interval, sleep_until, timeout};
 
 /// Further connections are closed at once.
 const CONNECTIONS_MAX: usize = 65_536;
@@ -31,12 +33,54 @@ pub(crate) const GREETING: Duration = Duration::from_secs(30);
 /// Pause after a failed accept, as when there is no file descriptor left.
 const ACCEPT_RETRY: Duration = Duration::from_millis(20);
 const BACKLOG: u32 = 4_096;
+/// Longest time for which a node that stops completes the calls that it has taken.
+const DRAIN: Duration = Duration::from_secs(1);
+/// The first byte of a TLS handshake.
+const TLS_HANDSHAKE: u8 = 0x16;
 
+pub(crate) type Reader = Box<dyn AsyncRead + Send + Unpin>;
+pub(crate) type Writer = Box<dyn AsyncWrite + Send + Unpin>;
+
+/// A client's connection, inside TLS if it has that.
+pub(crate) struct Connection {
+    pub(crate) reader: Reader,
+    pub(crate) writer: Writer,
+    pub(crate) peer: Rc<Peer>,
+}
+
+/// What the node's main thread asks of the service's.
+pub(crate) enum Order {
+    /// The files as they are now, or why they cannot be used.
+    Reload(Result<Box<Access>, String>),
+    /// Send clients elsewhere, and complete their calls.
+    Drain,
+}
+
+/// The main thread's handle of the service's thread.
+pub(crate) struct Running {
+    pub(crate) address: SocketAddr,
+    pub(crate) waker: Waker,
+    /// The second part is dropped when the order has been carried out.
+    orders: UnboundedSender<(Order, mpsc::Sender<()>)>,
+}
+
+impl Running {
+    /// Returns when the order has been carried out, or the service is too busy to wait for.
+    pub(crate) fn order(&self, order: Order) {
+        let (done, is_done) = mpsc::channel();
+        if self.orders.send((order, done)).is_ok() {
+            let _ = is_done.recv_timeout(2 * DRAIN);
+        }
+    }
+}
+
+/// `joining_file` is there until a node with a new disk has caught up.
 pub(crate) fn start(
-    address: SocketAddr,
+    (address, access): (SocketAddr, Access),
     hosted: Hosted<Directory>,
     identity: Identity,
-) -> io::Result<(SocketAddr, Waker)> {
+    joining_file: Option<PathBuf>,
+) -> io::Result<Running> {
     // The usual soft limit of 1,024 descriptors would leave further clients waiting.
     let files = getrlimit(Resource::Nofile);
     let _ = setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files });
@@ -50,6 +94,7 @@ pub(crate) fn start(
     let listener = runtime.block_on(async { socket.listen(BACKLOG) })?;
     let (address, bell) = (listener.local_addr()?, Arc::new(Bell::default()));
     let waker = Waker::from(Arc::clone(&bell));
+    let (orders, ordered) = unbounded_channel();
     // tokio would catch a task's panic, and the node would go on with a broken invariant.
     let report = take_hook();
     set_hook(Box::new(move |panic| {
@@ -59,47 +104,84 @@ pub(crate) fn start(
     std::thread::Builder::new().name("gavel-directory".into()).spawn(move || {
         // A long request must not keep the replicator from a CPU that they share.
         gavel_io::cpu::shorten_slice();
-        let hub = Rc::new(Hub::new(hosted, identity, bell));
+        let hub = Rc::new(Hub::new(hosted, identity, (address, access), bell));
+        if joining_file.is_none() {
+            hub.service.borrow_mut().trust_own_copy();
+        }
         let tasks = LocalSet::new();
         tasks.spawn_local(accept(Rc::clone(&hub), listener, connections_max));
         tasks.spawn_local(forward::run(Rc::clone(&hub)));
+        tasks.spawn_local(findings::monitor(Rc::clone(&hub), joining_file));
+        tasks.spawn_local(obey(Rc::clone(&hub), ordered));
         tasks.spawn_local(hub.run());
         runtime.block_on(tasks);
     })?;
-    Ok((address, waker))
+    Ok(Running { address, waker, orders })
+}
+
+async fn obey(hub: Rc<Hub>, mut orders: UnboundedReceiver<(Order, mpsc::Sender<()>)>) {
+    while let Some((order, _done)) = orders.recv().await {
+        match order {
+            Order::Reload(access) => {
+                hub.reload_failure.replace(access.map(|access| hub.reload(*access)).err());
+            }
+            Order::Drain => {
+                hub.begin_to_stop();
+                let (began, mut ticks) = (Instant::now(), interval(Duration::from_millis(1)));
+                while hub.draining.get() > 0 && began.elapsed() < DRAIN {
+                    ticks.tick().await;
+                }
+            }
+        }
+    }
 }
 
 async fn accept(hub: Rc<Hub>, listener: TcpListener, connections_max: usize) {
-    loop {
-        match listener.accept().await {
+    let stopping = || async {
+        hub.stopping().await;
+        None
+    };
+    while let Some(accepted) = race(stopping(), async { Some(listener.accept().await) }).await {
+        match accepted {
             Ok(_) if hub.connections.get() >= connections_max => {}
-            Ok((stream, _)) => {
-                let hub = Rc::clone(&hub);
-                hub.connections.update(|count| count + 1);
-                spawn_local(async move {
-                    // A failed connection concerns only its client.
-                    let _ = serve(&hub, stream).await;
-                    hub.connections.update(|count| count - 1);
-                });
-            }
+            // A failed connection concerns only its client.
+            Ok((stream, _)) => drop(spawn_local(serve(hub.count_connection(false), stream))),
             Err(_) => sleep_until(Instant::now() + ACCEPT_RETRY).await,
         }
     }
 }
 
-async fn serve(hub: &Rc<Hub>, mut stream: TcpStream) -> io::Result<()> {
+async fn serve(counted: Counted, stream: TcpStream) -> io::Result<()> {
+    let hub = &Rc::clone(&counted.0);
+    let (first, connection) = timeout(GREETING, greet(hub, stream)).await??;
+    // The SDK repeats its writes exactly once at another node, so its connections need no draining.
+    if first == *PREFACE {
+        return binary::serve(hub, connection).await;
+    }
+    drop(counted);
+    let _counted = hub.count_connection(true);
+    match &first {
+        b"PRI " => Box::pin(http2::serve(hub, connection)).await.map_err(io::Error::other),
+        _ => Box::pin(http::serve(hub, connection)).await.map_err(io::Error::other),
+    }
+}
+
+/// Makes the TLS handshake if the client begins one, and looks at the first bytes after it.
+async fn greet(hub: &Hub, stream: TcpStream) -> io::Result<([u8; 4], Connection)> {
     stream.set_nodelay(true)?;
     let mut first = [0; 4];
-    timeout(GREETING, stream.read_exact(&mut first)).await??;
-    if first == *PREFACE {
-        return binary::serve(hub, &mut stream).await;
-    }
-    let (reader, writer) = stream.into_split();
-    let reader = io::Cursor::new(first).chain(reader);
-    match &first {
-        b"PRI " => grpc::serve(hub, join(WithoutAuthority::new(reader), writer))
-            .await
-            .map_err(io::Error::other),
-        _ => http1::serve(hub, join(reader, writer)).await.map_err(io::Error::other),
-    }
+    stream.peek(&mut first[..1]).await?;
+    let acceptor = hub.access.borrow().acceptor.clone().filter(|_| first[0] == TLS_HANDSHAKE);
+    let (peer, mut reader, writer): (_, Reader, Writer) = if let Some(acceptor) = acceptor {
+        let stream = Box::pin(acceptor.accept(stream)).await?;
+        let peer = Peer::over(stream.get_ref().1);
+        let (reader, writer) = tokio::io::split(stream);
+        (peer, Box::new(reader), Box::new(writer))
+    } else {
+        let (reader, writer) = stream.into_split();
+        (Peer::default(), Box::new(reader), Box::new(writer))
+    };
+    reader.read_exact(&mut first).await?;
+    let reader = Box::new(io::Cursor::new(first).chain(reader));
+    Ok((first, Connection { reader, writer, peer: peer.into() }))
 }

@@ -1,13 +1,16 @@
 //! The calls that concern the node and not the store: status, members, leadership.
 
 use crate::hub::Hub;
+use crate::{findings, probes};
+use gavel_admin::model::Severity;
 use gavel_contract::ReplicatedLog;
 use gavel_directory::Error;
-use gavel_directory::etcd::{AlarmAction, Bare, Done, Member, MembersResponse, StatusResponse};
+use gavel_directory::etcd::*;
 use gavel_directory::limits::REQUEST_TIMEOUT_MS;
-use gavel_directory::protocol::{Call, Reply};
+use gavel_directory::protocol::{Call, Reply, ServingStatus};
 use gavel_node::control::{Answer, Request};
 use gavel_node::members::Role;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The etcd release whose API this is. Kubernetes trusts watch progress from this one on.
@@ -24,25 +27,70 @@ pub(crate) fn answer(hub: &Hub, call: &Call) -> Option<Result<Reply, Error>> {
         Call::Status(_) => Ok(Reply::Status(status(hub))),
         Call::Members(_) => members(hub).map(Reply::Members),
         // No alarm ever latches: a full store takes writes again as soon as there is room.
-        Call::Alarm(alarm) if alarm.action != AlarmAction::ACTIVATE => Ok(Reply::Alarm(done(hub))),
+        Call::Alarm(alarm) if alarm.action != AlarmAction::ACTIVATE => {
+            Ok(Reply::Alarm(alarms(hub)))
+        }
         // There is no database file to defragment.
         Call::Defragment(_) => Ok(Reply::Defragment(Bare::default())),
-        Call::AuthStatus(_) => Ok(Reply::AuthStatus(done(hub))),
-        Call::AuthDisable(_) => Ok(Reply::AuthDisable(done(hub))),
-        Call::Users(_) => Ok(Reply::Users(done(hub))),
-        Call::Roles(_) => Ok(Reply::Roles(done(hub))),
-        Call::Authenticate(_) => Err(Error::AuthNotEnabled),
+        Call::Health(request) => match probes::serving_status(hub, &request.service) {
+            it if it.status == ServingStatus::SERVICE_UNKNOWN => Err(Error::UnknownService),
+            it => Ok(Reply::Health(it)),
+        },
+        Call::Authenticate(_)
+        | Call::AuthStatus(_)
+        | Call::AuthDisable(_)
+        | Call::Users(_)
+        | Call::Roles(_) => auth(hub, call),
         _ => return None,
     })
 }
 
+fn auth(hub: &Hub, call: &Call) -> Result<Reply, Error> {
+    let (header, access) = (done(hub).header, hub.access.borrow());
+    let users = access.files.settings.users.iter();
+    Ok(match call {
+        Call::Authenticate(AuthRequest { name, password }) => {
+            Reply::Authenticate(AuthResponse { header, token: access.log_in(name, password)? })
+        }
+        Call::AuthStatus(_) => {
+            Reply::AuthStatus(AuthStatusResponse { header, enabled: access.requires_user })
+        }
+        Call::Users(_) => {
+            Reply::Users(UsersResponse { header, users: users.map(|it| it.name.clone()).collect() })
+        }
+        Call::Roles(_) => {
+            let roles: BTreeSet<_> = users.map(|it| it.role.clone()).collect();
+            Reply::Roles(RolesResponse { header, roles: roles.into_iter().collect() })
+        }
+        _ if access.requires_user => return Err(Error::UsersAreConfigured),
+        _ => Reply::AuthDisable(Done { header }),
+    })
+}
+
+fn lacks_space(hub: &Hub) -> bool {
+    let mut service = hub.service.borrow_mut();
+    service.log().is_disk_full() || service.log().machine().is_full()
+}
+
+fn alarms(hub: &Hub) -> AlarmResponse {
+    let header = done(hub).header;
+    let no_space = Alarm { member_id: header.member_id, alarm: AlarmType::NOSPACE };
+    AlarmResponse { header, alarms: Vec::from_iter(lacks_space(hub).then_some(no_space)) }
+}
+
 fn status(hub: &Hub) -> StatusResponse {
+    // etcd's own texts come first: its clients look for them.
+    let known = [(!hub.has_leader(), Error::NoLeader), (lacks_space(hub), Error::NoSpace)];
+    let mut errors: Vec<_> = known.iter().filter(|it| it.0).map(|it| it.1.to_string()).collect();
+    let findings = findings::all(hub).into_iter();
+    let findings =
+        findings.filter(|it| it.severity == Severity::Critical || it.code == findings::NOT_JOINED);
+    errors.extend(findings.map(|it| format!("{}: {} {}", it.code, it.summary, it.action)));
     let mut service = hub.service.borrow_mut();
     let (header, log) = (service.header(), service.log());
     let (usage, leader, (_, applied)) =
         (log.machine().usage(), log.leadership().leader, log.applied());
     let db_size = gavel_contract::Machine::memory_bytes(log.machine()) as i64;
-    let errors = [(leader.is_none(), Error::NoLeader), (log.is_disk_full(), Error::NoSpace)];
     StatusResponse {
         version: VERSION.into(),
         db_size,
@@ -51,18 +99,21 @@ fn status(hub: &Hub) -> StatusResponse {
         raft_index: applied.0,
         raft_applied_index: applied.0,
         raft_term: header.raft_term,
-        errors: errors.iter().filter(|it| it.0).map(|it| it.1.text().into()).collect(),
+        errors,
+        is_learner: hub.is_learner.get(),
+        db_size_quota: log.machine().quota().live_bytes as i64,
         header,
     }
 }
 
 fn members(hub: &Hub) -> Result<MembersResponse, Error> {
     let Answer::Status(status) = (hub.control)(Request::Status) else { return Err(Error::Timeout) };
+    let scheme = if hub.access.borrow().takes_plaintext() { "http" } else { "https" };
     let members = status.members.iter().filter(|it| it.state != "removed").map(|it| Member {
         id: it.node.into(),
         name: format!("node-{}", it.node),
         peer_urls: vec![format!("gavel://{}", it.address)],
-        client_urls: vec![format!("http://{}", it.orders)],
+        client_urls: vec![format!("{scheme}://{}", it.orders)],
         is_learner: it.role == Role::Learner,
     });
     Ok(MembersResponse { header: done(hub).header, members: members.collect() })

@@ -1,22 +1,19 @@
-//! The Protocol Buffers encoding of requests, log entries and snapshots.
+//! Defines the directory's messages as prost messages, without protoc.
 //!
-//! Why not prost: docs/directory-protocol.md, "Own codec".
+//! The macros stand in for prost's derive, which cannot hold the store's shared [`Bytes`] and gives
+//! no field tables for the JSON gateway. All encoding and parsing is prost's.
 //!
-//! Invariants: equal messages have equal bytes; unknown fields are skipped.
-//! Limits: [`DEPTH_MAX`].
-//! Source: protobuf.dev, "Encoding".
+//! Invariants: the same bytes are requests, log entries and snapshots, so equal messages must have
+//! equal bytes in every release: fields in the order of their definition, default scalars left out,
+//! a message that is not an `Option` always present, lists not packed. tests.rs pins them.
+//! Limits: prost decodes 100 levels of nested messages.
 
-use crate::limits::DEPTH_MAX;
 use crate::{Bytes, Error};
 use alloc::string::String;
 use alloc::vec::Vec;
-
-/// A field's value on the wire.
-#[derive(Clone, Copy, Debug)]
-pub enum Raw<'a> {
-    Varint(u64),
-    Bytes(&'a [u8]),
-}
+use prost::DecodeError;
+use prost::bytes::{Buf, BufMut};
+use prost::encoding::{self, DecodeContext, WireType};
 
 /// A field's type, for transcoding to and from JSON.
 #[derive(Clone, Copy, Debug)]
@@ -34,43 +31,32 @@ pub enum Kind {
 /// One field of a message.
 #[derive(Clone, Copy, Debug)]
 pub struct Descriptor {
-    pub tag: u64,
+    pub tag: u32,
     /// As in the .proto file.
     pub name: &'static str,
     pub kind: Kind,
     pub is_repeated: bool,
 }
 
-/// A message.
-pub trait Message: Default {
+/// A prost message with its field table.
+pub trait Message: prost::Message + Default {
     fn descriptors() -> &'static [Descriptor];
 
-    /// Appends the encoding.
-    fn encode(&self, out: &mut Vec<u8>);
-
-    /// Takes one field.
-    ///
-    /// # Errors
-    /// [`Error::Malformed`], as for every decoder here.
-    fn merge_field(&mut self, tag: u64, raw: Raw<'_>, depth: usize) -> Result<(), Error>;
-
     fn to_vec(&self) -> Vec<u8> {
-        let mut out = Vec::with_capacity(128);
-        self.encode(&mut out);
-        out
+        self.encode_to_vec()
     }
 
+    /// # Errors
+    /// [`Error::Malformed`].
     fn decode(bytes: &[u8]) -> Result<Self, Error> {
-        let mut message = Self::default();
-        Field::merge(&mut message, Raw::Bytes(bytes), 0)?;
-        Ok(message)
+        <Self as prost::Message>::decode(bytes).map_err(|_| Error::Malformed)
     }
 
     /// Appends a frame: the encoding after its length (32 bits, little endian).
     fn frame(&self, out: &mut Vec<u8>) {
         let at = out.len();
         out.extend([0; 4]);
-        self.encode(out);
+        self.encode_raw(out);
         let len = (out.len() - at - 4) as u32;
         out[at..at + 4].copy_from_slice(&len.to_le_bytes());
     }
@@ -84,16 +70,10 @@ pub fn take_frame<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
     Some(frame)
 }
 
-/// The same for a gRPC message: a flag, its length (32 bits, big endian), its bytes.
-pub fn take_grpc_message<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
-    let ([_, len @ ..], rest) = bytes.split_first_chunk::<5>()?;
-    let (message, rest) = rest.split_at_checked(u32::from_be_bytes(*len) as usize)?;
-    *bytes = rest;
-    Some(message)
-}
+pub(crate) type Merged = Result<(), DecodeError>;
 
-/// A type that a field can have.
-pub trait Field: Default {
+/// A type that a field can have. It selects prost's functions for that type.
+pub(crate) trait Field: Default {
     const KIND: Kind;
     const IS_REPEATED: bool = false;
 
@@ -102,79 +82,16 @@ pub trait Field: Default {
         false
     }
 
-    fn put(&self, tag: u64, out: &mut Vec<u8>);
+    fn put(&self, tag: u32, out: &mut impl BufMut);
 
-    fn merge(&mut self, raw: Raw<'_>, depth: usize) -> Result<(), Error>;
+    fn put_len(&self, tag: u32) -> usize;
+
+    fn take(&mut self, wire: WireType, from: &mut impl Buf, context: DecodeContext) -> Merged;
 }
 
-#[inline]
-fn put_varint(mut number: u64, out: &mut Vec<u8>) {
-    while number >= 0x80 {
-        out.push(number as u8 | 0x80);
-        number >>= 7;
-    }
-    out.push(number as u8);
-}
-
-#[inline]
-fn take_varint(bytes: &mut &[u8]) -> Result<u64, Error> {
-    if let [byte @ ..0x80, ref rest @ ..] = **bytes {
-        *bytes = rest;
-        return Ok(byte.into());
-    }
-    let mut number = 0;
-    for (at, byte) in bytes.iter().take(10).enumerate() {
-        number |= u64::from(byte & 0x7f) << (7 * at);
-        if *byte < 0x80 {
-            *bytes = &bytes[at + 1..];
-            return Ok(number);
-        }
-    }
-    Err(Error::Malformed)
-}
-
-impl<'a> Raw<'a> {
-    /// Takes the next field and its tag off the bytes.
-    #[inline]
-    pub fn take(bytes: &mut &'a [u8]) -> Result<(u64, Self), Error> {
-        let key = take_varint(bytes)?;
-        let len = match key & 7 {
-            0 => return Ok((key >> 3, Self::Varint(take_varint(bytes)?))),
-            1 => 8,
-            2 => take_varint(bytes)? as usize,
-            5 => 4,
-            _ => return Err(Error::Malformed),
-        };
-        Ok((key >> 3, Self::Bytes(bytes.split_off(..len).ok_or(Error::Malformed)?)))
-    }
-
-    /// Appends it as a field. Inlined, so that the tag is a constant (benches/directory.py).
-    #[inline(always)]
-    pub fn put(self, tag: u64, out: &mut Vec<u8>) {
-        match self {
-            Self::Varint(number) => {
-                put_varint(tag << 3, out);
-                put_varint(number, out);
-            }
-            Self::Bytes(bytes) => {
-                put_varint(tag << 3 | 2, out);
-                put_varint(bytes.len() as u64, out);
-                out.extend_from_slice(bytes);
-            }
-        }
-    }
-
-    pub fn varint(self) -> Result<u64, Error> {
-        if let Self::Varint(number) = self { Ok(number) } else { Err(Error::Malformed) }
-    }
-
-    pub fn bytes(self) -> Result<&'a [u8], Error> {
-        if let Self::Bytes(bytes) = self { Ok(bytes) } else { Err(Error::Malformed) }
-    }
-}
-
+/// Implements [`Field`] by a module of `prost::encoding`. `.0` selects a wrapper's value.
 macro_rules! scalar {
-    ($ty:ty, $kind:expr, |$own:ident| $to:expr, |$raw:ident| $from:expr) => {
+    ($ty:ty, $kind:expr, $module:ident $(, .$inner:tt)?) => {
         impl $crate::codec::Field for $ty {
             const KIND: $crate::codec::Kind = $kind;
 
@@ -184,76 +101,100 @@ macro_rules! scalar {
             }
 
             #[inline]
-            fn put(&self, tag: u64, out: &mut alloc::vec::Vec<u8>) {
-                let $own = self;
-                $to.put(tag, out);
+            fn put(&self, tag: u32, out: &mut impl prost::bytes::BufMut) {
+                prost::encoding::$module::encode(tag, &(*self)$(.$inner)?, out);
             }
 
             #[inline]
-            fn merge(
+            fn put_len(&self, tag: u32) -> usize {
+                prost::encoding::$module::encoded_len(tag, &(*self)$(.$inner)?)
+            }
+
+            #[inline]
+            fn take(
                 &mut self,
-                $raw: $crate::codec::Raw<'_>,
-                _: usize,
-            ) -> Result<(), $crate::Error> {
-                *self = $from;
-                Ok(())
+                wire: prost::encoding::WireType,
+                from: &mut impl prost::bytes::Buf,
+                context: prost::encoding::DecodeContext,
+            ) -> $crate::codec::Merged {
+                prost::encoding::$module::merge(wire, &mut (*self)$(.$inner)?, from, context)
             }
         }
     };
 }
 
-scalar!(bool, Kind::Bool, |it| Raw::Varint(u64::from(*it)), |raw| raw.varint()? != 0);
-scalar!(u64, Kind::Unsigned, |it| Raw::Varint(*it), |raw| raw.varint()?);
-scalar!(i64, Kind::Signed, |it| Raw::Varint(*it as u64), |raw| raw.varint()? as i64);
-scalar!(Bytes, Kind::Bytes, |it| Raw::Bytes(it), |raw| Bytes::new(raw.bytes()?));
-scalar!(String, Kind::Text, |it| Raw::Bytes(it.as_bytes()), |raw| {
-    str::from_utf8(raw.bytes()?).map_err(|_| Error::Malformed)?.into()
-});
+scalar!(bool, Kind::Bool, bool);
+scalar!(u64, Kind::Unsigned, uint64);
+scalar!(i64, Kind::Signed, int64);
+scalar!(String, Kind::Text, string);
 
-/// Writes the length of what follows `at` in place of the one byte that was reserved there.
-fn patch_length(out: &mut Vec<u8>, at: usize) {
-    let (end, len) = (out.len(), out.len() - at - 1);
-    out[at] = len as u8;
-    if len >= 0x80 {
-        out[at] |= 0x80;
-        put_varint(len as u64 >> 7, out);
-        let more = out.len() - end;
-        out[at + 1..].rotate_right(more);
+impl Field for Bytes {
+    const KIND: Kind = Kind::Bytes;
+
+    #[inline]
+    fn is_omitted(&self) -> bool {
+        self.is_empty()
+    }
+
+    #[inline]
+    fn put(&self, tag: u32, out: &mut impl BufMut) {
+        encoding::encode_key(tag, WireType::LengthDelimited, out);
+        encoding::encode_varint(self.len() as u64, out);
+        out.put_slice(self);
+    }
+
+    #[inline]
+    fn put_len(&self, tag: u32) -> usize {
+        encoding::key_len(tag) + prost::length_delimiter_len(self.len()) + self.len()
+    }
+
+    #[inline]
+    fn take(&mut self, wire: WireType, from: &mut impl Buf, context: DecodeContext) -> Merged {
+        // A value that lies whole in the buffer is copied once. prost handles every other case.
+        let mut rest = from.chunk();
+        if wire == WireType::LengthDelimited
+            && let Ok(len) = prost::decode_length_delimiter(&mut rest)
+            && let Some(value) = rest.get(..len)
+        {
+            *self = Self::new(value);
+            let used = from.chunk().len() - rest.len() + len;
+            from.advance(used);
+            return Ok(());
+        }
+        let mut value = Vec::new();
+        encoding::bytes::merge(wire, &mut value, from, context).map(|()| *self = Self::new(value))
     }
 }
 
 impl<M: Message> Field for M {
     const KIND: Kind = Kind::Message(M::descriptors);
 
-    fn put(&self, tag: u64, out: &mut Vec<u8>) {
-        Raw::Bytes(&[]).put(tag, out);
-        let at = out.len() - 1;
-        self.encode(out);
-        patch_length(out, at);
+    fn put(&self, tag: u32, out: &mut impl BufMut) {
+        encoding::message::encode(tag, self, out);
     }
 
-    fn merge(&mut self, raw: Raw<'_>, depth: usize) -> Result<(), Error> {
-        let mut bytes = raw.bytes()?;
-        if depth > DEPTH_MAX {
-            return Err(Error::Malformed);
-        }
-        while !bytes.is_empty() {
-            let (tag, raw) = Raw::take(&mut bytes)?;
-            self.merge_field(tag, raw, depth + 1)?;
-        }
-        Ok(())
+    fn put_len(&self, tag: u32) -> usize {
+        encoding::message::encoded_len(tag, self)
+    }
+
+    fn take(&mut self, wire: WireType, from: &mut impl Buf, context: DecodeContext) -> Merged {
+        encoding::message::merge(wire, self, from, context)
     }
 }
 
 impl<T: Field> Field for Option<T> {
     const KIND: Kind = T::KIND;
 
-    fn put(&self, tag: u64, out: &mut Vec<u8>) {
+    fn put(&self, tag: u32, out: &mut impl BufMut) {
         self.iter().for_each(|value| value.put(tag, out));
     }
 
-    fn merge(&mut self, raw: Raw<'_>, depth: usize) -> Result<(), Error> {
-        self.get_or_insert_default().merge(raw, depth)
+    fn put_len(&self, tag: u32) -> usize {
+        self.as_ref().map_or(0, |value| value.put_len(tag))
+    }
+
+    fn take(&mut self, wire: WireType, from: &mut impl Buf, context: DecodeContext) -> Merged {
+        self.get_or_insert_default().take(wire, from, context)
     }
 }
 
@@ -261,34 +202,37 @@ impl<T: Field> Field for Vec<T> {
     const KIND: Kind = T::KIND;
     const IS_REPEATED: bool = true;
 
-    fn put(&self, tag: u64, out: &mut Vec<u8>) {
+    fn put(&self, tag: u32, out: &mut impl BufMut) {
         self.iter().for_each(|value| value.put(tag, out));
     }
 
-    fn merge(&mut self, raw: Raw<'_>, depth: usize) -> Result<(), Error> {
-        if let (Kind::Enum(_), Raw::Bytes(mut packed)) = (T::KIND, raw) {
-            while !packed.is_empty() {
-                self.merge(Raw::Varint(take_varint(&mut packed)?), depth)?;
-            }
-            return Ok(());
+    fn put_len(&self, tag: u32) -> usize {
+        self.iter().map(|value| value.put_len(tag)).sum()
+    }
+
+    fn take(&mut self, wire: WireType, from: &mut impl Buf, context: DecodeContext) -> Merged {
+        if let (Kind::Enum(_), WireType::LengthDelimited) = (T::KIND, wire) {
+            return encoding::merge_loop(self, from, context, |list, packed, context| {
+                list.take(WireType::Varint, packed, context)
+            });
         }
         let mut value = T::default();
-        value.merge(raw, depth)?;
-        self.push(value);
-        Ok(())
+        value.take(wire, from, context).map(|()| self.push(value))
     }
 }
 
 macro_rules! descriptors {
-    ($($tag:literal $name:expr, $ty:ty;)*) => {
-        fn descriptors() -> &'static [$crate::codec::Descriptor] {
-            const {
-                &[$($crate::codec::Descriptor {
-                    tag: $tag,
-                    name: $name,
-                    kind: <$ty as $crate::codec::Field>::KIND,
-                    is_repeated: <$ty as $crate::codec::Field>::IS_REPEATED,
-                }),*]
+    ($message:ident: $($tag:literal $name:expr, $ty:ty;)*) => {
+        impl $crate::codec::Message for $message {
+            fn descriptors() -> &'static [$crate::codec::Descriptor] {
+                const {
+                    &[$($crate::codec::Descriptor {
+                        tag: $tag,
+                        name: $name,
+                        kind: <$ty as $crate::codec::Field>::KIND,
+                        is_repeated: <$ty as $crate::codec::Field>::IS_REPEATED,
+                    }),*]
+                }
             }
         }
     };
@@ -304,23 +248,38 @@ macro_rules! messages {
         #[derive(Clone, Debug, Default, PartialEq, Eq)]
         $vis struct $name { $($(#[$field_doc])* $vis $field: $ty),* }
 
-        #[allow(unused_variables, reason = "a message may have no fields")]
-        impl $crate::codec::Message for $name {
-            descriptors!($($tag [$($proto,)? stringify!($field)][0], $ty;)*);
+        descriptors!($name: $($tag [$($proto,)? stringify!($field)][0], $ty;)*);
 
-            fn encode(&self, out: &mut alloc::vec::Vec<u8>) {
+        #[allow(unused_variables, reason = "a message may have no fields")]
+        impl prost::Message for $name {
+            fn encode_raw(&self, out: &mut impl prost::bytes::BufMut) {
                 $(if !$crate::codec::Field::is_omitted(&self.$field) {
                     $crate::codec::Field::put(&self.$field, $tag, out);
                 })*
             }
 
-            fn merge_field(&mut self, tag: u64, raw: $crate::codec::Raw<'_>, depth: usize)
-                -> Result<(), $crate::Error>
-            {
+            fn encoded_len(&self) -> usize {
+                0 $(+ match $crate::codec::Field::is_omitted(&self.$field) {
+                    true => 0,
+                    false => $crate::codec::Field::put_len(&self.$field, $tag),
+                })*
+            }
+
+            fn merge_field(
+                &mut self,
+                tag: u32,
+                wire: prost::encoding::WireType,
+                from: &mut impl prost::bytes::Buf,
+                context: prost::encoding::DecodeContext,
+            ) -> $crate::codec::Merged {
                 match tag {
-                    $($tag => $crate::codec::Field::merge(&mut self.$field, raw, depth),)*
-                    _ => Ok(()),
+                    $($tag => $crate::codec::Field::take(&mut self.$field, wire, from, context),)*
+                    _ => prost::encoding::skip_field(wire, tag, from, context),
                 }
+            }
+
+            fn clear(&mut self) {
+                *self = Self::default();
             }
         }
     )+};
@@ -340,28 +299,43 @@ macro_rules! oneofs {
             $($(#[$variant_doc])* $variant($ty)),+
         }
 
-        impl $crate::codec::Message for $name {
-            descriptors!($($tag [$($proto,)? stringify!($variant)][0], $ty;)+);
+        descriptors!($name: $($tag [$($proto,)? stringify!($variant)][0], $ty;)+);
 
-            fn encode(&self, out: &mut alloc::vec::Vec<u8>) {
+        impl prost::Message for $name {
+            fn encode_raw(&self, out: &mut impl prost::bytes::BufMut) {
                 match self {
                     Self::Unset => {}
                     $(Self::$variant(value) => $crate::codec::Field::put(value, $tag, out),)+
                 }
             }
 
-            fn merge_field(&mut self, tag: u64, raw: $crate::codec::Raw<'_>, depth: usize)
-                -> Result<(), $crate::Error>
-            {
-                match tag {
-                    $($tag => {
-                        let mut value = <$ty>::default();
-                        $crate::codec::Field::merge(&mut value, raw, depth)?;
-                        *self = Self::$variant(value);
-                    })+
-                    _ => {}
+            fn encoded_len(&self) -> usize {
+                match self {
+                    Self::Unset => 0,
+                    $(Self::$variant(value) => $crate::codec::Field::put_len(value, $tag),)+
                 }
-                Ok(())
+            }
+
+            fn merge_field(
+                &mut self,
+                tag: u32,
+                wire: prost::encoding::WireType,
+                from: &mut impl prost::bytes::Buf,
+                context: prost::encoding::DecodeContext,
+            ) -> $crate::codec::Merged {
+                loop {
+                    match (tag, &mut *self) {
+                        $(($tag, Self::$variant(value)) => {
+                            return $crate::codec::Field::take(value, wire, from, context);
+                        }
+                        ($tag, _) => *self = Self::$variant(Default::default()),)+
+                        _ => return prost::encoding::skip_field(wire, tag, from, context),
+                    }
+                }
+            }
+
+            fn clear(&mut self) {
+                *self = Self::Unset;
             }
         }
     )+};
@@ -375,11 +349,6 @@ macro_rules! enumerations {
 
         impl $name { $(pub const $value: Self = Self($number);)+ }
 
-        scalar!(
-            $name,
-            $crate::codec::Kind::Enum(&[$(stringify!($value)),+]),
-            |it| $crate::codec::Raw::Varint(it.0),
-            |raw| Self(raw.varint()?)
-        );
+        scalar!($name, $crate::codec::Kind::Enum(&[$(stringify!($value)),+]), uint64, .0);
     )+};
 }

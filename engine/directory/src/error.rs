@@ -56,6 +56,16 @@ errors! {
     ReplyNotKept = 27, 6, "gavel: this write was applied before, and its reply was not kept";
     WrongShard = 28, 9, "gavel: this group does not serve the shard";
     TooManyKeys = 29, 3, "gavel: a batched get takes at most 4096 keys";
+    UserEmpty = 30, 3, "etcdserver: user name is empty";
+    AuthFailed = 31, 3, "etcdserver: authentication failed, invalid user ID or password";
+    InvalidToken = 32, 16, "etcdserver: invalid auth token";
+    PermissionDenied = 33, 7, "etcdserver: permission denied";
+    RoleChanged = 34, 14, "gavel: the user's role has changed; call again";
+    TlsRequired = 35, 9, "gavel: this port takes only TLS; use https:// and --cacert";
+    UsersAreConfigured = 36, 12, "gavel: users and roles are set in the nodes' configuration files";
+    Removed = 37, 14, "gavel: this node was removed from the directory; use another endpoint";
+    Stopping = 38, 14, "etcdserver: server stopped";
+    UnknownService = 39, 5, "gavel: unknown service";
 }
 
 impl core::fmt::Display for Error {

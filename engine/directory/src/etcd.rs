@@ -17,6 +17,7 @@ enumerations! {
     EventType { PUT = 0, DELETE = 1 }
     Filter { NOPUT = 0, NODELETE = 1 }
     AlarmAction { GET = 0, ACTIVATE = 1, DEACTIVATE = 2 }
+    AlarmType { NONE = 0, NOSPACE = 1, CORRUPT = 2 }
 }
 
 messages! {
@@ -137,6 +138,9 @@ messages! {
         7 raft_applied_index "raftAppliedIndex": u64,
         8 errors: Vec<String>,
         9 db_size_in_use "dbSizeInUse": i64,
+        10 is_learner "isLearner": bool,
+        /// The limit of `db_size_in_use`; 0 from a node that does not tell it.
+        12 db_size_quota "dbSizeQuota": i64,
     }
     pub struct Member {
         1 id "ID": u64,
@@ -147,8 +151,16 @@ messages! {
     }
     pub struct MembersResponse { 1 header: Header, 2 members: Vec<Member> }
     pub struct AlarmRequest { 1 action: AlarmAction }
+    pub struct Alarm { 1 member_id "memberID": u64, 2 alarm: AlarmType }
+    pub struct AlarmResponse { 1 header: Header, 2 alarms: Vec<Alarm> }
     pub struct HashResponse { 1 header: Header, 2 hash: u64, 3 compact_revision: i64 }
     pub struct MoveLeaderRequest { 1 target_id "targetID": u64 }
+
+    pub struct AuthRequest { 1 name: String, 2 password: String }
+    pub struct AuthResponse { 1 header: Header, 2 token: String }
+    pub struct AuthStatusResponse { 1 header: Header, 2 enabled: bool }
+    pub struct UsersResponse { 1 header: Header, 2 users: Vec<String> }
+    pub struct RolesResponse { 1 header: Header, 2 roles: Vec<String> }
 
     /// The request of Lock and Campaign; Leader and Observe use only the name.
     pub struct Candidacy { 1 name: Bytes, 2 lease: i64, 3 value: Bytes }
@@ -239,6 +251,12 @@ impl TxnRequest {
             Op::Txn(txn) => txn.appends(),
             _ => false,
         })
+    }
+
+    /// 1 if it holds no other transaction.
+    pub(crate) fn depth(&self) -> usize {
+        let depth = |op: &Op| if let Op::Txn(txn) = op { txn.depth() } else { 0 };
+        1 + self.success.iter().chain(&self.failure).map(depth).max().unwrap_or(0)
     }
 
     /// Runs the operations if the condition holds.

@@ -8,12 +8,14 @@ pub const MOVABLE_BYTES_MAX: usize = 1 << 20;
 pub const FRAME_BYTES_MAX: usize = 2 << 20;
 /// Most bytes of keys and values in one reply.
 pub const REPLY_BYTES_MAX: usize = 256 << 20;
+/// Memory of one version beside its key and value, as the quota counts it.
+pub const VERSION_OVERHEAD_BYTES: usize = 192;
 /// Most entries in one list of a transaction, as in etcd.
 pub const TXN_OPS_MAX: usize = 128;
 /// Most keys of one batched get.
 pub const BATCH_KEYS_MAX: usize = 4_096;
-/// Deepest nesting of messages. A nested transaction takes two levels.
-pub const DEPTH_MAX: usize = 64;
+/// Deepest nesting of transactions: every release can decode a log entry that holds so many.
+pub const TXN_DEPTH_MAX: usize = 30;
 
 /// Shortest lease that is asked for in seconds, as in etcd (ms).
 pub const ETCD_TTL_MS_MIN: u64 = 2_000;

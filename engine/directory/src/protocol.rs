@@ -5,10 +5,16 @@
 
 use crate::etcd::*;
 use crate::{Bytes, Error};
+use alloc::string::String;
 use alloc::vec::Vec;
+use prost::Message as _;
 
 /// The first bytes of a connection. The last one is the protocol's version.
 pub const PREFACE: &[u8; 4] = b"\0GD1";
+
+enumerations! {
+    ServingStatus { UNKNOWN = 0, SERVING = 1, NOT_SERVING = 2, SERVICE_UNKNOWN = 3 }
+}
 
 messages! {
     pub struct Request {
@@ -59,17 +65,56 @@ messages! {
         4 next: Option<SessionCursor>,
     }
     /// A standby's write on its way to the leader of `term`. It gets no response.
-    pub struct Forward { 1 term: u64, 2 origin: u64, 3 number: u64, 4 entry: Bytes }
+    pub struct Forward {
+        1 term: u64,
+        2 origin: u64,
+        3 number: u64,
+        4 entry: Bytes,
+        /// In a connection's first frame: shows that the sender has the cluster's key.
+        5 proof: Bytes,
+    }
+    /// gRPC's own health service. Its response has no header.
+    pub struct HealthRequest { 1 service: String }
+    pub struct HealthResponse { 1 status: ServingStatus, 100 header: Option<Header> }
 }
 
 /// A method's place in etcd's API.
 #[derive(Clone, Copy, Debug)]
 pub struct Method {
     /// Its field number in [`Call`] and [`Reply`].
-    pub tag: u64,
+    pub tag: u32,
     pub grpc_path: &'static str,
     /// After `/v3/`.
     pub json_path: &'static str,
+}
+
+/// gRPC carries the message inside a [`Call`] or a [`Reply`], and names the method apart.
+macro_rules! inner_messages {
+    ($outer:ident: $($tag:literal $name:ident($inner:ty))+) => {
+        impl $outer {
+            /// Appends the encoding of the message inside, and returns its [`Method::tag`].
+            pub fn encode_inner(&self, out: &mut Vec<u8>) -> u32 {
+                match self {
+                    Self::Unset => 0,
+                    $(Self::$name(inner) => {
+                        inner.encode_raw(out);
+                        $tag
+                    })+
+                }
+            }
+
+            /// Decodes the message of the method with this tag.
+            ///
+            /// # Errors
+            /// If the bytes are no such message.
+            pub fn decode_inner(tag: u32, bytes: &[u8]) -> Result<Self, prost::DecodeError> {
+                match tag {
+                    $($tag => <$inner>::decode(bytes).map(Self::$name),)+
+                    _ => Ok(Self::Unset),
+                }
+            }
+        }
+    };
 }
 
 macro_rules! methods {
@@ -81,6 +126,9 @@ macro_rules! methods {
             pub enum Reply { $($tag $name($reply)),+ }
         }
 
+        inner_messages!(Call: $($tag $name($call))+);
+        inner_messages!(Reply: $($tag $name($reply))+);
+
         /// The methods that etcd has too.
         pub const METHODS: &[Method] =
             &[$($(Method { tag: $tag, grpc_path: $grpc, json_path: $json },)?)+];
@@ -90,14 +138,6 @@ macro_rules! methods {
                 match self {
                     Self::Unset => None,
                     $(Self::$name(reply) => (&mut reply.header).into(),)+
-                }
-            }
-
-            /// Appends the encoding of the message inside.
-            pub fn encode_inner(&self, out: &mut Vec<u8>) {
-                match self {
-                    Self::Unset => {}
-                    $(Self::$name(reply) => crate::codec::Message::encode(reply, out),)+
                 }
             }
         }
@@ -125,15 +165,17 @@ methods! {
     16 ExportSessions(SessionCursor) -> SessionPage;
     17 ImportSessions(SessionPage) -> Done;
     20 Status(Empty) -> StatusResponse, "/etcdserverpb.Maintenance/Status", "maintenance/status";
-    21 Alarm(AlarmRequest) -> Done, "/etcdserverpb.Maintenance/Alarm", "maintenance/alarm";
+    21 Alarm(AlarmRequest) -> AlarmResponse,
+        "/etcdserverpb.Maintenance/Alarm", "maintenance/alarm";
     22 Defragment(Empty) -> Bare, "/etcdserverpb.Maintenance/Defragment", "maintenance/defragment";
     23 Hash(Empty) -> HashResponse, "/etcdserverpb.Maintenance/Hash", "maintenance/hash";
     24 HashKv(AtRevision) -> HashResponse, "/etcdserverpb.Maintenance/HashKV", "maintenance/hashkv";
     25 MoveLeader(MoveLeaderRequest) -> Bare,
         "/etcdserverpb.Maintenance/MoveLeader", "maintenance/transfer-leadership";
     26 Members(Empty) -> MembersResponse, "/etcdserverpb.Cluster/MemberList", "cluster/member/list";
-    27 Authenticate(Empty) -> Done, "/etcdserverpb.Auth/Authenticate", "auth/authenticate";
-    28 AuthStatus(Empty) -> Done, "/etcdserverpb.Auth/AuthStatus", "auth/status";
+    27 Authenticate(AuthRequest) -> AuthResponse,
+        "/etcdserverpb.Auth/Authenticate", "auth/authenticate";
+    28 AuthStatus(Empty) -> AuthStatusResponse, "/etcdserverpb.Auth/AuthStatus", "auth/status";
     30 Lock(Candidacy) -> LockResponse, "/v3lockpb.Lock/Lock", "lock/lock";
     31 Unlock(UnlockRequest) -> Done, "/v3lockpb.Lock/Unlock", "lock/unlock";
     32 Campaign(Candidacy) -> CampaignResponse,
@@ -143,8 +185,10 @@ methods! {
     35 Observe(Candidacy) -> LeaderResponse, "/v3electionpb.Election/Observe", "election/observe";
     36 Resign(Proclamation) -> Done, "/v3electionpb.Election/Resign", "election/resign";
     37 AuthDisable(Empty) -> Done, "/etcdserverpb.Auth/AuthDisable", "auth/disable";
-    38 Users(Empty) -> Done, "/etcdserverpb.Auth/UserList", "auth/user/list";
-    39 Roles(Empty) -> Done, "/etcdserverpb.Auth/RoleList", "auth/role/list";
+    38 Users(Empty) -> UsersResponse, "/etcdserverpb.Auth/UserList", "auth/user/list";
+    39 Roles(Empty) -> RolesResponse, "/etcdserverpb.Auth/RoleList", "auth/role/list";
+    40 Health(HealthRequest) -> HealthResponse, "/grpc.health.v1.Health/Check", "health/check";
+    41 WatchHealth(HealthRequest) -> HealthResponse, "/grpc.health.v1.Health/Watch", "health/watch";
 }
 
 impl Call {
@@ -155,7 +199,7 @@ impl Call {
         match self {
             Self::Range(it) => it.key.len() + it.range_end.len() + OTHER_FIELDS_BYTES,
             Self::Put(it) => it.key.len() + it.value.len() + OTHER_FIELDS_BYTES,
-            _ => crate::codec::Message::to_vec(self).len(),
+            _ => self.encoded_len(),
         }
     }
 
@@ -189,13 +233,16 @@ impl Response {
         }
     }
 
+    /// The refusal that it carries.
+    #[must_use]
+    pub fn refusal(&self) -> Option<Error> {
+        let known = || Error::ALL.iter().find(|error| **error as u64 == self.error);
+        (self.error != 0).then(|| *known().unwrap_or(&Error::Malformed))
+    }
+
     /// # Errors
     /// The refusal that it carries.
     pub fn into_result(self) -> Result<Reply, Error> {
-        if self.error == 0 {
-            return Ok(self.reply);
-        }
-        let known = Error::ALL.iter().find(|error| **error as u64 == self.error);
-        Err(*known.unwrap_or(&Error::Malformed))
+        self.refusal().map_or(Ok(self.reply), Err)
     }
 }

@@ -7,6 +7,7 @@ use crate::machine::{Entry, Notice};
 use crate::protocol::{Call, HoldRequest, Reply, Request, SessionCursor};
 use crate::random_calls::RandomCalls;
 use crate::reference::Reference;
+use crate::validate::puts_into_open_delete;
 use crate::{Bytes, Directory, Error, Quota};
 use gavel_contract::{BadState, Machine, Outbox, StateSink, StateSource};
 use gavel_types::limits::COMMAND_BODY_BYTES;
@@ -140,7 +141,7 @@ fn damaged_requests_are_applied_or_skipped_without_a_panic() {
     assert!(rig.machine.usage().revision > 1_000);
     rig.restart();
     let nest = |txn, _| TxnRequest { success: vec![Op::Txn(txn)], ..TxnRequest::default() };
-    let deep = (0..DEPTH_MAX).fold(TxnRequest::default(), nest);
+    let deep = (0..2 * TXN_DEPTH_MAX).fold(TxnRequest::default(), nest);
     assert_eq!(TxnRequest::decode(&deep.to_vec()), Err(Error::Malformed));
 }
 
@@ -150,6 +151,40 @@ fn the_log_format_is_fixed() {
     let golden = b"\x1a\0\0\0\x08\x01\x10\xac\x02\x1a\x13\x08\x02\
         \x12\x0d\x12\x0b\x0a\x03log\x12\x01x\xa0\x06\x01\x18\x09";
     assert_eq!(framed(&entry), golden);
+}
+
+#[test]
+fn the_snapshot_format_is_fixed() {
+    let (mut rig, mut random) = (Rig::default(), RandomCalls { seed: 7, revision: 1, leases: 3 });
+    for id in 1..300 {
+        rig.log(&entry(Request { id, session: 9, ..random.call().into() }));
+    }
+    assert_eq!(rig.machine.digest(&|_| 0), 12_018_280_007_203_699_970);
+}
+
+#[test]
+fn wire_types_and_field_numbers_are_checked_and_unknown_groups_are_skipped() {
+    let fixed32_as_key = b"\x0dabcd";
+    assert_eq!(PutRequest::decode(fixed32_as_key), Err(Error::Malformed));
+    let field_zero = b"\x00\x01\x0a\x01k";
+    assert_eq!(PutRequest::decode(field_zero), Err(Error::Malformed));
+    let unknown_group = b"\x7b\x08\x01\x7c\x0a\x01k";
+    assert_eq!(PutRequest::decode(unknown_group), Ok(PutRequest::new("k", "")));
+}
+
+#[test]
+fn a_put_behind_a_delete_from_a_key_on_is_no_duplicate() {
+    let mut rig = Rig::default();
+    ["a", "m", "z"].into_iter().for_each(|key| drop(rig.call(put(key, "old")).unwrap()));
+    let from_m = DeleteRequest { range_end: Bytes::new([0]), ..DeleteRequest::key("m") };
+    let success = vec![Op::Delete(from_m), Op::Put(PutRequest::new("z", "new"))];
+    let txn = TxnRequest { success, ..TxnRequest::default() };
+    assert!(puts_into_open_delete(&txn));
+    rig.call(Call::Txn(txn)).unwrap();
+    rig.restart();
+    let z = rig.machine.store.live(&Bytes::new("z")).unwrap();
+    assert_eq!((&*z.value, z.version, z.create_revision), (&b"new"[..], 1, 5));
+    assert_eq!((rig.value("m"), rig.machine.usage().keys), (None, 2));
 }
 
 #[test]
@@ -185,7 +220,12 @@ fn a_full_store_refuses_puts_until_a_delete_and_its_history_stays_bounded() {
     (0..1_000).for_each(|_| drop(rig.call(put("a", [1; 1_000])).unwrap()));
     assert!(rig.restart() < 13_000 && rig.machine.usage().compacted > 990);
     assert_eq!(rig.call(put("b", [1; 2_000])), Err(Error::NoSpace));
+    assert!(!rig.machine.is_full(), "more than half of the quota is free");
+    rig.call(put("c", [1; 500])).unwrap();
+    assert_eq!(rig.call(put("b", [1; 2_000])), Err(Error::NoSpace));
+    assert!(rig.machine.is_full());
     rig.call(Call::Delete(DeleteRequest::key("a"))).unwrap();
+    assert!(!rig.machine.is_full());
     rig.call(put("b", [1; 2_000])).unwrap();
 }
 

@@ -3,7 +3,7 @@
 use crate::events::LogFormat;
 use crate::prepare::{flag_path, prepare};
 use crate::ready::ReadyFile;
-use crate::{boot, events, exit, say, supervisor};
+use crate::{boot, directory_files, events, exit, say, supervisor};
 use clap::{CommandFactory, Parser};
 use gavel_config::{ConfigError, DEFAULT_TOML, Settings, TOPOLOGIES, Topology, key_entry};
 use gavel_contract::SessionKey;
@@ -149,7 +149,7 @@ pub fn run_with(
     } else if let Some(process) = args.reload {
         crate::reload::request(process)
     } else if args.check {
-        match prepare(args, Vec::new()) {
+        match prepare(args, Vec::new()).and_then(|it| directory_files::check(&it).map(|()| it)) {
             Ok(start) => {
                 say::notes(&start);
                 crate::member::setup::warn_of_key(&start);

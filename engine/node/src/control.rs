@@ -148,6 +148,9 @@ pub struct Status {
     /// A connected member that runs an older build.
     #[serde(default)]
     pub old_build: Option<u8>,
+    /// A connected member whose build reads less than this one.
+    #[serde(default)]
+    pub earlier_build: Option<u8>,
     /// The members' digests at one record.
     #[serde(default)]
     pub verification: Box<Verification>,
@@ -208,6 +211,7 @@ impl Status {
             matching_rules: status.matching_rules.0,
             matching_rules_max: status.matching_rules_max.0,
             old_build: status.old_build.map(|node| node.0),
+            earlier_build: status.earlier_build.map(|node| node.0),
         }
     }
 }

@@ -41,9 +41,35 @@ pub struct Hosted<M> {
     pub replica: Replica<M>,
     pub clock: SystemClock,
     /// Asks the replicator, as the control socket does. It blocks.
-    pub control: Box<dyn Fn(control::Request) -> control::Answer + Send>,
+    pub control: Arc<dyn Fn(control::Request) -> control::Answer + Send + Sync>,
     /// The node's findings, to which the service may add its own.
     pub diagnosis: Arc<Diagnosis>,
+}
+
+/// A service that runs on a thread of its own.
+pub trait Service {
+    /// Where clients connect.
+    fn address(&self) -> SocketAddr;
+
+    /// To be called when the replica has news.
+    fn waker(&self) -> Waker;
+
+    /// Reads its files again, and returns once they are in force.
+    ///
+    /// # Errors
+    /// Why they cannot be used. Then nothing has changed.
+    fn reload(&self) -> Result<(), String>;
+
+    /// Before the node stops: sends clients elsewhere, and completes the calls under way.
+    fn drain(&self);
+}
+
+fn reload(start: &Start, service: &impl Service) {
+    member::network::reload_key(start);
+    match service.reload() {
+        Ok(()) => say::event!(Reloaded, "[directory_server] and its files are reloaded"),
+        Err(why) => say::event!(ReloadFailed, "{why} Nothing was reloaded."),
+    }
 }
 
 /// Why the matching engine and its tools must not use this data directory, if so.
@@ -72,14 +98,13 @@ fn open(data: &Path) -> Result<LogDirectory, Failure> {
     Ok(directory)
 }
 
-/// Serves until it is asked to stop. `service` starts the thread that serves clients; it returns
-/// their address, and a waker that is called when the replica has news.
+/// Serves until it is asked to stop. `service` starts the thread that serves clients.
 ///
 /// # Errors
 /// [`Failure`] with the exit status and what to tell the operator.
-pub fn serve<M: Machine + Default + Send + 'static>(
+pub fn serve<M: Machine + Default + Send + 'static, S: Service>(
     start: &Start,
-    service: impl FnOnce(Hosted<M>) -> Result<(SocketAddr, Waker), Failure>,
+    service: impl FnOnce(Hosted<M>) -> Result<S, Failure>,
 ) -> Result<(), Failure> {
     let signals = Signals::take().map_err(no_thread)?;
     let mut supervisor = Supervisor::start().map_err(no_thread)?;
@@ -92,11 +117,12 @@ pub fn serve<M: Machine + Default + Send + 'static>(
     let (reads, control) = (member.replicator.0.read_index(), Arc::clone(&member.control));
     let ReplicaParts { replica, sequencer, journal, shadow, mut handles } =
         node.into_replica(reads.clone());
-    let control = Box::new(move |request| control.answer(request));
+    let control = Arc::new(move |request| control.answer(request));
     let diagnosis = Arc::clone(&watch.diagnosis);
     let hosted =
         Hosted { replica, clock: clock.clone(), control, diagnosis: Arc::clone(&diagnosis) };
-    let (address, waker) = service(hosted)?;
+    let service = service(hosted)?;
+    let (address, waker) = (service.address(), service.waker());
     let (probes, readers) = admin::probes(&clock, false);
     let agents: Vec<Box<dyn Agent + Send>> = vec![
         Box::new(probes.replicator.attach(member.replicator)),
@@ -121,16 +147,12 @@ pub fn serve<M: Machine + Default + Send + 'static>(
     background::start(shadow, Lowest, clock.clone(), Arc::clone(&stop)).map_err(no_thread)?;
     background::start(member.supplier, Normal, clock.clone(), Arc::clone(&stop))
         .map_err(no_thread)?;
-    let ending = boot::serve_on(
-        &signals,
-        || member::network::reload_key(start),
-        &mut handles,
-        &mut |handles: &mut Handles| {
-            supervisor.look(std::slice::from_ref(&tile), Some(&member.control));
-            watch.look(handles, clock.now(), None);
-            member.must_restart.cause().is_some()
-        },
-    );
+    let reload = || reload(start, &service);
+    let ending = boot::serve_on(&signals, reload, &mut handles, &mut |handles: &mut Handles| {
+        supervisor.look(std::slice::from_ref(&tile), Some(&member.control));
+        watch.look(handles, clock.now(), None);
+        member.must_restart.cause().is_some()
+    });
     ready.remove();
     if ending == Ending::Anew {
         say::begins_anew(member.must_restart.cause());
@@ -139,6 +161,7 @@ pub fn serve<M: Machine + Default + Send + 'static>(
     }
     supervisor.stopping();
     diagnosis.note(|facts| facts.is_stopping = true);
+    service.drain();
     member.control.step_down();
     stop.store(true, Ordering::Release);
     tile.join();

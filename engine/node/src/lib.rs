@@ -16,6 +16,7 @@ pub mod cli;
 mod clock_step;
 pub mod control;
 pub mod diagnosis;
+pub mod directory_files;
 pub mod events;
 pub mod exit;
 pub mod fits;

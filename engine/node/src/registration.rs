@@ -6,11 +6,14 @@
 //! Not here: what the keys mean (docs/directory-maps.md).
 
 use crate::admin::Listener;
+use crate::admin::settings::{read_file, read_secret};
 use crate::cli::Start;
+use crate::prepare::Asked;
 use crate::say;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use gavel_admin::client::{Client, Credentials, Error};
-use gavel_config::DirectorySettings;
+use gavel_admin::tls::Identity;
+use gavel_config::{DirectoryLogin, DirectorySettings};
 use gavel_io::peers::Lookup;
 use serde_json::{Value, json};
 use std::net::SocketAddr;
@@ -97,14 +100,10 @@ impl Registration {
 
     /// Renews the lease, or stores the keys under a new one.
     fn renew(&mut self, endpoint: &str, timeout: Duration) -> Result<(), Error> {
-        let mut client = Client::new(endpoint, &Credentials::default())?;
+        let mut client = Client::new(endpoint, &credentials(&self.settings.login)?)?;
         client.timeout = timeout;
-        let call = |path: &str, body: Value| -> Result<Value, Error> {
-            let response = client.send(&format!("POST /v3/{path}"), &[], &body.to_string())?;
-            response
-                .json()
-                .map_err(|_| format!("HTTP {} {:.200}", response.status, response.body).into())
-        };
+        let token = log_in(&client, &self.settings.login)?;
+        let call = |path: &str, body: Value| post(&client, token.as_deref(), path, &body);
         // A TTL of 0, which means that the lease has ended, is left out.
         if !self.lease.is_null()
             && !call("lease/keepalive", json!({ "ID": self.lease }))?["result"]["TTL"].is_null()
@@ -118,5 +117,39 @@ impl Registration {
         self.lease = lease.clone();
         say::event!(Registered, "registered at {endpoint} under {}", self.settings.cluster);
         Ok(())
+    }
+}
+
+fn post(client: &Client, token: Option<&str>, path: &str, body: &Value) -> Result<Value, Error> {
+    let headers = Vec::from_iter(token.map(|token| ("authorization", token)));
+    let response = client.send(&format!("POST /v3/{path}"), &headers, &body.to_string())?;
+    response.json().map_err(|_| format!("HTTP {} {:.200}", response.status, response.body).into())
+}
+
+fn key(name: &str) -> Asked<'_> {
+    Asked { name, file: "configuration", line: None }
+}
+
+/// The files are read for every renewal, so that replacing them needs no reload.
+fn credentials(login: &DirectoryLogin) -> Result<Credentials, Error> {
+    let ca = login.ca.as_ref().map(|path| read_file(&key("directory.ca"), path)).transpose()?;
+    let mut credentials = Credentials { ca_pem: ca.map(|(_, pem)| pem), ..Credentials::default() };
+    if let Some((certificate, private_key)) = &login.identity {
+        let chain_pem = read_file(&key("directory.tls_cert"), certificate)?.1;
+        let key_pem = read_secret(&key("directory.tls_key"), private_key)?;
+        credentials.identity = Some(Identity { chain_pem, key_pem });
+    }
+    Ok(credentials)
+}
+
+/// The user's token; `None` without a user, or if the directory has no users yet.
+fn log_in(client: &Client, login: &DirectoryLogin) -> Result<Option<String>, Error> {
+    let Some((name, path)) = &login.user else { return Ok(None) };
+    let password = read_secret(&key("directory.token_file"), path)?;
+    let request = json!({ "name": name, "password": password.trim() });
+    match post(client, None, "auth/authenticate", &request) {
+        Ok(answer) => Ok(answer["token"].as_str().map(String::from)),
+        Err(error) if error.to_string().contains("authentication is not enabled") => Ok(None),
+        Err(error) => Err(error),
     }
 }

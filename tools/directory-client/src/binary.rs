@@ -1,5 +1,6 @@
 //! A connection that speaks the binary protocol.
 
+use crate::Config;
 use crate::connection::Link;
 use gavel_directory::codec::{Message, take_frame};
 use gavel_directory::protocol::{PREFACE, Request, Response};
@@ -7,11 +8,19 @@ use mio::{Events, Interest, Poll, Token};
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
+use tokio_rustls::rustls::{ClientConnection, Stream};
 
 const READ_BYTES: usize = 64 << 10;
+/// The id of the link's own Authenticate. If that fails, every request is refused with the reason.
+const LOGIN_ID: u64 = u64::MAX;
+
+trait Duplex: Read + Write {}
+
+impl<T: Read + Write> Duplex for T {}
 
 pub(crate) struct BinaryLink {
     stream: mio::net::TcpStream,
+    tls: Option<ClientConnection>,
     poll: Poll,
     events: Events,
     output: Vec<u8>,
@@ -23,12 +32,35 @@ pub(crate) struct BinaryLink {
 }
 
 impl BinaryLink {
-    pub(crate) fn open(stream: TcpStream) -> io::Result<Box<dyn Link>> {
+    pub(crate) fn open(config: &Config, stream: TcpStream) -> io::Result<Box<dyn Link>> {
+        let address = stream.peer_addr()?;
+        let tls = config
+            .tls
+            .as_ref()
+            .map(|it| ClientConnection::new(it.config.clone(), it.name_of(address)));
+        let tls = tls.transpose().map_err(io::Error::other)?;
         let (mut stream, poll) = (mio::net::TcpStream::from_std(stream), Poll::new()?);
         poll.registry().register(&mut stream, Token(0), Interest::READABLE | Interest::WRITABLE)?;
-        let (events, output, input) = (Events::with_capacity(1), PREFACE.to_vec(), Vec::new());
-        Ok(Box::new(Self { stream, poll, events, output, input, filled: 0, may_have_more: false }))
+        let (events, mut output, input) = (Events::with_capacity(1), PREFACE.to_vec(), Vec::new());
+        if let Some(user) = &config.user {
+            Request { id: LOGIN_ID, ..user.call().into() }.frame(&mut output);
+        }
+        let link =
+            Self { stream, tls, poll, events, output, input, filled: 0, may_have_more: false };
+        Ok(Box::new(link))
     }
+}
+
+/// Reads or writes the socket, through TLS if the link has that.
+fn transfer<T>(
+    stream: &mut mio::net::TcpStream,
+    tls: &mut Option<ClientConnection>,
+    call: impl FnOnce(&mut dyn Duplex) -> io::Result<T>,
+) -> io::Result<Option<T>> {
+    attempt(match tls {
+        Some(tls) => call(&mut Stream::new(tls, stream)),
+        None => call(stream),
+    })
 }
 
 /// None if the call is to be repeated later.
@@ -47,18 +79,21 @@ impl Link for BinaryLink {
     }
 
     fn exchange(&mut self, wait: Duration, into: &mut Vec<Response>) -> io::Result<bool> {
+        let (stream, tls) = (&mut self.stream, &mut self.tls);
         while !self.output.is_empty()
-            && let Some(written) = attempt(self.stream.write(&self.output))?
+            && let Some(written @ 1..) = transfer(stream, tls, |it| it.write(&self.output))?
         {
             self.output.drain(..written);
         }
+        transfer(stream, tls, |it| it.flush())?;
         if !self.may_have_more {
             attempt(self.poll.poll(&mut self.events, Some(wait)))?;
         }
         self.input.resize(self.filled + READ_BYTES, 0);
-        let read = attempt(self.stream.read(&mut self.input[self.filled..]))?;
-        self.may_have_more =
-            read == Some(READ_BYTES) || self.events.iter().any(|event| event.is_read_closed());
+        let read = transfer(stream, tls, |it| it.read(&mut self.input[self.filled..]))?;
+        // TLS hands over a few records at a time.
+        self.may_have_more = read.is_some_and(|read| read == READ_BYTES || tls.is_some())
+            || self.events.iter().any(|event| event.is_read_closed());
         match read {
             None => return Ok(false),
             Some(0) => return Err(io::Error::other("the node closed the connection")),
@@ -66,7 +101,8 @@ impl Link for BinaryLink {
         }
         let mut rest = &self.input[..self.filled];
         while let Some(frame) = take_frame(&mut rest) {
-            into.push(Response::decode(frame).map_err(io::Error::other)?);
+            let response = Response::decode(frame).map_err(io::Error::other)?;
+            into.extend((response.id != LOGIN_ID).then_some(response));
         }
         let used = self.filled - rest.len();
         if used > 0 {

@@ -30,12 +30,12 @@ pub(crate) trait Link: Send {
     fn exchange(&mut self, wait: Duration, into: &mut Vec<Response>) -> io::Result<bool>;
 }
 
-pub(crate) fn open_link(api: Api, stream: TcpStream) -> io::Result<Box<dyn Link>> {
+pub(crate) fn open_link(config: &Config, stream: TcpStream) -> io::Result<Box<dyn Link>> {
     stream.set_nodelay(true)?;
     stream.set_nonblocking(true)?;
-    match api {
-        Api::Binary => BinaryLink::open(stream),
-        Api::Etcd => GrpcLink::open(stream),
+    match config.api {
+        Api::Binary => BinaryLink::open(config, stream),
+        Api::Etcd => GrpcLink::open(config, stream),
     }
 }
 
@@ -216,7 +216,7 @@ impl Directory {
         // A host without power refuses no connection.
         let limit = self.patience().saturating_mul(4).min(self.config.silence);
         let stream = TcpStream::connect_timeout(address, limit)?;
-        let link = self.link.insert(open_link(self.config.api, stream)?);
+        let link = self.link.insert(open_link(&self.config, stream)?);
         self.watches.resume(link.as_mut());
         self.pending.values().for_each(|pending| link.send(&pending.request));
         self.end_silence(Instant::now());
@@ -241,10 +241,17 @@ impl Directory {
     }
 
     fn take(&mut self, response: Response) -> io::Result<()> {
+        use Error::*;
         let id = response.id;
         self.cache.saw_hot_key |= response.is_hot;
         match (id, response.into_result()) {
-            (0, Err(error)) | (_, Err(error @ (Error::Timeout | Error::NoLeader))) => {
+            (0, Err(error @ (AuthFailed | UserEmpty | PermissionDenied | TlsRequired))) => {
+                self.end_watches(error.text());
+                return Err(io::Error::other(error));
+            }
+            (0, Err(error))
+            | (_, Err(error @ (Timeout | NoLeader | Removed | Stopping | RoleChanged)))
+            | (_, Err(error @ InvalidToken)) => {
                 return Err(io::Error::other(error));
             }
             (0, Ok(Reply::Watch(response))) => self.take_events(response),

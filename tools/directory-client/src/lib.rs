@@ -38,6 +38,7 @@ mod grpc;
 pub mod moves;
 mod probe;
 pub mod router;
+mod security;
 pub mod shards;
 pub mod symbols;
 mod watches;
@@ -45,6 +46,7 @@ mod watches;
 pub use connection::Directory;
 pub use gavel_directory::protocol::{Call, Reply};
 pub use gavel_directory::{Bytes, Error, etcd};
+pub use security::{Tls, User};
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -73,6 +75,10 @@ pub struct Config {
     /// How long [`Directory::get`] may cache a hot key; zero for never. Hits are linearizable: a
     /// write to the key waits for this client's next call, or for this time.
     pub cache_hold: Duration,
+    /// `None` for plain TCP.
+    pub tls: Option<Tls>,
+    /// `None` for no user, or for the one that the client certificate names.
+    pub user: Option<User>,
 }
 
 impl Config {
@@ -83,6 +89,8 @@ impl Config {
             timeout: Duration::from_secs(10),
             silence: Duration::from_secs(2),
             cache_hold: Duration::ZERO,
+            tls: None,
+            user: None,
         }
     }
 }

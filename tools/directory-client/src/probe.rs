@@ -20,9 +20,9 @@ use std::time::{Duration, Instant};
 /// Probes are polled at this interval.
 pub(crate) const POLL: Duration = Duration::from_millis(2);
 
-/// A read that only a node in touch with the leader answers.
+/// A read that only a node in touch with the leader answers. Every user may make it.
 pub(crate) fn health_check() -> Call {
-    Call::Range(RangeRequest::key("health"))
+    Call::Range(RangeRequest { count_only: true, ..RangeRequest::key("health") })
 }
 
 /// True if sending the request to a second node cannot change its result.
@@ -75,7 +75,7 @@ impl Round {
         // Read before the sockets, so that a pause of this process does not count against the node.
         let waited = self.since.elapsed();
         // A refusal is a sign of life too.
-        if self.own.poll(config.api).is_some() {
+        if self.own.poll(config).is_some() {
             return Some(Verdict::Stay);
         }
         self.stage = match &mut self.stage {
@@ -86,7 +86,7 @@ impl Round {
             Stage::Others(others) => {
                 let mut found = None;
                 others.retain_mut(|(at, probe)| {
-                    let serves = probe.poll(config.api);
+                    let serves = probe.poll(config);
                     found = found.or((serves == Some(true)).then_some(*at));
                     serves.is_none()
                 });
@@ -114,15 +114,15 @@ impl Probe {
     }
 
     /// Whether the node has served the read; `None` while that is open.
-    fn poll(&mut self, api: Api) -> Option<bool> {
-        self.advance(api).unwrap_or(Some(false))
+    fn poll(&mut self, config: &Config) -> Option<bool> {
+        self.advance(config).unwrap_or(Some(false))
     }
 
-    fn advance(&mut self, api: Api) -> io::Result<Option<bool>> {
+    fn advance(&mut self, config: &Config) -> io::Result<Option<bool>> {
         *self = match std::mem::replace(self, Self::Failed) {
             Self::Connecting(stream) if stream.take_error()?.is_some() => Self::Failed,
             Self::Connecting(stream) if stream.peer_addr().is_ok() => {
-                let mut link = open_link(api, stream.into())?;
+                let mut link = open_link(config, stream.into())?;
                 link.send(&Request { id: 1, ..health_check().into() });
                 Self::Reading(link)
             }

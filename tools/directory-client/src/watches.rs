@@ -98,17 +98,19 @@ impl Directory {
         }
     }
 
+    /// Tells the application that all its watches are cancelled.
+    pub(crate) fn end_watches(&mut self, reason: &str) {
+        for watch_id in self.watches.active.keys().copied().collect::<Vec<_>>() {
+            let ended = WatchResponse { watch_id, canceled: true, ..WatchResponse::default() };
+            self.take_events(WatchResponse { cancel_reason: reason.into(), ..ended });
+        }
+    }
+
     pub(crate) fn take_events(&mut self, mut response: WatchResponse) {
         if response.created {
             if response.canceled {
                 // This node refuses to resume a watch, and does not say which: all of them end.
-                for watch_id in self.watches.active.keys().copied().collect::<Vec<_>>() {
-                    self.take_events(WatchResponse {
-                        watch_id,
-                        created: false,
-                        ..response.clone()
-                    });
-                }
+                self.end_watches(&response.cancel_reason);
             }
             return;
         }

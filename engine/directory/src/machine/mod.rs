@@ -98,6 +98,18 @@ impl Directory {
         self.store.usage()
     }
 
+    /// The quota in force.
+    #[must_use]
+    pub fn quota(&self) -> Quota {
+        self.store.quota.clone()
+    }
+
+    /// True while writes are refused for lack of room, or are about to be.
+    #[must_use]
+    pub fn is_full(&self) -> bool {
+        self.store.is_full()
+    }
+
     /// An empty directory with a planted bug.
     #[cfg(feature = "sim")]
     #[must_use]
@@ -165,6 +177,9 @@ impl Directory {
     fn run(&mut self, entry: &Entry) {
         if let Some(request) = &entry.request {
             let result = self.execute_once(request);
+            if matches!(result, Err(Error::NoSpace)) {
+                self.store.note_refusal();
+            }
             self.notify(entry.origin, Notice::Applied(entry.number, result));
         }
     }

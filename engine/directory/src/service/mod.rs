@@ -6,6 +6,7 @@
 //! Not here: status, members, locks and elections (gavel-directory-server).
 
 mod hot_keys;
+mod joining;
 mod lease_clock;
 mod proposer;
 mod reads;
@@ -13,16 +14,17 @@ mod watcher;
 mod watches;
 mod writes;
 
-use crate::etcd::{Header, LockResponse, Op, TxnRequest};
-use crate::limits::{REQUEST_BYTES_MAX, REQUEST_TIMEOUT_MS};
+use crate::etcd::{Header, LeaseId, LockResponse, Op, TxnRequest};
+use crate::limits::{REQUEST_BYTES_MAX, REQUEST_TIMEOUT_MS, TXN_DEPTH_MAX};
 use crate::machine::Notice;
 use crate::protocol::{Call, Forward, Reply, Request, Response};
-use crate::validate::{may_write, require, validate};
+use crate::validate::{may_write, puts_into_open_delete, require, validate};
 use crate::{Bytes, Directory, Error, Quota};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::net::SocketAddr;
 use gavel_contract::{Now, ReplicatedLog};
+use joining::Joining;
 use proposer::Proposer;
 use reads::Reads;
 use watches::Watches;
@@ -100,6 +102,11 @@ pub struct Service<L> {
     log: L,
     identity: Identity,
     now_ms: u64,
+    joining: Joining,
+    /// See [`Service::trust_own_copy`].
+    is_copy_trusted: bool,
+    /// See [`Service::set_members_upgraded`].
+    are_members_upgraded: bool,
     reads: Reads,
     writes: Writes,
     proposer: Proposer,
@@ -114,6 +121,9 @@ impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
         log.machine().origin = Some(identity.origin);
         Self {
             now_ms: now.mono.0 / 1_000_000,
+            joining: Joining::default(),
+            is_copy_trusted: false,
+            are_members_upgraded: false,
             reads: Reads::default(),
             writes: Writes::new(identity.origin),
             proposer: Proposer::default(),
@@ -127,6 +137,37 @@ impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
 
     pub fn log(&mut self) -> &mut L {
         &mut self.log
+    }
+
+    /// True once this process has applied everything that was committed when it started.
+    pub fn has_caught_up(&self) -> bool {
+        self.joining.has_caught_up
+    }
+
+    /// False while even serializable reads wait for the cluster.
+    pub fn serves_own_copy(&self) -> bool {
+        self.is_copy_trusted || self.joining.has_caught_up
+    }
+
+    /// An earlier process has caught up on this disk: serializable reads need not wait.
+    pub fn trust_own_copy(&mut self) {
+        self.is_copy_trusted = true;
+    }
+
+    /// While false, transactions that older releases would apply differently are refused.
+    pub fn set_members_upgraded(&mut self, are_upgraded: bool) {
+        self.are_members_upgraded = are_upgraded;
+    }
+
+    /// The quota that this node logs when it leads, and the interval of watches' progress reports.
+    pub fn configure(&mut self, quota: Quota, progress_ms: u64) {
+        self.identity.quota = quota;
+        self.watches.set_progress_ms(progress_ms);
+    }
+
+    /// The keys that are attached to a lease in this node's copy.
+    pub fn keys_of_lease(&mut self, id: i64) -> Vec<Bytes> {
+        self.log.machine().store.time_to_live(&LeaseId { id, keys: true }).keys
     }
 
     /// The header of a response that is made now.
@@ -165,10 +206,17 @@ impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
         let bytes = request.call.size_bytes();
         require(bytes <= REQUEST_BYTES_MAX, Error::RequestTooLarge)?;
         validate(&request.call)?;
+        if let Call::Txn(txn) = &request.call {
+            require(txn.depth() <= TXN_DEPTH_MAX, Error::TooManyOps)?;
+            require(self.are_members_upgraded || !puts_into_open_delete(txn), Error::DuplicateKey)?;
+        }
         if let Some(is_local) = locality(&request.call) {
-            return self.reads.push(caller, request, bytes, is_local);
+            return self.reads.push(caller, request, bytes, is_local && self.serves_own_copy());
         }
         match request.call {
+            Call::Watch(watch) if !self.joining.has_caught_up => {
+                return self.joining.hold(caller, watch, bytes);
+            }
             Call::Watch(watch) => {
                 self.watches.request(caller, watch, &self.log.machine().store, out);
                 return Ok(());
@@ -199,6 +247,7 @@ impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
 
     /// The client is gone.
     pub fn close(&mut self, channel: Channel) {
+        self.joining.close(channel);
         self.watches.close(channel);
         self.reads.close(channel);
         self.forget_holder(channel);
@@ -232,6 +281,9 @@ impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
             }
         }
         let log: &mut Log = &mut self.log;
+        for (caller, watch) in self.joining.poll(log, self.now_ms, out) {
+            self.watches.request(caller, watch, &log.machine().store, out);
+        }
         self.writes.expire(self.now_ms, out);
         work += self.writes.send(log, &mut self.proposer, out);
         work += self.proposer.poll(log, &self.identity, self.now_ms);

@@ -5,7 +5,8 @@
 
 use super::lease_clock::LeaseClock;
 use super::{Identity, Log};
-use crate::codec::{Message, Raw};
+use crate::Quota;
+use crate::codec::Message;
 use crate::limits::PENDING_BYTES_MAX;
 use crate::machine::Entry;
 use crate::protocol::Forward;
@@ -13,12 +14,13 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use gavel_types::limits::COMMAND_BODY_BYTES;
 use gavel_types::{Command, Term};
+use prost::encoding::{DecodeContext, decode_key, skip_field};
 
 const QUEUED_BYTES_MAX: usize = 2 * PENDING_BYTES_MAX;
 /// Most processes that write in one term.
 const ORIGINS_MAX: usize = 1 << 20;
 /// The field of [`Entry`] that holds the request; later fields are the leader's alone.
-const REQUEST_TAG: u64 = 3;
+const REQUEST_TAG: u32 = 3;
 
 #[derive(Default)]
 pub(super) struct Proposer {
@@ -27,6 +29,8 @@ pub(super) struct Proposer {
     /// From when the term's first record was applied.
     clock: Option<LeaseClock>,
     logged_ms: u64,
+    /// The quota that this node has logged in its term.
+    quota: Option<Quota>,
     /// By origin: the lowest number that was not taken in this term.
     expected: BTreeMap<u64, u64>,
     /// Frames that have no clock before them yet.
@@ -36,9 +40,16 @@ pub(super) struct Proposer {
     appended: usize,
 }
 
-/// False if the entry would set the clock or the quota.
+/// False if the entry is malformed, or would set the clock or the quota.
 fn is_request(mut entry: &[u8]) -> bool {
-    core::iter::from_fn(|| Raw::take(&mut entry).ok()).all(|(tag, _)| tag <= REQUEST_TAG)
+    while let Ok((tag @ ..=REQUEST_TAG, wire)) = decode_key(&mut entry) {
+        if skip_field(wire, tag, &mut entry, DecodeContext::default()).is_err() {
+            return false;
+        } else if entry.is_empty() {
+            return true;
+        }
+    }
+    false
 }
 
 impl Proposer {
@@ -77,7 +88,10 @@ impl Proposer {
         if self.clock.is_none() && self.term == Some(log.applied().0) {
             self.logged_ms = log.machine().store.clock_ms;
             self.clock = Some(LeaseClock { clock_ms: self.logged_ms, polled_ms: now_ms });
-            let (origin, quota) = (identity.origin, Some(identity.quota.clone()));
+        }
+        if self.clock.is_some() && self.quota.as_ref() != Some(&identity.quota) {
+            self.quota = Some(identity.quota.clone());
+            let (origin, quota) = (identity.origin, self.quota.clone());
             Entry { origin, quota, ..Entry::default() }.frame(&mut self.stream);
         }
         let Some(clock_ms) = self.clock.as_mut().map(|it| it.advance(now_ms)) else { return 0 };

@@ -19,7 +19,7 @@ use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 /// Changes that one poll visits, and that one stream visits in its turn.
 const WORK_PER_POLL: usize = 2_048;
 const WORK_PER_STREAM: usize = 256;
-/// Interval of progress reports to watchers that asked for them, as in etcd (ms).
+/// Default interval of progress reports to watchers that asked for them, as in etcd (ms).
 const PROGRESS_MS: u64 = 600_000;
 /// The id in a response that concerns no single watcher.
 const NO_WATCH: i64 = -1;
@@ -85,6 +85,7 @@ pub(super) struct Watches {
     queue: VecDeque<Channel>,
     /// Watchers know of all changes up to this revision.
     dispatched: i64,
+    progress_ms: u64,
     progress_at_ms: Option<u64>,
     events: u64,
 }
@@ -109,7 +110,13 @@ impl Stream {
 
 impl Watches {
     pub(super) fn new(revision: i64) -> Self {
-        Self { dispatched: revision, ..Self::default() }
+        Self { dispatched: revision, progress_ms: PROGRESS_MS, ..Self::default() }
+    }
+
+    pub(super) fn set_progress_ms(&mut self, progress_ms: u64) {
+        if core::mem::replace(&mut self.progress_ms, progress_ms) != progress_ms {
+            self.progress_at_ms = None;
+        }
     }
 
     /// Events sent, and watchers.
@@ -177,9 +184,9 @@ impl Watches {
         out.answer(caller, Ok(Reply::Watch(created(id))));
         let now = store.revision;
         let next = match request.start_revision {
-            0 => now + 1,
+            ..=0 => now + 1,
             start if planted!(store, FutureWatchGetsOld) => start.min(now + 1),
-            start => start.max(1),
+            start => start,
         };
         if next < store.compacted {
             return push(out, caller.channel, compacted(id, store));
@@ -203,7 +210,7 @@ impl Watches {
             let Some(channel) = self.queue.pop_front_if(|_| work < WORK_PER_POLL) else { break };
             work += self.serve(channel, store, out);
         }
-        if now_ms >= *self.progress_at_ms.get_or_insert(now_ms + PROGRESS_MS) {
+        if now_ms >= *self.progress_at_ms.get_or_insert(now_ms + self.progress_ms) {
             self.progress_at_ms = None;
             self.report_progress(store, out);
         }

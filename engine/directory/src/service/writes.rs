@@ -8,7 +8,6 @@
 
 use super::proposer::Proposer;
 use super::{Caller, Log, Responder};
-use crate::codec::Message;
 use crate::limits::PENDING_BYTES_MAX;
 use crate::machine::Entry;
 use crate::protocol::{Forward, Reply, Request};
@@ -17,6 +16,7 @@ use crate::{Bytes, Error};
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use gavel_types::Term;
+use prost::Message;
 
 /// Memory of a pending write beside its entry.
 const OVERHEAD_BYTES: usize = 128;
@@ -53,7 +53,7 @@ impl Writes {
         require(self.bytes < PENDING_BYTES_MAX, Error::TooManyRequests)?;
         let (origin, number, request) = (self.origin, self.count(), Some(request));
         self.scratch.clear();
-        Entry { origin, number, request, ..Entry::default() }.encode(&mut self.scratch);
+        Entry { origin, number, request, ..Entry::default() }.encode_raw(&mut self.scratch);
         let entry = Bytes::new(&self.scratch);
         self.bytes += entry.len() + OVERHEAD_BYTES;
         self.pending.push_back(Some(Pending { caller, entry, is_logged: false }));
@@ -119,7 +119,8 @@ impl Writes {
         for slot in self.pending.range((from - self.first) as usize..) {
             if let Some(pending) = slot.as_ref().filter(|it| !it.is_logged) {
                 let (origin, number, entry) = (self.origin, self.unsent, pending.entry.clone());
-                let forward = Forward { term: now.term.0, origin, number, entry };
+                let forward =
+                    Forward { term: now.term.0, origin, number, entry, ..Forward::default() };
                 if !now.leads {
                     out.outlet.forward(leader, forward);
                 } else if !proposer.accept(&forward, log) {

@@ -6,8 +6,8 @@
 
 use super::Store;
 use super::state::SavedLease;
-use super::versions::VERSION_OVERHEAD_BYTES;
 use crate::etcd::{Done, GrantRequest, LeaseId, LeaseResponse, LeasesResponse};
+use crate::limits::VERSION_OVERHEAD_BYTES;
 use crate::limits::{ETCD_TTL_MS_MIN, EXPIRIES_PER_ENTRY, TTL_MS_MAX, TTL_MS_MIN};
 use crate::validate::require;
 use crate::{Bytes, Error};
@@ -136,7 +136,7 @@ impl Store {
         LeaseResponse { header: self.header(), id, ttl, ..LeaseResponse::default() }
     }
 
-    pub(super) fn time_to_live(&self, request: &LeaseId) -> LeaseResponse {
+    pub(crate) fn time_to_live(&self, request: &LeaseId) -> LeaseResponse {
         let unknown = LeaseResponse { ttl: -1, ..self.describe(request.id) };
         let Some(lease) = self.leases.by_id.get(&request.id) else { return unknown };
         let ends_ms = lease.renewed_ms.max(self.leases.term_began_ms) + lease.ttl_ms;

@@ -17,13 +17,15 @@ pub(crate) use state::{SavedLease, SavedStore};
 
 use crate::etcd::*;
 use crate::keys::{SERVING, shard_state_key};
-use crate::limits::{MOVABLE_BYTES_MAX, REPLY_BYTES_MAX};
+use crate::limits::{
+    MOVABLE_BYTES_MAX, REPLY_BYTES_MAX, REQUEST_BYTES_MAX, VERSION_OVERHEAD_BYTES,
+};
 use crate::protocol::{Call, Reply};
 use crate::validate::require;
 use crate::{Bytes, Error, Quota};
 use alloc::vec::Vec;
 use leases::Leases;
-use versions::{VERSION_OVERHEAD_BYTES, Version, Versions};
+use versions::{Version, Versions};
 
 /// Compacted changes stay so long for the watchers that are still reading them (ms).
 const TRIM_DELAY_MS: u64 = 1_000;
@@ -54,6 +56,8 @@ pub(crate) struct Store {
     pub(crate) quota: Quota,
     leases: Leases,
     trim_at_ms: u64,
+    /// Not replicated: the room that was left at the last refusal, until there is more.
+    refused_at_free_bytes: u64,
     #[cfg(feature = "sim")]
     pub(crate) mutation: Option<crate::Mutation>,
 }
@@ -122,8 +126,27 @@ impl Store {
             Call::TimeToLive(lease) => Reply::TimeToLive(self.time_to_live(lease)),
             _ => return self.read(call, REPLY_BYTES_MAX),
         };
+        if self.free_bytes() > self.refused_at_free_bytes {
+            self.refused_at_free_bytes = 0;
+        }
         self.trim();
         Ok(reply)
+    }
+
+    /// Notes that a write was refused for lack of room.
+    pub(crate) fn note_refusal(&mut self) {
+        self.refused_at_free_bytes = self.free_bytes();
+    }
+
+    fn free_bytes(&self) -> u64 {
+        self.quota.live_bytes.saturating_sub(self.usage().live_bytes as u64)
+    }
+
+    /// True if next to no room is left, or none was freed since a write found too little. One
+    /// oversized write does not make a store full that is more than half empty.
+    pub(crate) fn is_full(&self) -> bool {
+        let least = (self.quota.live_bytes / 100).min(REQUEST_BYTES_MAX as u64);
+        self.free_bytes() <= least.max(self.refused_at_free_bytes.min(self.quota.live_bytes / 2))
     }
 
     fn check_space(&self, more_bytes: usize) -> Result<(), Error> {
@@ -147,7 +170,9 @@ impl Store {
 
     fn put(&mut self, put: &PutRequest, revision: i64) -> PutResponse {
         let keeps_lease = put.ignore_lease || (put.append && put.lease == 0);
-        let before = self.versions.write(&put.key, |before| Version {
+        // An earlier operation of the transaction may have deleted the key: the put begins it anew.
+        let is_anew = self.versions.undo(&put.key, revision).is_some();
+        let make = |before: Option<&Version>| Version {
             create_revision: before.map_or(revision, |it| it.create_revision),
             mod_revision: revision,
             version: match put.moved_version {
@@ -160,7 +185,9 @@ impl Store {
                 Some(it) if put.append => Bytes::new([&*it.value, &*put.value].concat()),
                 _ => put.value.clone(),
             },
-        });
+        };
+        let before = self.versions.write(&put.key, |before| make(before.filter(|_| !is_anew)));
+        let before = before.filter(|_| !is_anew);
         if !keeps_lease {
             self.leases.detach(before.map_or(0, |it| it.lease), &put.key);
             self.leases.attach(put.lease, &put.key);
@@ -189,9 +216,12 @@ impl Store {
         DeleteResponse { header: self.header(), deleted: keys.len() as i64, prev_kvs }
     }
 
-    fn delete_key(&mut self, key: &Bytes, revision: i64) -> &Version {
+    fn delete_key(&mut self, key: &Bytes, revision: i64) -> Version {
+        // An earlier operation of the transaction may have put the key: only the deletion is kept.
+        let undone = self.versions.undo(key, revision);
         let deletion = Version { mod_revision: revision, ..Version::default() };
-        let before = self.versions.write(key, |_| deletion).expect("only live keys are deleted");
+        let before = self.versions.write(key, |_| deletion);
+        let before = undone.or_else(|| before.cloned()).expect("only live keys are deleted");
         self.leases.detach(before.lease, key);
         self.revision = revision;
         before

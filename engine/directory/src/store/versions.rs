@@ -7,12 +7,10 @@
 use crate::Bytes;
 use crate::etcd::{Event, EventType, KeyValue};
 use crate::keys::Span;
+use crate::limits::VERSION_OVERHEAD_BYTES;
 use alloc::boxed::Box;
 use alloc::collections::btree_map::Entry;
 use alloc::collections::{BTreeMap, VecDeque};
-
-/// Memory of one version beside its key and value, as the quota counts it.
-pub(super) const VERSION_OVERHEAD_BYTES: usize = 192;
 
 /// A key's state from one revision on. Version 0 marks a deletion.
 #[derive(Clone, Debug, Default)]
@@ -102,6 +100,33 @@ impl Versions {
             return None;
         }
         self.keys.range::<[u8], _>(span.bounds()).nth(count).map(|(key, _)| key)
+    }
+
+    /// Takes back the version that this revision gave the key, if any, and returns it.
+    pub(super) fn undo(&mut self, key: &Bytes, revision: i64) -> Option<Version> {
+        // A revision's first write needs no search.
+        self.changes.back().filter(|change| change.0 == revision)?;
+        let history = self.keys.get_mut(key).filter(|it| it.newest.mod_revision == revision)?;
+        let undone = match history.older.as_mut().and_then(|older| older.pop_back()) {
+            Some(before) => {
+                if before.is_live() {
+                    self.live_keys += 1;
+                    self.live_bytes += before.size_bytes(key);
+                    self.history_bytes -= before.size_bytes(key);
+                }
+                core::mem::replace(&mut history.newest, before)
+            }
+            None => self.keys.remove(key)?.newest,
+        };
+        if undone.is_live() {
+            self.live_keys -= 1;
+            self.live_bytes -= undone.size_bytes(key);
+        } else {
+            self.history_bytes -= undone.size_bytes(key);
+        }
+        let at = self.changes.iter().rposition(|change| change.1 == *key);
+        self.changes.remove(at.expect("a version of the newest revision has its change"));
+        Some(undone)
     }
 
     /// Adds the version that `make` derives from the live one, and returns that live one.

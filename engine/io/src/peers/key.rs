@@ -103,6 +103,14 @@ impl ClusterKey {
         }
     }
 
+    /// A tag of the subject under each key, 32 bytes each, for use outside the peer network.
+    #[must_use]
+    pub fn tags(&self, subject: &[u8]) -> Vec<u8> {
+        let tag =
+            |key: &Key| *key.hasher().update(b"outside ").update(subject).finalize().as_bytes();
+        self.0.iter().flat_map(tag).collect()
+    }
+
     /// How many different keys are accepted.
     #[must_use]
     pub fn count(&self) -> usize {

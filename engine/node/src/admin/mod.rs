@@ -21,7 +21,7 @@ mod observers;
 mod probe;
 mod queries;
 mod service;
-mod settings;
+pub(crate) mod settings;
 mod symbol_move;
 mod tables;
 mod venue_changes;

@@ -4,12 +4,14 @@
 //! reload that fails changes nothing.
 
 use super::Service;
+use crate::cli::Start;
 use crate::prepare::{Asked, read_keys, whole};
 use gavel_admin::access::{Access, Role, User};
 use gavel_admin::model::{Applied, ConfigCheck, Configuration, Difference, Setting};
 use gavel_admin::tls::{Identity, ServerTls};
 use gavel_admin::{Problem, lock};
-use gavel_config::{AdminListen, AdminSettings, ConfigError, Settings, effective_keys, line_of};
+use gavel_config::{AdminListen, AdminSettings, AdminUser, ConfigError, Settings};
+use gavel_config::{effective_keys, line_of};
 use gavel_contract::SessionKey;
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
@@ -41,18 +43,8 @@ pub(crate) fn load(
         line: line_of(text, "admin", 0, name.trim_start_matches("admin.")),
     };
     check_exposure(settings, &key("admin.listen"))?;
-    let mut tls = None;
-    if let Some((certificate, private_key)) = &settings.tls {
-        let chain_pem = read(&key("admin.tls_cert"), certificate)?.1;
-        let key_pem = read_secret(&key("admin.tls_key"), private_key)?;
-        let ca = settings.client_ca.as_ref().map(|path| read(&key("admin.client_ca"), path));
-        let ca = ca.transpose()?.map(|(_, pem)| pem);
-        let server = ServerTls::new(&Identity { chain_pem, key_pem }, ca.as_deref());
-        tls = Some(server.map_err(|why| {
-            let fix = "Check the files of tls_cert, tls_key and client_ca";
-            key("admin.tls_cert").refuse(&format!("cannot be used: {why}"), fix)
-        })?);
-    }
+    let tls_keys = ["admin.tls_cert", "admin.tls_key", "admin.client_ca"].map(key);
+    let tls = read_tls(settings.tls.as_ref(), settings.client_ca.as_deref(), &tls_keys)?;
     let users = users(settings, &key("admin.users"))?;
     let backup_dir = settings.backup_dir.as_ref();
     let backup_dir = backup_dir.map(|path| key("admin.backup_dir").path(path, &mut Vec::new()));
@@ -74,41 +66,76 @@ fn check_exposure(settings: &AdminSettings, key: &Asked<'_>) -> Result<(), Confi
     Err(key.refuse(&what, "Set admin.tls_cert, admin.tls_key and admin.users, or use 127.0.0.1"))
 }
 
+/// `keys` name the certificate, its key and the clients' authority.
+pub(crate) fn read_tls(
+    identity: Option<&(PathBuf, PathBuf)>,
+    client_ca: Option<&Path>,
+    keys: &[Asked<'_>; 3],
+) -> Result<Option<ServerTls>, ConfigError> {
+    let Some((certificate, private_key)) = identity else { return Ok(None) };
+    let chain_pem = read_file(&keys[0], certificate)?.1;
+    let key_pem = read_secret(&keys[1], private_key)?;
+    let ca = client_ca.map(|path| read_file(&keys[2], path)).transpose()?.map(|(_, pem)| pem);
+    ServerTls::new(&Identity { chain_pem, key_pem }, ca.as_deref()).map(Some).map_err(|why| {
+        let fix = "Check the files of tls_cert, tls_key and client_ca";
+        keys[0].refuse(&format!("cannot be used: {why}"), fix)
+    })
+}
+
 fn users(settings: &AdminSettings, key: &Asked<'_>) -> Result<Vec<User>, ConfigError> {
-    let (mut users, mut tokens) = (Vec::new(), Vec::new());
-    for user in &settings.users {
-        let refuse = |what: &str, fix| key.refuse(&format!("gives {:?} {what}", user.name), fix);
+    let user = |(user, token): (&AdminUser, Option<String>)| {
         let role = Role::parse(&user.role).ok_or_else(|| {
-            refuse(&format!("the role {:?}", user.role), "Choose viewer, operator, risk or admin")
+            let what = format!("gives {:?} the role {:?}", user.name, user.role);
+            key.refuse(&what, "Choose viewer, operator, risk or admin")
         })?;
+        Ok(User::new(&user.name, role, token.as_deref()))
+    };
+    settings.users.iter().zip(read_tokens(&settings.users, key)?).map(user).collect()
+}
+
+/// Each user's token; `None` for a user with a client certificate.
+pub(crate) fn read_tokens(
+    users: &[AdminUser],
+    key: &Asked<'_>,
+) -> Result<Vec<Option<String>>, ConfigError> {
+    let mut tokens = Vec::new();
+    for user in users {
+        let fix = "Make one with `openssl rand -hex 32`";
+        let refuse = |what: &str| key.refuse(&format!("gives {:?} {what}", user.name), fix);
         let text = user.token_file.as_ref().map(|path| read_secret(key, path)).transpose()?;
-        let token = text.as_deref().map(str::trim);
-        if let Some(token) = token {
-            let fix = "Make one with `openssl rand -hex 32`";
-            if !TOKEN_CHARS.contains(&token.len()) || !token.bytes().all(|b| b.is_ascii_graphic()) {
+        let token = text.map(|text| text.trim().to_owned());
+        if let Some(text) = &token {
+            if !TOKEN_CHARS.contains(&text.len()) || !text.bytes().all(|b| b.is_ascii_graphic()) {
                 let (least, most) = TOKEN_CHARS.into_inner();
                 let what =
                     format!("a token that is not one word of {least} to {most} ASCII characters");
-                return Err(refuse(&what, fix));
+                return Err(refuse(&what));
             }
-            if tokens.iter().any(|other| other == token) {
-                return Err(refuse("the token of another user", fix));
+            if tokens.contains(&token) {
+                return Err(refuse("the token of another user"));
             }
-            tokens.push(token.to_owned());
         }
-        users.push(User::new(&user.name, role, token));
+        tokens.push(token);
     }
-    Ok(users)
+    Ok(tokens)
 }
 
-fn read(key: &Asked<'_>, written: &Path) -> Result<(PathBuf, String), ConfigError> {
+/// Name and text of the configuration file as it is now. A pipe cannot be read again.
+pub(crate) fn read_configuration(start: &Start) -> Result<(String, String), ConfigError> {
+    match start.config_file.as_ref().filter(|path| path.is_file() || !path.exists()) {
+        Some(path) => Ok((path.display().to_string(), Asked::flag("--config").text(path)?)),
+        None => Ok(("configuration".into(), start.text.clone())),
+    }
+}
+
+pub(crate) fn read_file(key: &Asked<'_>, written: &Path) -> Result<(PathBuf, String), ConfigError> {
     let path = key.path(written, &mut Vec::new())?;
     key.text(&path).map(|text| (path, text))
 }
 
 /// The file's group may read it: systemd credentials and Prometheus need that.
-fn read_secret(key: &Asked<'_>, written: &Path) -> Result<String, ConfigError> {
-    let (path, text) = read(key, written)?;
+pub(crate) fn read_secret(key: &Asked<'_>, written: &Path) -> Result<String, ConfigError> {
+    let (path, text) = read_file(key, written)?;
     if path.metadata().is_ok_and(|file| file.permissions().mode() & 0o006 != 0) {
         let what = format!("names {}, a secret that is open to every user", path.display());
         return Err(key.refuse(&what, "Run chmod 600 on it"));
@@ -146,14 +173,6 @@ impl Service {
         Configuration { file, keys: self.keys_in_force().into_iter().map(setting).collect() }
     }
 
-    /// Name and text of the configuration file as it is now. A pipe cannot be read again.
-    fn read_configuration(&self) -> Result<(String, String), ConfigError> {
-        match self.start.config_file.as_ref().filter(|path| path.is_file() || !path.exists()) {
-            Some(path) => Ok((path.display().to_string(), Asked::flag("--config").text(path)?)),
-            None => Ok(("configuration".into(), self.start.text.clone())),
-        }
-    }
-
     fn differences(&self, text: &str) -> Vec<Difference> {
         let mut new = effective_keys(text);
         let differs = |(key, (old, _)): (String, (String, bool))| {
@@ -167,7 +186,7 @@ impl Service {
     pub(super) fn validate(&self, text: Option<&str>) -> ConfigCheck {
         let source = text.map(|text| Ok(("text".into(), text.into())));
         let parsed =
-            source.unwrap_or_else(|| self.read_configuration()).and_then(|(file, text)| {
+            source.unwrap_or_else(|| read_configuration(&self.start)).and_then(|(file, text)| {
                 let settings = Settings::parse(&file, &text)?;
                 check_exposure(
                     &settings.admin,
@@ -196,7 +215,7 @@ impl Service {
             Problem::conflict("invalid_configuration", format!("{why} Nothing was reloaded."))
         };
         let own = &self.start.settings;
-        let loaded = self.read_configuration().and_then(|(file, text)| {
+        let loaded = read_configuration(&self.start).and_then(|(file, text)| {
             let admin =
                 AdminSettings { listen: own.admin.listen, ..Settings::parse(&file, &text)?.admin };
             let keys = own.keys.as_deref().map(read_keys).transpose()?;

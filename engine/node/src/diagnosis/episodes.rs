@@ -21,9 +21,11 @@ const AT_ONCE: &[&str] = &[
     "log_repair",
     "maintenance",
     "orders_stopped",
+    "port_unprotected",
     "removed",
     "sessions_stopped",
     "state_mismatch",
+    "store_full",
     "udp_dropped",
 ];
 

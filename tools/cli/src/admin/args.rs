@@ -167,10 +167,10 @@ pub(crate) struct UserArgs {
     #[arg(long, value_name = "FILE")]
     pub(super) ca: Option<PathBuf>,
     /// A client certificate (PEM).
-    #[arg(long, value_name = "FILE", requires = "key")]
+    #[arg(long, value_name = "FILE", requires = "private_key")]
     pub(super) cert: Option<PathBuf>,
     /// Its private key (PEM).
-    #[arg(long, value_name = "FILE", requires = "cert")]
+    #[arg(long = "key", id = "private_key", value_name = "FILE", requires = "cert")]
     pub(super) key: Option<PathBuf>,
 }
 

@@ -1,6 +1,7 @@
 //! `gavel directory`: runs directory nodes, and uses their maps of symbols and shards.
 
 mod bench;
+mod connection;
 mod mover;
 mod private;
 mod scale;
@@ -11,15 +12,14 @@ mod up;
 pub use private::{DirectorySetup, PrivateDirectory};
 
 use crate::outcome::Outcome;
-use anyhow::{Context, Result, ensure};
-use gavel_directory::Quota;
-use gavel_directory_client::{Api, Config, Directory};
+use anyhow::{Context, Result};
+use connection::{Connection, resolve};
+use gavel_directory_server::QuotaFlags;
 use std::ffi::OsString;
 use std::net::SocketAddr;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::time::Duration;
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum DirectoryVerb {
@@ -69,56 +69,6 @@ pub(crate) fn run(verb: &ClientVerb) -> Result<Outcome> {
     }
 }
 
-#[derive(Debug, clap::Args)]
-struct Connection {
-    /// The directory's nodes [default: $ETCDCTL_ENDPOINTS, else 127.0.0.1:2379].
-    #[arg(long, global = true, value_name = "HOST:PORT,...")]
-    endpoints: Option<String>,
-    /// Speak etcd's API instead of the binary protocol. The endpoints may then be etcd's.
-    #[arg(long, global = true)]
-    etcd: bool,
-    /// Longest wait for one answer.
-    #[arg(long, global = true, default_value_t = 10_000, value_name = "MS")]
-    timeout_ms: u32,
-    /// Print one line of JSON.
-    #[arg(long, global = true)]
-    json: bool,
-}
-
-impl Connection {
-    fn config(&self) -> Result<Config> {
-        let named = self.endpoints.clone().or_else(|| std::env::var("ETCDCTL_ENDPOINTS").ok());
-        let mut config = Config::new(resolve(named.as_deref().unwrap_or("127.0.0.1:2379"))?);
-        config.api = if self.etcd { Api::Etcd } else { Api::Binary };
-        config.timeout = Duration::from_millis(self.timeout_ms.into());
-        Ok(config)
-    }
-
-    fn client(&self) -> Result<Directory> {
-        self.config().map(Directory::new)
-    }
-
-    /// Prints the JSON or the lines.
-    fn print(&self, json: &serde_json::Value, lines: impl IntoIterator<Item = String>) {
-        match self.json {
-            true => println!("{json}"),
-            false => lines.into_iter().for_each(|line| println!("{line}")),
-        }
-    }
-
-    /// Prints the JSON, or a line for each of its fields.
-    fn print_fields(&self, json: &serde_json::Value) {
-        let fields = json.as_object().into_iter().flatten();
-        self.print(json, fields.map(|(name, value)| format!("{name:<16}{value}")));
-    }
-}
-
-/// Endpoints as etcdctl takes them.
-fn resolve(text: &str) -> Result<Vec<SocketAddr>> {
-    ensure!(!text.contains("https://"), "{text}: this client does not speak TLS");
-    crate::session::resolve(&text.replace("http://", "").replace('/', ""))
-}
-
 fn joined(addresses: &[SocketAddr]) -> String {
     addresses.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
 }
@@ -134,14 +84,12 @@ fn stop_flag() -> Result<Arc<AtomicBool>> {
 
 #[derive(Clone, Copy, Debug, clap::Args)]
 struct QuotaArgs {
-    /// Memory for live keys and leases; past it puts are refused. The leader's value counts.
-    #[arg(long, value_name = "MIB", default_value_t = (Quota::DEFAULT.live_bytes >> 20) as u32,
-          value_parser = clap::value_parser!(u32).range(1..))]
-    quota_mib: u32,
-    /// Memory for older versions; past it the oldest revisions are compacted.
-    #[arg(long, value_name = "MIB", default_value_t = (Quota::DEFAULT.history_bytes >> 20) as u32,
-          value_parser = clap::value_parser!(u32).range(1..))]
-    history_mib: u32,
+    /// Memory for live keys and leases; past it puts are refused (directory_server.quota_mib).
+    #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(1..))]
+    quota_mib: Option<u32>,
+    /// Memory for older versions; past it the oldest are compacted (directory_server.history_mib).
+    #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(1..))]
+    history_mib: Option<u32>,
 }
 
 #[derive(Debug, clap::Args)]
@@ -161,6 +109,12 @@ pub(crate) struct ServeArgs {
     /// Print only warnings and errors.
     #[arg(long)]
     quiet: bool,
+    /// How events are printed.
+    #[arg(long, value_name = "FORMAT", value_parser = ["text", "json"])]
+    log_format: Option<String>,
+    /// Validate the configuration and the files that it names, then exit.
+    #[arg(long)]
+    check: bool,
     #[command(flatten)]
     quota: QuotaArgs,
 }
@@ -175,7 +129,8 @@ pub(crate) fn serve(args: &ServeArgs) -> ExitCode {
         line.extend(value.iter().flat_map(|value| [flag.into(), value.clone()]));
     }
     line.extend(args.quiet.then(|| "--quiet".into()));
-    let [live_bytes, history_bytes] =
-        [args.quota.quota_mib, args.quota.history_mib].map(|mib| u64::from(mib) << 20);
-    gavel_directory_server::run(line, Quota { live_bytes, history_bytes })
+    line.extend(args.check.then(|| "--check".into()));
+    line.extend(args.log_format.iter().map(|format| format!("--log-format={format}").into()));
+    let QuotaArgs { quota_mib, history_mib } = args.quota;
+    gavel_directory_server::run(line, QuotaFlags { quota_mib, history_mib })
 }

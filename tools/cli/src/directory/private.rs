@@ -5,7 +5,7 @@
 use crate::cluster::private::{addresses, make_key, section};
 use crate::private_node::{PrivateNode, READY_MAX, Setup};
 use anyhow::{Context, Result, ensure};
-use gavel_directory_client::{Config, Directory};
+use gavel_directory_client::{ClientError, Config, Directory, Error};
 use gavel_node::control::{Answer, Request, ask};
 use std::fs;
 use std::net::SocketAddr;
@@ -63,7 +63,11 @@ impl PrivateDirectory {
         for node in &nodes {
             let mut config = Config::new([node.addr()]);
             config.timeout = READY_MAX;
-            Directory::new(config).get("health")?;
+            match Directory::new(config).get("health") {
+                // This client has no credentials, so it can only wait for the voters.
+                Err(ClientError::Refused(Error::UserEmpty | Error::TlsRequired)) => {}
+                read => drop(read?),
+            }
             // Until then, the loss of one node could stop a new cluster.
             let began = Instant::now();
             while is_founding && voters(node) < nodes.len() {

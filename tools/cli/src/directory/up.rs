@@ -52,7 +52,8 @@ fn start(args: &UpArgs, dir: &Path) -> Result<Vec<PrivateDirectory>> {
     let binary = std::env::current_exe().context("cannot find the path of this executable")?;
     let mut setup = DirectorySetup { nodes: args.nodes, dir: dir.into(), ..Default::default() };
     let QuotaArgs { quota_mib, history_mib } = args.quota;
-    setup.flags = vec![format!("--quota-mib={quota_mib}"), format!("--history-mib={history_mib}")];
+    setup.flags.extend(quota_mib.map(|mib| format!("--quota-mib={mib}")));
+    setup.flags.extend(history_mib.map(|mib| format!("--history-mib={mib}")));
     if let Some(path) = &args.config {
         let name = path.display().to_string();
         setup.config = gavel_text::read(path)?;

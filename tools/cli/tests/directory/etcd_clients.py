@@ -91,7 +91,7 @@ class Json(unittest.TestCase):
             ("kv/put", {"key": "YQ==", "value": "v" * 20_000_000}, 400, 3),
             ("kv/range", b"{", 400, 3),
             ("lease/revoke", {"ID": "5"}, 404, 5),
-            ("auth/authenticate", {"name": "a"}, 412, 9),
+            ("auth/authenticate", {"name": "a"}, 400, 9),
         ]:
             response = post(path, body)
             self.assertEqual((response.status, json.load(response)["code"]), (status, code))

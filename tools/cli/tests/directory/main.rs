@@ -1,9 +1,12 @@
 //! The directory as its users meet it: real nodes, the SDK, etcd's clients, and etcd itself.
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
+mod access;
 mod beside_etcd;
 mod commands;
+mod grpc;
 mod moves;
+mod operation;
 mod sdk;
 mod shards;
 mod silence;
@@ -59,14 +62,31 @@ fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
 
 /// The leader's place among the nodes.
 fn leader(cluster: &PrivateDirectory) -> usize {
-    let mut client = client(&cluster.endpoints());
+    leader_of(&mut client(&cluster.endpoints()))
+}
+
+fn leader_of(client: &mut Directory) -> usize {
     until("a leader", || (client.status().unwrap().leader as usize).checked_sub(1))
 }
 
+/// Sends a request such as `GET /health`, and leaves the response unread.
+fn send(node: SocketAddr, request: &str, body: &str) -> TcpStream {
+    let mut stream = TcpStream::connect(node).unwrap();
+    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    let text = format!("{request} HTTP/1.0\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+    stream.write_all(text.as_bytes()).unwrap();
+    stream
+}
+
+/// The response's status and body.
+fn http(node: SocketAddr, request: &str, body: &str) -> (u16, String) {
+    let mut text = String::new();
+    send(node, request, body).read_to_string(&mut text).unwrap();
+    (text[9..12].parse().unwrap(), text.split_once("\r\n\r\n").unwrap().1.into())
+}
+
 fn metric(node: SocketAddr, name: &str) -> Option<u64> {
-    let (mut stream, mut text) = (TcpStream::connect(node).unwrap(), String::new());
-    stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").unwrap();
-    stream.read_to_string(&mut text).unwrap();
+    let text = http(node, "GET /metrics", "").1;
     text.lines()
         .find_map(|line| line.strip_prefix(&format!("gavel_directory_{name} "))?.parse().ok())
 }

@@ -1,8 +1,9 @@
 //! Shards that move between groups while clients write.
 
-use crate::{client, config, start, until};
+use crate::{GAVEL, SMALL, client, config, folder, start, until};
+use gavel_cli::directory::{DirectorySetup, PrivateDirectory};
 use gavel_directory::keys::{shard_of, shard_prefix};
-use gavel_directory_client::etcd::RangeRequest;
+use gavel_directory_client::etcd::{DeleteRequest, RangeRequest};
 use gavel_directory_client::shards::{Change, Sharded};
 use gavel_directory_client::{Api, Directory};
 use std::time::Duration;
@@ -62,4 +63,43 @@ fn a_move_waits_for_a_group_that_is_down_and_another_controller_finishes_it() {
     assert!(
         key_in(64).zip(0..140).all(|(key, at)| *keys.get(key).unwrap().unwrap().value == value(at))
     );
+}
+
+#[test]
+fn shards_stay_served_when_their_new_group_has_no_room() {
+    let ((_one, first), dir) = (start(1), folder());
+    let config = format!("{SMALL}[directory_server]\nquota_mib = 1\n");
+    let setup = DirectorySetup { nodes: 1, dir: dir.path().into(), config, ..Default::default() };
+    let small = PrivateDirectory::start(GAVEL.as_ref(), &setup).unwrap();
+    let (root, mut filler) = (first.endpoints(), client(&small.endpoints()));
+    let (mut controller, mut keys) = (client(&root), Sharded::new(client(&root)));
+    controller.add_group(1, &root).unwrap();
+    controller.add_group(2, &small.endpoints()).unwrap();
+    controller.change_shards(Change::Join(1)).unwrap();
+    let key = (0_u32..).map(u32::to_le_bytes).find(|key| shard_of(key) == 64).unwrap();
+    keys.put(key, vec![7; 600_000]).unwrap();
+    filler.put("ballast", vec![0; 600_000]).unwrap();
+    let before = controller.shard_map().unwrap();
+    let refusal = controller.change_shards(Change::Join(2)).unwrap_err().to_string();
+    assert!(refusal.contains("nothing was moved: group 2"), "{refusal}");
+    assert_eq!(controller.shard_map().unwrap(), before);
+
+    // The same change, begun while the group still had room.
+    let mut begun = before;
+    begun.number += 1;
+    begun.joined.insert(2);
+    begun.owners.insert(64, 2);
+    begun.moving.insert(64, Some(1));
+    controller.put("/gavel/shards/map", serde_json::json!(begun).to_string()).unwrap();
+    assert_eq!(controller.change_shards(Change::Leave(2)), Ok(0));
+    assert_eq!(keys.get(key).unwrap().unwrap().value.len(), 600_000);
+    filler.delete(DeleteRequest::key("ballast")).unwrap();
+    assert_eq!(controller.change_shards(Change::Join(2)), Ok(32));
+
+    // A group that is full to the last byte can still give its shards away.
+    for size in [100_000, 5_000, 100, 1] {
+        (0_u32..).find(|n| filler.put(format!("{size}-{n}"), vec![0; size]).is_err());
+    }
+    assert_eq!(controller.change_shards(Change::Leave(2)), Ok(32));
+    assert_eq!(keys.get(key).unwrap().unwrap().value.len(), 600_000);
 }

@@ -1,15 +1,13 @@
-//! Moves shards: freeze at the old group, install at the new, delete at the old.
+//! Changes the map of shards, and carries out the moves that it lists.
 //!
-//! A group keeps each shard's state in a key whose value only grows: the change's number, then the
-//! step. Every write of a move is a transaction on that value. So any controller can finish what
-//! another began, and a controller that is late changes nothing.
+//! Invariants: a change that does not fit is refused before any shard is frozen; a shard that finds
+//! no room all the same stays with its old group.
 
+use super::transfer::{self, Move};
 use super::{Change, GroupId, ShardMap};
-use crate::{Api, Bytes, ClientError, Config, Directory, Result};
+use crate::{Api, ClientError, Config, Directory, Result};
 use gavel_directory::etcd::*;
-use gavel_directory::keys::{SERVING, shard_prefix, shard_state_key};
-use gavel_directory::limits::{MOVABLE_BYTES_MAX, TXN_OPS_MAX};
-use gavel_directory::protocol::SessionCursor;
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 const MAP_KEY: &str = "/gavel/shards/map";
@@ -55,13 +53,18 @@ impl Directory {
         // A group that has keys must stay the same directory.
         if !map.joined.contains(&group) && !map.moving.values().any(|it| *it == Some(group)) {
             let claim = Op::Put(PutRequest::new(GROUP_KEY, &name));
-            client.txn(TxnRequest::when(Compare::modified_at(GROUP_KEY, 0), [claim]))?;
+            let claimed = client.txn(TxnRequest::when(Compare::modified_at(GROUP_KEY, 0), [claim]));
+            if transfer::lacks_room(&claimed) {
+                return Err(no_room(format!("group {group} is full")));
+            }
+            claimed?;
         }
         let found = client.get(GROUP_KEY)?.unwrap_or_default().value;
         if *found != *name.as_bytes() {
             let what = format!("{endpoints:?} is not group {group}: its {GROUP_KEY} is {found:?}");
             return Err(ClientError::Invalid(what));
         }
+        transfer::reserve(&mut client)?;
         let added = self.edit_map(|_, mut map| {
             map.groups.insert(group, endpoints.into());
             Ok(map)
@@ -72,99 +75,71 @@ impl Directory {
     /// Finishes an interrupted change, then makes this one. Returns how many shards that moved.
     /// After an error, call it again.
     pub fn change_shards(&mut self, change: Change) -> Result<usize> {
-        let begun = self
-            .edit_map(|root, map| root.settle(map)?.after(change).map_err(ClientError::Invalid))?;
-        self.edit_map(Self::settle)?;
-        Ok(begun.moving.len())
-    }
-
-    /// Carries out the moves that the map lists.
-    fn settle(&self, mut map: ShardMap) -> Result<ShardMap> {
-        let client = |group: Option<&GroupId>| {
-            let endpoints = group.and_then(|group| map.groups.get(group));
-            let unknown = || ClientError::Invalid(format!("{MAP_KEY} names an unknown group"));
-            endpoints.map(|it| self.client_of(it)).ok_or_else(unknown)
-        };
-        for (&shard, from) in &map.moving {
-            let from = from.map(|group| client(Some(&group))).transpose()?;
-            Move { shard, number: map.number }.run(from, client(map.owners.get(&shard))?)?;
+        let begun = self.edit_map(|root, map| {
+            let next = root.settle(map)?.after(change).map_err(ClientError::Invalid)?;
+            root.check_room(&next).map(|()| next)
+        })?;
+        let settled = self.edit_map(Self::settle)?;
+        let is_kept = |it: &(&u64, &Option<GroupId>)| settled.owners.get(it.0) == it.1.as_ref();
+        let kept = begun.moving.iter().filter(is_kept).count();
+        match settled.refused_by.filter(|_| settled.number == begun.number) {
+            Some(group) => Err(no_room(format!(
+                "group {group} ran out of room, so {kept} of {} shards stay with their old groups, \
+                 which serve them",
+                begun.moving.len()
+            ))),
+            None => Ok(begun.moving.len()),
         }
-        map.moving.clear();
-        Ok(map)
-    }
-}
-
-#[derive(Clone, Copy)]
-struct Move {
-    shard: u64,
-    number: u64,
-}
-
-type Step = (u8, &'static str);
-const FROZEN: Step = (1, "frozen");
-const GONE: Step = (2, "gone");
-const INSTALLING: Step = (1, "installing");
-const INSTALLED: Step = (2, SERVING);
-
-impl Move {
-    fn state(self, (order, name): Step) -> Bytes {
-        Bytes::new(format!("{:020} {order} {name}", self.number))
     }
 
-    fn is(self, step: Step) -> Compare {
-        let key = Compare::key(shard_state_key(self.shard));
-        Compare { target: CompareTarget::VALUE, value: self.state(step), ..key }
+    fn group_client(&self, map: &ShardMap, group: Option<&GroupId>) -> Result<Self> {
+        let endpoints = group.and_then(|group| map.groups.get(group));
+        let unknown = || ClientError::Invalid(format!("{MAP_KEY} names an unknown group"));
+        endpoints.map(|it| self.client_of(it)).ok_or_else(unknown)
     }
 
-    fn set(self, step: Step) -> Op {
-        Op::Put(PutRequest::new(shard_state_key(self.shard), self.state(step)))
-    }
-
-    /// Takes a group to this step, unless it is beyond it.
-    fn reach(self, step: Step) -> TxnRequest {
-        let is_beyond = Compare { result: CompareResult::GREATER, ..self.is(step) };
-        TxnRequest { failure: vec![self.set(step)], ..TxnRequest::when(is_beyond, []) }
-    }
-
-    fn run(self, mut from: Option<Directory>, mut to: Directory) -> Result<()> {
-        // First, so that a shard is not frozen for a group that is down.
-        let is_installed = to.txn(self.reach(INSTALLING))?.succeeded;
-        if let Some(from) = from.as_mut().filter(|_| !is_installed) {
-            from.txn(self.reach(FROZEN))?;
-            self.copy_keys(from, &mut to)?;
-            let mut next = Some(SessionCursor { shard: self.shard, ..SessionCursor::default() });
-            while let Some(cursor) = next {
-                let mut page = call!(from, ExportSessions(cursor))?;
-                next = page.next.take();
-                call!(to, ImportSessions(page))?;
+    /// Refuses a change that would take a group past its quota. A group that does not answer, or
+    /// does not tell its quota, is left to the move itself.
+    fn check_room(&self, map: &ShardMap) -> Result<()> {
+        let mut needs = BTreeMap::<GroupId, usize>::new();
+        for (shard, from) in map.moving.iter().filter_map(|it| Some((*it.0, (*it.1)?))) {
+            let mut from = self.group_client(map, Some(&from))?;
+            let Ok(bytes) = transfer::size_bytes(&mut from, shard) else { return Ok(()) };
+            *needs.entry(map.owners[&shard]).or_default() += bytes;
+        }
+        for (group, needed) in needs {
+            let Ok(status) = self.group_client(map, Some(&group))?.status() else { return Ok(()) };
+            let free = (status.db_size_quota - status.db_size_in_use).max(0) as usize;
+            if status.db_size_quota > 0 && needed > free {
+                return Err(no_room(format!(
+                    "nothing was moved: group {group} has {free} bytes of its quota left, and its \
+                     new shards take {needed}"
+                )));
             }
-        }
-        to.txn(TxnRequest::when(self.is(INSTALLING), [self.set(INSTALLED)]))?;
-        if let Some(from) = &mut from {
-            let delete = Op::Delete(DeleteRequest::prefix(shard_prefix(self.shard)));
-            from.txn(TxnRequest::when(self.is(FROZEN), [delete, self.set(GONE)]))?;
         }
         Ok(())
     }
 
-    fn copy_keys(self, from: &mut Directory, to: &mut Directory) -> Result<()> {
-        let all = RangeRequest::prefix(shard_prefix(self.shard));
-        let mut page = RangeRequest { limit: TXN_OPS_MAX as i64, skip_count: true, ..all };
-        loop {
-            let read = TxnRequest::when(self.is(FROZEN), [Op::Range(page.clone())]);
-            let kvs = from.txn(read)?.into_kvs();
-            let Some(last) = kvs.last() else { return Ok(()) };
-            page.key = Bytes::new([&*last.key, &[0]].concat());
-            let largest = kvs.iter().map(KeyValue::size_bytes).max().unwrap_or(1);
-            for part in kvs.chunks((MOVABLE_BYTES_MAX / largest).max(1)) {
-                let puts = part.iter().map(|kv| {
-                    Op::Put(PutRequest {
-                        moved_version: kv.version,
-                        ..PutRequest::new(&kv.key, &kv.value)
-                    })
-                });
-                to.txn(TxnRequest::when(self.is(INSTALLING), puts.collect::<Vec<_>>()))?;
+    /// Carries out the moves that the map lists.
+    fn settle(&self, mut map: ShardMap) -> Result<ShardMap> {
+        for (shard, old) in std::mem::take(&mut map.moving) {
+            let mut to = self.group_client(&map, map.owners.get(&shard))?;
+            let mut from = old.map(|group| self.group_client(&map, Some(&group))).transpose()?;
+            let moved = Move { shard, number: map.number }.run(from.as_mut(), &mut to);
+            if transfer::lacks_room(&moved) {
+                let (from, to) = (old.unwrap_or(map.owners[&shard]), map.owners[&shard]);
+                let what = format!("group {from} or {to} is too full to move shard {shard}");
+                return Err(no_room(what));
+            } else if let (false, Some(old)) = (moved?, old) {
+                map.keep(shard, old);
             }
+            from.iter_mut().chain([&mut to]).try_for_each(transfer::reserve)?;
         }
+        Ok(map)
     }
+}
+
+fn no_room(what: String) -> ClientError {
+    let cure = "Raise that group's directory_server.quota_mib or delete keys, and run this again";
+    ClientError::Invalid(format!("{what}. {cure}"))
 }

@@ -23,6 +23,9 @@ pub struct ShardMap {
     pub owners: BTreeMap<u64, GroupId>,
     /// The shards of an unfinished change, each with the group that it comes from.
     pub moving: BTreeMap<u64, Option<GroupId>>,
+    /// A group that had no room for a shard of the last change, which is therefore incomplete.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refused_by: Option<GroupId>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -40,7 +43,7 @@ impl ShardMap {
     }
 
     pub(super) fn after(&self, change: Change) -> Result<Self, String> {
-        let mut next = Self { number: self.number + 1, ..self.clone() };
+        let mut next = Self { number: self.number + 1, refused_by: None, ..self.clone() };
         match change {
             Change::Join(group) | Change::Leave(group) if !self.groups.contains_key(&group) => {
                 return Err(format!("group {group} is unknown: join it with its endpoints (--at)"));
@@ -58,12 +61,19 @@ impl ShardMap {
             Change::Leave(group) => drop(next.joined.remove(&group)),
             Change::Move { shard, to } => drop(next.owners.insert(shard, to)),
         }
-        if next.joined != self.joined {
+        let is_retry = self.refused_by.is_some() && !matches!(change, Change::Move { .. });
+        if next.joined != self.joined || is_retry {
             next.rebalance();
         }
         let moved = (1..=SHARDS).filter(|it| self.owners.get(it) != next.owners.get(it));
         next.moving = moved.map(|shard| (shard, self.owners.get(&shard).copied())).collect();
         Ok(next)
+    }
+
+    /// Records that a shard stays with its old group, which therefore has not left.
+    pub(super) fn keep(&mut self, shard: u64, old: GroupId) {
+        self.refused_by = self.owners.insert(shard, old);
+        self.joined.insert(old);
     }
 
     fn shards_of(&self, group: GroupId) -> impl Iterator<Item = u64> {

@@ -6,6 +6,7 @@
 
 mod controller;
 mod map;
+mod transfer;
 
 pub use map::{Change, GroupId, ShardMap};
 
@@ -70,8 +71,16 @@ impl Sharded {
         let (silence, mut cause) = (self.root.config.silence, String::from("no group has joined"));
         while began.elapsed() < self.root.config.timeout.min(TIMEOUT_MAX) {
             for endpoints in self.map.candidates(shard) {
-                let config =
-                    || Config { timeout: silence * 3 / 2, silence, ..Config::new(endpoints) };
+                let config = || {
+                    let Config { tls, user, .. } = self.root.config.clone();
+                    Config {
+                        timeout: silence * 3 / 2,
+                        silence,
+                        tls,
+                        user,
+                        ..Config::new(endpoints)
+                    }
+                };
                 let group =
                     self.groups.entry(endpoints.into()).or_insert_with(|| Directory::new(config()));
                 group.enqueue(request.clone(), true);

@@ -65,7 +65,8 @@ const NODE: &[&str] = &[
     "admin",
     "tuning",
 ];
-const DIRECTORY_SERVER: &[&str] = &["contract", "directory", "pipeline", "io", "node"];
+const DIRECTORY_SERVER: &[&str] =
+    &["contract", "directory", "pipeline", "config", "io", "admin", "node"];
 const TUNING: &[&str] = &["types", "contract", "text", "config", "io"];
 /// Tools and benches may know every room, and each other.
 const ANYTHING: &[&str] = &["*"];
@@ -110,6 +111,7 @@ const OUTSIDE: &[(&str, &str)] = &[
     ("rtrb", "the one ring"),
     ("crc32c", "Castagnoli with SSE4.2, for the log"),
     ("wide", "several numbers compared at one time, without unsafe of our own"),
+    ("prost", "Protocol Buffers, in which the directory's requests arrive and are logged"),
     ("xxhash-rust", "state digests; fixed specification, no dependency"),
 ];
 

@@ -1,0 +1,140 @@
+//! What each call needs of a role.
+//!
+//! Invariants: a call that is not listed needs the role admin; a range is allowed only if one prefix
+//! holds all of it; a transaction needs the rights of both its branches.
+
+use gavel_config::DirectoryRole;
+use gavel_directory::Bytes;
+use gavel_directory::etcd::{AlarmAction, Op, TxnRequest, WatchRequest};
+use gavel_directory::keys::{Span, prefix_end};
+use gavel_directory::protocol::Call;
+
+/// The keys that a user may read and write, as prefixes.
+#[derive(Debug)]
+pub(crate) struct Role {
+    /// Includes those of `writes`.
+    reads: Vec<Bytes>,
+    writes: Vec<Bytes>,
+    pub(crate) is_admin: bool,
+}
+
+fn holds(prefixes: &[Bytes], span: Span<'_>) -> bool {
+    prefixes.iter().any(|prefix| {
+        let ends_inside = || match (span.end, &*prefix_end(prefix)) {
+            (_, [0]) => true,
+            ([0], _) => false,
+            (end, limit) => end <= limit,
+        };
+        span.key.starts_with(prefix) && (span.end.is_empty() || ends_inside())
+    })
+}
+
+fn one(key: &[u8]) -> Span<'_> {
+    Span { key, end: &[] }
+}
+
+impl Role {
+    /// A built-in role or one of `defined`. An unknown name, like viewer, has no keys.
+    pub(crate) fn named(name: &str, defined: &[DirectoryRole]) -> Self {
+        let all = || vec![Bytes::default()];
+        let prefixes = |texts: &[String]| texts.iter().map(Bytes::new).collect();
+        let (reads, writes) = match (name, defined.iter().find(|role| role.name == name)) {
+            (_, Some(role)) => (prefixes(&role.read), prefixes(&role.write)),
+            ("reader", _) => (all(), Vec::new()),
+            ("writer" | "admin", _) => (Vec::new(), all()),
+            _ => (Vec::new(), Vec::new()),
+        };
+        Self { reads: [reads, writes.clone()].concat(), writes, is_admin: name == "admin" }
+    }
+
+    /// True if it allows all that `other` allows.
+    pub(crate) fn includes(&self, other: &Self) -> bool {
+        let covers = |own: &[Bytes], its: &[Bytes]| its.iter().all(|it| holds(own, one(it)));
+        self.is_admin >= other.is_admin
+            && covers(&self.reads, &other.reads)
+            && covers(&self.writes, &other.writes)
+    }
+
+    pub(crate) fn reads_all(&self) -> bool {
+        holds(&self.reads, one(&[]))
+    }
+
+    /// `keys_of` lists the keys of a lease.
+    pub(crate) fn allows(&self, call: &Call, keys_of: impl FnOnce(i64) -> Vec<Bytes>) -> bool {
+        let reads = |key: &[u8]| holds(&self.reads, one(key));
+        let writes = |key: &[u8]| holds(&self.writes, one(key));
+        let candidates = |name: &[u8]| [name, b"/"].concat();
+        match call {
+            _ if self.is_admin => true,
+            // Clients probe a node by counting this key.
+            Call::Range(it)
+                if it.count_only && it.range_end.is_empty() && *it.key == *b"health" =>
+            {
+                true
+            }
+            Call::Range(range) => holds(&self.reads, range.span()),
+            Call::Get(batch) => batch.keys.iter().all(|key| reads(key)),
+            Call::Hold(hold) | Call::Release(hold) => reads(&hold.key),
+            Call::Watch(WatchRequest::Create(watch)) => holds(&self.reads, watch.span()),
+            Call::Put(put) => writes(&put.key),
+            Call::Delete(delete) => holds(&self.writes, delete.span()),
+            Call::Txn(txn) => self.allows_txn(txn),
+            Call::Compact(_) => writes(&[]),
+            Call::Hash(_) | Call::HashKv(_) | Call::Leases(_) => self.reads_all(),
+            Call::Grant(_) | Call::KeepAlive(_) => !self.writes.is_empty(),
+            Call::Revoke(lease) => {
+                writes(&[])
+                    || !self.writes.is_empty() && keys_of(lease.id).iter().all(|key| writes(key))
+            }
+            Call::TimeToLive(lease) => {
+                !lease.keys || keys_of(lease.id).iter().all(|key| reads(key))
+            }
+            Call::Lock(it) | Call::Campaign(it) => writes(&candidates(&it.name)),
+            Call::Leader(it) | Call::Observe(it) => reads(&candidates(&it.name)),
+            Call::Unlock(it) => writes(&it.key),
+            Call::Proclaim(it) | Call::Resign(it) => writes(&it.leader.key),
+            Call::Alarm(alarm) => alarm.action == AlarmAction::GET,
+            Call::Watch(_) | Call::Status(_) | Call::Members(_) | Call::AuthStatus(_) => true,
+            _ => false,
+        }
+    }
+
+    fn allows_txn(&self, txn: &TxnRequest) -> bool {
+        txn.compare.iter().all(|compare| holds(&self.reads, compare.span()))
+            && txn.success.iter().chain(&txn.failure).all(|op| match op {
+                Op::Range(range) => holds(&self.reads, range.span()),
+                Op::Put(put) => holds(&self.writes, one(&put.key)),
+                Op::Delete(delete) => holds(&self.writes, delete.span()),
+                Op::Txn(txn) => self.allows_txn(txn),
+                Op::Unset => true,
+            })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gavel_directory::etcd::{Compare, LeaseId, PutRequest, RangeRequest, WatchCreate};
+
+    #[test]
+    fn a_right_to_a_prefix_reaches_no_key_beyond_it() {
+        let (read, write) = (vec!["map/".into()], vec!["own/".into()]);
+        let role = Role::named("app", &[DirectoryRole { name: "app".into(), read, write }]);
+        let allows = |call| role.allows(&call, |_| vec![Bytes::new("map/a")]);
+        let watch = |key, end: &[u8]| {
+            let watch = WatchCreate { range_end: Bytes::new(end), ..WatchCreate::key(key) };
+            Call::Watch(WatchRequest::Create(watch))
+        };
+        assert!(allows(watch("map/", b"map0")) && allows(watch("own/a", b"")));
+        assert!(!allows(watch("map/", b"\0")) && !allows(watch("map/", b"map1")));
+        assert!(!allows(Call::Range(RangeRequest::prefix(""))));
+        let put = |key| Op::Put(PutRequest::new(key, "v"));
+        let txn = |seen, key| TxnRequest::when(Compare::created_at(seen, 0), [put(key)]);
+        assert!(allows(Call::Txn(txn("map/a", "own/a"))) && !allows(Call::Txn(txn("z", "own/a"))));
+        let failure = vec![Op::Txn(txn("map/a", "map/a"))];
+        assert!(!allows(Call::Txn(TxnRequest { failure, ..txn("map/a", "own/a") })));
+        assert!(!allows(Call::Revoke(LeaseId::default())), "that would delete map/a");
+        let reader = Role::named("reader", &[]);
+        assert!(Role::named("writer", &[]).includes(&role) && !reader.includes(&role));
+    }
+}

@@ -1,0 +1,73 @@
+//! Holds back reads and watches until this node has caught up with the cluster.
+//!
+//! A node with a new disk would otherwise say that no key exists, and a watch from "now" would be
+//! sent the whole history as news.
+//!
+//! Invariants: the node has caught up once it has applied a read index that this process asked for;
+//! watch requests keep their order.
+//! Limits: [`PENDING_BYTES_MAX`].
+
+use super::{Caller, Channel, Log, Responder};
+use crate::Error;
+use crate::etcd::WatchRequest;
+use crate::limits::PENDING_BYTES_MAX;
+use crate::validate::require;
+use alloc::collections::VecDeque;
+use gavel_types::Index;
+
+/// Memory of a waiting request beside its keys.
+const OVERHEAD_BYTES: usize = 256;
+
+#[derive(Default)]
+pub(super) struct Joining {
+    pub(super) has_caught_up: bool,
+    ticket: Option<u64>,
+    index: Option<Index>,
+    /// Each with its size.
+    watches: VecDeque<(Caller, WatchRequest, usize)>,
+    bytes: usize,
+}
+
+impl Joining {
+    pub(super) fn hold(
+        &mut self,
+        caller: Caller,
+        request: WatchRequest,
+        bytes: usize,
+    ) -> Result<(), Error> {
+        require(self.bytes < PENDING_BYTES_MAX, Error::TooManyRequests)?;
+        self.bytes += bytes + OVERHEAD_BYTES;
+        self.watches.push_back((caller, request, bytes + OVERHEAD_BYTES));
+        Ok(())
+    }
+
+    pub(super) fn close(&mut self, channel: Channel) {
+        self.watches.retain(|(caller, _, bytes)| {
+            self.bytes -= if caller.channel == channel { *bytes } else { 0 };
+            caller.channel != channel
+        });
+    }
+
+    /// The watch requests that have waited, at the moment when the node has caught up.
+    pub(super) fn poll(
+        &mut self,
+        log: &mut Log,
+        now_ms: u64,
+        out: &mut Responder<'_>,
+    ) -> impl Iterator<Item = (Caller, WatchRequest)> + use<> {
+        if !self.has_caught_up {
+            let ticket = *self.ticket.get_or_insert_with(|| log.request_read());
+            let (answered, index) = log.read_index();
+            self.has_caught_up =
+                answered >= ticket && *self.index.get_or_insert(index) <= log.applied().1;
+        }
+        while let Some((caller, _, bytes)) =
+            self.watches.pop_front_if(|waiting| waiting.0.deadline_ms <= now_ms)
+        {
+            self.bytes -= bytes;
+            out.answer(caller, Err(Error::Timeout));
+        }
+        let released = self.has_caught_up.then(|| core::mem::take(&mut self.watches));
+        released.into_iter().flatten().map(|(caller, request, _)| (caller, request))
+    }
+}

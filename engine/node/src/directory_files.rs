@@ -1,0 +1,84 @@
+//! Reads the certificates and passwords that `[directory_server]` names, at start and at a reload.
+//!
+//! Invariants: a reload that fails changes nothing; only a restart switches TLS off.
+//! Not here: what they allow (gavel-directory-server).
+
+use crate::admin::settings::{read_configuration, read_file, read_tls, read_tokens};
+use crate::cli::Start;
+use crate::prepare::Asked;
+use gavel_admin::tls::{self, ServerTls};
+use gavel_config::{ConfigError, DirectoryServerSettings, Settings, line_of};
+use gavel_io::peers::ClusterKey;
+
+/// What a reload replaces.
+pub struct Loaded {
+    /// The section.
+    pub settings: DirectoryServerSettings,
+    /// The port's side of TLS.
+    pub tls: Option<ServerTls>,
+    /// A standby's side of TLS to the leader.
+    pub peer_tls: Option<tls::Connector>,
+    /// By user; `None` for one with a client certificate.
+    pub passwords: Vec<Option<String>>,
+    /// Shows the leader that forwarded writes come from a member.
+    pub cluster_key: ClusterKey,
+}
+
+/// The files of the configuration that the node was started with.
+///
+/// # Errors
+/// If one cannot be read, or does not hold what it should.
+pub fn read(start: &Start) -> Result<Loaded, ConfigError> {
+    let file = start.config_file.as_ref().map(|path| path.display().to_string());
+    load(start, &start.settings.directory_server, (&file.unwrap_or_default(), &start.text))
+}
+
+/// The files of the configuration as it is now.
+///
+/// # Errors
+/// As [`read`], and if the configuration is invalid.
+pub fn read_again(start: &Start) -> Result<Loaded, ConfigError> {
+    let (file, text) = read_configuration(start)?;
+    let settings = Settings::parse(&file, &text)?.directory_server;
+    if settings.tls.is_none() && start.settings.directory_server.tls.is_some() {
+        let key = Asked { name: "directory_server.tls_cert", file: &file, line: None };
+        return Err(key.refuse("is not set any more", "Restart the node to switch TLS off"));
+    }
+    load(start, &settings, (&file, &text))
+}
+
+/// For `--check`: reads the files, if the section names any.
+pub(crate) fn check(start: &Start) -> Result<(), ConfigError> {
+    let settings = &start.settings.directory_server;
+    if settings.tls.is_none() && settings.users.is_empty() { Ok(()) } else { read(start).map(drop) }
+}
+
+fn load(
+    start: &Start,
+    settings: &DirectoryServerSettings,
+    (file, text): (&str, &str),
+) -> Result<Loaded, ConfigError> {
+    let key = |name: &'static str| {
+        let (section, key) = name.split_once('.').expect("a key has a section");
+        Asked { name, file, line: line_of(text, section, 0, key) }
+    };
+    let tls_keys =
+        ["directory_server.tls_cert", "directory_server.tls_key", "directory_server.client_ca"];
+    let tls = read_tls(settings.tls.as_ref(), settings.client_ca.as_deref(), &tls_keys.map(key))?;
+    let peer_tls = settings.peer_ca.as_ref().map(|path| {
+        let key = key("directory_server.peer_ca");
+        let client = tls::client(&read_file(&key, path)?.1, None);
+        client.map_err(|why| key.refuse(&format!("cannot be used: {why}"), "Check the file"))
+    });
+    let cluster = start.settings.cluster.as_ref();
+    let cluster =
+        cluster.ok_or_else(|| key("cluster.name").refuse("is not set", "Add [cluster]"))?;
+    let unusable = |why| key("cluster.key").refuse("cannot be used", &format!("{why}"));
+    Ok(Loaded {
+        settings: settings.clone(),
+        tls,
+        peer_tls: peer_tls.transpose()?.map(|client| std::sync::Arc::new(client).into()),
+        passwords: read_tokens(&settings.users, &key("directory_server.users"))?,
+        cluster_key: ClusterKey::read(&cluster.key).map_err(unusable)?,
+    })
+}
