@@ -40,6 +40,42 @@ def peers(all_members, host):
     return [{key: member[key] for key in ["id", "address", "orders"]} for member in listed]
 
 
+def directory_nodes(hosts, hostvars, client_port, peer_port):
+    """Each directory host's id and addresses, in the form that `peers` takes."""
+    found = []
+    for host in hosts:
+        own = hostvars[host]
+        address = str(own.get("gavel_directory_address", own.get("ansible_host", host)))
+        node = str(own.get("gavel_directory_node_id"))
+        found.append(
+            {
+                "host": host,
+                "id": int(node) if node.isdecimal() else None,
+                "role": "voter",
+                "ip": address,
+                "address": endpoint(address, peer_port),
+                "orders": endpoint(address, client_port),
+            }
+        )
+    return found
+
+
+def directory_logins(users, folder):
+    """`directory_server.users`: a user without a certificate has a password file in `folder`."""
+    return [
+        {"name": user["name"], "role": user["role"]}
+        | ({} if user.get("certificate") else {"token_file": f"{folder}/{user['name']}.token"})
+        for user in users
+    ]
+
+
+def directory_wanted(nodes, logins):
+    """The arguments of the directory's secrets.sh."""
+    return [f"host={node['host']}={node['ip']}" for node in nodes] + [
+        f"{'password' if 'token_file' in user else 'certificate'}={user['name']}" for user in logins
+    ]
+
+
 def toml_value(value):
     if isinstance(value, Mapping):
         return "{ " + ", ".join(toml_pairs(value)) + " }"
@@ -87,4 +123,5 @@ def outdated(wanted, present, owner, mode):
 class FilterModule:
     def filters(self):
         functions = [endpoint, members, peers, to_toml, clean, outdated]
+        functions += [directory_nodes, directory_logins, directory_wanted]
         return {f"gavel_{function.__name__}": function for function in functions}

@@ -17,6 +17,8 @@ const PROGRAMS: [&str; 3] = ["gaveld", "gavel", "gavel-tune"];
 const FILES: &[(&str, &str)] = &[
     ("tools/package/gavel.service", "lib/systemd/system/gavel.service"),
     ("tools/package/gavel-xdp.service", "lib/systemd/system/gavel-xdp.service"),
+    ("tools/package/gavel-directory.service", "lib/systemd/system/gavel-directory.service"),
+    ("tools/package/gavel-directory.toml", "etc/gavel/gavel-directory.toml"),
     ("tools/package/gavel.toml", "etc/gavel/gavel.toml"),
     ("tools/package/sysusers.conf", "usr/lib/sysusers.d/gavel.conf"),
     ("tools/package/tmpfiles.conf", "usr/lib/tmpfiles.d/gavel.conf"),
@@ -169,7 +171,9 @@ impl Stage<'_> {
             .replace("{size_kib}", size.split_whitespace().next().unwrap_or_default())
             .replace("{libraries}", &self.libraries()?);
         fs::write(self.place("DEBIAN/control")?, control)?;
-        fs::write(self.place("DEBIAN/conffiles")?, "/etc/gavel/gavel.toml\n")?;
+        let conffiles = FILES.iter().filter(|(_, to)| to.starts_with("etc/"));
+        let conffiles: String = conffiles.map(|(_, to)| format!("/{to}\n")).collect();
+        fs::write(self.place("DEBIAN/conffiles")?, conffiles)?;
         for script in ["postinst", "prerm", "postrm"] {
             fs::copy(source.join(script), self.root.join("DEBIAN").join(script))?;
         }
