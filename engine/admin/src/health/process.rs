@@ -33,7 +33,7 @@ pub(super) fn check(found: &mut Findings, status: &Status) {
             "THE CLOCK HAS STEPPED AHEAD by {seconds:.1} s. The log's time does not follow yet, so \
              nothing has expired."
         );
-        let action = "If the step is wrong, correct the clock now: after ten seconds it counts.";
+        let action = "If the step is wrong, correct the clock now: once it has lasted, it counts.";
         found.add(Warning, "clock_ahead", summary, action);
     }
     if let Some(seconds) = status.host.clock_behind_seconds {
