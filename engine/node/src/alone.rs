@@ -48,6 +48,19 @@ pub fn is_member(directory: &Path) -> bool {
     member::is_member(directory)
 }
 
+/// How to start the node on a directory that has left its cluster.
+#[must_use]
+pub fn next_step(directory: &Path) -> String {
+    let name = directory.display();
+    match crate::hosted::is_hosted(directory) {
+        true => format!(
+            "Start `gavel directory serve` on {name} with only this node in cluster.peers, then \
+             add members with `gavel cluster add`."
+        ),
+        false => format!("Start gaveld on {name} without the [cluster] section."),
+    }
+}
+
 /// The confirmation needed before this directory's member may continue alone.
 ///
 /// # Errors
@@ -56,10 +69,7 @@ pub fn question(directory: &Path) -> Result<Question, String> {
     let name = directory.display();
     if !member::is_member(directory) {
         return Err(match directory.join(DECISION).exists() {
-            true => format!(
-                "{name} has already left its cluster: start gaveld on it without a [cluster] \
-                 section"
-            ),
+            true => format!("{name} has already left its cluster. {}", next_step(directory)),
             false => format!("{name} is not the data directory of a cluster member"),
         });
     }

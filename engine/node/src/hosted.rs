@@ -19,7 +19,8 @@ use crate::store::silenced;
 use crate::supervisor::Supervisor;
 use crate::watch::Watch;
 use crate::{background, control, events, exit, prepare, say, tile};
-use gavel_contract::{Agent, Clock, LogReader, Machine, Now};
+use gavel_config::Settings;
+use gavel_contract::{Agent, Clock, LogReader, Machine, Now, Plan};
 use gavel_io::clock::SystemClock;
 use gavel_io::codec::Zstd;
 use gavel_io::doorbell::Sleeper;
@@ -34,7 +35,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Waker;
 
 /// A data directory with this file belongs to the directory service.
-const MARKER: &str = "directory";
+pub(crate) const MARKER: &str = "directory";
 
 /// What a service is started with.
 pub struct Hosted<M> {
@@ -72,9 +73,26 @@ fn reload(start: &Start, service: &impl Service) {
     }
 }
 
+/// True if this data directory is a directory node's.
+#[must_use]
+pub fn is_hosted(data: &Path) -> bool {
+    data.join(MARKER).is_file()
+}
+
+/// The plan of a hosted machine. Without instruments its digest differs from every matching
+/// engine's, which refuse it.
+pub(crate) fn plan(settings: &Settings) -> Plan {
+    let mut plan = settings.plan.clone();
+    plan.book.symbols.clear();
+    plan.hours.clear();
+    plan.reports.bytes_max = 0;
+    plan.session.connections_max = 1;
+    plan
+}
+
 /// Why the matching engine and its tools must not use this data directory, if so.
 pub(crate) fn foreign(data: &Path) -> Option<String> {
-    data.join(MARKER).is_file().then(|| {
+    is_hosted(data).then(|| {
         let data = data.display();
         format!("{data} holds the log of a directory node, which `gavel directory serve` runs")
     })
@@ -178,12 +196,7 @@ fn recover<M: Machine + Default + 'static>(
 ) -> Result<Recovered<M>, Failure> {
     let (settings, data) = (&start.settings, start.settings.data_dir.as_path());
     let cluster = settings.cluster.as_ref().expect("a hosted machine runs in a cluster");
-    // Without instruments its digest differs from every matching engine's, which refuse it.
-    let mut plan = settings.plan.clone();
-    plan.book.symbols.clear();
-    plan.hours.clear();
-    plan.reports.bytes_max = 0;
-    plan.session.connections_max = 1;
+    let plan = plan(settings);
     let incarnation = directory.next_incarnation().map_err(unusable)?;
     events::record_in(data);
     let store = directory.store(&boot::store_options(start)).map_err(unusable)?;
@@ -205,6 +218,7 @@ fn recover<M: Machine + Default + 'static>(
     if let Some(segment) = node.handles.recovered.unprepared {
         directory.remove_unprepared(segment, plan.journal.segment_bytes).map_err(unusable)?;
     }
+    crate::written_under::keep(data, &start.text);
     member.replicator.0.announce_commits();
     say::recovered(&node.handles);
     readiness.push(member.readiness);

@@ -74,7 +74,7 @@ impl Manifest {
 
 /// Also keeps a restore inside its directory.
 fn is_data_file(name: &str) -> bool {
-    let starts = ["meta", "wal-", "snap-", "rep-", written_under::NAME];
+    let starts = ["meta", "wal-", "snap-", "rep-", written_under::NAME, crate::hosted::MARKER];
     starts.iter().any(|start| name.starts_with(start))
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '.')
 }

@@ -13,7 +13,7 @@ mod manifest;
 mod restore;
 
 use crate::stored::{self, StoredLog};
-use crate::written_under;
+use crate::{hosted, written_under};
 use anyhow::{Context, Result, anyhow, ensure};
 pub use currency::why_stale;
 use files::Target;
@@ -165,7 +165,7 @@ fn open_snapshot(data: &Path, index: Index) -> Result<Option<((String, File), u6
     Ok(Some(((name, file), header.reports_file)))
 }
 
-/// The identity and the stored reports up to a number, opened one at a time. Later reports are made
+/// The identity, the mark of a directory node, and the stored reports up to a number, opened one at a time. Later reports are made
 /// again from the log.
 fn other_files(
     data: &Path,
@@ -173,7 +173,7 @@ fn other_files(
 ) -> Result<impl Iterator<Item = (String, io::Result<File>)>> {
     let is_needed = |name: &String| match parse(name) {
         Some(FileName::Reports(number)) => number <= reports_file,
-        _ => name == "meta" || name.starts_with("meta.started-"),
+        _ => name == "meta" || name == hosted::MARKER || name.starts_with("meta.started-"),
     };
     let entries = fs::read_dir(data)?.collect::<io::Result<Vec<_>>>()?;
     let names = entries.iter().filter_map(|entry| entry.file_name().into_string().ok());

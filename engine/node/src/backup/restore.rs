@@ -7,7 +7,7 @@
 use super::files::Target;
 use super::{Damaged, Manifest};
 use crate::alone;
-use crate::stored::{self, Replayed, StoredLog};
+use crate::stored::{self, StoredLog};
 use anyhow::{Result, ensure};
 use gavel_journal::LogPoint;
 use gavel_types::Term;
@@ -71,10 +71,10 @@ pub(super) fn unpack(
     let log = StoredLog::open(&target.path)?;
     let (_, settings) = stored::configuration(&target.path, None)?;
     let start = log.starts()?.next().unwrap_or(LogPoint::ORIGIN);
-    let Replayed { machine, last } = log.replay(&settings, (&start, None), &mut |_, _| ())?;
+    let (last, digests) = log.digests(&settings, &start)?;
     ensure!(
         last.index.0 == manifest.index,
         Damaged(format!("its log ends at record {}, not at {}", last.index, manifest.index))
     );
-    Ok([machine.node_digest(), machine.book_digest()].map(|digest| format!("{digest:016x}")))
+    Ok(digests.map(|digest| format!("{digest:016x}")))
 }

@@ -100,6 +100,9 @@ pub(crate) fn assemble<M: Machine, I: Ingress, E: Egress>(
     roster::start(data, roster, member.roster, &peers)
         .map_err(|error| Failure::new(exit::USAGE, error))?;
     let named = member.found.belong(&vote.body);
+    if setup::is_still_outside(data, &vote.body) {
+        member.found.belong(&[]);
+    }
     let body = member.found.vote(&vote.body);
     let life = Life {
         vote: &body,

@@ -25,6 +25,16 @@ pub(super) fn check_directory(data: &Path, cluster: &ClusterSettings) -> Result<
     ))
 }
 
+/// True if a restored directory, or one that left its cluster, has been started since without
+/// founding or joining another. It has a vote by then, but the configurations in its log are still
+/// those of the cluster that it comes from.
+pub(super) fn is_still_outside(data: &Path, vote: &[u8]) -> bool {
+    use gavel_replication::state::{hard_state, membership};
+    data.join(crate::alone::VOTE).exists()
+        && hard_state(vote).is_some_and(|hard| hard.generation.0 == 0)
+        && membership(vote).is_some_and(|membership| membership.config.is_none())
+}
+
 /// Warns if clients would be redirected to where this node does not listen. A proxy or NAT makes
 /// that right, so it is not refused.
 pub(crate) fn warn_of_address(start: &Start) {

@@ -10,11 +10,12 @@ mod records;
 
 pub use crate::member::orphans::read as read_orphans;
 use crate::prepare::flag_text;
-use crate::{alone, written_under};
+use crate::{alone, hosted, written_under};
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_book::Book;
 use gavel_config::Settings;
-use gavel_contract::{LogReader, Machine, Outbox, SegmentInfo};
+use gavel_contract::{LogReader, Machine, Outbox, Plan, SegmentInfo};
+use gavel_directory::Directory;
 use gavel_io::clock::SystemClock;
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
@@ -62,20 +63,19 @@ pub struct StoredLog {
 }
 
 /// The state after a record.
-pub struct Replayed {
+pub struct Replayed<M = Book> {
     /// Sessions and books.
-    pub machine: Sessioned<Book>,
+    pub machine: Sessioned<M>,
     /// That record.
     pub last: Stamp,
 }
 
 impl StoredLog {
-    /// Looks at a directory.
+    /// Looks at the data directory of a matching node or a directory node.
     ///
     /// # Errors
     /// If it cannot be read, or holds no log.
     pub fn open(directory: &Path) -> Result<Self> {
-        crate::hosted::foreign(directory).map_or(Ok(()), |why| Err(anyhow!(why)))?;
         let name = directory.display();
         let segment_bytes = usual_bytes(&TailingReader::new(directory)?.segments()?)
             .with_context(|| format!("{name} holds no log: name a node's data directory"))?;
@@ -130,16 +130,45 @@ impl StoredLog {
     /// with the record that caused it.
     ///
     /// # Errors
-    /// If the log is damaged before `until`, or was written under another configuration.
+    /// If the log is a directory node's, is damaged before `until`, or was written under another
+    /// configuration.
     pub fn replay(
         &self,
         settings: &Settings,
-        (from, until): (&LogPoint, Option<Index>),
+        range: (&LogPoint, Option<Index>),
         visit: &mut dyn FnMut(&LogRecord, &Report),
     ) -> Result<Replayed> {
-        let (plan, name) = (&settings.plan, self.directory.display());
+        hosted::foreign(&self.directory).map_or(Ok(()), |why| Err(anyhow!(why)))?;
+        self.replay_into(Book::new(&settings.plan.book), &settings.plan, range, visit)
+    }
+
+    /// Replays the whole log from a start, with the machine that wrote it. Returns the last record,
+    /// and the digests of all state and of the machine's own.
+    pub(crate) fn digests(
+        &self,
+        settings: &Settings,
+        from: &LogPoint,
+    ) -> Result<(Stamp, [u64; 2])> {
+        fn of<M: Machine>(Replayed { machine, last }: Replayed<M>) -> (Stamp, [u64; 2]) {
+            (last, [machine.node_digest(), machine.book_digest()])
+        }
+        if !hosted::is_hosted(&self.directory) {
+            return self.replay(settings, (from, None), &mut |_, _| ()).map(of);
+        }
+        let plan = hosted::plan(settings);
+        self.replay_into(Directory::default(), &plan, (from, None), &mut |_, _| ()).map(of)
+    }
+
+    fn replay_into<M: Machine>(
+        &self,
+        empty: M,
+        plan: &Plan,
+        (from, until): (&LogPoint, Option<Index>),
+        visit: &mut dyn FnMut(&LogRecord, &Report),
+    ) -> Result<Replayed<M>> {
+        let name = self.directory.display();
         let (given, mut last) = (Given::of(plan), from.last);
-        let mut machine = Sessioned::new(&plan.session, Book::new(&plan.book));
+        let mut machine = Sessioned::new(&plan.session, empty);
         if last.index > Index(0) {
             let (mut files, mut codec) = (DataFiles::new(&self.directory, 0), Zstd::new()?);
             let (index, clock) = (last.index, SystemClock::new());

@@ -10,7 +10,7 @@ use crate::outcome::Outcome;
 use anyhow::{Context, Result, anyhow};
 use gavel_contract::Clock;
 use gavel_io::clock::SystemClock;
-use gavel_node::alone::{Question, decide, question};
+use gavel_node::alone::{Question, decide, next_step, question};
 use std::io::Write;
 use std::path::PathBuf;
 
@@ -43,12 +43,8 @@ pub(super) fn run(args: &AloneArgs) -> Result<Outcome> {
         println!("{}", serde_json::json!({ "cluster": asked.cluster, "stopped": asked.others }));
         return Ok(Outcome::Agrees);
     }
-    println!(
-        "This node has left the cluster {:?}. Start gaveld on {} without the [cluster] section.",
-        asked.cluster,
-        args.dir.display()
-    );
-    println!("Never start the others again: orders that only they had are lost.");
+    println!("This node has left the cluster {:?}. {}", asked.cluster, next_step(&args.dir));
+    println!("Never start the others again: what only they had is lost.");
     Ok(Outcome::Agrees)
 }
 

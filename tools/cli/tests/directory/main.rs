@@ -7,6 +7,7 @@ mod commands;
 mod grpc;
 mod moves;
 mod operation;
+mod recovery;
 mod sdk;
 mod shards;
 mod silence;

@@ -1,0 +1,58 @@
+//! Backup, restore and the loss of a majority, by the commands of a matching cluster.
+
+use crate::{GAVEL, SMALL, client, folder, start, until};
+use gavel_cli::directory::{DirectorySetup, PrivateDirectory};
+use std::path::Path;
+use std::process::Command;
+
+fn succeeds(dir: &Path, line: &str) -> bool {
+    Command::new(GAVEL).current_dir(dir).args(line.split(' ')).status().unwrap().success()
+}
+
+/// Founds a directory of so many nodes in a folder whose first node has a log.
+fn found(dir: &Path, nodes: u8) -> PrivateDirectory {
+    let setup =
+        DirectorySetup { nodes, dir: dir.into(), config: SMALL.into(), ..Default::default() };
+    PrivateDirectory::start(GAVEL.as_ref(), &setup).unwrap()
+}
+
+#[test]
+fn keys_and_revisions_come_back_from_a_backup_and_from_the_last_survivor() {
+    let (dir, mut directory) = start(3);
+    let mut first = client(&directory.endpoints()[..1]);
+    first.put("symbol", "north").unwrap();
+    first.get("symbol").unwrap();
+    until("a snapshot is taken", || {
+        directory.nodes[0].signal("USR1").unwrap();
+        let mut files = std::fs::read_dir(dir.path().join("node-1")).unwrap().flatten();
+        files.find(|file| file.path().extension().is_some_and(|ending| ending == "gvs"))
+    });
+    first.put("symbol", "east").unwrap();
+    let before = first.get("symbol").unwrap();
+    assert!(before.is_some());
+    // A backup holds what is on the node's disk, which may be behind what it has applied.
+    assert!(succeeds(dir.path(), "cluster verify node-1"));
+    assert!(succeeds(dir.path(), "backup node-1 backup"));
+    drop(directory);
+
+    let (restored, survivor) = (folder(), folder());
+    let line = format!("restore backup {}/node-1", restored.path().display());
+    assert!(succeeds(dir.path(), &line));
+    assert!(succeeds(dir.path(), "cluster alone node-1 --name private"));
+    // A start with the old list of peers finds nobody, and must not make it their member again.
+    let mut command = Command::new(GAVEL);
+    command.current_dir(dir.path()).args(["directory", "serve", "--config", "node-1.toml"]);
+    let mut node = command.args(["--data", "node-1", "--listen", "127.0.0.1:0"]).spawn().unwrap();
+    until("it has written a vote", || {
+        let vouched = gavel_node::alone::vouched(&dir.path().join("node-1")).ok().flatten();
+        vouched.filter(|_| gavel_node::alone::is_member(&dir.path().join("node-1")))
+    });
+    node.kill().and_then(|()| node.wait()).unwrap();
+    std::fs::rename(dir.path().join("node-1"), survivor.path().join("node-1")).unwrap();
+    for (dir, nodes) in [(restored, 3), (survivor, 1)] {
+        let directory = found(dir.path(), nodes);
+        let mut last = client(&directory.endpoints()[usize::from(nodes) - 1..]);
+        assert_eq!(last.get("symbol").unwrap(), before);
+        last.put("after", "1").unwrap();
+    }
+}
