@@ -11,6 +11,7 @@ use axum::http::HeaderMap;
 use axum::http::uri::Authority;
 use base64::Engine;
 use std::net::{IpAddr, SocketAddr};
+use tokio_rustls::rustls::pki_types::CertificateDer;
 
 /// What a user may do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,8 +75,8 @@ impl User {
 #[derive(Clone, Debug)]
 pub(crate) struct Remote {
     pub(crate) address: SocketAddr,
-    /// The common name of its verified certificate.
-    pub(crate) certificate: Option<String>,
+    /// The certificates that it presented, its own first.
+    pub(crate) chain: Vec<CertificateDer<'static>>,
 }
 
 /// The access rules of a node.
@@ -106,14 +107,20 @@ impl Access {
             return Err(Problem::new(403, "foreign_host", detail));
         }
         let digest = token(headers).map(|token| crate::sha256_hex(token.as_bytes()));
-        let found = self.users.iter().find(|user| {
-            user.token_digest == digest
-                && (digest.is_some() || remote.certificate.as_ref() == Some(&user.name))
-        });
-        found.cloned().ok_or_else(|| {
+        let tls = self.tls.as_ref().filter(|_| digest.is_none());
+        let certified = tls.and_then(|tls| tls.client_name(&remote.chain));
+        self.user(digest.as_ref(), certified.as_ref()).cloned().ok_or_else(|| {
             let detail = "Send a user's token (Authorization: Bearer, or gavel --token-file) or \
                           client certificate. In a browser the token is the password.";
             Problem::new(401, "unauthenticated", detail)
+        })
+    }
+
+    /// The user with this token, or else without a token and with this certified name.
+    fn user(&self, digest: Option<&String>, certified: Option<&String>) -> Option<&User> {
+        self.users.iter().find(|user| {
+            user.token_digest.as_ref() == digest
+                && (digest.is_some() || certified == Some(&user.name))
         })
     }
 }
@@ -167,7 +174,7 @@ mod tests {
         let mut headers = HeaderMap::new();
         headers.insert("host", "localhost:8080".parse().unwrap());
         let from = |address: &str| {
-            let remote = Remote { address: address.parse().unwrap(), certificate: None };
+            let remote = Remote { address: address.parse().unwrap(), chain: Vec::new() };
             Access::default().authenticate(&headers, &remote).is_ok()
         };
         assert!(from("127.0.0.1:1") && from("[::1]:1"));
@@ -177,9 +184,7 @@ mod tests {
     #[test]
     fn a_certificate_does_not_stand_in_for_a_users_token() {
         let users = vec![User::new("ops", Role::Admin, Some("secret"))];
-        let address = "192.0.2.1:1".parse().unwrap();
-        let remote = Remote { address, certificate: Some("ops".into()) };
         let access = Access { users, ..Access::default() };
-        assert_eq!(access.authenticate(&HeaderMap::new(), &remote).unwrap_err().status, 401);
+        assert!(access.user(None, Some(&"ops".into())).is_none());
     }
 }

@@ -12,6 +12,9 @@ use std::net::SocketAddr;
 pub(crate) const JSON: &str = "application/json";
 pub(crate) const PROBLEM_JSON: &str = "application/problem+json";
 
+/// Most values of a body. Each takes far more memory than its text.
+const VALUES_MAX: usize = 1_024;
+
 pub(crate) struct Call {
     /// Method and path.
     pub(crate) request: String,
@@ -28,7 +31,13 @@ pub(crate) struct Call {
 impl Call {
     /// The body; none reads as `{}`. Content-Type is ignored, so that `curl -d` works.
     pub(crate) fn json<T: DeserializeOwned>(&self) -> Result<T, Problem> {
-        let text = self.body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&self.body).trim_ascii();
+        let text = gavel_text::decode(&self.body)
+            .map_err(|why| Problem::malformed(format!("The body cannot be read: {why}.")))?;
+        let text = text.as_bytes().trim_ascii();
+        if count_values(text) > VALUES_MAX {
+            let detail = format!("The body has more than {VALUES_MAX} JSON values.");
+            return Err(Problem::new(413, "too_large", detail));
+        }
         let object = if text.is_empty() { Ok(Map::new()) } else { serde_json::from_slice(text) };
         object.and_then(|object| T::deserialize(with_integers(object))).map_err(|error| {
             Problem::malformed(format!("The JSON body is wrong: {error}. See /openapi.json."))
@@ -53,9 +62,24 @@ impl Call {
     }
 }
 
-/// In JSON Schema 5.0 is an integer. Requests have no nested numbers.
+/// An upper bound of the values in a JSON text.
+fn count_values(text: &[u8]) -> usize {
+    let (mut count, mut is_string, mut bytes) = (1, false, text.iter());
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'"' => is_string = !is_string,
+            b'\\' => _ = bytes.next(),
+            b',' | b'[' | b'{' if !is_string => count += 1,
+            _ => {}
+        }
+    }
+    count
+}
+
+/// In JSON Schema 5.0 is an integer, as far as a double is exact. Requests have no nested numbers.
 fn with_integers(mut object: Map<String, Value>) -> Value {
-    let is_whole = |number: &f64| number.fract() == 0.0 && (0.0..u64::MAX as f64).contains(number);
+    let is_whole =
+        |number: &f64| number.fract() == 0.0 && (0.0..(1_u64 << 53) as f64).contains(number);
     for value in object.values_mut().filter(|value| value.is_f64()) {
         if let Some(number) = value.as_f64().filter(is_whole) {
             *value = (number as u64).into();

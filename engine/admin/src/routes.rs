@@ -36,6 +36,7 @@ pub(crate) struct Route {
     pub(crate) handler: Handler,
     pub(crate) body: Option<SchemaOf>,
     pub(crate) needs_body: bool,
+    pub(crate) takes_large_body: bool,
     pub(crate) media_type: &'static str,
     pub(crate) response: SchemaOf,
 }
@@ -94,6 +95,7 @@ pub(crate) static ROUTES: &[Route] = &[
         ok(&api.node.check_configuration(call.json::<ConfigText>()?.text.as_deref()))
     })
     .takes::<ConfigText>()
+    .large()
     .role(Operator),
     read::<reads::SupportBundle>(
         "POST /admin/support_bundle",
@@ -148,7 +150,8 @@ pub(crate) static ROUTES: &[Route] = &[
     change("POST /admin/symbol_move", "Take a step of a symbol's move between clusters", |call| {
         call.json().map(Change::Move)
     })
-    .needs::<SymbolMove>(),
+    .needs::<SymbolMove>()
+    .large(),
     operation("POST /admin/join_cluster", "Add a member", |call| call.json().map(Change::Join))
         .needs::<Join>(),
     operation("POST /admin/leave_cluster", "Remove a member", |call| {
@@ -218,6 +221,7 @@ impl Route {
             handler,
             body: None,
             needs_body: false,
+            takes_large_body: false,
             media_type: JSON,
             response,
         }
@@ -233,6 +237,10 @@ impl Route {
 
     const fn takes<T: JsonSchema>(self) -> Self {
         Self { body: Some(SchemaGenerator::subschema_for::<T>), ..self }
+    }
+
+    const fn large(self) -> Self {
+        Self { takes_large_body: true, ..self }
     }
 
     const fn needs<T: JsonSchema>(self) -> Self {

@@ -4,15 +4,16 @@
 //! connections cannot lock out an operator, because a new one evicts the least recently used.
 //! Limits: the constants below.
 
-use crate::access::{self, Remote};
+use crate::access::{self, Access, Remote, User};
 use crate::call::{Call, Reply};
 use crate::changes::Changes;
 use crate::routes::{Handler, ROUTES, Route};
-use crate::{Node, Problem, lock, reads, tls};
+use crate::{Node, Problem, lock, reads};
 use axum::Router;
 use axum::extract::{FromRequestParts, RawPathParams, Request};
-use axum::http::Method;
+use axum::http::{HeaderMap, Method};
 use axum::routing::{MethodFilter, on};
+use hyper::body::Body;
 use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
@@ -23,6 +24,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
@@ -30,8 +32,10 @@ use tokio::time::timeout;
 const CONNECTIONS_MAX: usize = 128;
 /// Most bytes of a request's line and headers.
 const HEAD_BYTES_MAX: usize = 64 << 10;
-/// Most bytes of a body; the largest is a configuration with thousands of symbols.
-const BODY_BYTES_MAX: usize = 4 << 20;
+/// Most bytes of a body.
+const BODY_BYTES_MAX: usize = 64 << 10;
+/// The same for a configuration or a page of a symbol's orders. One such body is held at a time.
+const LARGE_BODY_BYTES_MAX: usize = 4 << 20;
 /// Longest wait for a handshake, a request or a body.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// Most reads that run at one time. One more thread is kept for a change.
@@ -45,6 +49,7 @@ pub(crate) struct Api {
     pub(crate) changes: Changes,
     readers: Arc<tokio::sync::Semaphore>,
     writer: Arc<tokio::sync::Semaphore>,
+    large_body: Arc<tokio::sync::Semaphore>,
 }
 
 struct Connection {
@@ -81,6 +86,7 @@ pub fn serve(
         changes: Changes::new(data_dir),
         readers: Arc::new(tokio::sync::Semaphore::new(READERS_MAX)),
         writer: Arc::new(tokio::sync::Semaphore::new(1)),
+        large_body: Arc::new(tokio::sync::Semaphore::new(1)),
     });
     // Tokio panics if it cannot start its first pool thread. Start it now, not during trading.
     drop(runtime.spawn_blocking(|| ()));
@@ -123,17 +129,16 @@ async fn connect(
     router: Router,
 ) -> io::Result<()> {
     stream.set_nodelay(true)?;
-    let (stream, certificate): (Box<dyn Stream>, _) = match &api.node.access().tls {
-        None => (Box::new(stream), None),
+    let (stream, chain): (Box<dyn Stream>, _) = match &api.node.access().tls {
+        None => (Box::new(stream), Vec::new()),
         Some(server) => {
             let acceptor = tokio_rustls::TlsAcceptor::from(Arc::clone(&server.config));
             let stream = timeout(READ_TIMEOUT, acceptor.accept(stream)).await??;
-            let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
-            let name = chain.first().and_then(tls::subject_name);
-            (Box::new(stream), name)
+            let chain = stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
+            (Box::new(stream), chain)
         }
     };
-    let connection = Arc::new(Connection { remote: Remote { address, certificate }, last_used });
+    let connection = Arc::new(Connection { remote: Remote { address, chain }, last_used });
     let router = TowerToHyperService::new(router);
     let service = service_fn(move |mut request: Request<hyper::body::Incoming>| {
         request.extensions_mut().insert(Arc::clone(&connection));
@@ -174,13 +179,25 @@ fn router(api: &Arc<Api>) -> Router {
         .with_state(())
 }
 
-async fn handle(api: Arc<Api>, route: &'static Route, request: Request) -> Result<Reply, Problem> {
-    let call = read(&api, route, request).await?;
+async fn handle(
+    api: Arc<Api>,
+    route: &'static Route,
+    mut request: Request,
+) -> Result<Reply, Problem> {
+    let connection: Arc<Connection> =
+        request.extensions_mut().remove().expect("`connect` has put it there");
+    let access = api.node.access();
+    let (mut call, large) = read(&api, &access, (route, &connection), request).await?;
     let gate = if route.is_change() { &api.writer } else { &api.readers };
     let permit = Arc::clone(gate).acquire_owned().await;
     // A change runs to its end, and is audited, even if its caller goes away.
     let task = tokio::task::spawn_blocking(move || {
-        let _permit = permit;
+        let _permits = (permit, large);
+        // A reload may have withdrawn the credentials while the request arrived or waited.
+        let now = api.node.access();
+        if !Arc::ptr_eq(&now, &access) {
+            call.user = identify(&now, route, &call.headers, &connection)?;
+        }
         match route.handler {
             Handler::Probe(kind) => Ok(reads::probe(&api, &call, kind)),
             Handler::Read(read) => {
@@ -193,21 +210,43 @@ async fn handle(api: Arc<Api>, route: &'static Route, request: Request) -> Resul
     task.await.map_err(|error| Problem::new(500, "internal", error.to_string()))?
 }
 
-async fn read(api: &Api, route: &Route, request: Request) -> Result<Call, Problem> {
+/// The caller; `None` for a stranger at an open probe.
+fn identify(
+    access: &Access,
+    route: &Route,
+    headers: &HeaderMap,
+    connection: &Connection,
+) -> Result<Option<User>, Problem> {
+    match access.authenticate(headers, &connection.remote) {
+        Err(_) if access.open_probes && matches!(route.handler, Handler::Probe(_)) => Ok(None),
+        other => other.map(Some),
+    }
+}
+
+/// The call, and the permit that a large body needs.
+async fn read(
+    api: &Api,
+    access: &Access,
+    (route, connection): (&Route, &Connection),
+    request: Request,
+) -> Result<(Call, Option<OwnedSemaphorePermit>), Problem> {
     let (mut head, body) = request.into_parts();
-    let connection: Arc<Connection> = head.extensions.remove().expect("`connect` has put it there");
     access::check_origin(&head.headers, head.method == Method::GET)?;
-    let access = api.node.access();
-    let user = match access.authenticate(&head.headers, &connection.remote) {
-        Err(_) if access.open_probes && matches!(route.handler, Handler::Probe(_)) => None,
-        other => Some(other?),
-    };
+    let user = identify(access, route, &head.headers, connection)?;
     if user.is_some() {
         *lock(&connection.last_used) = Some(Instant::now());
     }
     let parameters = RawPathParams::from_request_parts(&mut head, &()).await;
     let parameters = parameters.map_err(|_| Problem::not_found("The path is not UTF-8."))?;
-    let limit = if user.is_some() { BODY_BYTES_MAX } else { 0 };
+    let is_small = body.size_hint().upper().is_some_and(|bytes| bytes <= BODY_BYTES_MAX as u64);
+    let (limit, large) = match &user {
+        None => (0, None),
+        Some(_) if is_small || !route.takes_large_body => (BODY_BYTES_MAX, None),
+        Some(user) => {
+            user.require(route.role)?;
+            (LARGE_BODY_BYTES_MAX, Arc::clone(&api.large_body).acquire_owned().await.ok())
+        }
+    };
     let body = timeout(READ_TIMEOUT, axum::body::to_bytes(body, limit))
         .await
         .map_err(|_| Problem::new(408, "timeout", "The body did not arrive in time."))?
@@ -215,7 +254,7 @@ async fn read(api: &Api, route: &Route, request: Request) -> Result<Call, Proble
             Problem::new(413, "too_large", format!("The body is cut off or exceeds {limit} bytes."))
         })?;
     let query = form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes());
-    Ok(Call {
+    let call = Call {
         request: format!("{} {}", head.method, head.uri.path()),
         user,
         source: connection.remote.address,
@@ -223,5 +262,6 @@ async fn read(api: &Api, route: &Route, request: Request) -> Result<Call, Proble
         query: query.into_owned().collect(),
         headers: head.headers,
         body,
-    })
+    };
+    Ok((call, large))
 }

@@ -5,7 +5,9 @@
 use std::sync::Arc;
 use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::pki_types::pem::PemObject;
-use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
+use tokio_rustls::rustls::pki_types::{
+    CertificateDer, CertificateRevocationListDer, PrivateKeyDer, UnixTime,
+};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
 use tokio_rustls::rustls::server::danger::ClientCertVerifier;
 use tokio_rustls::rustls::{ClientConfig, RootCertStore, ServerConfig};
@@ -32,7 +34,8 @@ pub struct ServerTls {
 }
 
 impl ServerTls {
-    /// With `client_ca_pem`, clients may present a certificate issued by that authority.
+    /// With `client_ca_pem`, clients may present a certificate issued by that authority,
+    /// unless a revocation list in the same text names it.
     ///
     /// # Errors
     /// If a text does not hold what it should, or key and certificate do not match.
@@ -42,6 +45,8 @@ impl ServerTls {
             // Users with tokens have no certificate.
             Some(pem) => {
                 WebPkiClientVerifier::builder_with_provider(roots(pem)?.into(), provider())
+                    .with_crls(revocation_lists(pem)?)
+                    .allow_unknown_revocation_status()
                     .allow_unauthenticated()
                     .build()
                     .map_err(|error| format!("the CA file cannot be used: {error}"))?
@@ -92,7 +97,7 @@ pub fn client(ca_pem: &str, identity: Option<&Identity>) -> Result<ClientConfig,
 }
 
 /// The common name (CN) of the subject.
-pub(crate) fn subject_name(certificate: &CertificateDer<'_>) -> Option<String> {
+fn subject_name(certificate: &CertificateDer<'_>) -> Option<String> {
     let certificate = Certificate::from_der(certificate).ok()?;
     Some(certificate.tbs_certificate().subject().common_name().ok()??.value().into_owned())
 }
@@ -113,6 +118,12 @@ fn certificates(pem: &str, file: &str) -> Result<Vec<CertificateDer<'static>>, S
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem.as_bytes()).collect();
     let found = found.ok().filter(|found| !found.is_empty());
     found.ok_or_else(|| format!("the {file} file holds no certificate in PEM format"))
+}
+
+fn revocation_lists(pem: &str) -> Result<Vec<CertificateRevocationListDer<'static>>, String> {
+    let found: Result<_, _> =
+        CertificateRevocationListDer::pem_slice_iter(pem.as_bytes()).collect();
+    found.map_err(|error| format!("the CA file holds a damaged revocation list: {error}"))
 }
 
 fn private_key(pem: &str) -> Result<PrivateKeyDer<'static>, String> {

@@ -66,14 +66,6 @@ pub fn parse_keys(
         }
         keys.push(key);
     }
-    if keys.is_empty() {
-        return Err(ConfigError {
-            file: file.into(),
-            line: None,
-            what: "there is no key, so no client could open a session".into(),
-            fix: "Add a [[key]], or leave sessions.keys empty to turn authentication off".into(),
-        });
-    }
     Ok(keys)
 }
 
@@ -192,7 +184,6 @@ mod tests {
     fn what_is_wrong_is_named_with_its_line_and_a_way_out() {
         let good = entry(1, "a", 'a', "");
         let cases = [
-            (String::new(), None, "there is no key"),
             (format!("{good}{}", entry(1, "b", 'b', "")), Some(7), "1 is \"a\"'s already"),
             (format!("{good}{}", entry(2, "a", 'b', "")), Some(8), "given twice"),
             (format!("{good}{}", entry(2, "b", 'a', "")), Some(9), "is \"a\"'s already"),

@@ -20,6 +20,16 @@ pub struct MemoryFault {
     pub advice: &'static str,
 }
 
+/// Under `ulimit -v` or `-d`, lets all threads share one heap. glibc would reserve 64 MiB of
+/// addresses for each thread, which no estimate could count. Call it before any thread starts.
+pub fn share_heap_if_confined() {
+    #[cfg(target_env = "gnu")]
+    if crate::confines::Confines::read().addresses.is_some() {
+        // SAFETY: sets a parameter of the allocator; names no memory.
+        unsafe { libc::mallopt(libc::M_ARENA_MAX, 1) };
+    }
+}
+
 /// Locks what the process has and will have into memory, so that nothing is paged out.
 ///
 /// # Errors

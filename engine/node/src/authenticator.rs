@@ -18,17 +18,24 @@ use std::time::Duration;
 /// millisecond longer.
 const IDLE: Duration = Duration::from_millis(1);
 
+/// A gateway that is held up, as by a full disk, reads no orders meanwhile.
+const WITHDRAW_WITHIN: Duration = Duration::from_secs(1);
+
 /// The running thread.
 pub(crate) struct Running {
     thread: JoinHandle<()>,
-    keys: Sender<Vec<SessionKey>>,
+    /// Each list with a sender that is dropped once the list is in force.
+    keys: Sender<(Vec<SessionKey>, Sender<()>)>,
 }
 
 impl Running {
-    /// From now on these keys open sessions, and no others.
+    /// From now on these keys open sessions, and no others. Returns once the gateway has been told
+    /// which connections end, or after [`WITHDRAW_WITHIN`].
     pub(crate) fn know(&self, keys: Vec<SessionKey>) {
         // A thread that is gone opens no sessions.
-        let _ = self.keys.send(keys);
+        let (pending, done) = channel();
+        let _ = self.keys.send((keys, pending));
+        let _ = done.recv_timeout(WITHDRAW_WITHIN);
     }
 
     /// Waits for its end.
@@ -54,9 +61,12 @@ pub(crate) fn start<V: Verifier + Send + 'static>(
             // If it cannot be confined it still must answer.
             let _ = cpu::confine_current(&housekeeping);
         }
+        let mut pending = None;
         while !stop.load(Ordering::Acquire) {
-            if let Some(keys) = newer.try_iter().last() {
+            pending.take_if(|_| !authenticator.is_withdrawing());
+            if let Some((keys, sender)) = newer.try_iter().last() {
                 authenticator.know(keys);
+                pending = Some(sender);
             }
             if authenticator.duty_cycle(clock.now()) == 0 {
                 thread::park_timeout(IDLE);

@@ -6,13 +6,13 @@
 //! Limits: [`STOP_GRACE`] for clients to be told that the node stops.
 //! Not here: agents (gavel-pipeline), ports (gavel-io).
 
-use crate::admin::{self, Listener, Service};
+use crate::admin::{self, Listener};
 use crate::background::Priority::{Lowest, Normal};
 use crate::cli::Start;
 use crate::clock_step::ClockStep;
 use crate::diagnosis::Diagnosis;
 use crate::member::{self, Member};
-use crate::prepare::{in_the_way, read_keys};
+use crate::prepare::in_the_way;
 use crate::ready::ReadyFile;
 use crate::signals::{Signal, Signals};
 use crate::store::{Silenced, silenced};
@@ -323,7 +323,7 @@ fn run(
         watch.look(handles, clock.now(), admin.as_deref());
         must_restart.as_ref().is_some_and(|must| must.cause().is_some())
     };
-    let reload = || read_again(start, authenticator.as_ref(), admin.as_deref());
+    let reload = || crate::reread::run(start, authenticator.as_ref(), admin.as_deref());
     let ending = serve_on(signals, reload, &mut handles, &mut look);
     ready.remove();
     if ending == Ending::Anew {
@@ -411,31 +411,6 @@ pub(crate) fn serve_on(
         if look(handles) {
             return Ending::Anew;
         }
-    }
-}
-
-/// Reads the file of keys again. With a file that is wrong the keys stay as they were.
-fn read_again(
-    start: &Start,
-    authenticator: Option<&authenticator::Running>,
-    admin: Option<&Service>,
-) {
-    admin.inspect(|admin| admin.hang_up());
-    member::network::reload_key(start);
-    let (Some(path), Some(authenticator)) = (&start.settings.keys, authenticator) else {
-        return say::nothing_read_again();
-    };
-    match read_keys(path) {
-        Ok(keys) => {
-            say::keys_read_again(path, keys.len());
-            admin.inspect(|admin| gavel_admin::lock(&admin.keys).clone_from(&keys));
-            authenticator.know(keys);
-        }
-        Err(error) => say::event!(
-            ReloadFailed,
-            "{error} The keys that were read before stay in force: correct the file, and send \
-             HUP again"
-        ),
     }
 }
 

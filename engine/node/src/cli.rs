@@ -78,7 +78,7 @@ const AFTER_HELP: &str = "\
 Exit status: 0 stopped when asked, 2 command line or configuration, 3 data directory, 4 recovery \
 refused the log, 5 address, 6 a write of the log failed.
 
-Signals: INT, TERM and QUIT stop the node in order; HUP reads the file of sessions.keys again; USR1 \
+Signals: INT, TERM and QUIT stop the node in order; HUP reads keys and [admin] again; USR1 \
 asks for a snapshot.
 
 A node on defaults: data in ./gavel-data, orders on 127.0.0.1:9010. Stop it with Ctrl-C.";
@@ -159,6 +159,7 @@ pub fn run_with(
             Err(error) => refuse(&error),
         }
     } else {
+        gavel_io::memory::share_heap_if_confined();
         events::begin(args.log_format, args.quiet);
         serve(args, life)
     };

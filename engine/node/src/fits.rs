@@ -14,7 +14,8 @@ use gavel_io::confines::{Bound, Confines, MemoryBound};
 
 /// Rings, connections, the program itself, and what the kernel keeps for it (bytes).
 const OTHER_BYTES: u64 = 32 << 20;
-/// Addresses that are taken and never used: stacks, arenas, the ends of huge pages (bytes).
+/// Addresses that are taken and hardly used: the program, stacks, the ends of huge pages (bytes).
+/// Under a limit on addresses the threads have no heaps of their own (cli.rs).
 const UNUSED_BYTES: u64 = 256 << 20;
 /// Threads beside the tiles: shadow, authenticator, read-ahead, log writer, flight recorder.
 /// The admin API adds two.
@@ -26,6 +27,8 @@ const PART: u32 = 64;
 #[derive(Clone, Copy, Debug)]
 struct Needs {
     memory_bytes: u64,
+    /// More, while a file is checked or reloaded.
+    parse_bytes: u64,
     threads: u64,
     /// Tiles that never sleep.
     busy: u64,
@@ -47,6 +50,7 @@ pub(crate) fn look(start: &Start) -> Verdict {
     let plan = &start.settings.plan;
     let needs = Needs {
         memory_bytes: memory_bytes(plan) + crate::transport::memory_bytes(&start.settings),
+        parse_bytes: crate::parse_budget::fix(start),
         threads: tiles.len() as u64 + OTHER_THREADS,
         busy: tiles.iter().filter(|tile| tile.idle != Idle::Park).count() as u64,
         segment_bytes: plan.journal.segment_bytes,
@@ -89,10 +93,10 @@ fn mib(bytes: u64) -> u64 {
 }
 
 fn judge(needs: Needs, confines: &Confines) -> Verdict {
-    let mut verdict = Verdict::default();
+    let (mut verdict, peak_bytes) = (Verdict::default(), needs.memory_bytes + needs.parse_bytes);
     let refusals = [
         confines.memory.iter().find_map(|bound| no_memory(needs.memory_bytes, bound)),
-        confines.addresses.as_ref().and_then(|bound| no_addresses(needs.memory_bytes, bound)),
+        confines.addresses.as_ref().and_then(|bound| no_addresses(peak_bytes, bound)),
         confines.threads.as_ref().and_then(|bound| no_threads(needs.threads, bound)),
         confines.file.as_ref().and_then(|bound| no_file(needs.segment_bytes, bound)),
     ];
@@ -100,7 +104,7 @@ fn judge(needs: Needs, confines: &Confines) -> Verdict {
     if verdict.refusal.is_some() {
         return verdict;
     }
-    verdict.warnings.extend(confines.memory.iter().filter_map(|b| tight(needs.memory_bytes, b)));
+    verdict.warnings.extend(confines.memory.iter().filter_map(|b| tight(peak_bytes, b)));
     if let Some(Bound { whose, left }) = &confines.cpu_thousandths
         && *left < 1_000 * needs.busy.max(1)
     {
@@ -192,8 +196,13 @@ mod tests {
     use gavel_config::Settings;
 
     const MIB: u64 = 1 << 20;
-    const NEEDS: Needs =
-        Needs { memory_bytes: 644 * MIB, threads: 9, busy: 5, segment_bytes: 64 * MIB };
+    const NEEDS: Needs = Needs {
+        memory_bytes: 644 * MIB,
+        parse_bytes: 0,
+        threads: 9,
+        busy: 5,
+        segment_bytes: 64 * MIB,
+    };
 
     fn memory(mib: u64, used: u64, swap: u64, kills: bool) -> Confines {
         let (bytes, used_bytes, swap_bytes) = (mib * MIB, used * MIB, swap * MIB);

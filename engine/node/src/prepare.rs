@@ -2,11 +2,11 @@
 //!
 //! Inputs -> outputs: the command line, the environment, files -> a checked [`Start`].
 //! Invariants: every error names the flag, or the file and line, that caused it.
-//! Limits: [`gavel_text::FILE_BYTES_MAX`] for each file.
+//! Limits: [`gavel_text::FILE_BYTES_MAX`] for each file, and the budget of parse_budget.rs.
 //! Not here: what configurations mean (gavel-config), the data directory (boot.rs).
 
-use crate::boot;
 use crate::cli::{Args, Start};
+use crate::{boot, parse_budget};
 use gavel_config::{ConfigError, Settings, Topology, expand, line_of, parse_keys};
 use gavel_contract::SessionKey;
 use gavel_io::credentials;
@@ -68,8 +68,8 @@ impl Asked<'_> {
             let what = format!("names {}, which cannot be read: {why}", whole(path).display());
             self.refuse(&what, fix)
         };
-        match gavel_text::read(path) {
-            Ok(text) => Ok(text),
+        match gavel_text::read_at_most(path, parse_budget::file_bytes_max()) {
+            Ok(text) => parse_budget::check(&path.display().to_string(), &text).map(|()| text),
             Err(gavel_text::Error::Text { file, why }) => {
                 Err(ConfigError { file, line: Some(why.line), what: why.what, fix: why.fix.into() })
             }
@@ -148,7 +148,7 @@ pub(crate) fn flag_text(name: &str, path: &Path) -> Result<String, ConfigError> 
     Asked::flag(name).text(path)
 }
 
-/// Reads a file of keys.
+/// Reads a file of keys for a reload. It may be empty: the last key can be withdrawn too.
 pub(crate) fn read_keys(path: &Path) -> Result<Vec<SessionKey>, ConfigError> {
     let text = Asked::flag("sessions.keys").text(path)?;
     parse_keys(&path.display().to_string(), &text, credentials::is_public_key)
@@ -181,6 +181,14 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
             let path = asked.path(written, &mut notes)?;
             let text = asked.text(&path)?;
             let keys = parse_keys(&path.display().to_string(), &text, credentials::is_public_key)?;
+            if keys.is_empty() {
+                let what = format!(
+                    "names {}, where there is no key, so no client could open a session",
+                    path.display()
+                );
+                let fix = "Add a [[key]], or leave sessions.keys empty to turn authentication off";
+                return Err(asked.refuse(&what, fix));
+            }
             settings.keys = Some(path);
             keys
         }

@@ -9,7 +9,7 @@
 //! Invariants: a reload has failed if it has logged `reload_failed`. A systemd credential is a copy
 //! made at the start, so reading it again is a failure too: what was withdrawn would stay valid.
 //! Limits: [`ANSWER_MAX`].
-//! Not here: what is reloaded (boot.rs, hosted.rs).
+//! Not here: what is reloaded (reread.rs, hosted.rs).
 //! Source: systemd.service(5), `ExecReload=`; systemd.exec(5), `LoadCredential=`.
 
 use crate::events::{self, Kind};
@@ -35,11 +35,16 @@ pub(crate) fn prepare(configuration: &str) {
     }
 }
 
+/// The configuration keys whose files a reload cannot see change.
+pub(crate) fn copied() -> &'static [String] {
+    COPIED.get().map_or(&[], Vec::as_slice)
+}
+
 /// Runs a reload in the node, and leaves its result for [`request`].
 pub(crate) fn run(reload: impl Fn()) {
     let failures = events::collect(Kind::ReloadFailed, || {
         reload();
-        for key in COPIED.get().into_iter().flatten() {
+        for key in copied() {
             let why = format!(
                 "{key} names a systemd credential, which is a copy made at the start: a change of \
                  its file takes effect only by `systemctl restart`"

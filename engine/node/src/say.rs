@@ -247,8 +247,8 @@ pub(crate) fn shadow(news: &ShadowNews) {
 pub(crate) fn keys_read_again(path: &Path, count: usize) {
     event!(
         Reloaded,
-        "{count} keys are read from {}. Sessions that are connected stay so; other \
-         changes, except in [admin], are read at the next start",
+        "{count} keys are read from {}. Connections whose key is gone or may do less are \
+         ended. Other changes, except in [admin] and the cluster key, are read at the next start",
         path.display()
     );
 }
@@ -256,8 +256,8 @@ pub(crate) fn keys_read_again(path: &Path, count: usize) {
 pub(crate) fn nothing_read_again() {
     event!(
         Reloaded,
-        "SIGHUP: the node goes on. Except for [admin], its configuration is read at the next \
-         start; SIGTERM stops it"
+        "SIGHUP: the node goes on. Except for [admin] and the cluster key, its configuration is \
+         read at the next start; SIGTERM stops it"
     );
 }
 

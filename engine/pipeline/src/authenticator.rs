@@ -2,19 +2,21 @@
 //!
 //! Inputs -> outputs: `gateway_to_authenticator` -> `authenticator_to_gateway`.
 //! Invariants: every request is answered. It is accepted only if a configured key signed this
-//! connection's challenge, for this session and message, and may open this session.
+//! connection's challenge, for this session and message, and may open this session. When that
+//! no longer holds, the gateway is told before any other answer.
 //! Limits: [`CLAIMS_PER_CYCLE`]; the rings.
 //! Not here: cryptography (the port has it); what a key may do in a session (the machine knows).
 //!
 //! Verifying a signature takes longer than matching a hundred orders, so this runs on a
-//! housekeeping thread. It is stateless: a challenge is derived from the connection and a
+//! housekeeping thread. A challenge is derived from the connection and a
 //! per-process secret.
 
 use crate::connection::{FromAuthenticator, ToAuthenticator};
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use gavel_contract::{Agent, Now, SessionKey, Verifier};
 use gavel_link::{Reader, Writer};
-use gavel_types::{ConnId, Identity};
+use gavel_types::{ConnId, Identity, SessionUuid};
 use gavel_wire::acceptor::Claim;
 use gavel_wire::credentials::signed_bytes;
 
@@ -37,38 +39,75 @@ pub struct Authenticator<V> {
     /// Ascending by public key.
     keys: Vec<SessionKey>,
     verifier: V,
+    /// By connection slot: what its newest connection was granted last.
+    grants: BTreeMap<u32, Grant>,
+    /// Connections that the gateway is still to end.
+    withdrawn: Vec<ConnId>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Grant {
+    conn: ConnId,
+    public_key: [u8; 32],
+    session: SessionUuid,
+    identity: Identity,
+}
+
+impl Grant {
+    /// True if these keys allow all that was granted.
+    fn holds_under(&self, keys: &[SessionKey]) -> bool {
+        let Identity { key_id, role } = self.identity;
+        entitled(keys, &self.public_key, self.session).is_some_and(|now| {
+            now.key_id == key_id
+                && (now.role.may_trade() || !role.may_trade())
+                && (now.role.may_steer() || !role.may_steer())
+        })
+    }
+}
+
+/// Who holds this key, if it may open this session.
+fn entitled(keys: &[SessionKey], public_key: &[u8; 32], session: SessionUuid) -> Option<Identity> {
+    let key = &keys[keys.binary_search_by_key(public_key, |key| key.public_key).ok()?];
+    (key.sessions.is_empty() || key.sessions.contains(&session)).then_some(key.identity)
 }
 
 impl<V: Verifier> Authenticator<V> {
     /// An authenticator that knows these keys.
     #[must_use]
     pub fn new(keys: Vec<SessionKey>, links: AuthenticatorLinks, verifier: V) -> Self {
-        let mut authenticator = Self { links, keys: Vec::new(), verifier };
+        let (grants, withdrawn) = (BTreeMap::new(), Vec::new());
+        let mut authenticator = Self { links, keys: Vec::new(), verifier, grants, withdrawn };
         authenticator.know(keys);
         authenticator
     }
 
-    /// Replaces the key list. Open connections stay: keys are checked only at Negotiate and
-    /// Establish.
+    /// Replaces the key list. A connection ends if its key is gone, has another id or a lower role,
+    /// or may no longer open its session.
     pub fn know(&mut self, mut keys: Vec<SessionKey>) {
         assert!(keys.iter().all(|key| key.identity.key_id != 0), "a key has a name");
         keys.sort_by_key(|key| key.public_key);
         let is_twice = keys.windows(2).any(|pair| pair[0].public_key == pair[1].public_key);
         assert!(!is_twice, "a key is listed once");
+        let lapsed = self.grants.extract_if(.., |_, grant| !grant.holds_under(&keys));
+        self.withdrawn.extend(lapsed.map(|(_, grant)| grant.conn));
         self.keys = keys;
     }
 
-    fn identify(&self, conn: ConnId, claim: &Claim) -> Option<Identity> {
+    /// True until the gateway has been told of every connection that is to end.
+    #[must_use]
+    pub fn is_withdrawing(&self) -> bool {
+        !self.withdrawn.is_empty()
+    }
+
+    fn identify(&mut self, conn: ConnId, claim: &Claim) -> Option<Identity> {
         let public_key = &claim.credentials.public_key;
-        let at = self.keys.binary_search_by_key(public_key, |key| key.public_key).ok()?;
-        let key = &self.keys[at];
-        if !key.sessions.is_empty() && !key.sessions.contains(&claim.uuid) {
-            return None;
-        }
+        let identity = entitled(&self.keys, public_key, claim.uuid)?;
         let nonce = self.verifier.challenge(conn);
         let bytes = signed_bytes(&nonce, claim.uuid, claim.timestamp, claim.message);
         let is_signed = self.verifier.is_signed(public_key, &bytes, &claim.credentials.signature);
-        is_signed.then_some(key.identity)
+        let grant = Grant { conn, public_key: *public_key, session: claim.uuid, identity };
+        self.grants.extend(is_signed.then_some((conn.0 as u32, grant)));
+        is_signed.then_some(identity)
     }
 }
 
@@ -79,16 +118,26 @@ impl<V: Verifier> Agent for Authenticator<V> {
 
     fn duty_cycle(&mut self, _now: Now) -> usize {
         let mut answered = 0;
-        while answered < CLAIMS_PER_CYCLE && self.links.answers.has_room(1) {
+        while self.links.answers.has_room(1)
+            && let Some(conn) = self.withdrawn.pop()
+        {
+            self.links.answers.push(FromAuthenticator::Withdrawn { conn });
+            answered += 1;
+        }
+        while answered < CLAIMS_PER_CYCLE
+            && self.withdrawn.is_empty()
+            && self.links.answers.has_room(1)
+        {
             let Some(question) = self.links.questions.pop() else { break };
-            self.links.answers.push(match question {
+            let answer = match question {
                 ToAuthenticator::Challenge { conn } => {
                     FromAuthenticator::Challenge { conn, nonce: self.verifier.challenge(conn) }
                 }
                 ToAuthenticator::Verify { conn, claim } => {
                     FromAuthenticator::Verified { conn, identity: self.identify(conn, &claim) }
                 }
-            });
+            };
+            self.links.answers.push(answer);
             answered += 1;
         }
         answered
@@ -149,6 +198,23 @@ mod tests {
     }
 
     #[test]
+    fn a_grant_lapses_when_its_key_may_do_less() {
+        let trader = key(9, KeyRole::Trade, &[]);
+        let grant =
+            Grant { conn: CONN, public_key: [9; 32], session: UUID, identity: trader.identity };
+        for (now, holds) in [
+            (key(9, KeyRole::Trade, &[UUID]), true),
+            (key(9, KeyRole::Admin, &[]), true),
+            (key(9, KeyRole::Read, &[]), false),
+            (key(9, KeyRole::Trade, &[SessionUuid([8; 16])]), false),
+            (SessionKey { public_key: [9; 32], ..key(3, KeyRole::Trade, &[]) }, false),
+            (SessionKey { public_key: [3; 32], ..trader }, false),
+        ] {
+            assert_eq!(grant.holds_under(core::slice::from_ref(&now)), holds, "{now:?}");
+        }
+    }
+
+    #[test]
     fn only_a_listed_key_that_signed_exactly_this_is_somebody() {
         let (mut ask, questions) = ring(64);
         let (answers, mut told) = ring(2);
@@ -186,6 +252,8 @@ mod tests {
 
         // Other keys from now on.
         agent.know(vec![key(3, KeyRole::Trade, &[])]);
+        assert_eq!(agent.duty_cycle(now), 1);
+        assert_eq!(told.pop(), Some(FromAuthenticator::Withdrawn { conn: CONN }));
         let trader = Some(Identity { key_id: 3, role: KeyRole::Trade });
         for (claim, identity) in [(good, None), (claim(3, UUID, Signed::Negotiate), trader)] {
             ask.push(ToAuthenticator::Verify { conn: CONN, claim });

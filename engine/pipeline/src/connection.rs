@@ -72,6 +72,8 @@ pub enum ToEgress {
         /// What to say.
         code: TerminationCode,
     },
+    /// Say this in the Terminate that follows, whatever code the log has.
+    Ending { conn: ConnId, code: TerminationCode },
     /// This node does not lead: send a redirect or Terminate, and release the connection. Nothing
     /// is logged, and pending reports are left for the leader to send.
     Dismiss {
@@ -116,6 +118,8 @@ pub enum FromAuthenticator {
         /// The key's name and what it may do.
         identity: Option<Identity>,
     },
+    /// The key that this connection proved may no longer do what it was allowed then.
+    Withdrawn { conn: ConnId },
 }
 
 /// Egress to gateway: what became of a connection.
@@ -137,7 +141,7 @@ pub enum FromEgress {
     },
     /// The machine did not bind the session.
     EstablishRefused { conn: ConnId },
-    /// The connection does not drain, or is broken: nothing more will be sent to it.
+    /// The connection does not drain, or is broken: it gets no more reports.
     Stuck {
         conn: ConnId,
         /// It is broken, not slow.

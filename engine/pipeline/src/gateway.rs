@@ -309,7 +309,7 @@ impl<P: Ingress> Gateway<P> {
 
     fn turn(&mut self, conn: &mut Conn, now: Nanos, moved: &mut usize) -> Turn {
         if conn.is_told && !conn.is_dismissed {
-            return Turn::Rest;
+            return self.discard(conn);
         }
         let room = self.room();
         if room < GATEWAY_ROOM_MIN {
@@ -334,24 +334,6 @@ impl<P: Ingress> Gateway<P> {
             return Turn::Again;
         }
         self.read(conn, now, room, moved)
-    }
-
-    /// Tells the log, or egress if the log knows nothing of it, that the connection is over.
-    fn tell(&mut self, conn: &mut Conn, close: Close) -> Turn {
-        if conn.acceptor.is_negotiating() {
-            // The answer is on its way to egress, which must not have let go before it comes.
-            return Turn::Rest;
-        }
-        let (id, uuid) = (conn.acceptor.conn(), conn.acceptor.uuid());
-        // A node that ends with a full disk cannot wait for the log; the next start's first record
-        // says that every session is disconnected. Where an answer is on its way, the log it is.
-        let at_once = self.is_stopping && self.intake_stopped && conn.acceptor.slot().is_some();
-        match conn.acceptor.on_gone(close).filter(|_| !at_once) {
-            Some(command) => self.submit(command),
-            None => self.links.requests.push(ToEgress::Close { conn: id, uuid, code: close.code }),
-        }
-        conn.is_told = true;
-        Turn::Rest
     }
 
     fn read(&mut self, conn: &mut Conn, now: Nanos, room: usize, moved: &mut usize) -> Turn {

@@ -206,6 +206,10 @@ code! {
         ShuttingDown = 104,
         /// Every connection slot is taken.
         NoRoom = 105,
+        /// The connection's key was removed, or may do less now. Never in the log.
+        KeyWithdrawn = 106,
+        /// An operator ended the connection. Never in the log.
+        OperatorRequest = 107,
     }
 }
 

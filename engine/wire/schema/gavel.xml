@@ -147,6 +147,8 @@
             <validValue name="SlowReader">103</validValue>
             <validValue name="ShuttingDown">104</validValue>
             <validValue name="NoRoom">105</validValue>
+            <validValue name="KeyWithdrawn" sinceVersion="2">106</validValue>
+            <validValue name="OperatorRequest" sinceVersion="2">107</validValue>
         </enum>
         <enum name="IntakeState" encodingType="uint8">
             <validValue name="Open">0</validValue>

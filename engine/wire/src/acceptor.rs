@@ -110,6 +110,17 @@ impl Close {
     pub const fn of(code: TerminationCode, cause: DisconnectCause) -> Self {
         Self { code, cause, said: TerminationCode::Finished }
     }
+
+    /// The code for readers that know only the older ones: members of an earlier build, which read
+    /// the log, and clients of schema versions 0 and 1.
+    #[must_use]
+    pub const fn older_code(&self) -> TerminationCode {
+        match self.code {
+            TerminationCode::KeyWithdrawn => TerminationCode::UnspecifiedError,
+            TerminationCode::OperatorRequest => TerminationCode::ShuttingDown,
+            code => code,
+        }
+    }
 }
 
 /// What is to be done about a message.
@@ -406,7 +417,7 @@ impl Acceptor {
     pub fn on_gone(&mut self, close: Close) -> Option<Command> {
         self.state = State::Closing;
         self.bound.take().map(|slot| {
-            let Close { code, cause, said } = close;
+            let (Close { cause, said, .. }, code) = (close, close.older_code());
             let body = DisconnectSession { conn: self.conn, cause, code, said, reserved: [0; 5] };
             Command::disconnect(slot, SeqNo(0), &body)
         })

@@ -17,6 +17,7 @@ use gavel_types::NodeId;
 
 /// What an operator asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(clippy::large_enum_variant, reason = "a box would be freed on the hot thread")]
 pub enum MemberChange {
     /// Add this node. The entry's stage is ignored.
     Add(RosterEntry),

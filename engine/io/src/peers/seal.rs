@@ -4,10 +4,10 @@
 //! dialler  -> Hello: versions, cluster, from, to, configuration, nonce
 //! acceptor -> Welcome: configuration, nonce, version, a proof for each of its keys
 //! dialler  -> Proof, under a key that both have       proof = keyed digest of role and greetings
-//! then:       length, kind, tag, bytes                tag = keyed digest of bytes, kind, lane, count
+//! then:       length, kind, tag, bytes                tag = keyed digest of these, lane, count
 //! ```
 //!
-//! Version 4 adds the acceptor's second proof, its reason for a refusal, and the check of datagrams.
+//! Version 4 adds the acceptor's second proof, its reason for a refusal, and the check of UDP.
 //!
 //! Inputs -> outputs: two greetings -> a session key; bytes -> a tag.
 //! Invariants: a session's key is a function of both nonces, so nothing of one connection can be
@@ -89,7 +89,7 @@ impl Answer {
     fn proofs(&self) -> usize {
         match self.version {
             REFUSED => 0,
-            ..4 => 1,
+            1..4 => 1,
             _ => KEYS_MAX,
         }
     }
@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn two_nodes_connect_if_they_have_a_key_in_common() {
+    fn two_nodes_connect_if_they_share_a_key() {
         let all = [(7, 7), (7, 8), (8, 7), (8, 8), (8, 9)];
         for (one, other) in all.into_iter().flat_map(|one| all.map(|other| (one, other))) {
             let is_shared = [one.0, one.1].iter().any(|key| [other.0, other.1].contains(key));

@@ -106,7 +106,7 @@ impl Service {
 
     /// Reloads after SIGHUP.
     pub(crate) fn hang_up(&self) {
-        if let Err(problem) = self.reload(false) {
+        if let Err(problem) = self.reload_admin() {
             say::event!(ReloadFailed, "[admin]: {problem}");
         }
     }
@@ -290,12 +290,17 @@ impl Node for Service {
             Change::Move(step) => self.move_symbol(step, dry_run),
             Change::Snapshot => self.take_snapshot(dry_run),
             Change::Backup => self.back_up(dry_run),
-            Change::Reload => self.reload(dry_run).inspect(|_| {
+            Change::Reload => {
+                let applied = self.check_reload()?;
                 if !dry_run {
-                    // The main thread owns the authenticator. A valid signal is always raised.
-                    let _ = signal_hook::low_level::raise(signal_hook::consts::SIGHUP);
+                    // The main thread owns the authenticator.
+                    let has_ended = crate::reread::request();
+                    let late = "The keys are not in force yet. See the event `reloaded`.";
+                    wait(CHANGE_TIMEOUT, || has_ended().then_some(()))
+                        .ok_or_else(|| Problem::unconfirmed(late))?;
                 }
-            }),
+                Ok(applied)
+            }
         }
     }
 

@@ -5,6 +5,7 @@
 
 use super::Service;
 use crate::cli::Start;
+use crate::parse_budget;
 use crate::prepare::{Asked, read_keys, whole};
 use gavel_admin::access::{Access, Role, User};
 use gavel_admin::model::{Applied, ConfigCheck, Configuration, Difference, Setting};
@@ -13,12 +14,16 @@ use gavel_admin::{Problem, lock};
 use gavel_config::{AdminListen, AdminSettings, AdminUser, ConfigError, Settings};
 use gavel_config::{effective_keys, line_of};
 use gavel_contract::SessionKey;
+use gavel_io::peers::ClusterKey;
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 const TOKEN_CHARS: std::ops::RangeInclusive<usize> = 16..=4_096;
+
+/// Held while a text is parsed: the budget (parse_budget.rs) is for one at a time.
+static PARSING: Mutex<()> = Mutex::new(());
 
 /// What a reload replaces.
 #[derive(Clone, Debug)]
@@ -184,7 +189,9 @@ impl Service {
 
     /// Opens no file that `text` names: a caller must not be able to probe the host with it.
     pub(super) fn validate(&self, text: Option<&str>) -> ConfigCheck {
-        let source = text.map(|text| Ok(("text".into(), text.into())));
+        let _one_at_a_time = lock(&PARSING);
+        let source = text
+            .map(|text| parse_budget::check("text", text).map(|()| ("text".into(), text.into())));
         let parsed =
             source.unwrap_or_else(|| read_configuration(&self.start)).and_then(|(file, text)| {
                 let settings = Settings::parse(&file, &text)?;
@@ -209,35 +216,65 @@ impl Service {
         ConfigCheck { valid, error: (!valid).then(|| errors.join("; ")), differences }
     }
 
-    /// Applies the reloadable keys, and reads the files that they name.
-    pub(super) fn reload(&self, dry_run: bool) -> Result<Applied, Problem> {
-        let refuse = |why: String| {
-            Problem::conflict("invalid_configuration", format!("{why} Nothing was reloaded."))
-        };
+    /// Reads the reloadable keys of the configuration, and the files that they name.
+    fn read_admin(&self, keys: &[SessionKey]) -> Result<Loaded, Problem> {
         let own = &self.start.settings;
         let loaded = read_configuration(&self.start).and_then(|(file, text)| {
             let admin =
                 AdminSettings { listen: own.admin.listen, ..Settings::parse(&file, &text)?.admin };
-            let keys = own.keys.as_deref().map(read_keys).transpose()?;
-            load(&admin, &keys.unwrap_or_default(), (&file, &text))
+            load(&admin, keys, (&file, &text))
         });
-        let loaded = loaded.map_err(|error| refuse(error.to_string()))?;
+        let loaded = loaded.map_err(not_reloaded)?;
         if loaded.settings.tls.is_some() != own.admin.tls.is_some() {
-            return Err(refuse("Switching TLS on or off needs a restart.".into()));
+            return Err(not_reloaded("Switching TLS on or off needs a restart."));
         }
         if loaded.settings.users.is_empty() && !self.loaded().settings.users.is_empty() {
-            return Err(refuse(
-                "Removing all admin.users opens the API, and needs a restart.".into(),
+            return Err(not_reloaded(
+                "Removing all admin.users opens the API, and needs a restart.",
             ));
         }
-        let differences = self.differences(&loaded.text);
+        Ok(loaded)
+    }
+
+    /// Puts `[admin]` in force, whatever state the other files are in.
+    pub(super) fn reload_admin(&self) -> Result<(), Problem> {
+        let _one_at_a_time = lock(&PARSING);
+        let loaded = self.read_admin(&lock(&self.keys))?;
+        *lock(&self.loaded) = Arc::new(loaded);
+        Ok(())
+    }
+
+    /// Checks every file that a reload reads, and says what it changes.
+    pub(super) fn check_reload(&self) -> Result<Applied, Problem> {
+        let (_one_at_a_time, own) = (lock(&PARSING), &self.start.settings);
+        let keys = own.keys.as_deref().map(read_keys).transpose().map_err(not_reloaded)?;
+        let cluster_key = own.cluster.as_ref().map(|cluster| ClusterKey::read(&cluster.key));
+        let cluster_key = cluster_key.transpose().map_err(|why| not_reloaded(format!("{why}.")))?;
+        let loaded = self.read_admin(&keys.unwrap_or_default())?;
         let mut summary = "Keys, users and certificates are reloaded.".to_owned();
+        summary.extend(cluster_key.map(|key| format!(" Cluster keys accepted: {}.", key.count())));
+        let before = self.loaded();
+        let gone = before.key_names.iter().filter(|(id, _)| !loaded.key_names.contains_key(id));
+        let gone: Vec<_> = gone.map(|(_, name)| format!("{name:?}")).collect();
+        if !gone.is_empty() {
+            summary += &format!(
+                " Withdrawn: {}. Their connections are ended; resting orders stay, except by \
+                 cancel-on-disconnect.",
+                gone.join(", ")
+            );
+        }
+        for key in crate::reload::copied() {
+            summary +=
+                &format!(" But {key} names a systemd credential, which only a restart renews.");
+        }
+        let differences = self.differences(&loaded.text);
         if differences.iter().any(|difference| difference.needs_restart) {
             summary += " Some changes need a restart.";
         }
-        if !dry_run {
-            *lock(&self.loaded) = Arc::new(loaded);
-        }
         Ok(Applied { differences: Some(differences), ..Applied::new(true, summary) })
     }
+}
+
+fn not_reloaded(why: impl std::fmt::Display) -> Problem {
+    Problem::conflict("invalid_configuration", format!("{why} Nothing was reloaded."))
 }

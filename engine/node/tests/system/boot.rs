@@ -100,6 +100,28 @@ fn a_node_that_does_not_fit_its_limits_is_refused_by_their_names() {
     }
 }
 
+#[test]
+fn a_node_works_under_the_least_limit_on_addresses_that_it_accepts() {
+    let place = Place::new(&Config::default());
+    for flag in ["-v", "-d"] {
+        let under = |mib: u64| {
+            let mut command = Command::new("sh");
+            let script = format!("ulimit {flag} {} && exec \"$@\"", mib << 10);
+            command.args(["-c", &script, "sh", env!("CARGO_BIN_EXE_gaveld")]);
+            place.arguments(&mut command, &place.data());
+            command
+        };
+        let said = run(under(300)).stderr;
+        let needed = said.split_once("takes about ").unwrap().1.split(' ').next().unwrap();
+        let node = place.start_by(under(needed.parse::<u64>().unwrap() + 1));
+        let mut client = Client::begin(node.address, u32::from(flag.as_bytes()[1]));
+        client.send(&say::bid(1));
+        client.hear_report(1);
+        client.end();
+        node.stop();
+    }
+}
+
 fn first_allowed_cpu() -> String {
     let status = std::fs::read_to_string("/proc/self/status").unwrap();
     let list = status.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:")).unwrap();

@@ -360,7 +360,7 @@ fn a_reader_that_never_reads_is_cut_off_and_catches_up() {
         let (mut again, acked) = established_at_last(node, next);
         // What had left before.
         let mut seen = LEVELS;
-        while let Some(heard) = client.try_hear() {
+        while let Some(heard) = before_slow_reader(&mut client) {
             if !heard.is_sequence() {
                 seen += 1;
                 assert_eq!(heard.report().number, ReportNo(seen), "no gap before the end");
@@ -471,6 +471,15 @@ fn a_retransmission_may_be_left_at_any_moment() {
     });
 }
 
+/// The next message; None at Terminate, which must say SlowReader and be the last.
+fn before_slow_reader(client: &mut Client) -> Option<crate::support::Heard> {
+    let heard = client.hear();
+    let ServerMessage::Terminate { code, .. } = heard.message() else { return Some(heard) };
+    assert_eq!(code, TerminationCode::SlowReader);
+    assert!(client.try_hear().is_none());
+    None
+}
+
 /// Reports that are being sent again to a client that does not read make way for others' new ones.
 #[test]
 fn without_a_store_a_retransmission_that_falls_out_of_the_window_ends_the_connection() {
@@ -498,7 +507,7 @@ fn without_a_store_a_retransmission_that_falls_out_of_the_window_ends_the_connec
         let heard = slow.hear_next();
         assert!(matches!(heard.message(), ServerMessage::Retransmission { .. }), "{heard:?}");
         let mut seen = 0;
-        while let Some(heard) = slow.try_hear() {
+        while let Some(heard) = before_slow_reader(&mut slow) {
             seen += 1;
             assert_eq!(heard.report().number, ReportNo(seen), "no gap before the end");
         }

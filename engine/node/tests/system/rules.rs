@@ -291,6 +291,33 @@ fn a_file_of_keys_is_read_again_when_the_node_is_told_to() {
 }
 
 #[test]
+fn a_key_that_is_lowered_or_removed_ends_its_open_connection() {
+    let place = Place::new(&Config::default());
+    let (key, keys) = (SigningKey::from_bytes(&[5; 32]), place.path().join("keys.toml"));
+    std::fs::write(&keys, entry(1, "admin", &key)).unwrap();
+    place.configure(&with(&format!("keys = {:?}", keys.display().to_string())).text());
+    let node = place.start();
+    let establish = || {
+        let (mut client, nonce) = challenged(&node);
+        let credentials = sign(&key, &nonce, Signed::Establish);
+        client.send(&say::establish_as(&Establish { credentials, ..say::ask(S, 1) }));
+        client
+    };
+    let (mut first, nonce) = challenged(&node);
+    assert_eq!(negotiated(&mut first, sign(&key, &nonce, Signed::Negotiate)), None);
+    first.end();
+    for next in [entry(1, "trade", &key), String::new()] {
+        let mut client = establish();
+        client.acked(NO_HURRY_MS);
+        std::fs::write(&keys, next).unwrap();
+        node.signal("HUP");
+        client.hear_the_end(TerminationCode::KeyWithdrawn);
+    }
+    assert_eq!(refusal(&establish().hear()), EstablishmentRejectCode::Credentials);
+    node.stop();
+}
+
+#[test]
 fn where_keys_are_asked_for_only_their_holders_get_in() {
     let place = Place::new(&Config::default());
     let (trader, reader) = (SigningKey::from_bytes(&[5; 32]), SigningKey::from_bytes(&[6; 32]));

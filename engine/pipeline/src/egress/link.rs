@@ -7,6 +7,7 @@
 //! pages of stored reports.
 
 use super::gate::Gate;
+use super::unfinished::Unfinished;
 use super::window::{Cursor, Windows, frame_length};
 use crate::stored_pages::{Flow, Page};
 use alloc::boxed::Box;
@@ -22,6 +23,8 @@ pub(super) const CONTROL_BYTES: usize = 2_048;
 /// A connection that takes nothing is asked again after this long (ns): a failed system call costs
 /// more than it is worth.
 const RETRY_NS: u64 = 20_000;
+/// The same for a connection that was abandoned: it may take nothing for seconds.
+const ABANDONED_RETRY_NS: u64 = 1_000_000;
 
 /// Live frames that are put into older numbers at one time: a socket that takes little has the rest
 /// done again.
@@ -42,7 +45,7 @@ pub(super) enum LinkState {
     Open,
     /// Sends what is left, then Terminate, then FIN; gives up at `until` (monotone).
     Draining { until: Nanos, code: TerminationCode, said: bool },
-    /// Takes nothing any more; waits for the gateway to close it.
+    /// Takes no more reports; waits for the gateway to close it.
     Stuck,
 }
 
@@ -102,12 +105,17 @@ pub(super) struct Link {
     pub(super) is_catching_up: bool,
     /// Nothing that it is still told depends on the log: no lease is needed for that.
     pub(super) is_free: bool,
+    /// It is owed nothing but the rest of a frame, and Terminate.
+    pub(super) is_abandoned: bool,
+    /// What Terminate says, if the log cannot.
+    pub(super) ending: Option<TerminationCode>,
     /// When it last took something (monotone).
     pub(super) moved_at: Nanos,
     retry_at: Nanos,
     control: [u8; CONTROL_BYTES],
     control_used: usize,
     control_sent: usize,
+    unfinished: Unfinished,
 }
 
 /// The result of one round of sending on a connection.
@@ -148,11 +156,14 @@ impl Link {
         is_dirty: false,
         is_catching_up: false,
         is_free: false,
+        is_abandoned: false,
+        ending: None,
         moved_at: Nanos(0),
         retry_at: Nanos(0),
         control: [0; CONTROL_BYTES],
         control_used: 0,
         control_sent: 0,
+        unfinished: Unfinished::NONE,
     };
 
     /// Frees the slot. Its queue memberships and its last connection id are kept.
@@ -181,19 +192,15 @@ impl Link {
         true
     }
 
-    /// Drops all that was not sent. False in the middle of a frame.
-    #[must_use]
-    pub(super) fn hush(&mut self) -> bool {
-        let mut at = 0;
-        while at < self.control_sent {
-            at += frame_length(&self.control[at..]);
-        }
-        let is_whole = at == self.control_sent
-            && self.live.is_none_or(|(_, cursor)| cursor.into_bytes == 0)
-            && self.resend.is_none_or(|resend| resend.cursor.into_bytes == 0);
+    /// Drops all that was not sent, but for the rest of a frame that has begun.
+    pub(super) fn abandon(&mut self) {
         (self.live, self.live_end, self.resend, self.behind) = (None, None, None, None);
         (self.control_sent, self.control_used) = (0, 0);
-        is_whole
+        (self.is_fetching, self.is_abandoned) = (false, true);
+    }
+
+    pub(super) fn is_in_frame(&self) -> bool {
+        !self.unfinished.rest().is_empty()
     }
 
     /// Between the message Retransmission and the last of what it announces.
@@ -225,7 +232,9 @@ impl Link {
                 Step::Sent(_) => self.moved_at = now,
                 Step::Stop(pumped) => {
                     if pumped == Pumped::Full {
-                        self.retry_at = Nanos(now.0 + RETRY_NS);
+                        self.retry_at = Nanos(
+                            now.0 + if self.is_abandoned { ABANDONED_RETRY_NS } else { RETRY_NS },
+                        );
                     }
                     return pumped;
                 }
@@ -241,11 +250,20 @@ impl Link {
         scratch: &mut [u8],
         send: &mut impl FnMut(ConnId, &[u8]) -> Step,
     ) -> Step {
+        if self.is_abandoned && self.is_in_frame() && self.control_sent == 0 {
+            let step = send(self.conn, self.unfinished.rest());
+            if let Step::Sent(bytes) = step {
+                self.unfinished.advance(bytes);
+            }
+            return step;
+        }
         let in_live_frame = self.live.is_some_and(|(_, cursor)| cursor.into_bytes > 0);
         let in_resent_frame = self.resend.is_some_and(|resend| resend.cursor.into_bytes > 0);
         if !in_live_frame && !in_resent_frame && self.control_sent < self.control_used {
-            let step = send(self.conn, &self.control[self.control_sent..self.control_used]);
+            let offered = &self.control[self.control_sent..self.control_used];
+            let step = send(self.conn, offered);
             if let Step::Sent(bytes) = step {
+                self.unfinished.follow(offered, bytes);
                 self.control_sent += bytes;
             }
             return step;
@@ -310,8 +328,9 @@ impl Link {
             }
             if is_as_kept {
                 let step = send(self.conn, bytes);
-                if let Step::Sent(bytes) = step {
-                    windows.advance(slot, &mut cursor, bytes);
+                if let Step::Sent(sent) = step {
+                    self.unfinished.follow(bytes, sent);
+                    windows.advance(slot, &mut cursor, sent);
                 }
                 step
             } else {
@@ -392,14 +411,16 @@ impl Link {
 
     /// Sends what is left of frames that were copied at the cursor.
     fn send_copy(
-        &self,
+        &mut self,
         windows: &Windows,
         (slot, cursor): (SessionSlot, &mut Cursor),
         copy: &[u8],
         send: &mut impl FnMut(ConnId, &[u8]) -> Step,
     ) -> Step {
-        let step = send(self.conn, &copy[cursor.into_bytes as usize..]);
+        let offered = &copy[cursor.into_bytes as usize..];
+        let step = send(self.conn, offered);
         if let Step::Sent(bytes) = step {
+            self.unfinished.follow(offered, bytes);
             windows.advance_copy(slot, cursor, copy, bytes);
         }
         step
@@ -429,8 +450,10 @@ impl Link {
         send: &mut impl FnMut(ConnId, &[u8]) -> Step,
     ) -> Step {
         let Some((_, page)) = &mut self.page else { return Step::Stop(Pumped::Waiting) };
-        let step = send(self.conn, &page.frames()[cursor.into_bytes as usize..]);
+        let offered = &page.frames()[cursor.into_bytes as usize..];
+        let step = send(self.conn, offered);
         if let Step::Sent(bytes) = step {
+            self.unfinished.follow(offered, bytes);
             cursor.pass(page, bytes);
         }
         step

@@ -10,6 +10,7 @@
 //! Not here: reading, session rules, the decision what a report says.
 //! Source: FIXP 1.1, recoverable server flow.
 
+mod closing;
 mod gate;
 mod link;
 mod pages;
@@ -18,6 +19,7 @@ mod requests;
 mod standing;
 #[cfg(test)]
 mod tests;
+mod unfinished;
 mod window;
 
 use crate::connection::{FromEgress, ToEgress};
@@ -27,9 +29,7 @@ use alloc::vec::Vec;
 use gavel_contract::{Agent, Deadline, Egress as Port, MemberAddress, Now, Plan, RetransmitPlan};
 use gavel_link::{Reader, Watermark, Writer};
 use gavel_types::limits::{MD_PARTS_MAX, OPERATORS_MAX};
-use gavel_types::{
-    ConnId, Index, Nanos, Report, ReportBody, ReportNo, SessionSlot, Term, TerminationCode,
-};
+use gavel_types::{ConnId, Index, Nanos, Report, ReportBody, ReportNo, SessionSlot, Term};
 use gavel_wire::server::{self, MAX_SERVER_FRAME_BYTES, Stamps, TermRun};
 use link::{Link, LinkState, Pumped};
 pub use pages::FetchLinks;
@@ -255,6 +255,9 @@ impl<P: Port> Egress<P> {
     fn say(&mut self, at: u32, encode: impl FnOnce(&mut [u8]) -> usize) {
         let deadline = self.deadline();
         let link = &mut self.conns[at as usize];
+        if matches!(link.state, LinkState::Draining { said: true, .. }) {
+            return;
+        }
         if !link.has_room() && link.state == LinkState::Open {
             // Many questions came in one piece. What this turn meets the next one meets again.
             link.pump(self.now, deadline, &self.windows, &mut self.scratch, &mut self.port);
@@ -264,40 +267,6 @@ impl<P: Port> Egress<P> {
             self.mark(at);
         } else {
             self.cut_off(at, false);
-        }
-    }
-
-    /// Sends nothing more, and tells the gateway once.
-    fn cut_off(&mut self, at: u32, broken: bool) {
-        let link = &mut self.conns[at as usize];
-        match link.state {
-            LinkState::Open => {
-                link.state = LinkState::Stuck;
-                self.take_page_back(at);
-                let link = &self.conns[at as usize];
-                self.beat_at[at as usize] = NEVER;
-                let conn = link.conn;
-                self.links.events.push(FromEgress::Stuck { conn, broken });
-            }
-            LinkState::Draining { .. } => self.release(at),
-            LinkState::Free | LinkState::Stuck => {}
-        }
-    }
-
-    /// The connection is over: send what is left, say why, let go.
-    fn close(&mut self, at: u32, now: Nanos, code: TerminationCode) {
-        self.unbind(at);
-        match self.conns[at as usize].state {
-            LinkState::Stuck => self.release(at),
-            LinkState::Open => {
-                let until = Nanos(now.0 + DRAIN_NS);
-                let link = &mut self.conns[at as usize];
-                link.state = LinkState::Draining { until, code, said: false };
-                // What the session says from here on is for its next connection.
-                link.live_end = link.live.map(|(slot, _)| self.windows.next(slot));
-                self.mark(at);
-            }
-            LinkState::Free | LinkState::Draining { .. } => {}
         }
     }
 
@@ -380,7 +349,8 @@ impl<P: Port> Egress<P> {
         };
         if let Some(broken) = lost {
             self.cut_off(at, broken);
-            return Left::Nothing;
+            let is_closing = matches!(self.conns[at as usize].state, LinkState::Draining { .. });
+            return if is_closing { Left::More } else { Left::Nothing };
         }
         // Its live flow is not behind by any fault of its own.
         link.is_catching_up |= pumped == Pumped::Waiting;
@@ -401,29 +371,6 @@ impl<P: Port> Egress<P> {
                 Pumped::More => Left::More,
                 _ => Left::Nothing,
             },
-        }
-    }
-
-    /// One turn of a closing connection. Nothing is left once it is released.
-    fn drain(&mut self, at: u32, now: Nanos, pumped: Pumped) -> Left {
-        let link = &mut self.conns[at as usize];
-        let LinkState::Draining { until, code, said } = link.state else { return Left::Nothing };
-        let empty = link.is_empty(&self.windows);
-        if now >= until || (empty && said) {
-            self.release(at);
-            return Left::Nothing;
-        }
-        if empty {
-            // The flow ends here, also if the session's goes on: Terminate is the last message.
-            link.live = None;
-            let uuid = link.uuid;
-            let room = link.say(|out| server::terminate(uuid, code, out));
-            link.state = LinkState::Draining { until, code, said: room };
-        }
-        // A closing connection has its turn until it is over, also while it waits.
-        match pumped {
-            Pumped::Full | Pumped::Waiting => Left::Blocked,
-            _ => Left::More,
         }
     }
 

@@ -117,7 +117,7 @@ impl<P: Port> Egress<P> {
         for at in 0..self.conns.len() as u32 {
             if self.conns[at as usize].live.is_some_and(|(carried, _)| carried == slot) {
                 self.unbind(at);
-                self.cut_off(at, true);
+                self.cut_off(at, false);
             }
         }
         self.windows.begin(slot, ReportNo(1));

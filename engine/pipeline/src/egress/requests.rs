@@ -78,6 +78,10 @@ impl<P: Port> Egress<P> {
                 self.conns[at as usize].uuid = uuid;
                 self.close(at, now, code);
             }
+            ToEgress::Ending { conn, code } => {
+                let Some(at) = self.open(conn) else { return };
+                self.conns[at as usize].ending = Some(code);
+            }
             ToEgress::Dismiss { conn, uuid, code, leader, past } => {
                 self.dismiss((conn, uuid), (code, leader), past, now);
             }

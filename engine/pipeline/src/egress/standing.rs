@@ -130,7 +130,7 @@ impl<P: Port> Egress<P> {
         link.moved_at = now;
         link.is_catching_up |= link.live.is_some();
         if let LinkState::Draining { until, .. } = &mut link.state {
-            *until = Nanos(now.0 + DRAIN_NS);
+            *until = (*until).max(Nanos(now.0 + DRAIN_NS));
         }
         Left::Blocked
     }
@@ -160,11 +160,12 @@ impl<P: Port> Egress<P> {
         self.take_page_back(at);
         let link = &mut self.conns[at as usize];
         let was_served = link.live.is_some();
-        // In the middle of a frame there is no place for another one.
-        if link.state == LinkState::Stuck || !link.hush() {
+        // SAFETY 10: without the lease, not even the rest of a report may leave.
+        if link.is_in_frame() {
             self.release(at);
             return;
         }
+        link.abandon();
         let primary = primary.filter(|_| link.numbers == Numbers::Standard);
         let said = link.say(|out| match primary {
             None => server::terminate(uuid, code, out),

@@ -11,7 +11,7 @@ use gavel_journal::memory::{MemoryDisk, MemoryFiles, Random};
 use gavel_link::{LogPosition, WatermarkWriter, ring, watermark};
 use gavel_types::{
     EstablishmentAccepted, ExecNew, ExecRestated, Index, ReportNo, RetransmitRejectCode, SeqNo,
-    SessionSlot, Stamp, Term,
+    SessionSlot, Stamp, Term, TerminationCode,
 };
 use gavel_wire::client::RetransmitRequest;
 use gavel_wire::frame::split_server;
@@ -56,6 +56,7 @@ enum Got {
     Retransmission { from: u64, count: u64 },
     Reject { oldest: u64, code: RetransmitRejectCode },
     Sequence { next: u64 },
+    Terminate(TerminationCode),
     Other,
 }
 
@@ -241,6 +242,7 @@ impl Bench {
                     Got::Reject { oldest: oldest.0, code }
                 }
                 ServerMessage::Sequence { next } => Got::Sequence { next: next.0 },
+                ServerMessage::Terminate { code, .. } => Got::Terminate(code),
                 _ => Got::Other,
             });
         }
@@ -406,6 +408,34 @@ fn who_reads_nothing_is_cut_off_catching_up_or_not() {
 }
 
 #[test]
+fn a_slow_reader_gets_the_rest_of_its_frame_and_the_reason() {
+    for (session, taken_bytes) in [(0, 7), (0, 300), (1, 300)] {
+        let mut bench = Bench::new(&small());
+        bench.establish(session);
+        bench.settle();
+        bench.got(session);
+        bench.wire.0.lock().unwrap()[session as usize].room = taken_bytes;
+        bench.tell(session, 5);
+        bench.cycle();
+        // The frame that was begun leaves the window.
+        bench.tell(session, 3_000);
+        bench.settle();
+        assert!(bench.is_cut_off(session));
+        let (conn, code) = (conn_of(session), TerminationCode::SlowReader);
+        bench.requests.push(ToEgress::Close { conn, uuid: uuid(session), code });
+        // It reads again after three seconds, a few bytes at a time.
+        for cycle in 0..3_200 {
+            bench.give_room(session, if cycle < 3_000 { 0 } else { 9 });
+            bench.cycle();
+        }
+        let got = bench.got(session);
+        let whole = reports(1, got.len() as u64, false).chain([Got::Terminate(code)]);
+        assert!(got.len() > 1 && got.iter().copied().eq(whole), "{got:?}");
+        assert_eq!(bench.events.pop(), Some(FromEgress::Released { conn }));
+    }
+}
+
+#[test]
 fn who_does_not_read_his_page_gives_it_to_those_who_do() {
     let mut plan = small();
     plan.reports.pages = 1;
@@ -456,7 +486,7 @@ fn a_connection_that_is_let_go_gives_back_its_page_wherever_it_is() {
         }
         let (uuid, code) = (uuid(0), TerminationCode::Finished);
         bench.requests.push(ToEgress::Close { conn: conn_of(0), uuid, code });
-        for _ in 0..2_000 {
+        for _ in 0..12_000 {
             bench.cycle();
         }
         let told: Vec<FromEgress> = core::iter::from_fn(|| bench.events.pop()).collect();

@@ -23,7 +23,7 @@ impl<P: Ingress> Gateway<P> {
     /// Closes a connection, if it is still open. Cancel-on-disconnect applies; the client may
     /// connect again.
     pub fn disconnect(&mut self, conn: ConnId) {
-        self.lose(conn, Close::of(TerminationCode::ShuttingDown, DisconnectCause::ShuttingDown));
+        self.lose(conn, Close::of(TerminationCode::OperatorRequest, DisconnectCause::ShuttingDown));
     }
 
     /// Counts a command and passes it to the sequencer.

@@ -1,12 +1,18 @@
 //! Handles connection events from egress, and closes connections.
-//!
-//! Not here: announcing a disconnect (gateway.rs).
 
-use super::{Conn, Gateway};
-use crate::connection::FromEgress;
-use gavel_contract::Ingress;
+use super::{Conn, Gateway, Turn};
+use crate::connection::{FromEgress, ToEgress};
+use gavel_contract::{Ingress, Received};
 use gavel_types::{ConnId, DisconnectCause, TerminationCode};
 use gavel_wire::acceptor::Close;
+use gavel_wire::numbers::Numbers;
+
+impl Conn {
+    /// The most exact code that its client knows.
+    pub(super) fn code_of(&self, close: Close) -> TerminationCode {
+        if self.numbers == Numbers::Standard { close.code } else { close.older_code() }
+    }
+}
 
 impl<P: Ingress> Gateway<P> {
     pub(super) fn take_events(&mut self) -> usize {
@@ -60,6 +66,39 @@ impl<P: Ingress> Gateway<P> {
         {
             conn.gone.get_or_insert(close);
             self.queue(id);
+        }
+    }
+
+    /// Tells the log, or egress if the log knows nothing of it, that the connection is over.
+    pub(super) fn tell(&mut self, conn: &mut Conn, close: Close) -> Turn {
+        if conn.acceptor.is_negotiating() {
+            // The answer is on its way to egress, which must not have let go before it comes.
+            return Turn::Rest;
+        }
+        let (id, uuid) = (conn.acceptor.conn(), conn.acceptor.uuid());
+        // A node that ends with a full disk cannot wait for the log; the next start's first record
+        // says that every session is disconnected. Where an answer is on its way, the log it is.
+        let at_once = self.is_stopping && self.intake_stopped && conn.acceptor.slot().is_some();
+        let code = conn.code_of(close);
+        match conn.acceptor.on_gone(close).filter(|_| !at_once) {
+            Some(command) if code == close.older_code() => self.submit(command),
+            Some(command) => {
+                self.links.requests.push(ToEgress::Ending { conn: id, code });
+                self.submit(command);
+            }
+            None => self.links.requests.push(ToEgress::Close { conn: id, uuid, code }),
+        }
+        conn.is_told = true;
+        self.discard(conn)
+    }
+
+    /// Throws away what a slow reader still sends. A client that is blocked in a write would never
+    /// come to read why its connection ends.
+    pub(super) fn discard(&mut self, conn: &Conn) -> Turn {
+        let is_slow = conn.gone.is_some_and(|close| close.cause == DisconnectCause::SlowReader);
+        match is_slow.then(|| self.port.recv(conn.acceptor.conn(), &mut self.scratch)) {
+            Some(Received::Bytes(_)) => Turn::Again,
+            _ => Turn::Rest,
         }
     }
 

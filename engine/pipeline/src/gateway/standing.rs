@@ -126,7 +126,7 @@ impl<P: Ingress> Gateway<P> {
         let (id, uuid) = (conn.acceptor.conn(), conn.acceptor.uuid());
         // The log is not this node's to write to: what it would be told is dropped.
         let _ = conn.acceptor.on_gone(close);
-        let (code, past) = (close.code, self.place.past);
+        let (code, past) = (conn.code_of(close), self.place.past);
         self.links.requests.push(ToEgress::Dismiss { conn: id, uuid, code, leader, past });
         (conn.is_dismissed, conn.is_told) = (false, true);
         Turn::Rest

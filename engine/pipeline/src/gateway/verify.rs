@@ -6,8 +6,8 @@ use super::{Conn, Gateway};
 use crate::connection::{FromAuthenticator, ToAuthenticator, ToEgress};
 use gavel_contract::Ingress;
 use gavel_link::{Reader, Writer};
-use gavel_types::{ConnId, Nanos};
-use gavel_wire::acceptor::Verdict;
+use gavel_types::{ConnId, DisconnectCause, Nanos, TerminationCode};
+use gavel_wire::acceptor::{Close, Verdict};
 
 /// The gateway's side of the authenticator's rings.
 #[derive(Debug)]
@@ -38,6 +38,10 @@ impl<P: Ingress> Gateway<P> {
                         self.carry_out_verified(id, verdict);
                     }
                     self.queue(id);
+                }
+                FromAuthenticator::Withdrawn { conn } => {
+                    let code = TerminationCode::KeyWithdrawn;
+                    self.lose(conn, Close::of(code, DisconnectCause::ShuttingDown));
                 }
             }
         }

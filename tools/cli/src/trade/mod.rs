@@ -212,7 +212,7 @@ fn run_line(desk: &mut Desk<'_>, line: &str) -> Result<Option<Command>> {
     Ok(Some(command))
 }
 
-/// Numbered lines, read on a thread of their own, so that the session stays alive while input waits.
+/// Numbered lines, read on a thread of their own, so that the session stays alive meanwhile.
 fn read_lines() -> Receiver<Result<(usize, String)>> {
     let (sender, receiver) = mpsc::sync_channel(1);
     std::thread::spawn(move || {

@@ -91,7 +91,7 @@ const ROOMS: &[Room] = &[
     room("engine/text", Layer::Rim, &[]),
     room("engine/config", Layer::Rim, &["types", "contract", "text"]),
     room("engine/io", Layer::Rim, &["types", "contract", "text"]),
-    room("engine/admin", Layer::Rim, &[]),
+    room("engine/admin", Layer::Rim, &["text"]),
     room("engine/node", Layer::Node, NODE),
     room("engine/directory-server", Layer::Node, DIRECTORY_SERVER),
     room("tuning", Layer::Node, TUNING),

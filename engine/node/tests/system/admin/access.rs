@@ -5,8 +5,9 @@ use crate::support::{Config, Place, node};
 use gavel_admin::client::{Client, Credentials};
 use gavel_admin::tls::Identity;
 use std::fs;
+use std::io::{BufRead, BufReader, Write};
 use std::os::unix::fs::PermissionsExt;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 const TLS: &str = "[admin]\ntls_cert = 'DIR/node.pem'\ntls_key = 'DIR/node.key'\n";
 const USER: &str = "users = [{ name = 'ops', role = 'operator', token_file = 'DIR/token' }]\n";
@@ -111,6 +112,79 @@ fn under_tls_every_route_needs_a_token_or_a_listed_certificate() {
     assert_eq!([&records[0]["actor"], &records[1]["actor"]], ["ops", "alice"]);
     let bundle = ops.ok("POST /admin/support_bundle", "").to_string();
     assert!(bundle.contains("certificate_expiring") && !bundle.contains(TOKEN));
+}
+
+/// Revokes FILE.pem, and returns the authority's revocation list.
+fn revoke(place: &Place, file: &str) -> String {
+    let settings = "[ca]\ndefault_ca = own\n[own]\ndatabase = index\ncrlnumber = number\n\
+                    default_md = sha256\ncertificate = ca.pem\nprivate_key = ca.key\n";
+    for (name, text) in [("ca.cnf", settings), ("index", ""), ("number", "01\n")] {
+        fs::write(place.path().join(name), text).unwrap();
+    }
+    let [_, list] = [format!("-revoke {file}.pem"), "-gencrl -crldays 1".into()].map(|words| {
+        let mut openssl = Command::new("openssl");
+        openssl.current_dir(place.path()).args(["ca", "-config", "ca.cnf"]);
+        String::from_utf8(openssl.args(words.split(' ')).output().unwrap().stdout).unwrap()
+    });
+    list
+}
+
+#[test]
+fn a_withdrawn_certificate_or_authority_opens_nothing_on_an_open_connection() {
+    let place = Place::new(&Config::default());
+    let [ca, other] = ["ca", "other"].map(|name| certify(&place, name, name, None).chain_pem);
+    certify(&place, "node", "node", Some("ca"));
+    certify(&place, "alice", "alice", Some("ca"));
+    write_token(&place, TOKEN, 0o600);
+    let trust = |pem: &str| fs::write(place.path().join("clients.pem"), pem).unwrap();
+    trust(&ca);
+    let users = USER.replace("}]", "}, { name = 'alice', role = 'risk' }]");
+    configure(&place, &format!("{TLS}client_ca = 'DIR/clients.pem'\n{users}"));
+    let _node = place.start();
+    let (token, ca_pem) = (Some(TOKEN.into()), Some(ca.clone()));
+    let ops = Api::with(&place, &Credentials { token, ca_pem, identity: None });
+    let line =
+        format!("s_client -quiet -cert alice.pem -key alice.key -connect {}", &url(&place)[8..]);
+    let mut openssl = Command::new("openssl");
+    openssl.current_dir(place.path()).args(line.split(' ')).stderr(Stdio::null());
+    let mut alice = openssl.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    let mut answers = BufReader::new(alice.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let revoked = ca.clone() + &revoke(&place, "alice");
+    for (trusted, status) in
+        [(&ca, " 200 "), (&other, " 401 "), (&ca, " 200 "), (&revoked, " 401 ")]
+    {
+        trust(trusted);
+        ops.ok("POST /admin/config/reload", "");
+        alice
+            .stdin
+            .as_ref()
+            .unwrap()
+            .write_all(b"GET /version HTTP/1.1\r\nHost: a\r\n\r\n")
+            .unwrap();
+        let answer = answers.find(|line| line.starts_with("HTTP/1.1")).unwrap();
+        assert!(answer.contains(status), "{answer}");
+    }
+    alice.kill().unwrap();
+    alice.wait().unwrap();
+}
+
+#[test]
+fn a_token_that_is_withdrawn_while_its_request_arrives_changes_nothing() {
+    let place = Place::new(&Config::default());
+    write_token(&place, TOKEN, 0o600);
+    configure(&place, &format!("[admin]\n{USER}"));
+    let _node = place.start();
+    let mut slow = std::net::TcpStream::connect(&url(&place)[7..]).unwrap();
+    let head = "POST /admin/snapshot HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 2";
+    write!(slow, "{head}\r\nAuthorization: Bearer {TOKEN}\r\n\r\n").unwrap();
+    let lines = BufReader::new(slow.try_clone().unwrap()).lines().map(Result::unwrap);
+    let mut statuses = lines.filter(|line| line.starts_with("HTTP/1.1"));
+    assert!(statuses.next().unwrap().contains(" 100 "));
+    write_token(&place, "fedcba9876543210", 0o600);
+    let old = Credentials { token: Some(TOKEN.into()), ..Credentials::default() };
+    Api::with(&place, &old).ok("POST /admin/config/reload", "");
+    slow.write_all(b"{}").unwrap();
+    assert!(statuses.next().unwrap().contains(" 401 "));
 }
 
 #[test]

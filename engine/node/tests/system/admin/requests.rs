@@ -86,3 +86,16 @@ fn idle_connections_are_bounded_and_do_not_lock_out_an_operator() {
     check.write_all(b"GET /version HTTP/1.0\r\n\r\n").unwrap();
     assert!(std::io::read_to_string(check).unwrap().starts_with("HTTP/1.0 200"));
 }
+
+#[test]
+fn a_text_that_would_take_much_memory_is_refused_before_it_is_parsed() {
+    let (place, _node, api) = start("");
+    let list = format!("[{}1]", "1,".repeat(400_000));
+    let text = serde_json::json!({ "text": format!("a = {list}") }).to_string();
+    let check = api.ok("POST /admin/config/validate", &text);
+    assert!(check["error"].as_str().unwrap().contains("a running node allows"), "{check}");
+    assert_eq!(api.status("POST /admin/config/validate", &format!("{{\"text\":{list}}}")), 413);
+    place.configure(&format!("a = {list}"));
+    let (status, problem) = api.send("POST /admin/config/reload", &[], "");
+    assert!(status == 409 && problem.to_string().contains("too large"), "{problem}");
+}

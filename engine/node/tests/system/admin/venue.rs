@@ -108,7 +108,7 @@ fn a_session_is_limited_by_version_and_disconnected() {
     assert_eq!(bid(&mut client, 1, 5), None);
     assert_eq!(bid(&mut client, 2, 6), Some(OrderRejectReason::RiskQty));
     api.ok(&format!("POST /admin/session/{}/disconnect", uuid(1)), "");
-    client.hear_the_end(TerminationCode::ShuttingDown);
+    client.hear_the_end(TerminationCode::OperatorRequest);
     assert!(api.ok("GET /admin/sessions", "")["sessions"][0]["connection"].is_null());
 }
 

@@ -1,0 +1,70 @@
+//! Bounds the memory that reading a file may take, so that no file ends a node.
+//!
+//! A TOML parser takes up to some hundred times the size of its text. The cost is estimated from
+//! the text's punctuation, before it is parsed.
+//!
+//! Invariants: the start has counted the budget (fits.rs).
+//! Limits: [`BASE_BYTES`], and twice what the files of the start cost.
+
+use crate::cli::Start;
+use gavel_config::ConfigError;
+use gavel_io::confines::Confines;
+use std::sync::OnceLock;
+
+const BASE_BYTES: u64 = 64 << 20;
+
+/// Memory for a byte of text, a token, a value, and a table or a list. They err on the high side.
+const PER_BYTE: u64 = 32;
+const PER_TOKEN: u64 = 100;
+const PER_VALUE: u64 = 300;
+const PER_TABLE: u64 = 2_000;
+/// The cost of one entry in a file of keys.
+const PER_KEY: u64 = 14 << 10;
+
+/// Unset until the node's own files have been read.
+static BUDGET_BYTES: OnceLock<u64> = OnceLock::new();
+
+fn cost_bytes(text: &str) -> u64 {
+    let cost = |byte: u8| match byte {
+        b',' | b'=' | b'\n' => PER_BYTE + PER_VALUE,
+        b'[' | b'{' | b'.' => PER_BYTE + PER_TABLE,
+        _ if byte.is_ascii_alphanumeric() => PER_BYTE,
+        _ => PER_BYTE + PER_TOKEN,
+    };
+    text.bytes().map(cost).sum()
+}
+
+/// Fixes the budget of a node that starts, and returns it.
+pub(crate) fn fix(start: &Start) -> u64 {
+    let own = cost_bytes(&start.text) + start.keys.len() as u64 * PER_KEY;
+    *BUDGET_BYTES.get_or_init(|| BASE_BYTES + 2 * own)
+}
+
+/// The longest file that is worth reading.
+pub(crate) fn file_bytes_max() -> usize {
+    let most = BUDGET_BYTES.get().map_or(usize::MAX, |budget| (budget / PER_BYTE) as usize);
+    most.min(gavel_text::FILE_BYTES_MAX)
+}
+
+/// Refuses a text that would take too much memory to parse.
+pub(crate) fn check(file: &str, text: &str) -> Result<(), ConfigError> {
+    let cost = cost_bytes(text);
+    let (most, whose, fix) = match (BUDGET_BYTES.get(), Confines::read().addresses) {
+        (Some(budget), _) => (
+            *budget,
+            "a running node".into(),
+            "Check it with gaveld --check, and restart the node to use it",
+        ),
+        (None, Some(bound)) => (bound.left, bound.whose, "Set that limit to unlimited"),
+        (None, None) => return Ok(()),
+    };
+    if cost <= most {
+        return Ok(());
+    }
+    let what = format!(
+        "it is too large: parsing it may take {} MiB of memory, and {whose} allows {}",
+        cost >> 20,
+        most >> 20
+    );
+    Err(ConfigError { file: file.into(), line: None, what, fix: fix.into() })
+}

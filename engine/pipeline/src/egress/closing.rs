@@ -1,0 +1,95 @@
+//! How a connection ends: what it is owed, then Terminate with the reason, then FIN.
+//!
+//! A connection that does not take what it is owed is *abandoned*: it gets only the rest of the
+//! frame that it is in, and Terminate.
+//!
+//! Invariants: Terminate is the last message, and never begins inside another frame.
+//! Limits: [`DRAIN_NS`] for what is owed, then [`FAREWELL_NS`].
+
+use super::link::{LinkState, Pumped};
+use super::{DRAIN_NS, Egress, Left, NEVER};
+use crate::connection::FromEgress;
+use gavel_contract::Egress as Port;
+use gavel_types::{Nanos, TerminationCode};
+use gavel_wire::server;
+
+/// Time that an abandoned connection has to read again and learn why it ends (ns).
+const FAREWELL_NS: u64 = 10_000_000_000;
+
+impl<P: Port> Egress<P> {
+    /// Sends no more reports, and tells the gateway once.
+    pub(super) fn cut_off(&mut self, at: u32, broken: bool) {
+        let link = &mut self.conns[at as usize];
+        match link.state {
+            LinkState::Open => {
+                link.state = LinkState::Stuck;
+                let conn = link.conn;
+                self.take_page_back(at);
+                self.beat_at[at as usize] = NEVER;
+                self.links.events.push(FromEgress::Stuck { conn, broken });
+            }
+            LinkState::Draining { .. } if broken => self.release(at),
+            LinkState::Draining { code, said, .. } if !link.is_abandoned => {
+                // The end was agreed only if the client has all its reports.
+                let is_agreed = code == TerminationCode::Finished;
+                self.abandon(at, if is_agreed { TerminationCode::SlowReader } else { code }, said);
+            }
+            LinkState::Free | LinkState::Stuck | LinkState::Draining { .. } => {}
+        }
+    }
+
+    /// `said`: Terminate is queued already, and nothing else is left.
+    fn abandon(&mut self, at: u32, code: TerminationCode, said: bool) {
+        self.take_page_back(at);
+        let link = &mut self.conns[at as usize];
+        match said {
+            true => link.is_abandoned = true,
+            false => link.abandon(),
+        }
+        link.state = LinkState::Draining { until: Nanos(self.now.0 + FAREWELL_NS), code, said };
+        self.mark(at);
+    }
+
+    /// The connection is over: send what is left, say why, let go.
+    pub(super) fn close(&mut self, at: u32, now: Nanos, code: TerminationCode) {
+        self.unbind(at);
+        let link = &mut self.conns[at as usize];
+        let code = link.ending.unwrap_or(code);
+        match link.state {
+            LinkState::Stuck => self.abandon(at, code, false),
+            LinkState::Open => {
+                let until = Nanos(now.0 + DRAIN_NS);
+                link.state = LinkState::Draining { until, code, said: false };
+                // What the session says from here on is for its next connection.
+                link.live_end = link.live.map(|(slot, _)| self.windows.next(slot));
+                self.mark(at);
+            }
+            LinkState::Free | LinkState::Draining { .. } => {}
+        }
+    }
+
+    /// One turn of a closing connection. Nothing is left once it is released.
+    pub(super) fn drain(&mut self, at: u32, now: Nanos, pumped: Pumped) -> Left {
+        let link = &mut self.conns[at as usize];
+        let LinkState::Draining { until, code, said } = link.state else { return Left::Nothing };
+        let empty = link.is_empty(&self.windows);
+        if (now >= until && link.is_abandoned) || (empty && said) {
+            self.release(at);
+            return Left::Nothing;
+        }
+        if empty {
+            // The flow ends here, also if the session's goes on: Terminate is the last message.
+            link.live = None;
+            let uuid = link.uuid;
+            let room = link.say(|out| server::terminate(uuid, code, out));
+            link.state = LinkState::Draining { until, code, said: room };
+        } else if now >= until {
+            self.cut_off(at, false);
+        }
+        // A closing connection has its turn until it is over, also while it waits.
+        match pumped {
+            Pumped::Full | Pumped::Waiting => Left::Blocked,
+            _ => Left::More,
+        }
+    }
+}

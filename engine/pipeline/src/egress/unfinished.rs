@@ -1,0 +1,50 @@
+//! The rest of a frame of which a socket took only the beginning.
+//!
+//! A connection that is given up must still end with whole frames. By then the frame may have left
+//! its window, so its rest is copied when the socket refuses it.
+
+use super::window::frame_length;
+use core::ops::Range;
+use gavel_wire::server::MAX_SERVER_FRAME_BYTES;
+
+const _: () = assert!(super::CONTROL_FRAME_BYTES_MAX <= MAX_SERVER_FRAME_BYTES);
+
+#[derive(Debug)]
+pub(super) struct Unfinished {
+    unsent: Range<usize>,
+    bytes: [u8; MAX_SERVER_FRAME_BYTES],
+}
+
+impl Unfinished {
+    pub(super) const NONE: Self = Self { unsent: 0..0, bytes: [0; MAX_SERVER_FRAME_BYTES] };
+
+    /// Empty between two frames.
+    pub(super) fn rest(&self) -> &[u8] {
+        &self.bytes[self.unsent.clone()]
+    }
+
+    /// The socket took `sent` bytes of `offered`, which is the rest and then whole frames.
+    #[inline]
+    pub(super) fn follow(&mut self, offered: &[u8], sent: usize) {
+        if sent == offered.len() {
+            self.unsent = 0..0;
+        } else {
+            self.keep(offered, sent);
+        }
+    }
+
+    #[cold]
+    fn keep(&mut self, offered: &[u8], sent: usize) {
+        let mut end = self.unsent.len();
+        while end < sent {
+            end += frame_length(&offered[end..]);
+        }
+        self.unsent = 0..end - sent;
+        self.bytes[..end - sent].copy_from_slice(&offered[sent..end]);
+    }
+
+    /// The socket took so many bytes of the rest itself.
+    pub(super) fn advance(&mut self, sent: usize) {
+        self.unsent.start += sent;
+    }
+}
