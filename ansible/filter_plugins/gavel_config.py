@@ -111,6 +111,20 @@ def clean(text):
     return text.lstrip("\ufeff").replace("\r\n", "\n").strip() + "\n"
 
 
+def with_old_key(new, present):
+    """The text of a key file that holds `new`, after the key of `present` that it replaces."""
+
+    def keys(text):
+        return re.findall(r"(?m)^\s*([0-9a-f]{64})\s*$", clean(text).lower())
+
+    if len(keys(new)) != 1:
+        raise ValueError("cluster.key must hold one key of 64 hexadecimal digits.")
+    old = [key for key in keys(present) if key not in keys(new)]
+    if len(old) > 1:
+        raise ValueError("The node has two other keys. Finish the last change of the key first.")
+    return "".join(f"{key}\n" for key in old) + new
+
+
 def outdated(wanted, present, owner, mode):
     """The paths of `wanted` (path: text) that differ on the host. Saves two calls for each file."""
 
@@ -122,6 +136,6 @@ def outdated(wanted, present, owner, mode):
 
 class FilterModule:
     def filters(self):
-        functions = [endpoint, members, peers, to_toml, clean, outdated]
+        functions = [endpoint, members, peers, to_toml, clean, with_old_key, outdated]
         functions += [directory_nodes, directory_logins, directory_wanted]
         return {f"gavel_{function.__name__}": function for function in functions}

@@ -123,7 +123,7 @@ def key_problems(host, key):
     if host["running"] and present and present["sha256"] != wanted:
         yield (
             "cluster.key differs from the running node's, and nodes with different keys cannot "
-            "connect. Restore it from your copy; to change it, run stop.yml and then deploy.yml."
+            "connect. Restore it from your copy; to change it, run rotate-cluster-key.yml."
         )
 
 

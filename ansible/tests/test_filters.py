@@ -32,6 +32,13 @@ class Filters(unittest.TestCase):
     def test_a_key_saved_on_windows_is_the_same_key(self):
         self.assertEqual(config.clean("\ufeff# key\r\nabc\r\n\r\n"), config.clean("# key\nabc"))
 
+    def test_a_repeated_change_of_the_key_keeps_the_old_one(self):
+        old, new, third = (digit * 64 + "\n" for digit in "abc")
+        self.assertEqual(config.with_old_key(new, "# old\n" + old), old + new)
+        self.assertEqual(config.with_old_key(new, old + new), old + new)
+        self.assertEqual(config.with_old_key(new, new), new)
+        self.assertRaises(ValueError, config.with_old_key, third, old + new)
+
     def test_inventory_mistakes(self):
         for third, phrase in [
             ({"gavel_node_id": "3", "gavel_address": "2001:db8::3"}, ""),

@@ -29,6 +29,14 @@ gavel_node_peers:
   cluster:
     peers: "{{ gavel_members | gavel_peers(inventory_hostname) }}"
 
+gavel_node_reload:
+  - gavel
+  - config
+  - reload
+  - --admin=https://{{ gavel_self.admin }}
+  - --ca=/etc/gavel/ca.crt
+  - --token-file=/etc/gavel/admin.token
+
 gavel_node_secret_sources:
   /etc/gavel/cluster.key: "{{ gavel_secrets_dir }}/cluster.key"
   /etc/gavel/admin.token: "{{ gavel_secrets_dir }}/admin.token"
