@@ -52,6 +52,14 @@ pub(crate) fn from_toml(
     ConfigError { file: file.into(), line, what, fix }
 }
 
+/// What the parser calls each type of number, and its range.
+const RANGES: [(&str, &str); 4] = [
+    ("expected u8", "The least is 0, and the largest at most 255. "),
+    ("expected u16", "The least is 0, and the largest at most 65535. "),
+    ("expected u32", "The least is 0, and the largest at most 4294967295. "),
+    ("expected u64", "The least is 0, and the largest at most 18446744073709551615. "),
+];
+
 /// Advice for a parse error; empty if the parser's message is enough.
 fn hint(line: &str, said: &str) -> &'static str {
     let value = line.split_once('=').map_or("", |(_, value)| value.trim());
@@ -60,6 +68,12 @@ fn hint(line: &str, said: &str) -> &'static str {
         "Delete this line: it marks code in Markdown. "
     } else if said.contains("expected a string") {
         "Put the value in quotes. "
+    } else if let Some((_, range)) = RANGES.iter().find(|(kind, _)| said.ends_with(kind))
+        && said.contains("integer `")
+    {
+        range
+    } else if said.contains("invalid type: floating point") {
+        "Write a whole number. "
     } else if said.contains("invalid type: string") && said.contains("expected a boolean") {
         "Write true or false, without quotes. "
     } else if said.contains("invalid type: string") && !said.contains("expected a") {
@@ -91,4 +105,16 @@ pub fn line_of(text: &str, section: &str, nth: usize, key: &str) -> Option<usize
         }
     }
     None
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_number_that_is_too_large_or_too_fine_for_its_key_is_refused_with_the_limit() {
+        for (number, said) in [("99999999999", "4294967295"), ("1.5", "a whole number")] {
+            let text = format!("[book]\norders_max = {number}");
+            let error = crate::Settings::parse("my.toml", &text).unwrap_err().to_string();
+            assert!(error.starts_with("my.toml:2") && error.contains(said), "{error}");
+        }
+    }
 }

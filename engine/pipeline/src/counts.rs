@@ -17,6 +17,8 @@ pub struct GatewayCounts {
     pub commands: u64,
     /// Bytes read from clients.
     pub received_bytes: u64,
+    /// Connections that were ended because their client read too slowly.
+    pub slow_readers: u64,
 }
 
 /// How full a ring is.

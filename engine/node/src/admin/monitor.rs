@@ -85,7 +85,15 @@ impl Monitor {
             rings[nth] =
                 (ring, rings[nth].1 + u64::from(ring.used_slots * 8 >= ring.depth_slots * 7));
         };
+        let slow_before = readers.gateway.last.counts.0.slow_readers;
         readers.gateway.drain(|sample| note(0, sample.counts.1));
+        if let slow @ 1.. = readers.gateway.last.counts.0.slow_readers - slow_before {
+            crate::say::event!(
+                SlowReader,
+                "connections ended because their clients read too slowly: {slow}. They may return \
+                 and catch up. If it recurs, check the client, or raise retransmit.lag_max_mib"
+            );
+        }
         readers
             .sequencer
             .drain(|sample| (1..).zip(sample.counts.1).for_each(|(nth, ring)| note(nth, ring)));

@@ -70,6 +70,7 @@ kinds! {
     ClockBehind "clock_behind" Warning,
     ClockCaughtUp "clock_caught_up" Warning,
     ClockStepped "clock_stepped" Warning,
+    SlowReader "slow_reader" Warning,
     Reloaded "reloaded" Info,
     ReloadFailed "reload_failed" Warning,
     AdminChange "admin_change" Info,

@@ -367,6 +367,7 @@ fn a_reader_that_never_reads_is_cut_off_and_catches_up() {
             }
         }
         assert!(seen < acked.next_number - 1, "it was cut off, after {seen} reports");
+        node.wait_until_said("read too slowly");
         if acked.expected_seq < next {
             again.hear_report(acked.next_number); // NotApplied for what was never read
         }

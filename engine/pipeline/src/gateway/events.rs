@@ -45,6 +45,7 @@ impl<P: Ingress> Gateway<P> {
                     self.queue(id);
                 }
                 FromEgress::Stuck { conn, broken } => {
+                    self.counts.slow_readers += u64::from(!broken);
                     let code = TerminationCode::SlowReader;
                     let cause = if broken {
                         DisconnectCause::PeerClosed

@@ -172,9 +172,16 @@ fn new_line(row: &Row<'_>) -> Result<NewLine> {
     Ok(NewLine {
         id: whole(field(1, "id")?, row.marks()).with_context(wrong("id"))?,
         side,
-        px: whole(field(3, "px")?, row.marks()).with_context(wrong("px"))?,
+        px: whole(field(3, "px")?, row.marks()).and_then(price).with_context(wrong("px"))?,
         qty: whole(field(4, "qty")?, row.marks()).with_context(wrong("qty"))?,
     })
+}
+
+/// Refuses a price that no order can carry.
+fn price(px: i64) -> Result<i64> {
+    let most = i64::MAX / PRICE_UNIT;
+    ensure!((-most..=most).contains(&px), "{px} is too large: the largest price is {most}");
+    Ok(px)
 }
 
 /// FILLS as reports are shown: numbers without anything that a spreadsheet adds.
@@ -349,6 +356,7 @@ mod tests {
             ("X,1,B,5,1,t,1:1", "a fill is id:qty:px"),
             ("R,1", "qty is missing"),
             ("C,-1,t", "out of range"),
+            ("N,1,B,92233720368548,1,t", "the largest price is 92233720368547"),
             ("B,x", "\"x\" is no number"),
             ("N,1,B,5,1.5,t", "not a whole number"),
             ("N,1,B,1,000,100,50,t", "wants quotes"),

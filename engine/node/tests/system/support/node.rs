@@ -309,7 +309,8 @@ impl Node {
         ended.assert(0, &[]);
         // Where tests run, and some have a small disk in memory, is no matter of theirs.
         let is_of_disk = |line: &str| line.contains("NOT DURABLE") || line.contains("MiB left");
-        let said = ended.stderr.lines().find(|line| !is_of_disk(line));
+        let is_of_client = |line: &str| line.contains("read too slowly");
+        let said = ended.stderr.lines().find(|line| !is_of_disk(line) && !is_of_client(line));
         assert_eq!(said, None, "{ended:?}");
     }
 

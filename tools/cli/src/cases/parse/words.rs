@@ -5,6 +5,7 @@
 
 use super::command::CaseSide;
 use anyhow::{Context, Result, anyhow, bail};
+use gavel_text::{Marks, Whole, whole};
 use std::str::FromStr;
 
 /// The words of a command: those with a name, and the others in their order.
@@ -29,7 +30,7 @@ impl<'a> Words<'a> {
         self.next().with_context(|| format!("{what} is missing"))
     }
 
-    pub(super) fn number<N: FromStr>(&mut self, what: &str) -> Result<N> {
+    pub(super) fn number<N: Whole>(&mut self, what: &str) -> Result<N> {
         number(self.word(what)?, what)
     }
 
@@ -86,6 +87,6 @@ impl<'a> Words<'a> {
     }
 }
 
-pub(super) fn number<N: FromStr>(word: &str, what: &str) -> Result<N> {
-    word.parse().map_err(|_| anyhow!("{what} is not {word:?}"))
+pub(super) fn number<N: Whole>(word: &str, what: &str) -> Result<N> {
+    whole(word, Marks::Typed).with_context(|| format!("{what} is not {word:?}"))
 }
