@@ -1,6 +1,6 @@
 //! Who a caller is, and what its role allows.
 //!
-//! Inputs -> outputs: a connection's certificate and a call's credentials -> a [`Role`] or a refusal.
+//! Inputs -> outputs: a certificate and a call's credentials -> a [`Role`] or a refusal.
 //! Invariants: a token is the same at every node and lasts as long as its password; only digests of
 //! secrets are compared, so the time of a comparison says nothing about them.
 //! Not here: reading the files (gavel-node); ending the calls that a reload concerns (port.rs).

@@ -49,7 +49,7 @@ struct Filter {
     open: Option<(u8, [u8; 4])>,
     block: Vec<u8>,
     rewritten: Vec<u8>,
-    /// Bit N is set if the Nth newest dynamic entry is an `:authority`. The table holds 128 at most.
+    /// Bit N is set if the Nth newest dynamic entry is an `:authority`. There are 128 at most.
     table: u128,
     output: Vec<u8>,
 }
@@ -70,8 +70,8 @@ impl Filter {
             if !self.fill(FRAME_HEAD_BYTES, &mut input) {
                 return Some(());
             }
-            let [a, b, c, kind, flags, stream @ ..] =
-                *self.frame.first_chunk::<FRAME_HEAD_BYTES>()?;
+            let head: [u8; FRAME_HEAD_BYTES] = *self.frame.first_chunk()?;
+            let [a, b, c, kind, flags, stream @ ..] = head;
             let len = u32::from_be_bytes([0, a, b, c]) as usize;
             if kind != HEADERS && self.open.is_none() {
                 self.output.append(&mut self.frame);

@@ -30,7 +30,7 @@ const PERIOD: Duration = Duration::from_millis(100);
 /// A certificate is reported so long before it expires (s).
 const CERTIFICATE_NOTICE_S: f64 = 14.0 * 86_400.0;
 
-/// The node's findings. Those of this module are taken now; the others are half a second old at most.
+/// The node's findings. Those of this module are current; the others may be half a second old.
 pub(crate) fn all(hub: &Hub) -> Vec<Finding> {
     let mut all = hub.diagnosis.latest().map(|status| status.findings.clone()).unwrap_or_default();
     all.retain(|finding| !OWN.contains(&finding.code.as_str()));
@@ -58,7 +58,12 @@ fn own(hub: &Hub) -> Vec<Finding> {
         found.push(Finding::new(severity, code, summary, action));
     };
     let (service, access) = (&mut *hub.service.borrow_mut(), hub.access.borrow());
-    if !service.serves_own_copy() && hub.started.elapsed() > Duration::from_secs(1) {
+    let member = hub.member.borrow();
+    let own = member.as_ref().and_then(|it| it.members.iter().find(|own| own.node == it.node));
+    if own.is_some_and(|own| own.role == Role::Witness) {
+        let summary = "This node is a witness: it has no copy of the store, and serves no client.";
+        add(Warning, NOT_JOINED, summary.into(), "Give clients only the other nodes' addresses.");
+    } else if !service.serves_own_copy() && hub.started.elapsed() > Duration::from_secs(1) {
         let summary = "This node began with an empty store and has not caught up yet, so reads \
                        and watches wait.";
         add(Warning, NOT_JOINED, summary.into(), "Use the other nodes until it has.");
@@ -74,9 +79,9 @@ fn own(hub: &Hub) -> Vec<Finding> {
         add(Critical, STORE_FULL, summary, action);
     }
     let lacks = match (access.takes_plaintext(), access.requires_user) {
-        (true, false) => "TLS and users: whoever reaches it can read and change every key",
+        (true, false) => "TLS and users: every client can read and change every key",
         (true, true) => "requiring TLS: passwords and keys can be read on the network",
-        (false, false) => "users: whoever reaches it can read and change every key",
+        (false, false) => "users: every client can read and change every key",
         (false, true) => "",
     };
     if !lacks.is_empty() && !hub.address.ip().to_canonical().is_loopback() {

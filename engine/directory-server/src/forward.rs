@@ -43,10 +43,17 @@ pub(crate) struct Uplink {
     /// The connection's first frame, which gets the proof, and the frames after it.
     first: Option<Forward>,
     bytes: Vec<u8>,
+    /// The connection was made under certificates or a key that a reload has replaced.
+    is_outdated: bool,
     waker: Option<Waker>,
 }
 
 impl Uplink {
+    pub(crate) fn reconnect(&mut self) {
+        self.is_outdated = self.target.is_some();
+        self.waker.take().into_iter().for_each(Waker::wake);
+    }
+
     pub(crate) fn push(&mut self, leader: SocketAddr, forward: Forward) {
         let target = Some((leader, forward.term));
         if std::mem::replace(&mut self.target, target) != target {
@@ -78,7 +85,8 @@ pub(crate) async fn run(hub: Rc<Hub>) {
             continue;
         };
         let is_over = |it: &mut Uplink| {
-            (it.target != Some(target) || it.bytes.len() > 2 * PENDING_BYTES_MAX).then_some(None)
+            let is_stuck = it.bytes.len() > 2 * PENDING_BYTES_MAX;
+            (it.target != Some(target) || it.is_outdated || is_stuck).then_some(None)
         };
         let connection = async {
             let failure = send(&hub, target).await;

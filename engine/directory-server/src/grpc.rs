@@ -1,7 +1,7 @@
 //! One gRPC call. tonic reads and writes its messages, compression and status; prost decodes them.
 //!
-//! tonic's router is not used: it needs handlers that can move between threads, and the service runs
-//! on one thread without locks.
+//! tonic's router is not used: it needs handlers that can move between threads, and the service
+//! runs on one thread without locks.
 //! Limits: [`FRAME_BYTES_MAX`] for a message, also after decompression.
 //! Source: the gRPC project's "gRPC over HTTP2", "Compression" and "Status codes".
 

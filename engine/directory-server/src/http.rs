@@ -58,6 +58,7 @@ pub(crate) async fn route<B: Input>(
     let name = name.map(|name| if name.starts_with("kv/lease/") { &name[3..] } else { name });
     let method = METHODS.iter().find(|method| Some(method.json_path) == name);
     let transport = hub.access.borrow().check_transport(peer);
+    let role = || hub.access.borrow().role_of(peer, &Credential::of(request.headers()));
     let refusal = match (transport, path, method) {
         (Err(error), ..) => error,
         (_, _, Some(_)) if request.method() != hyper::Method::POST && !is_websocket(&request) => {
@@ -74,12 +75,11 @@ pub(crate) async fn route<B: Input>(
             return whole(StatusCode::OK, versions);
         }
         (_, "/health", _) => {
-            let (status, body) = probes::health(hub, query).await;
+            let (status, body) = probes::health(hub, query, role().is_ok()).await;
             return whole(status, body);
         }
         (_, "/metrics", _) => {
-            let role = hub.access.borrow().role_of(peer, &Credential::of(request.headers()));
-            return match role {
+            return match role() {
                 Ok(role) => text(StatusCode::OK, &metrics::render(hub, role.reads_all())),
                 Err(error) => whole(StatusCode::UNAUTHORIZED, Refusal::from(error).body()),
             };

@@ -125,6 +125,7 @@ impl Hub {
         let access = access.after(&self.access.borrow());
         crate::configure(&mut self.service.borrow_mut(), &access.files.settings);
         self.mailboxes.borrow_mut().apply(&access);
+        self.mailboxes.borrow_mut().uplink.reconnect();
         self.access.replace(access);
         self.wake();
     }

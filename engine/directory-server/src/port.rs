@@ -1,4 +1,4 @@
-//! A channel between a connection and the service: its caller, and its mailbox of encoded responses.
+//! A channel between a connection and the service: its caller, and its mailbox of responses.
 //!
 //! Invariants: every request of a client passes [`Port::admit`]; all unsent bytes are counted; a
 //! channel that was ended gets nothing but the reason.

@@ -51,8 +51,8 @@ async fn read_refusal(hub: &Rc<Hub>, serializable: bool) -> Option<&'static str>
     }
 }
 
-/// `/health`: etcd's two fields, and the node's findings.
-pub(crate) async fn health(hub: &Rc<Hub>, query: &str) -> (StatusCode, Value) {
+/// `/health`: etcd's two fields, and for a user the node's findings.
+pub(crate) async fn health(hub: &Rc<Hub>, query: &str, is_user: bool) -> (StatusCode, Value) {
     let refusal = read_refusal(hub, query.contains("serializable=true")).await;
     let findings = findings::all(hub);
     let is_full = findings.iter().any(|it| [STORE_FULL, "disk_full"].contains(&&*it.code));
@@ -64,7 +64,11 @@ pub(crate) async fn health(hub: &Rc<Hub>, query: &str) -> (StatusCode, Value) {
     };
     let status = if reason.is_empty() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     let health = reason.is_empty().to_string();
-    (status, json!({"health": health, "reason": reason, "findings": findings}))
+    let mut body = json!({"health": health, "reason": reason});
+    if is_user {
+        body["findings"] = json!(findings);
+    }
+    (status, body)
 }
 
 /// `/livez`, `/readyz` and their single checks; `None` for any other path.

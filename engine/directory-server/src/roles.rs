@@ -1,7 +1,7 @@
 //! What each call needs of a role.
 //!
-//! Invariants: a call that is not listed needs the role admin; a range is allowed only if one prefix
-//! holds all of it; a transaction needs the rights of both its branches.
+//! Invariants: a call that is not listed needs the role admin; a range is allowed only if one
+//! prefix holds all of it; a transaction needs the rights of both its branches.
 
 use gavel_config::DirectoryRole;
 use gavel_directory::Bytes;

@@ -138,6 +138,19 @@ fn a_full_store_says_so_until_its_quota_is_raised_by_a_reload() {
 }
 
 #[test]
+fn progress_is_reported_at_the_configured_interval() {
+    let (dir, mut cluster) = start(1);
+    let file = dir.path().join("node-1.toml");
+    let text = std::fs::read_to_string(&file).unwrap();
+    std::fs::write(&file, text + "\n[directory_server]\nprogress_ms = 100\n").unwrap();
+    cluster.nodes[0].signal("HUP").unwrap();
+    let mut watcher = client(&cluster.endpoints());
+    let id = watcher.watch(WatchCreate { progress_notify: true, ..WatchCreate::key("k") }).unwrap();
+    let report = watcher.next_events(PATIENCE).unwrap();
+    assert_eq!((report.watch_id, report.events.len(), report.canceled), (id, 0, false));
+}
+
+#[test]
 fn a_port_beyond_loopback_without_tls_and_users_is_a_finding() {
     let (dir, mut cluster) = start(1);
     let at = cluster.nodes[0].addr();

@@ -135,7 +135,8 @@ fn check_ignored(file: &File, window: Window<'_>, findings: &mut Vec<Finding>) {
 }
 
 /// Code that does what other libraries' traits ask for, by the names that those give.
-const FOREIGN: &[&str] = &["benches/peers/", "engine/directory-server/src/http1.rs"];
+const FOREIGN: &[&str] =
+    &["benches/peers/", "engine/directory-server/src/http", "engine/directory-server/src/grpc.rs"];
 
 fn check_name(file: &File, window: Window<'_>, findings: &mut Vec<Finding>) {
     if !NAMING.contains(&window.text(0)) || FOREIGN.iter().any(|it| file.path.starts_with(it)) {
