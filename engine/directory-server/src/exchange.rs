@@ -12,6 +12,9 @@ use tokio::task::{JoinHandle, spawn_local};
 
 /// A stream takes no further requests while so many bytes of its responses are unread.
 const BACKLOG_BYTES_MAX: usize = 1 << 20;
+/// These need no user. etcdctl and Patroni list the members before they log in.
+const OPEN_METHODS: [&str; 4] =
+    ["auth/authenticate", "cluster/member/list", "health/check", "health/watch"];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Shape {
@@ -48,7 +51,7 @@ impl Exchange {
             _ => Shape::Unary,
         };
         if let Err(error) = caller.role
-            && !matches!(method.json_path, "auth/authenticate" | "health/check" | "health/watch")
+            && !OPEN_METHODS.contains(&method.json_path)
         {
             hub.mailboxes.borrow_mut().tally.count(error);
             return Err(error);

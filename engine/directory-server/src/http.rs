@@ -1,6 +1,6 @@
 //! The requests that are not gRPC: etcd's JSON gateway under /v3/, probes, /version and /metrics.
 //!
-//! Invariants: only probes and /version are served without a user.
+//! Invariants: only probes, /version, Authenticate and the list of members need no user.
 
 use crate::access::{Credential, Peer};
 use crate::exchange::Exchange;

@@ -94,7 +94,7 @@ impl Role {
             Call::Unlock(it) => writes(&it.key),
             Call::Proclaim(it) | Call::Resign(it) => writes(&it.leader.key),
             Call::Alarm(alarm) => alarm.action == AlarmAction::GET,
-            Call::Watch(_) | Call::Status(_) | Call::Members(_) | Call::AuthStatus(_) => true,
+            Call::Watch(_) | Call::Status(_) | Call::AuthStatus(_) => true,
             _ => false,
         }
     }

@@ -12,7 +12,7 @@ use crate::Error;
 use crate::etcd::WatchRequest;
 use crate::limits::PENDING_BYTES_MAX;
 use crate::validate::require;
-use alloc::collections::VecDeque;
+use alloc::collections::{BTreeSet, VecDeque};
 use gavel_types::Index;
 
 /// Memory of a waiting request beside its keys.
@@ -25,10 +25,23 @@ pub(super) struct Joining {
     index: Option<Index>,
     /// Each with its size.
     watches: VecDeque<(Caller, WatchRequest, usize)>,
+    /// The channels that have had a request among them.
+    channels: BTreeSet<Channel>,
     bytes: usize,
 }
 
 impl Joining {
+    /// A copy that has caught up once is only old, which matters to a watch from "now" alone.
+    pub(super) fn must_wait(
+        &self,
+        from: Channel,
+        request: &WatchRequest,
+        is_trusted: bool,
+    ) -> bool {
+        let is_from_now = matches!(request, WatchRequest::Create(it) if it.start_revision <= 0);
+        !self.has_caught_up && (!is_trusted || is_from_now || self.channels.contains(&from))
+    }
+
     pub(super) fn hold(
         &mut self,
         caller: Caller,
@@ -37,11 +50,15 @@ impl Joining {
     ) -> Result<(), Error> {
         require(self.bytes < PENDING_BYTES_MAX, Error::TooManyRequests)?;
         self.bytes += bytes + OVERHEAD_BYTES;
+        self.channels.insert(caller.channel);
         self.watches.push_back((caller, request, bytes + OVERHEAD_BYTES));
         Ok(())
     }
 
     pub(super) fn close(&mut self, channel: Channel) {
+        if !self.channels.remove(&channel) {
+            return;
+        }
         self.watches.retain(|(caller, _, bytes)| {
             self.bytes -= if caller.channel == channel { *bytes } else { 0 };
             caller.channel != channel

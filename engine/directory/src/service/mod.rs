@@ -149,7 +149,8 @@ impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
         self.is_copy_trusted || self.joining.has_caught_up
     }
 
-    /// An earlier process has caught up on this disk: serializable reads need not wait.
+    /// An earlier process has caught up on this disk: serializable reads, and watches from a given
+    /// revision, need not wait.
     pub fn trust_own_copy(&mut self) {
         self.is_copy_trusted = true;
     }
@@ -214,7 +215,9 @@ impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
             return self.reads.push(caller, request, bytes, is_local && self.serves_own_copy());
         }
         match request.call {
-            Call::Watch(watch) if !self.joining.has_caught_up => {
+            Call::Watch(watch)
+                if self.joining.must_wait(caller.channel, &watch, self.is_copy_trusted) =>
+            {
                 return self.joining.hold(caller, watch, bytes);
             }
             Call::Watch(watch) => {

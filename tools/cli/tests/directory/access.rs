@@ -181,6 +181,7 @@ fn etcdctl_the_verbs_and_a_matching_node_log_in() {
         succeed(&mut secured.etcdctl("--cert=alice.crt --key=alice.key get map/a")),
         "map/a\n1\n"
     );
+    succeed(&mut secured.etcdctl("--user=app:app-0123456789abcdef endpoint health --cluster"));
     let mut watch = secured.etcdctl("--user=app:app-0123456789abcdef watch map/a --rev=1");
     let mut watch = Running(watch.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap());
     let mut events = BufReader::new(watch.0.stdout.take().unwrap()).lines();

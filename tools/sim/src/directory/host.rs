@@ -200,8 +200,11 @@ impl Host {
         let node = node.into_replica(replicator.read_index());
         let (member_id, origin) = (self.id.into(), self.random.word());
         let identity = Identity { cluster_id: 1, member_id, origin, quota: Quota::DEFAULT };
+        let mut service = Service::new(node.replica, identity, now);
+        // No disk is replaced here, and the audit must see each revision as it is applied.
+        service.trust_own_copy();
         self.process = Some(Process {
-            service: Service::new(node.replica, identity, now),
+            service,
             mailboxes: Mailboxes::default(),
             handles: node.handles,
             must_restart: parts.must_restart,

@@ -61,9 +61,13 @@ impl Watcher {
             _ => {}
         }
         if self.stalled_until <= turn.time
-            && let Some(Reply::Watch(response)) = process.receive(link.channel).map(|it| it.reply)
+            && let Some(response) = process.receive(link.channel)
         {
-            self.check(&response, turn.history)?;
+            match response.reply {
+                Reply::Watch(response) => self.check(&response, turn.history)?,
+                // A watch from now on has timed out at a node that has not caught up.
+                _ => self.request = None,
+            }
         }
         if self.request.is_none() {
             process.service.close(link.channel);
