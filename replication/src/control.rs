@@ -280,8 +280,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         heir.ok_or(TransferRefusal::CannotLead)
     }
 
-    /// The leader, unless this node has lost touch with it. The core of a node that never campaigns,
-    /// such as a learner or a removed member, remembers its last leader for ever.
+    /// The leader, unless this node has lost touch with it. The core of a node that never
+    /// campaigns, such as a learner or a removed member, remembers its last leader for ever.
     fn live_leader(&self) -> Option<NodeId> {
         let own = self.raft.id();
         let is_removed =

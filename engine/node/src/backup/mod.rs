@@ -165,8 +165,8 @@ fn open_snapshot(data: &Path, index: Index) -> Result<Option<((String, File), u6
     Ok(Some(((name, file), header.reports_file)))
 }
 
-/// The identity, the mark of a directory node, and the stored reports up to a number, opened one at a time. Later reports are made
-/// again from the log.
+/// The identity, the mark of a directory node, and the stored reports up to a number, opened one at
+/// a time. Later reports are made again from the log.
 fn other_files(
     data: &Path,
     reports_file: u64,

@@ -46,7 +46,7 @@ pub(crate) enum JournalVerb {
     Digest(DigestArgs),
     /// Find the first record in which two logs differ. Exit status 1 if there is one.
     Diff(diff::DiffArgs),
-    /// List the requests that a replaced primary cut off its log: whose they are, and which are lost.
+    /// List the requests that a replaced primary cut off, their sessions, and which are lost.
     Orphans(Source),
 }
 
