@@ -247,6 +247,11 @@ impl Raft {
         if mark.index <= self.commit && !planted!(self, OldSnapshotInstalled) {
             self.verified = self.verified.max(mark.index);
             self.acknowledge(out);
+        } else if self.verified < self.commit {
+            // The leader does not know what this node has committed, for instance by the snapshot
+            // that it installed last. The log behind that may still be there.
+            self.verified = self.commit;
+            self.acknowledge(out);
         } else {
             out.fetch = Some((from, mark));
         }

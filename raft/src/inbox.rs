@@ -81,12 +81,16 @@ impl Raft {
             return Ok(());
         }
         if is_member || msg.body.is_of_leader() {
-            // What this node holds may contradict what the new cluster holds.
-            self.follow(self.hard.term, None, out);
-            self.hard.is_superseded = true;
-            self.hard_noted();
+            self.supersede(out);
         }
         Err(Dropped::Generation)
+    }
+
+    /// This node takes no further part: its log may contradict that of the newer cluster.
+    pub(crate) fn supersede(&mut self, out: &mut Output) {
+        self.follow(self.hard.term, None, out);
+        self.hard.is_superseded = true;
+        self.hard_noted();
     }
 
     /// SAFETY 6: what a member had received, and not written, died with its life.

@@ -106,9 +106,14 @@ impl Raft {
         Ok(())
     }
 
+    /// How long any member's lease may last.
+    fn lease_wait_ns(&self) -> u64 {
+        self.options.timing.waited_ns().max(self.longest_lease_ns)
+    }
+
     /// The newest term in which this node may have helped a leader to a lease.
     pub(crate) fn lease_term_for_vote(&self) -> Term {
-        let waited_ns = self.options.timing.waited_ns();
+        let waited_ns = self.lease_wait_ns();
         let is_unsure = self.restarted.is_some_and(|since| self.now.least_since(since) < waited_ns);
         if is_unsure {
             // An earlier life may have answered anyone.
@@ -122,7 +127,7 @@ impl Raft {
         if self.role != Role::Leader || self.lead.is_open {
             return;
         }
-        let waited = self.now.least_since(self.lead.won) >= self.options.timing.waited_ns();
+        let waited = self.now.least_since(self.lead.won) >= self.lease_wait_ns();
         let holder = self.holder;
         let announced = holder.was_open || planted!(self, EvidenceUnannounced);
         let is_newest = self.lease_seen <= holder.term || planted!(self, EvidenceOfOlder);

@@ -7,7 +7,7 @@
 //! Not here: what a configuration is (config.rs).
 //! Source: Raft 6; Thesis 4.1 to 4.3, and the correction of its single-server change.
 
-use crate::config::{Change, ChangeRefusal, Config, ConfigAt};
+use crate::config::{Change, ChangeRefusal, Config, ConfigAt, DiskId};
 use crate::limits::{CONFIGS_MAX, TERMS_PER_GENERATION};
 use crate::message::ClusterGeneration;
 use crate::port::{Output, Refusal, Role, Want};
@@ -121,6 +121,15 @@ impl Raft {
         self.peers[usize::from(node.0)].reset(self.log.last().index);
     }
 
+    /// SAFETY 15: under another name this node is a stranger, whose votes and copies count only
+    /// after a leader has added it again.
+    pub(crate) fn on_rename(&mut self, disk: DiskId, out: &mut Output) {
+        self.follow(self.hard.term, None, out);
+        self.disk = disk;
+        self.hard.barred.insert(self.options.id);
+        self.hard_changed();
+    }
+
     /// SAFETY 15: what one leader has found out must outlive it. Of another configuration it says
     /// nothing: a node may have been added again there.
     pub(crate) fn learn_barred(&mut self, barred: NodeSet, config: Index) {
@@ -166,19 +175,19 @@ impl Raft {
     }
 
     /// SAFETY 16: a new generation of the cluster, of which this node is the only voter.
-    pub(crate) fn on_force(&mut self, out: &mut Output) {
+    pub(crate) fn on_force(&mut self, least: ClusterGeneration, term: Term, out: &mut Output) {
         let id = self.options.id;
         if self.role == Role::Leader || self.config().witnesses.has(id) {
             out.refused = Some(Refusal::CannotLead);
             return;
         }
         let generation = self.hard.generation.0 + 1;
-        self.hard.generation = ClusterGeneration(generation);
+        self.hard.generation = ClusterGeneration(generation).max(least);
         self.hard.barred = NodeSet::EMPTY;
         // The old cluster may have been in terms that this node never heard of. No term may be in
         // both: an acknowledged record is named by its index and term for ever (SAFETY 18, 19).
         let first = u64::from(generation) * TERMS_PER_GENERATION;
-        self.hard.term = self.hard.term.max(Term(first));
+        self.hard.term = self.hard.term.max(Term(first)).max(term);
         self.hard_changed();
         let index = self.log.last().index;
         let config = Config::of_voters(NodeSet::one(id), self.disk);

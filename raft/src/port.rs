@@ -7,7 +7,7 @@
 //! Not here: what any of it means.
 
 use crate::clock::Now;
-use crate::config::{Change, ChangeRefusal, Config, ConfigAt};
+use crate::config::{Change, ChangeRefusal, Config, ConfigAt, DiskId};
 use crate::limits::{NODES_MAX, READS_MAX, SENDS_MAX, STEP_SENDS_MAX};
 use crate::message::{Body, ClusterGeneration, Incarnation, Message, ReadKind};
 use crate::set::NodeSet;
@@ -88,8 +88,19 @@ pub enum Input<'a> {
     /// Whether this node is fit to lead (SAFETY 14).
     Fit(bool),
     /// Begin a new cluster with this node as its only voter (SAFETY 16). The host has the evidence,
-    /// or the operator's word, that every other voter was stopped.
-    ForceNewCluster,
+    /// or the operator's word, that every other voter was stopped. The new cluster's generation and
+    /// terms are at least these.
+    ForceNewCluster(ClusterGeneration, Term),
+    /// The host has learnt of a cluster that replaces this one (SAFETY 16).
+    Supersede,
+    /// The host has learnt that this member's disk is an old copy (SAFETY 15).
+    Bar(NodeId),
+    /// This node's disk has lost what it promised. It goes on under this name, without a vote until
+    /// it is added again (SAFETY 15).
+    RenameDisk(DiskId),
+    /// The longest that another member's lease has to be waited for (ns). Members differ in it
+    /// while the setting is changed node by node (SAFETY 11).
+    LongestLease(u64),
 }
 
 /// Why an input changed nothing.

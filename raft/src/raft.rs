@@ -154,6 +154,8 @@ pub struct Raft {
     pub(crate) lease_term: Term,
     /// The newest leader that this life heard, or was.
     pub(crate) holder: Holder,
+    /// The longest wait for a lease that another member has announced.
+    pub(crate) longest_lease_ns: u64,
 
     pub(crate) granted: NodeSet,
     pub(crate) denied: NodeSet,
@@ -244,6 +246,7 @@ impl Raft {
             restarted: (!is_new).then_some(now),
             lease_term: Term(0),
             holder: Holder::default(),
+            longest_lease_ns: 0,
             granted: NodeSet::EMPTY,
             denied: NodeSet::EMPTY,
             own_vote: DurablePoint(0),
@@ -302,7 +305,11 @@ impl Raft {
             Input::Install(mark, config) => self.on_install(mark, config, out),
             Input::SnapshotFailed(node) => self.on_snapshot_failed(node, out),
             Input::Fit(is_fit) => self.is_fit = is_fit,
-            Input::ForceNewCluster => self.on_force(out),
+            Input::ForceNewCluster(generation, term) => self.on_force(generation, term, out),
+            Input::Supersede => self.supersede(out),
+            Input::Bar(node) => self.bar(node),
+            Input::RenameDisk(disk) => self.on_rename(disk, out),
+            Input::LongestLease(ns) => self.longest_lease_ns = ns,
         }
         if self.hard_said < self.hard_version {
             self.hard_said = self.hard_version;
@@ -402,6 +409,17 @@ impl Raft {
     #[must_use]
     pub fn id(&self) -> NodeId {
         self.options.id
+    }
+
+    /// The name of its disk.
+    #[must_use]
+    pub fn disk(&self) -> DiskId {
+        self.disk
+    }
+
+    #[must_use]
+    pub fn incarnation(&self) -> Incarnation {
+        self.incarnation
     }
 
     /// What it is now.

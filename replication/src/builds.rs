@@ -30,8 +30,11 @@ pub(crate) const READS_PINGS: u64 = 3;
 /// A build that also reads host names in a roster.
 pub(crate) const READS_NAMES: u64 = 4;
 
+/// A build that also sends and reads summaries.
+pub(crate) const READS_SUMMARIES: u64 = 5;
+
 /// This build.
-pub(crate) const READS: u64 = READS_NAMES;
+pub(crate) const READS: u64 = READS_SUMMARIES;
 
 /// Heartbeats after which an unchanged advert is repeated.
 const REPEAT_HEARTBEATS: u64 = 16;
@@ -71,6 +74,16 @@ impl Builds {
     /// The nodes that said they read this much.
     pub(crate) fn reading(&self, reads: u64) -> NodeSet {
         self.nodes(|advert| advert.reads >= reads)
+    }
+
+    /// The nodes that said they read less than this.
+    pub(crate) fn older_than(&self, reads: u64) -> NodeSet {
+        self.nodes(|advert| advert.reads < reads)
+    }
+
+    /// The nodes to which a stream stands.
+    pub(crate) fn connected(&self) -> NodeSet {
+        self.connected
     }
 
     /// One of these that is connected and has not said that it reads this much.

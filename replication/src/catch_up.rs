@@ -22,6 +22,7 @@
 use crate::links::FromReplicator;
 use crate::notes::Note;
 use crate::replicator::{Replicator, planted};
+use crate::retention::Holds;
 use crate::snapshots::{Part, SnapshotAsk, SnapshotNews};
 use crate::stamped::ROLE_SLOTS;
 use crate::votes::replaced_disks;
@@ -53,8 +54,21 @@ struct Fetch {
     config: Option<ConfigAt>,
 }
 
+/// A snapshot that this node is fetching, for the operator.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Fetching {
+    pub from: NodeId,
+    /// The last record that it holds.
+    pub index: Index,
+    /// How many transfers in a row ended with a file that was damaged or could not be written.
+    pub failures: u32,
+}
+
 #[derive(Debug)]
 pub(crate) struct CatchUp {
+    pub(crate) holds: Holds,
+    /// The newest transfer, until records flow again.
+    fetching: Option<Fetching>,
     /// For others.
     serves: Option<Box<Part>>,
     /// For this node.
@@ -72,6 +86,8 @@ pub(crate) struct CatchUp {
 impl CatchUp {
     pub(crate) fn new() -> Self {
         Self {
+            holds: Holds::default(),
+            fetching: None,
             serves: Some(Part::new()),
             takes: Some(Part::new()),
             fetch: None,
@@ -80,6 +96,10 @@ impl CatchUp {
             rests_until: Nanos(0),
             truncates_to: None,
         }
+    }
+
+    pub(crate) fn fetching(&self) -> Option<Fetching> {
+        self.fetching
     }
 
     /// True once the log is truncated: this process has nothing more to say.
@@ -93,7 +113,12 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// The core wants a snapshot. It says so again as long as that has not come.
     pub(crate) fn fetch(&mut self, from: NodeId, mark: LogId) {
         let is_resting = self.mono < self.catch_up.rests_until;
-        if let Some(fetch) = &mut self.catch_up.fetch {
+        let failures = self.catch_up.fetching.map_or(0, |it| it.failures);
+        self.catch_up.fetching = Some(Fetching { from, index: mark.index, failures });
+        if self.is_short(mark) {
+            let head = Note::SnapshotWanted(mark.index).head(self.raft.id(), from);
+            self.peers.send(from, Lane::Stream, head.bytes(), &[]);
+        } else if let Some(fetch) = &mut self.catch_up.fetch {
             // An older one does as well, as long as the leader has it.
             fetch.from = from;
         } else if !is_resting
@@ -110,6 +135,20 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 is_asked: false,
                 config: None,
             });
+        }
+    }
+
+    /// True if this snapshot would leave the log shorter than it was before it was damaged
+    /// (SAFETY 3).
+    fn is_short(&self, mark: LogId) -> bool {
+        self.raft.is_unsure() && mark < self.unsure
+    }
+
+    /// The leader has sent records, so no snapshot is needed, unless this node's state is wrong.
+    #[inline]
+    pub(crate) fn drop_fetch(&mut self) {
+        if self.catch_up.fetching.is_some() && !self.has_diverged() {
+            (self.catch_up.fetching, self.catch_up.fetch) = (None, None);
         }
     }
 
@@ -157,8 +196,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             SnapshotNews::Failed(_) => {
                 *fetch = None;
                 self.counts.snapshots_failed += 1;
+                self.catch_up.fetching.iter_mut().for_each(|it| it.failures += 1);
                 self.catch_up.rests_until = Nanos(self.mono.0 + REST_NS);
             }
+            SnapshotNews::Suspect => self.scrub_now(),
             SnapshotNews::Kept { snapshot, base } => self.catch_up.kept = Some((snapshot, base)),
         }
     }
@@ -192,6 +233,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// Another node wants a part.
     pub(crate) fn on_ask(&mut self, from: NodeId, mark: LogId, offset_bytes: u64) {
+        self.hold_for(from, mark.index);
         // What is lost is asked for again.
         if self.links.snapshots.asks.has_room(1)
             && let Some(mut part) = self.catch_up.serves.take()
@@ -253,15 +295,13 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let Some((last, config)) = self.catch_up.whole else { return };
         let mark = LogId::from(last);
         let is_old = last.index <= self.raft.commit();
-        // What may have been here, and is damaged, must not be shorter than it was (SAFETY 3).
-        let is_short = self.raft.is_unsure() && mark < self.unsure;
-        if is_old || is_short || self.raft.role() == Role::Leader {
+        if is_old || self.is_short(mark) || self.raft.role() == Role::Leader {
             self.catch_up.whole = None;
             return;
         }
         if self.raft.log().term_at(last.index) == Some(last.term) {
             // The log has all of it: it is enough to know that it is committed.
-            self.catch_up.whole = None;
+            (self.catch_up.whole, self.catch_up.fetching) = (None, None);
             self.step(Input::Install(mark, &config));
             return;
         }

@@ -160,6 +160,12 @@ pub struct MemberStatus {
     pub earlier_build: Option<NodeId>,
     /// The members.
     pub roster: Roster,
+    /// What is wrong with their data directories.
+    pub directories: crate::Directories,
+    /// The limits in force, and those that wait for other members.
+    pub limits: crate::LimitsStatus,
+    /// The snapshot that this node is fetching.
+    pub fetching: Option<crate::Fetching>,
     /// What the comparison of their states has found.
     pub verification: VerifyStatus,
     /// The others, if it leads. No memory is taken for them: a hot thread answers.
@@ -232,10 +238,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 self.fitness.in_maintenance = is_on;
                 ControlAnswer::Proposed
             }
-            ControlRequest::Verify => match self.ask_for_round() {
-                true => ControlAnswer::Proposed,
-                false => ControlAnswer::Refused(TransferRefusal::NotLeader(None)),
-            },
+            ControlRequest::Verify => self.verify_now(),
             ControlRequest::UpgradeRules => match self.upgrade_rules() {
                 Ok(()) => ControlAnswer::Proposed,
                 Err(refusal) => ControlAnswer::RuleRefused(refusal),
@@ -246,12 +249,21 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             }
             ControlRequest::Resign => {
                 self.fitness.has_resigned = true;
+                self.store_lives();
                 self.step(Input::Resign);
                 ControlAnswer::Resigned
             }
         };
         self.links.control.answers.push(answer);
         1
+    }
+
+    fn verify_now(&mut self) -> ControlAnswer {
+        if !self.ask_for_round() {
+            return ControlAnswer::Refused(TransferRefusal::NotLeader(None));
+        }
+        self.ask_for_scrubs();
+        ControlAnswer::Proposed
     }
 
     /// To whom this node would hand over.
@@ -332,6 +344,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             old_build: self.builds.reading_less(config.members(), READS_OPERATORS),
             earlier_build: self.builds.reading_less(config.members(), crate::builds::READS),
             roster: self.roster_status(),
+            directories: self.directories(),
+            limits: self.limits_status(),
+            fetching: self.catch_up.fetching(),
             verification: self.verify_status(),
             is_unsure: raft.is_unsure(),
             is_open: self.lease_until.is_some(),

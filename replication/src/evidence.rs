@@ -53,6 +53,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     pub(crate) fn is_up(&mut self, node: NodeId) {
         self.outbox.forget(node);
         self.builds.is_up(node);
+        self.summaries.is_up(node);
+        self.send_summaries();
         self.down = self.down.without(NodeSet::one(node));
     }
 
@@ -60,6 +62,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.outbox.forget(node);
         self.members.forget(node);
         self.builds.is_down(node);
+        self.summaries.forget(node);
         self.pings.forget(node);
         self.down.insert(node);
         if self.raft.leader() == Some(node) && self.promise() == AckRule::Local {

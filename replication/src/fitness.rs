@@ -100,7 +100,7 @@ impl Fitness {
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    fn is_unfit(&self) -> bool {
+    pub(crate) fn is_unfit(&self) -> bool {
         let Fitness { is_disk_full, has_resigned, is_clock_off, .. } = self.fitness;
         is_disk_full
             || has_resigned

@@ -40,6 +40,7 @@ const RECORD_BYTES: usize = size_of::<LogRecord>();
 /// Where a record says what it is, and how long its body.
 const KIND_AT: usize = offset_of!(LogRecord, command) + offset_of!(Command, kind);
 const LEN_AT: usize = offset_of!(LogRecord, command) + offset_of!(Command, len);
+const BODY_AT: usize = offset_of!(LogRecord, command) + offset_of!(Command, body);
 
 const _: () = assert!(size_of::<Fixed>() == 24);
 const _: () = assert!(HEAD_BYTES_MAX <= DATAGRAM_BYTES_MAX);
@@ -372,9 +373,13 @@ impl<'a> Frame<'a> {
             if !stamp.is_ok_and(|stamp| (stamp.index, stamp.term) == (index, term)) {
                 return Err(BadFrame::Records);
             }
-            // In the cache line of the stamp.
-            has_config |=
-                bytes[KIND_AT] == CommandKind::Tick.code() && bytes[LEN_AT..][..2] != [0; 2];
+            let len = usize::from(u16::from_le_bytes([bytes[LEN_AT], bytes[LEN_AT + 1]]));
+            // The log stores the first `len` bytes of a body, and reads the others back as 0.
+            let unused = bytes.get(BODY_AT + len..).ok_or(BadFrame::Records)?;
+            if unused.iter().fold(0, |all, byte| all | byte) != 0 {
+                return Err(BadFrame::Records);
+            }
+            has_config |= bytes[KIND_AT] == CommandKind::Tick.code() && len > 0;
             has_rule |= bytes[KIND_AT] == CommandKind::SetAck.code();
         }
         Ok((has_config, has_rule))

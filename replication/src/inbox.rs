@@ -12,18 +12,18 @@
 //! Not here: the protocol (gavel-raft); proof of death (evidence.rs).
 
 use crate::RECORDS_PER_APPEND;
+use crate::builds::READS_SUMMARIES;
 use crate::frame::Frame;
 use crate::links::FromReplicator;
 use crate::members::hear;
-use crate::notes::Note;
+use crate::notes::{Advert, Note};
 use crate::replicator::{EVENTS_PER_CYCLE, Replicator, ReplicatorFault, planted};
 use crate::rules::rule_of;
 use crate::stamped::ROLE_SLOTS;
-use crate::state::config_of;
-use crate::versions::rules_version_of;
+use crate::state::{config_of, is_sound};
 use alloc::vec::Vec;
 use gavel_contract::{PEER_FRAME_BYTES_MAX, PeerEvent, Peers, TailArchive, VoteStore};
-use gavel_raft::{Accept, Append, Body, Dropped, Input, Message, Runs, TermRun};
+use gavel_raft::{Accept, Append, Body, Dropped, Input, Message, NodeSet, Runs, TermRun};
 use gavel_types::{Index, Nanos, NodeId};
 
 /// How long a held append keeps others waiting: less than any heartbeat's interval.
@@ -117,6 +117,13 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         {
             return false;
         }
+        if let Body::Snapshot { mark } = frame.msg.body
+            && planted!(self, CommitUntold)
+            && mark.index > self.raft.commit()
+        {
+            self.fetch(from, mark);
+            return true;
+        }
         self.traffic.count(&frame.msg, self.mono);
         let before = self.life_of(from);
         let mut configs = core::mem::take(&mut self.members.heard);
@@ -124,6 +131,11 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if frame.has_config {
             let records = frame.records(0, RECORDS_PER_APPEND);
             hear(records.filter_map(|record| config_of(&record)), &mut configs);
+        }
+        if !configs.iter().all(|at| is_sound(&at.config)) {
+            self.counts.malformed += 1;
+            self.members.heard = configs;
+            return true;
         }
         self.step(Input::Message(&frame.msg, &configs));
         self.members.heard = configs;
@@ -147,15 +159,19 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     #[cold]
     fn on_note(&mut self, from: NodeId, bytes: &[u8]) {
         match Note::read(bytes, from, self.raft.id()) {
+            Some(Note::Summary(summary)) => self.on_summary(from, summary),
+            Some(Note::Hello(hello)) => self.on_hello(from, hello),
+            // An older build sends no summary by which it could be trusted again.
+            Some(Note::Advert(advert)) if advert.reads < READS_SUMMARIES => {
+                self.history.others = self.history.others.without(NodeSet::one(from));
+                self.on_advert(from, &advert);
+            }
+            Some(_) if self.history.others.has(from) || self.stands_apart() => {}
             Some(Note::Ask(mark, offset_bytes)) => self.on_ask(from, mark, offset_bytes),
             Some(Note::Part { mark, offset_bytes, file_bytes, config, bytes }) => {
                 self.on_part(mark, (offset_bytes, file_bytes), config, bytes);
             }
-            Some(Note::Hello(hello)) => self.on_hello(from, hello),
-            Some(Note::Advert(advert)) => {
-                self.builds.hear(from, advert);
-                self.on_digest(from, &advert);
-            }
+            Some(Note::Advert(advert)) => self.on_advert(from, &advert),
             Some(Note::Ping { number, durable }) => self.on_ping(from, number, durable),
             Some(Note::Pong(pong)) => {
                 self.pings.hear(from, pong, self.utc);
@@ -171,6 +187,11 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             Some(Note::LeadWanted(term)) => self.on_lead_wanted(from, term),
             None => self.counts.malformed += 1,
         }
+    }
+
+    fn on_advert(&mut self, from: NodeId, advert: &Advert) {
+        self.builds.hear(from, *advert);
+        self.on_digest(from, advert);
     }
 
     /// True if all that follows from an append can be done at once.
@@ -233,16 +254,18 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         let skip = (accept.keep.0 - append.prev.index.0) as usize;
         let count = (accept.last.0 - accept.keep.0) as usize;
+        let mut time = self.window.last_time();
         for record in frame.records(skip, count) {
-            if let Some(version) = rules_version_of(&record) {
-                self.hear_version(version);
-                if self.fault.is_some() {
-                    return;
-                }
+            if core::mem::replace(&mut time, record.stamp.time) > record.stamp.time {
+                return self.fail(ReplicatorFault::UnreadableRecord(record.stamp.index));
+            }
+            if let Some(fault) = self.versions.admit(&record) {
+                return self.fail(fault);
             }
             self.window.push(&record);
             self.links.inputs.push(FromReplicator::Append(record));
         }
+        self.drop_fetch();
         if frame.has_rule {
             let rules = frame.records(skip, count).filter_map(|record| rule_of(&record));
             rules.for_each(|at| self.rules.hear(at));

@@ -23,8 +23,10 @@ mod evidence;
 mod fitness;
 mod frame;
 mod handover;
+mod history;
 mod inbox;
 mod links;
+mod lives;
 mod members;
 #[cfg(feature = "sim")]
 pub mod memory;
@@ -37,12 +39,14 @@ mod publish;
 mod reads;
 pub mod release;
 mod replicator;
+mod retention;
 mod rules;
 mod send;
 mod snapshots;
 mod stamped;
 mod start;
 pub mod state;
+mod summary;
 mod tail;
 pub mod traffic;
 mod verify;
@@ -50,6 +54,7 @@ mod versions;
 mod votes;
 mod window;
 
+pub use catch_up::Fetching;
 pub use control::{
     ControlAnswer, ControlEnds, ControlLinks, ControlRequest, MemberStatus, PeerStatus,
     ROUNDS_OWED_MAX, RuleRefusal, TransferRefusal, control_links,
@@ -57,11 +62,13 @@ pub use control::{
 pub use fitness::Impairment;
 pub use frame::{BadFrame, FRAME_VERSION, HEAD_BYTES_MAX};
 pub use gavel_contract::{AckRule, CopyRule, CopyRuleAt};
+pub use history::{Directories, Origin, first_term};
 pub use inbox::HOLD_NS;
 pub use links::{
     END_OF_TERM, FromReplicator, INPUTS_SLOTS_MIN, ReplicatorLinks, SequencerEnds, Standing,
     Supply, SupplyLinks,
 };
+pub use lives::drawn_disk;
 pub use members::{
     MemberChange, MemberRefusal, ROSTER_BYTES_MAX, Roster, RosterEnds, RosterEntry, RosterLinks,
     RosterUpdate, RosterVersion, Stage, roster_links,
@@ -79,10 +86,10 @@ pub use snapshots::{
 };
 pub use start::ReplicatorStart;
 pub use verify::{
-    Round, SliceDone, SliceSums, Verdict, VerifyEnds, VerifyLinks, VerifyStatus, marker_slice,
-    verify_links,
+    Round, ScrubEnds, ScrubStatus, SliceDone, SliceSums, Verdict, VerifyEnds, VerifyLinks,
+    VerifyStatus, marker_slice, verify_links,
 };
-pub use versions::rules_version_of;
+pub use versions::{LimitsStatus, Openings, each_limit, regime_of};
 
 /// Most records of one append.
 pub const RECORDS_PER_APPEND: usize = 512;

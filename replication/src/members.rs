@@ -35,10 +35,11 @@ use crate::links::FromReplicator;
 use crate::notes::{Hello, Note};
 use crate::replicator::{Replicator, planted};
 use crate::state::config_command;
+use crate::summary::Fact;
 use alloc::vec::Vec;
 use gavel_contract::{ClusterPlan, Lane, MemberPlan, MemberRole, Peers, TailArchive, VoteStore};
 use gavel_raft::limits::NODES_MAX;
-use gavel_raft::{Config, ConfigAt, DiskId, Input, NodeSet, Role, Want};
+use gavel_raft::{Config, ConfigAt, NodeSet, Role, Want};
 use gavel_types::{Index, Nanos, NodeId, Term};
 use sync::RosterSync;
 
@@ -60,7 +61,6 @@ pub(crate) struct Members {
     plan: Vec<MemberPlan>,
     /// It, as nodes compare it.
     plan_word: u64,
-    disk: DiskId,
     /// What nodes say that are no members, and when they said it.
     hellos: [Option<(Hello, Nanos)>; NODES_MAX],
     /// What the core wants to be appended, and in which term.
@@ -108,7 +108,6 @@ impl Members {
     pub(crate) fn new(
         plan: &ClusterPlan,
         roster: &Roster,
-        disk: DiskId,
         decided: Index,
         founding: ConfigAt,
     ) -> Self {
@@ -117,7 +116,6 @@ impl Members {
             sync: RosterSync::new(roster.version),
             plan_word: word_of(&plan.members),
             plan: plan.members.clone(),
-            disk,
             hellos: [None; NODES_MAX],
             wanted: None,
             looked_at: Nanos(0),
@@ -135,6 +133,13 @@ impl Members {
             *hello = None;
             self.sync.forget(node);
         }
+    }
+
+    /// The nodes that would found a cluster of other members than this node would.
+    pub(crate) fn with_other_plan(&self) -> NodeSet {
+        let differs = |hello: Hello| hello.is_unfounded && hello.plan != self.plan_word;
+        let ids = (0..NODES_MAX).filter(|id| self.hellos[*id].is_some_and(|it| differs(it.0)));
+        NodeSet::from_word(ids.fold(0, |word, id| word | 1 << id))
     }
 
     fn others(&self, own: NodeId) -> impl Iterator<Item = &MemberPlan> {
@@ -174,12 +179,14 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if self.mono.since(self.members.looked_at) >= self.heartbeat_ns {
             self.members.looked_at = self.mono;
             self.note_round();
+            self.repeat_summaries();
+            self.look_at_lives();
             self.go_on_with_members();
             self.look_at_digests();
             self.ping();
             self.look_at_impairment();
             self.advertise();
-            self.activate_version();
+            self.renew_term();
             self.publish_needed();
             self.shed_lead();
         }
@@ -199,7 +206,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     fn go_on_with_members(&mut self) {
         let own = self.raft.id();
         self.sync_roster();
-        if self.raft.config().disk_of(own) != self.members.disk || self.rejoins() {
+        if self.is_uncounted() && self.votes.is_identity_durable() {
             self.say_hello(own);
             if self.is_unfounded() && self.founder() == Some(own) {
                 self.found();
@@ -210,6 +217,15 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
+    /// True if this node's disk is no member's, by its own configuration or by the leader's.
+    fn is_uncounted(&self) -> bool {
+        let disk = self.raft.disk();
+        let leader = self.raft.leader().and_then(|leader| self.summaries.of(leader));
+        let is_unlisted = leader.is_some_and(|it| it.says(Fact::Leads) && it.your_disk != disk.0);
+        let is_listed = self.raft.config().disk_of(self.raft.id()) == disk;
+        (!is_listed || is_unlisted || self.rejoins()) && !self.history.is_foreign
+    }
+
     /// True if this node is added again and its log ends before the record that removed it.
     fn rejoins(&self) -> bool {
         let own = self.members.roster.entry(self.raft.id());
@@ -218,14 +234,12 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// It never heard of a cluster.
     fn is_unfounded(&self) -> bool {
-        self.raft.config().members().is_empty()
-            && self.raft.hard_state().generation.0 == 0
-            && !self.members.roster.is_edited()
+        self.is_outside() && !self.members.roster.is_edited()
     }
 
     fn say_hello(&mut self, own: NodeId) {
         let hello = Hello {
-            disk: self.members.disk,
+            disk: self.raft.disk(),
             last: self.raft.log().last().index,
             is_unfounded: self.is_unfounded(),
             plan: self.members.plan_word,
@@ -271,7 +285,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// SAFETY 16: a new cluster, of which this node is the only voter. What it has is decided.
     fn found(&mut self) {
-        self.step(Input::ForceNewCluster);
+        self.step(self.founding_input());
         if self.out.refused.is_none() {
             // Written with the vote for itself, before anything is said.
             let config = *self.raft.config_at();

@@ -99,6 +99,8 @@ struct State {
     blocked: [[u64; NODES]; NODES],
     /// The node's link loses packets until then.
     lossy: [u64; NODES],
+    /// Of so many frames one has a byte changed; 0 for none.
+    garbles_one_in: u64,
     /// The nodes whose addresses each node has.
     dialled: [NodeSet; NODES],
     count: u64,
@@ -111,6 +113,8 @@ struct State {
     /// was suspended.
     drift_ppm: [u64; NODES],
     suspended_ns: [u64; NODES],
+    /// How long both of its clocks stood still.
+    frozen_ns: [u64; NODES],
 }
 
 impl Net {
@@ -125,6 +129,7 @@ impl Net {
             probing: VecDeque::new(),
             blocked: [[0; NODES]; NODES],
             lossy: [0; NODES],
+            garbles_one_in: 0,
             dialled: [NodeSet::from_word(u32::MAX); NODES],
             count: 0,
             streams: [[(0, 0); NODES]; NODES],
@@ -132,6 +137,7 @@ impl Net {
             lives: [false; NODES],
             probes: [[0; NODES]; NODES],
             suspended_ns: [0; NODES],
+            frozen_ns: [0; NODES],
         };
         Rc::new(Self {
             now: Cell::new(1_000_000_000),
@@ -150,12 +156,18 @@ impl Net {
     pub fn clocks(&self, id: usize) -> LeaseClocks {
         let state = self.state.borrow();
         let boot = self.now.get() + self.now.get() * state.drift_ppm[id] / 1_000_000;
+        let boot = boot.saturating_sub(state.frozen_ns[id]);
         LeaseClocks { boot: Nanos(boot), raw: Nanos(boot.saturating_sub(state.suspended_ns[id])) }
     }
 
     /// One of a node's clocks stood still for so long.
     pub fn suspend(&self, id: usize, ns: u64) {
         self.state.borrow_mut().suspended_ns[id] += ns;
+    }
+
+    /// Both of a node's clocks stood still for so long, as in a virtual machine that was paused.
+    pub fn freeze(&self, id: usize, ns: u64) {
+        self.state.borrow_mut().frozen_ns[id] += ns;
     }
 
     /// A process begins or ends: streams with all others come up, or break.
@@ -193,6 +205,11 @@ impl Net {
     /// A node's link loses one packet in ten until then.
     pub fn set_lossy(&self, id: usize, until: u64) {
         self.state.borrow_mut().lossy[id] = until;
+    }
+
+    /// From now on one frame in so many has a byte changed, as if its sender had gone wrong.
+    pub fn garble(&self, one_in: u64) {
+        self.state.borrow_mut().garbles_one_in = one_in;
     }
 
     /// A node can send only to these.
@@ -274,7 +291,12 @@ impl Peers for Wire {
         if !state.is_connected(from, to) {
             return false;
         }
-        let bytes = [head, body].concat();
+        let mut bytes = [head, body].concat();
+        if state.garbles_one_in > 0 && state.random.one_in(state.garbles_one_in) {
+            let at = state.random.below(bytes.len() as u64) as usize;
+            let any = state.random.below(256) as u8;
+            bytes[at] = [0, 255, bytes[at] ^ 1, any][state.random.below(4) as usize];
+        }
         let delay_ns = 20_000 + state.random.below(200_000);
         let source = NodeId(from as u8);
         let is_lost = state.lossy[from].max(state.lossy[to]) > now && state.random.one_in(10);

@@ -66,4 +66,24 @@ pub enum Mutation {
     DrainsForever,
     /// An executor that differs counts as repaired without a copy of the shadow.
     RepairSkipped,
+    /// A member whose directory is an old copy is not barred.
+    OldCopyTrusted,
+    /// A start forgets what the node knew of its peers' disks.
+    PeersForgotten,
+    /// A member that is barred waits for an operator.
+    OldCopyStaysBarred,
+    /// A cluster that is founded from a log takes the next generation's terms, not the clock's.
+    TermsReused,
+    /// Members of an older history go on beside a newer one.
+    OlderServes,
+    /// A new leader logs the limits of its own configuration.
+    OpensWithOwnLimits,
+    /// A new leader waits for its own length of a lease only.
+    OwnLeaseWaited,
+    /// A snapshot that is being fetched, and the log behind it, are not kept.
+    TransferUnheld,
+    /// A member that has installed a snapshot does not say how far that brought it.
+    CommitUntold,
+    /// Files are not read again while the node runs. Whoever plants it also sets the pace to 0.
+    NeverScrubs,
 }

@@ -15,11 +15,13 @@
 
 use crate::frame::FRAME_VERSION;
 use crate::snapshots::PART_BYTES;
-use crate::state::{CONFIG_AT_BYTES, config_at, config_at_bytes};
+use crate::state::{CONFIG_AT_BYTES, config_at, config_at_bytes, is_sound};
+use crate::summary::Summary;
 use crate::verify::SliceSums;
 use gavel_raft::limits::NUMBER_MAX;
 use gavel_raft::{ConfigAt, DiskId, LogId, NodeSet};
 use gavel_types::{Index, Nanos, NodeId, RulesVersion, Term};
+use zerocopy::FromBytes;
 
 /// Where the words begin: a message's term stands in the bytes before, and is 0 here.
 const WORDS_AT: usize = 24;
@@ -38,6 +40,7 @@ const SNAPSHOT_OFFER: u8 = 72;
 const PING: u8 = 73;
 const PONG: u8 = 74;
 const SLICE: u8 = 75;
+const SUMMARY: u8 = 76;
 
 /// What a node says about itself (builds.rs).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -105,6 +108,8 @@ pub(crate) enum Note<'a> {
     Pong(Pong),
     /// A slice of the state of a sender that was outvoted.
     Slice(SliceSums),
+    /// The sender's directory and settings. Its bytes follow the head.
+    Summary(Summary),
 }
 
 /// The head of a note's frame; the bytes of a part follow it.
@@ -148,6 +153,7 @@ impl<'a> Note<'a> {
                 (SLICE, [index.0, sums[0], sums[1], sums[2], sums[3]])
             }
             Self::RoundWanted => (ROUND_WANTED, [0; WORDS]),
+            Self::Summary(_) => (SUMMARY, [0; WORDS]),
             Self::SnapshotWanted(beyond) => (SNAPSHOT_WANTED, [0, beyond.0, 0, 0, 0]),
             Self::SnapshotOffer(mark) => (SNAPSHOT_OFFER, [mark.term.0, mark.index.0, 0, 0, 0]),
             Self::Roster { term, disk, .. } => (ROSTER, [term.0, u64::from(disk.0), 0, 0, 0]),
@@ -190,7 +196,7 @@ impl<'a> Note<'a> {
                 let (offset_bytes, file_bytes) = (word(2), word(3));
                 let is_gone = file_bytes == 0 && bytes.is_empty();
                 let fits = is_gone || offset_bytes + bytes.len() as u64 <= file_bytes;
-                let config = config_at(config)?;
+                let config = config_at(config).filter(|at| is_sound(&at.config))?;
                 let part = Self::Part { mark, offset_bytes, file_bytes, config, bytes };
                 (fits && bytes.len() <= PART_BYTES).then_some(part)
             }
@@ -218,6 +224,7 @@ impl<'a> Note<'a> {
             SLICE if rest.is_empty() => {
                 Some(Self::Slice(SliceSums { index: Index(word(0)), sums: [1, 2, 3, 4].map(word) }))
             }
+            SUMMARY => Summary::read_from_prefix(rest).ok().map(|(it, _)| Self::Summary(it)),
             ROUND_WANTED if rest.is_empty() => Some(Self::RoundWanted),
             SNAPSHOT_WANTED if rest.is_empty() && is_low => Some(Self::SnapshotWanted(mark.index)),
             SNAPSHOT_OFFER if rest.is_empty() && is_low => Some(Self::SnapshotOffer(mark)),
@@ -294,7 +301,7 @@ mod tests {
             let mut frame = bytes.to_vec();
             if let Some(head) = frame.get_mut(..WORDS_AT) {
                 head.fill(0);
-                head[..4].copy_from_slice(&[FRAME_VERSION, ASK + bytes[1] % 13, FROM.0, TO.0]);
+                head[..4].copy_from_slice(&[FRAME_VERSION, ASK + bytes[1] % 14, FROM.0, TO.0]);
             }
             let _ = Note::read(&frame, FROM, TO);
         });

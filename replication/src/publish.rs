@@ -11,7 +11,6 @@ use crate::replicator::{Replicator, planted};
 use crate::{AckRule, Standing};
 use gavel_contract::{CopyRule, Peers, TailArchive, VoteStore};
 use gavel_link::{LogPosition, WatermarkWriter};
-use gavel_raft::NodeSet;
 use gavel_types::{Index, Nanos};
 
 /// Moves a watermark to where it belongs: back only into a new generation.
@@ -120,16 +119,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let reach = Released::new(local, may.held, commit).under(promise).min(counted);
         self.released = self.released.max(self.rules.bound(reach));
         self.released
-    }
-
-    /// Tells the log's owner which records members still need. Called once per heartbeat interval.
-    pub(crate) fn publish_needed(&mut self) {
-        let others = self.raft.config().replicas().without(NodeSet::one(self.raft.id()));
-        let acknowledged = |node| self.raft.peer(node).map_or(Index(0), |peer| peer.durable);
-        let slowest = others.iter().map(|node| self.pings.durable(node).max(acknowledged(node)));
-        // A full disk needs the room more.
-        let slowest = slowest.min().filter(|_| !self.fitness.is_disk_full);
-        self.links.snapshots.needed.set(slowest.unwrap_or(LogPosition::INDEX_MAX));
     }
 
     fn standing(&self) -> Standing {

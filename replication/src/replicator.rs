@@ -15,6 +15,7 @@ use crate::builds::Builds;
 use crate::catch_up::CatchUp;
 use crate::evidence::RestartWait;
 use crate::fitness::Fitness;
+use crate::history::History;
 use crate::inbox::Inbox;
 use crate::members::Members;
 #[cfg(feature = "mutate")]
@@ -24,12 +25,13 @@ use crate::pings::Pings;
 use crate::reads::Reads;
 use crate::release::Exposure;
 use crate::rules::Rules;
-use crate::start::{founding, options};
-use crate::state::{ExposedTerms, Membership, member_state, membership};
+use crate::start::{Recalled, founding, options};
+use crate::state::{ExposedTerms, Membership};
+use crate::summary::Summaries;
 use crate::tail::Tail;
 use crate::verify::Verify;
 use crate::versions::Versions;
-use crate::votes::{Votes, forgetting, replaced_disks};
+use crate::votes::Votes;
 use crate::window::Window;
 use crate::{INPUTS_SLOTS_MIN, RECORDS_PER_APPEND, ReplicatorLinks, ReplicatorStart, Standing};
 use gavel_contract::{
@@ -41,7 +43,7 @@ use gavel_raft::{
     Config, ConfigAt, Deadline, Incarnation, Input, LogId, LogPosition, NodeSet, Output, Raft,
     Start,
 };
-use gavel_types::{Index, LogRecord, Nanos, NodeId, RulesVersion, Term};
+use gavel_types::{Index, LogRecord, Nanos, NodeId, RulesVersion, Term, VenueLimits};
 
 /// Most events of peers that one cycle takes.
 pub const EVENTS_PER_CYCLE: usize = 64;
@@ -59,6 +61,12 @@ pub enum ReplicatorFault {
     Contradiction(NodeId),
     /// The log has a version of the matching rules that this node does not support.
     NewerRules(RulesVersion),
+    /// The log has limits that this node has no memory for.
+    LargerLimits { logged: VenueLimits, own: VenueLimits },
+    /// This record begins a term under other instruments or conventions than this node has.
+    OtherInstruments(Index),
+    /// This record is of a kind that this build does not know, or is older than the one before it.
+    UnreadableRecord(Index),
 }
 
 /// The replicator's counters.
@@ -80,6 +88,8 @@ pub struct ReplicatorCounts {
     pub snapshots_taken: u64,
     /// Snapshots that came and were none, or could not be written.
     pub snapshots_failed: u64,
+    /// Times that this node's directory was found to be an old copy, and joined again.
+    pub disks_renamed: u64,
 }
 
 /// Keeps one log on several nodes.
@@ -102,6 +112,10 @@ pub struct Replicator<P, V, A> {
     pub(crate) told: ExposedTerms,
     pub(crate) members: Members,
     pub(crate) builds: Builds,
+    pub(crate) summaries: Summaries,
+    pub(crate) history: History,
+    /// When the vote was last checked for news of the peers' lives.
+    pub(crate) lives_stored_at: Nanos,
     pub(crate) fitness: Fitness,
     pub(crate) pings: Pings,
     pub(crate) reads: Reads,
@@ -198,21 +212,12 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     ) -> Self {
         assert!(links.inputs.depth() >= INPUTS_SLOTS_MIN, "an append goes into the ring whole");
         assert!(plan.window_records >= 4 * RECORDS_PER_APPEND, "a window holds some appends");
-        let (mut hard, told) = member_state(start.vote).expect("a vote is read as it was written");
-        let is_blank = start.is_newcomer && start.last == Index(0);
-        if start.vote.is_empty() && !is_blank {
-            // A cluster's terms begin above a single node's.
-            let newest = start.runs.last().map_or(start.base.term, |run| run.term);
-            hard.term = newest.max(Term(1));
-        }
         let founding = match start.is_newcomer {
             true => ConfigAt { index: Index(0), config: Config::default() },
             false => founding(plan),
         };
         let configs = if start.configs.is_empty() { &[founding] } else { start.configs };
-        // The log may have a configuration that the vote was not written for.
-        let voted = membership(start.vote).and_then(|it| it.config).unwrap_or(founding);
-        hard = forgetting(hard, replaced_disks(&voted.config, &configs[configs.len() - 1].config));
+        let Recalled { hard, told, decided, lives } = start.recall(&founding);
         let now = both(peers.clocks());
         let known = Start {
             hard,
@@ -227,18 +232,19 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             configs,
             unsure: start.unsure,
         };
-        let raft = Raft::new(options(plan, start.seed), &known, now);
+        let options = options(plan, start.seed);
+        let summaries = Summaries::new(options.timing.waited_ns());
+        let raft = Raft::new(options, &known, now);
         let newest = &start.newest[start.newest.len().saturating_sub(plan.window_records)..];
         let before = Index(start.last.0 - newest.len() as u64);
-        let mut window = Window::new(plan.window_records, before);
+        let mut window = Window::new(plan.window_records, before).since(start.snapshot_time);
         newest.iter().for_each(|record| window.push(record));
         let is_committed = |record: &LogRecord| record.stamp.index <= start.commit;
         let behind = &start.newest[start.newest.partition_point(is_committed)..];
         let durable_said = raft.durable();
-        // What the log says is written once it is known to be decided.
-        let known = start.configs.iter().rev().find(|at| at.index <= start.commit).copied();
-        let membership = Membership { disk: start.disk, config: known };
-        let decided = known.map_or(Index(0), |at| at.index);
+        let membership = Membership { disk: start.disk, config: decided };
+        let decided = decided.map_or(Index(0), |at| at.index);
+        let versions = Versions::new(start.openings, start.regime);
         Self {
             links,
             peers,
@@ -250,18 +256,22 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             window,
             inbox: Inbox::new(),
             outbox: Outbox::new(),
-            votes: Votes::new(votes, start.vote_seq, (&hard, told), membership),
+            votes: Votes::new(votes, start.vote_seq, (&hard, told), (membership, lives)),
             tail: Tail::new(archive),
             told,
-            members: Members::new(plan, start.roster, start.disk, decided, founding),
+            members: Members::new(plan, start.roster, decided, founding),
             builds: Builds::default(),
+            summaries,
+            history: History::new(start.origin),
+            lives_stored_at: Nanos(0),
             fitness: Fitness::new(&plan.timing),
             pings: Pings::new(plan.timing.clock_offset_max_ns),
             reads: Reads::default(),
             verify: Verify::new(plan.verify),
             catch_up: CatchUp::new(),
             unsure: start.unsure,
-            versions: Versions::new(start.openings, start.rules),
+            fault: versions.refusal(&start.regime),
+            versions,
             leads: None,
             leads_from: None,
             ends_due: 0,
@@ -287,8 +297,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             probed: [Incarnation(0); NODES_MAX],
             probed_at: Nanos(0),
             restart_wait: RestartWait::new(plan.timing.restart_wait_ns),
-            fault: (start.rules.0 as usize > start.openings.len())
-                .then_some(ReplicatorFault::NewerRules(start.rules)),
             traffic: Default::default(),
             counts: ReplicatorCounts::default(),
             #[cfg(feature = "mutate")]
@@ -300,6 +308,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     #[cfg(feature = "mutate")]
     pub fn plant(&mut self, mutation: Mutation) {
         self.planted = Some(mutation);
+        if mutation == Mutation::PeersForgotten {
+            self.votes.lives.forget_peers();
+        }
     }
 
     /// Why it has stopped, if it has: the process must end.
@@ -437,6 +448,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
         if self.fault.is_some() {
             return work;
         }
+        self.send_summaries();
         self.look_at_fitness();
         work += self.take_reads();
         work += self.take_control();

@@ -15,7 +15,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::sync::atomic::{AtomicU64, Ordering};
 use gavel_link::{Reader, Writer, ring};
-use gavel_raft::LogId;
+use gavel_raft::limits::NODES_MAX;
+use gavel_raft::{LogId, LogPosition};
 use gavel_types::{Index, NodeId, Stamp};
 
 /// Most bytes of a part.
@@ -71,6 +72,9 @@ pub enum SnapshotNews {
     Whole(Stamp),
     /// What came is no such snapshot, or cannot be written. It is gone.
     Failed(LogId),
+    /// This node's log cannot be read for a peer, or a peer has begun one of its snapshots twice.
+    /// The files may be damaged.
+    Suspect,
     /// The newest snapshot of this node's own, and the last record before those that can still be
     /// read from its log.
     Kept {
@@ -81,19 +85,51 @@ pub enum SnapshotNews {
     },
 }
 
-/// The record after which some member still needs the log. It falls when a member joins.
+/// What other members still need from this node's disk. The records fall when a member joins.
 #[derive(Clone, Debug, Default)]
-pub struct Needed(Arc<AtomicU64>);
+pub struct Needed(Arc<Needs>);
+
+#[derive(Debug)]
+struct Needs {
+    after: AtomicU64,
+    held_after: AtomicU64,
+    /// By id: the snapshot that it fetches; 0 if none.
+    fetched: [AtomicU64; NODES_MAX],
+}
+
+impl Default for Needs {
+    fn default() -> Self {
+        Self { after: 0.into(), held_after: u64::MAX.into(), fetched: Default::default() }
+    }
+}
 
 impl Needed {
-    /// The record.
+    /// The record after which the slowest member needs the log. That is kept within a bound.
     #[must_use]
     pub fn after(&self) -> Index {
-        Index(self.0.load(Ordering::Relaxed))
+        Index(self.0.after.load(Ordering::Relaxed))
     }
 
-    pub(crate) fn set(&self, after: Index) {
-        self.0.store(after.0, Ordering::Relaxed);
+    /// The record after which the log is kept in any case, for a member that catches up.
+    #[must_use]
+    pub fn held_after(&self) -> Option<Index> {
+        let index = Index(self.0.held_after.load(Ordering::Relaxed));
+        (index < LogPosition::INDEX_MAX).then_some(index)
+    }
+
+    /// True if a member is fetching the snapshot of this record.
+    #[must_use]
+    pub fn is_fetched(&self, snapshot: Index) -> bool {
+        self.0.fetched.iter().any(|it| it.load(Ordering::Relaxed) == snapshot.0)
+    }
+
+    pub(crate) fn set(&self, after: Index, held_after: Index) {
+        self.0.after.store(after.0, Ordering::Relaxed);
+        self.0.held_after.store(held_after.0, Ordering::Relaxed);
+    }
+
+    pub(crate) fn set_fetched(&self, node: NodeId, snapshot: Option<Index>) {
+        self.0.fetched[usize::from(node.0)].store(snapshot.map_or(0, |it| it.0), Ordering::Relaxed);
     }
 }
 

@@ -1,9 +1,15 @@
 //! The replicator's initial state, from recovery.
 
-use crate::{RECORDS_PER_APPEND, Roster};
+use crate::lives::Lives;
+use crate::state::{ExposedTerms, LIVES_AT, member_state, membership};
+use crate::votes::{forgetting, replaced_disks};
+use crate::{Openings, Origin, RECORDS_PER_APPEND, Roster};
+use alloc::sync::Arc;
 use gavel_contract::{ClusterPlan, CopyRuleAt, MemberRole};
-use gavel_raft::{Config, ConfigAt, DiskId, Incarnation, LogId, Options, TermRun, Timing};
-use gavel_types::{Command, Index, LogRecord, RulesVersion};
+use gavel_raft::{
+    Config, ConfigAt, DiskId, HardState, Incarnation, LogId, Options, TermRun, Timing,
+};
+use gavel_types::{Index, LogRecord, Nanos, Regime, Term};
 
 /// What recovery found, and what this life begins with.
 #[derive(Clone, Copy, Debug)]
@@ -22,6 +28,8 @@ pub struct ReplicatorStart<'a> {
     pub log_generation: u32,
     /// The last record that the newest snapshot holds.
     pub snapshot: LogId,
+    /// The time of that record.
+    pub snapshot_time: Nanos,
     /// The last record before those that the log still has.
     pub base: LogId,
     /// The runs of equal term of the log behind `base`.
@@ -45,11 +53,12 @@ pub struct ReplicatorStart<'a> {
     /// The rule of acknowledgement that is committed, as far as the log, or a state that stands for
     /// it, says one: else the plan's counts.
     pub rule: Option<CopyRuleAt>,
-    /// What this node logs first whenever it begins to lead (SAFETY 21), for each version of the
-    /// matching rules that it supports, from the first. A machine without versions has one.
-    pub openings: &'a [Command],
-    /// The newest version in the log; the default if it names none.
-    pub rules: RulesVersion,
+    /// Makes what this node logs first whenever it begins to lead (SAFETY 21).
+    pub openings: &'a Arc<dyn Openings>,
+    /// The newest rules and the largest limits in the log; the default if it names none.
+    pub regime: Regime,
+    /// Where the directory comes from, if it was restored or left a cluster.
+    pub origin: Origin,
     /// Draws the timeouts of elections: another one at each node.
     pub seed: u64,
 }
@@ -69,6 +78,40 @@ pub(crate) fn founding(plan: &ClusterPlan) -> ConfigAt {
         config.disks[usize::from(member.node.0)] = DiskId(member.disk);
     }
     ConfigAt { index: Index(0), config }
+}
+
+/// What the vote and the log say together about the members.
+pub(crate) struct Recalled {
+    pub(crate) hard: HardState,
+    pub(crate) told: ExposedTerms,
+    /// The newest configuration that is known to be decided.
+    pub(crate) decided: Option<ConfigAt>,
+    pub(crate) lives: Lives,
+}
+
+impl ReplicatorStart<'_> {
+    /// Reads the vote. `founding` stands in where it has no configuration.
+    pub(crate) fn recall(&self, founding: &ConfigAt) -> Recalled {
+        let (mut hard, told) = member_state(self.vote).expect("a vote is read as it was written");
+        let is_blank = self.is_newcomer && self.last == Index(0);
+        if self.vote.is_empty() && !is_blank {
+            // A cluster's terms begin above a single node's.
+            let newest = self.runs.last().map_or(self.base.term, |run| run.term);
+            hard.term = newest.max(Term(1));
+        }
+        let stored = membership(self.vote).and_then(|it| it.config);
+        let voted = &stored.as_ref().unwrap_or(founding).config;
+        // The log may have a configuration that the vote was not written for.
+        let hard = forgetting(
+            hard,
+            replaced_disks(voted, &self.configs.last().unwrap_or(founding).config),
+        );
+        let logged = self.configs.iter().rev().find(|at| at.index <= self.commit).copied();
+        let lives = self.vote.get(LIVES_AT..).unwrap_or_default();
+        let lives = Lives::begin(lives, voted, self.incarnation, self.seed);
+        let decided = stored.into_iter().chain(logged).max_by_key(|at| at.index);
+        Recalled { hard, told, decided, lives }
+    }
 }
 
 pub(crate) fn options(plan: &ClusterPlan, seed: u64) -> Options {

@@ -5,6 +5,7 @@
 //! Limits: a configuration's disks are those of [`MEMBERS_MAX`] nodes at most.
 //! Not here: the file, its copies and checksums (gavel-journal, `vote`).
 
+use crate::lives::StoredLives;
 use gavel_raft::limits::{MEMBERS_MAX, NODES_MAX};
 use gavel_raft::{ClusterGeneration, Config, ConfigAt, DiskId, HardState, Incarnation, NodeSet};
 use gavel_types::limits::COMMAND_BODY_BYTES;
@@ -25,8 +26,12 @@ pub const CONFIG_AT_BYTES: usize = 8 + 1 + COMMAND_BODY_BYTES;
 /// Bytes of a [`Membership`].
 pub const MEMBERSHIP_BYTES: usize = 4 + 1 + CONFIG_AT_BYTES;
 
-/// Bytes of a vote: [`member_bytes`], and a [`Membership`].
-pub const VOTE_BYTES: usize = MEMBER_BYTES + MEMBERSHIP_BYTES;
+/// Where a vote has the starts of this node and its peers: behind [`member_bytes`] and a
+/// [`Membership`].
+pub(crate) const LIVES_AT: usize = MEMBER_BYTES + MEMBERSHIP_BYTES;
+
+/// Bytes of a vote.
+pub const VOTE_BYTES: usize = LIVES_AT + size_of::<StoredLives>();
 
 const _: () = assert!(CONFIG_HEAD_BYTES + 4 * MEMBERS_MAX <= COMMAND_BODY_BYTES);
 
@@ -137,7 +142,7 @@ pub fn membership_bytes(membership: &Membership) -> [u8; MEMBERSHIP_BYTES] {
 /// And back, from a whole vote. None if that was written before members knew their disks.
 #[must_use]
 pub fn membership(vote: &[u8]) -> Option<Membership> {
-    let bytes = vote.get(MEMBER_BYTES..VOTE_BYTES)?;
+    let bytes = vote.get(MEMBER_BYTES..LIVES_AT)?;
     let config = if bytes[4] == 1 { config_at(&bytes[5..]) } else { None };
     Some(Membership { disk: DiskId(word(bytes, 0)), config })
 }
@@ -184,6 +189,15 @@ pub fn config_of(record: &LogRecord) -> Option<ConfigAt> {
     let of =
         || ConfigAt { index: record.stamp.index, config: config(body, client_seq == SeqNo(1)) };
     is_config(record).then(of)
+}
+
+/// True if a leader could have made this configuration. The core relies on that.
+pub(crate) fn is_sound(config: &Config) -> bool {
+    let members = config.members();
+    let has_disk = |id: usize| config.disks[id] != DiskId::NONE;
+    members.len() <= MEMBERS_MAX
+        && !config.voters.without(config.witnesses).is_empty()
+        && (0..NODES_MAX).all(|id| has_disk(id) == members.has(NodeId(id as u8)))
 }
 
 /// A configuration, but for whether it ends itself, as the body of a command. Returns its length.

@@ -16,8 +16,10 @@
 
 mod repair;
 mod rounds;
+mod scrub;
 
 pub use rounds::{Round, VerifyStatus};
+pub use scrub::{ScrubEnds, ScrubStatus};
 
 use crate::links::FromReplicator;
 use crate::notes::{Advert, Note};
@@ -69,6 +71,9 @@ pub enum Verdict {
     ExecutorDiffers,
     /// The executor has a copy of the shadow's state after this record.
     Repaired(Index),
+    /// The shadow cannot read on in the log. Recovery finds the damage, and the leader sends the
+    /// records again.
+    LogUnreadable,
 }
 
 /// The digests of one slice, by which a difference between two nodes is located.
@@ -90,6 +95,7 @@ pub struct VerifyLinks {
     repairs_asked: CounterWriter<u64>,
     own_slices: Reader<SliceSums>,
     peer_slices: Writer<(NodeId, SliceSums)>,
+    scrub: scrub::ScrubLinks,
 }
 
 /// The ends of executor and shadow.
@@ -109,6 +115,7 @@ pub struct VerifyEnds {
     pub own_slices: Writer<SliceSums>,
     /// The slices of other nodes that are.
     pub peer_slices: Reader<(NodeId, SliceSums)>,
+    pub scrub: ScrubEnds,
 }
 
 /// Makes the links.
@@ -116,6 +123,7 @@ pub struct VerifyEnds {
 pub fn verify_links() -> (VerifyEnds, VerifyLinks) {
     let (slices, verdicts, asked, outvoted) = (ring(SLOTS), ring(SLOTS), counter(), ring(1));
     let (repairs, own, peer) = (counter(), ring(SLOTS), ring(16 * SLOTS));
+    let scrub = scrub::links();
     (
         VerifyEnds {
             slices: slices.0,
@@ -125,6 +133,7 @@ pub fn verify_links() -> (VerifyEnds, VerifyLinks) {
             repairs_asked: repairs.1,
             own_slices: own.0,
             peer_slices: peer.1,
+            scrub: scrub.0,
         },
         VerifyLinks {
             slices: slices.1,
@@ -134,6 +143,7 @@ pub fn verify_links() -> (VerifyEnds, VerifyLinks) {
             repairs_asked: repairs.0,
             own_slices: own.1,
             peer_slices: peer.0,
+            scrub: scrub.1,
         },
     )
 }
@@ -165,6 +175,7 @@ pub(crate) struct Verify {
     diverged: NodeSet,
     mismatches: u64,
     pub(crate) repair: repair::Repair,
+    scrubs: scrub::Requests,
 }
 
 impl Verify {
@@ -231,6 +242,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                     self.verify.repair.on_repaired(index);
                     self.ask_for_round();
                 }
+                Verdict::LogUnreadable => self.verify.repair.on_unreadable_log(),
                 Verdict::ExecutorDiffers if planted!(self, ExecutorTrusted) => {}
                 Verdict::ExecutorDiffers => {
                     self.verify.repair.on_difference(self.verify.own.0);
@@ -322,6 +334,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             missing: config.replicas().without(round.reporters()),
             rounds: self.verify.rounds.count(),
             mismatches: self.verify.mismatches,
+            scrub: self.scrub_status(),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The version of the matching rules, in a cluster whose members may run different builds.
+//! The version of the matching rules and the limits, in a cluster whose members may differ in both.
 //!
 //! A leader's first record names the version. A leader keeps the log's version whatever its build
 //! supports, so a rolling upgrade can be taken back. An operator raises it:
@@ -10,52 +10,100 @@
 //!
 //! Not chosen: a new kind of record. Older builds refuse this one with a message that names v.
 //!
-//! Inputs -> outputs: the log's first records of terms, answers to pings -> this node's opening.
-//! Invariants: the version never falls; a member acknowledges no record of a version that it lacks.
+//! Limits rise in the same way, without a command, once every member has memory for them.
+//!
+//! Inputs -> outputs: the log's first records of terms, answers to pings, summaries -> this node's
+//! opening.
+//! Invariants: version and limits never fall; a member takes no record that it cannot apply.
 //! Not here: the rules.
 //! Source: SAFETY 22.
 
 use crate::control::RuleRefusal;
 use crate::replicator::{Replicator, ReplicatorFault, planted};
-use alloc::vec::Vec;
-use gavel_contract::{Peers, TailArchive, VoteStore};
+use crate::summary::Fact;
+use alloc::sync::Arc;
+use gavel_contract::{MemberRole, Peers, TailArchive, VoteStore};
 use gavel_raft::{NodeSet, Role};
-use gavel_types::{Body, Command, CommandKind, LogRecord, RulesVersion};
+use gavel_types::{
+    AdminStart, Body, Command, CommandKind, Index, LogRecord, Regime, RulesVersion, VenueLimits,
+};
 
-/// The version that a record brings, if it is the first of a term.
+/// Rounds of heartbeats after which every peer that answers has sent a summary in this term.
+const SETTLED_ROUNDS: u64 = 16;
+
+/// The rules and limits that a record brings, if it is the first of a term.
 #[must_use]
-#[inline]
-pub fn rules_version_of(record: &LogRecord) -> Option<RulesVersion> {
+pub fn regime_of(record: &LogRecord) -> Option<Regime> {
     let is_start = record.command.kind == CommandKind::AdminStart.code();
     match is_start.then(|| record.command.parse())? {
-        Ok(Body::AdminStart(start)) => Some(start.regime.rules.max(RulesVersion::FIRST)),
+        Ok(Body::AdminStart(start)) => {
+            Some(Regime { rules: start.regime.rules.max(RulesVersion::FIRST), ..start.regime })
+        }
         _ => None,
     }
 }
 
+/// Makes and judges the first records of terms. It must not allocate: a hot thread calls it.
+pub trait Openings: core::fmt::Debug + Send + Sync {
+    /// The newest rules and the largest limits that this node supports.
+    fn supported(&self) -> Regime;
+
+    /// The first command of a term under these rules and limits.
+    fn opening(&self, regime: &Regime) -> Command;
+
+    /// False if that term began under other instruments or conventions than this node has.
+    fn has_instruments_of(&self, start: &AdminStart) -> bool;
+}
+
+/// The limits, as one member sees them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct LimitsStatus {
+    /// Those of the log; all 0 while it is empty.
+    pub in_force: VenueLimits,
+    /// Those of this node's configuration.
+    pub own: VenueLimits,
+    /// Members with a copy of the log that are not known to have as much.
+    pub lacking: NodeSet,
+}
+
+/// Picks one of two values for each limit.
+#[must_use]
+pub fn each_limit(
+    one: &VenueLimits,
+    other: &VenueLimits,
+    pick: fn(u32, u32) -> u32,
+) -> VenueLimits {
+    let (one, other) = (one.named(), other.named());
+    VenueLimits::of(core::array::from_fn(|at| pick(one[at].1, other[at].1)))
+}
+
 #[derive(Debug)]
 pub(crate) struct Versions {
-    /// By version, from the first.
-    openings: Vec<Command>,
-    /// The highest that the log ever had.
+    openings: Arc<dyn Openings>,
+    /// The highest version that the log ever had.
     pub(crate) logged: RulesVersion,
-    /// The highest that a leader announced.
+    /// The largest limits that the log ever had.
+    limits: VenueLimits,
+    /// The highest version that a leader announced.
     announced: RulesVersion,
 }
 
 impl Versions {
-    pub(crate) fn new(openings: &[Command], logged: RulesVersion) -> Self {
-        assert!(!openings.is_empty(), "a build supports some version");
-        Self { openings: openings.to_vec(), logged, announced: RulesVersion::FIRST }
+    pub(crate) fn new(openings: &Arc<dyn Openings>, logged: Regime) -> Self {
+        let (openings, announced) = (Arc::clone(openings), RulesVersion::FIRST);
+        Self { openings, logged: logged.rules, limits: logged.limits, announced }
     }
 
-    /// The newest that this node supports.
+    pub(crate) fn supported(&self) -> Regime {
+        self.openings.supported()
+    }
+
+    /// The newest version that this node supports.
     pub(crate) fn newest(&self) -> RulesVersion {
-        // A machine that has no versions logs none.
-        RulesVersion(self.openings.len() as u32)
+        self.supported().rules
     }
 
-    /// The one that this node would lead under.
+    /// The version that this node would lead under.
     pub(crate) fn next(&self) -> RulesVersion {
         self.logged.max(self.announced)
     }
@@ -63,29 +111,85 @@ impl Versions {
     pub(crate) fn announce(&mut self, version: RulesVersion) {
         self.announced = self.announced.max(version.min(self.newest()));
     }
+
+    /// Why this node cannot follow a log with these rules and limits, if it cannot.
+    pub(crate) fn refusal(&self, logged: &Regime) -> Option<ReplicatorFault> {
+        let Regime { rules, limits: own } = self.supported();
+        if logged.rules > rules {
+            return Some(ReplicatorFault::NewerRules(logged.rules));
+        }
+        let logged = logged.limits;
+        (!logged.fit_in(&own)).then_some(ReplicatorFault::LargerLimits { logged, own })
+    }
+
+    /// Checks a leader's record before it enters the log. Returns why this node cannot apply it.
+    #[inline]
+    pub(crate) fn admit(&mut self, record: &LogRecord) -> Option<ReplicatorFault> {
+        match record.command.parse() {
+            Ok(Body::AdminStart(start)) => self.admit_opening(start, record.stamp.index),
+            Ok(_) => None,
+            Err(_) => Some(ReplicatorFault::UnreadableRecord(record.stamp.index)),
+        }
+    }
+
+    #[cold]
+    fn admit_opening(&mut self, start: &AdminStart, index: Index) -> Option<ReplicatorFault> {
+        let is_other = !self.openings.has_instruments_of(start);
+        let refusal = self.refusal(&start.regime);
+        let refusal = refusal.or(is_other.then_some(ReplicatorFault::OtherInstruments(index)));
+        if refusal.is_none() {
+            self.logged = self.logged.max(start.regime.rules).max(RulesVersion::FIRST);
+            self.limits = each_limit(&self.limits, &start.regime.limits, u32::max);
+        }
+        refusal
+    }
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// The first command of a term that this node begins to lead.
     pub(crate) fn opening(&mut self) -> Command {
-        let version = if self.window.last().0 == 0 || planted!(self, OpensWithNewest) {
+        let rules = if self.window.last().0 == 0 || planted!(self, OpensWithNewest) {
             self.versions.newest()
         } else if planted!(self, RulesForgotten) {
             self.versions.announced
         } else {
             self.versions.next()
         };
-        self.versions.logged = version;
-        self.versions.openings[version.0 as usize - 1]
+        let limits = match planted!(self, OpensWithOwnLimits) {
+            true => self.versions.supported().limits,
+            false => self.agreed_limits(),
+        };
+        (self.versions.logged, self.versions.limits) = (rules, limits);
+        self.versions.openings.opening(&Regime { limits, rules })
     }
 
-    /// The log has a term that begins under this version.
-    #[cold]
-    pub(crate) fn hear_version(&mut self, version: RulesVersion) {
-        match version <= self.versions.newest() {
-            true => self.versions.logged = self.versions.logged.max(version),
-            false => self.fail(ReplicatorFault::NewerRules(version)),
-        }
+    /// The other nodes that hold the log, or are about to.
+    fn other_replicas(&self) -> NodeSet {
+        let listed = self.members.roster.nodes(|it| it.stays() && it.role != MemberRole::Witness);
+        self.raft.config().replicas().or(listed).without(NodeSet::one(self.raft.id()))
+    }
+
+    /// The largest limits that every member has memory for. One that is not connected is taken to
+    /// have those of the log.
+    fn agreed_limits(&self) -> VenueLimits {
+        let logged = self.versions.limits;
+        let in_log = Some(logged).filter(|it| *it != VenueLimits::default());
+        let of = |node| self.summaries.of(node).map(|it| VenueLimits::of(it.limits)).or(in_log);
+        let theirs = self.other_replicas().iter().filter_map(of);
+        let own = self.versions.supported().limits;
+        each_limit(&theirs.fold(own, |all, it| each_limit(&all, &it, u32::min)), &logged, u32::max)
+    }
+
+    /// True if a term that this node began now would have larger limits than the log.
+    pub(crate) fn raises_limits(&self) -> bool {
+        self.agreed_limits() != self.versions.limits
+    }
+
+    pub(crate) fn limits_status(&self) -> LimitsStatus {
+        let own = self.versions.supported().limits;
+        let having = self.summaries.nodes(|_, it| own.fit_in(&VenueLimits::of(it.limits)));
+        let lacking = self.other_replicas().without(having);
+        LimitsStatus { in_force: self.versions.limits, own, lacking }
     }
 
     /// Raises the version to the newest that this leader supports.
@@ -109,19 +213,28 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         Ok(())
     }
 
-    /// Brings about the term in which an announced version begins. Called once per heartbeat
-    /// interval.
-    pub(crate) fn activate_version(&mut self) {
+    /// Hands over if a new term is needed: for an announced version, for limits that all members
+    /// have now, or for a member whose log is damaged. Called once per heartbeat interval.
+    pub(crate) fn renew_term(&mut self) {
+        if self.leads.is_none() {
+            return;
+        }
         let next = self.versions.next();
-        if self.leads.is_none() || next == self.versions.logged {
+        let (for_rules, for_limits) = (next != self.versions.logged, self.raises_limits());
+        let in_doubt = self.summaries.saying(Fact::NeedsNewTerm).and(self.answering());
+        // A summary may be older than this term.
+        let for_repair = !in_doubt.is_empty() && self.raft.heartbeat_round() > SETTLED_ROUNDS;
+        if !(for_rules || for_limits || for_repair) {
             return;
         }
         if self.raft.config().voters.len() == 1 {
-            self.step_down();
-        } else if let Ok(heir) = self.heir_for(None)
-            && self.pings.pong(heir).is_some_and(|pong| pong.rules_next >= next)
-            && self.has_caught_up(heir)
-        {
+            return self.step_down();
+        }
+        let Ok(heir) = self.heir_for(None) else { return };
+        let has_rules = self.pings.pong(heir).is_some_and(|pong| pong.rules_next >= next);
+        let has_limits = self.summaries.saying(Fact::RaisesLimits).has(heir);
+        let gains = (for_rules && has_rules) || (for_limits && has_limits) || for_repair;
+        if gains && self.has_caught_up(heir) {
             self.transfer(heir);
         }
     }

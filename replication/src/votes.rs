@@ -5,11 +5,13 @@
 //! start is rewritten before any message is sent, because a torn write may have left only one copy.
 //! Not here: what waits for it (outbox.rs).
 
+use crate::lives::Lives;
 use crate::state::{
-    ExposedTerms, MEMBER_BYTES, Membership, VOTE_BYTES, member_bytes, membership_bytes,
+    ExposedTerms, LIVES_AT, MEMBER_BYTES, Membership, VOTE_BYTES, member_bytes, membership_bytes,
 };
 use gavel_contract::{StoreFault, VoteStore};
-use gavel_raft::{Config, ConfigAt, DurablePoint, HardState, Incarnation, NodeSet};
+use gavel_raft::{Config, ConfigAt, DiskId, DurablePoint, HardState, Incarnation, NodeSet};
+use zerocopy::IntoBytes;
 
 /// The members whose disk is another one in the newer configuration.
 pub(crate) fn replaced_disks(older: &Config, newer: &Config) -> NodeSet {
@@ -38,6 +40,11 @@ pub(crate) struct Votes<V> {
     newest: DurablePoint,
     /// Nodes whose disks a snapshot's configuration replaces, unknown to the core.
     pub(crate) replaced: NodeSet,
+    pub(crate) lives: Lives,
+    /// What the newest version says of them.
+    written_lives: [u8; VOTE_BYTES - LIVES_AT],
+    /// The first write that has this start's token and the disk's present name.
+    identity_seq: u64,
 }
 
 impl<V: VoteStore> Votes<V> {
@@ -46,7 +53,7 @@ impl<V: VoteStore> Votes<V> {
         store: V,
         seq: u64,
         (hard, told): (&HardState, ExposedTerms),
-        membership: Membership,
+        (membership, lives): (Membership, Lives),
     ) -> Self {
         let newest = DurablePoint(0);
         let mut votes = Self {
@@ -58,6 +65,9 @@ impl<V: VoteStore> Votes<V> {
             membership,
             newest,
             replaced: NodeSet::EMPTY,
+            lives,
+            written_lives: [0; _],
+            identity_seq: seq + 1,
         };
         votes.write(newest, hard, told);
         votes
@@ -78,6 +88,30 @@ impl<V: VoteStore> Votes<V> {
         self.writing.is_none() && self.next.is_none()
     }
 
+    /// True once this start's token and the disk's name are durable: peers may be told them.
+    #[inline]
+    pub(crate) fn is_identity_durable(&self) -> bool {
+        self.seq - u64::from(self.writing.is_some()) >= self.identity_seq
+    }
+
+    /// Writes a new name of the disk.
+    pub(crate) fn rename_disk(&mut self, disk: DiskId, hard: &HardState, told: ExposedTerms) {
+        (self.membership.disk, self.identity_seq) = (disk, self.seq + 1);
+        self.write_again(hard, told);
+    }
+
+    /// True if more is known of the peers than the newest version says.
+    pub(crate) fn has_news_of_lives(&self) -> bool {
+        self.stored_lives() != self.written_lives
+    }
+
+    fn stored_lives(&self) -> [u8; VOTE_BYTES - LIVES_AT] {
+        let config = self.membership.config.map(|at| at.config).unwrap_or_default();
+        let mut bytes = [0; _];
+        bytes.copy_from_slice(self.lives.stored(&config).as_bytes());
+        bytes
+    }
+
     /// The newest version that is durable.
     pub(crate) fn durable(&self) -> Option<DurablePoint> {
         self.durable
@@ -94,7 +128,9 @@ impl<V: VoteStore> Votes<V> {
         let mut bytes = [0; VOTE_BYTES];
         bytes[..MEMBER_BYTES]
             .copy_from_slice(&member_bytes(&forgetting(*hard, self.replaced), told));
-        bytes[MEMBER_BYTES..].copy_from_slice(&membership_bytes(&self.membership));
+        bytes[MEMBER_BYTES..LIVES_AT].copy_from_slice(&membership_bytes(&self.membership));
+        self.written_lives = self.stored_lives();
+        bytes[LIVES_AT..].copy_from_slice(&self.written_lives);
         self.next = Some((point, bytes));
         self.submit();
     }

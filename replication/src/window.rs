@@ -7,7 +7,7 @@
 
 use crate::END_OF_TERM;
 use alloc::vec::Vec;
-use gavel_types::{Index, LogRecord};
+use gavel_types::{Index, LogRecord, Nanos};
 
 #[derive(Debug)]
 pub(crate) struct Window {
@@ -16,6 +16,8 @@ pub(crate) struct Window {
     first: u64,
     /// The one that comes next.
     next: u64,
+    /// No record of the log is older: the time of the one that the start began behind.
+    began: Nanos,
 }
 
 impl Window {
@@ -23,7 +25,21 @@ impl Window {
     pub(crate) fn new(records: usize, last: Index) -> Self {
         assert!(records.is_power_of_two(), "a window's length is a power of two");
         let next = last.next().0;
-        Self { slots: alloc::vec![END_OF_TERM; records], first: next, next }
+        Self { slots: alloc::vec![END_OF_TERM; records], first: next, next, began: Nanos(0) }
+    }
+
+    /// The same, where the record that it begins behind has this time.
+    pub(crate) fn since(self, began: Nanos) -> Self {
+        Self { began, ..self }
+    }
+
+    /// A time that the next record must not lie before.
+    #[inline]
+    pub(crate) fn last_time(&self) -> Nanos {
+        match self.first < self.next {
+            true => self.slots[self.place(self.next - 1)].stamp.time,
+            false => self.began,
+        }
     }
 
     #[inline]

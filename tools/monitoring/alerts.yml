@@ -14,7 +14,7 @@ groups:
       # Every finding that no operator has asked for and that has no alert of its own. It keeps its severity.
       - alert: GavelFinding
         expr: |
-          gavel_node_problem{code!~"maintenance|orders_stopped|sessions_stopped|quorum_at_risk|state_mismatch|peer_lagging|book_nearly_full|disk_full|certificate_expiring|kill_switch"} == 1
+          gavel_node_problem{code!~"maintenance|orders_stopped|sessions_stopped|quorum_at_risk|state_mismatch|shadow_behind|peer_lagging|book_nearly_full|disk_full|certificate_expiring|kill_switch"} == 1
         for: 1m
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.code }}"
@@ -144,6 +144,30 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} will be full within four hours"
           runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldiskfillingup
+
+      - alert: GavelDiskDamage
+        expr: increase(gavel_disk_damage_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} found damage in its log or a snapshot"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldiskdamage
+
+      # The shadow has not come within a million records of the log for five minutes.
+      - alert: GavelShadowBehind
+        expr: gavel_shadow_lag_entries > 1000000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the shadow of {{ $labels.instance }} is {{ $value }} records behind"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelshadowbehind
+
+      - alert: GavelSnapshotOverdue
+        expr: gavel_raft_log_entries > 5 * (gavel_snapshot_interval_entries > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value }} records after its newest snapshot"
+          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelsnapshotoverdue
 
       - alert: GavelBackupStale
         expr: |

@@ -259,6 +259,46 @@ tests:
         eval_time: 7m
         exp_samples: [{labels: '{cluster="fires"}', value: 1}]
 
+  - name: GavelDiskDamage
+    interval: 5s
+    input_series:
+      - series: 'gavel_disk_damage_total{job="gavel", cluster="fires"}'
+        values: 0+0x10 1+0x110
+      - series: 'gavel_disk_damage_total{job="gavel", cluster="quiet"}'
+        values: 0+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelDiskDamage", alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelShadowBehind
+    interval: 5s
+    input_series:
+      - series: 'gavel_shadow_lag_entries{job="gavel", cluster="fires"}'
+        values: 1000001+0x120
+      - series: 'gavel_shadow_lag_entries{job="gavel", cluster="quiet"}'
+        values: 2000000+0x40 5+0x80
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelShadowBehind", alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelSnapshotOverdue
+    interval: 5s
+    input_series:
+      - series: 'gavel_raft_log_entries{job="gavel", cluster="fires"}'
+        values: 501+0x120
+      - series: 'gavel_snapshot_interval_entries{job="gavel", cluster="fires"}'
+        values: 100+0x120
+      - series: 'gavel_raft_log_entries{job="gavel", cluster="quiet"}'
+        values: 501+0x120
+      - series: 'gavel_snapshot_interval_entries{job="gavel", cluster="quiet"}'
+        values: 0+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelSnapshotOverdue", alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
   - name: GavelBackupStale
     interval: 5s
     input_series:

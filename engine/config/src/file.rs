@@ -95,6 +95,7 @@ section!(Snapshots {
     every_records: u64 = 1_000_000,
     keep: u32 = 2,
     retry_ms: u32 = 1_000,
+    scrub_mib_per_s: u32 = 1,
     write_mib_per_s_max: u32 = 0,
 });
 section!(Reports { store_mib: u32 = 1_024, gather_mib: u32 = 16, pages: usize = 16 });

@@ -340,6 +340,7 @@ impl Check<'_> {
             every_records: snapshots.every_records,
             keep: self.range(("snapshots", "keep"), snapshots.keep, (1, 1_000))?,
             retry_ms: self.range(retry, snapshots.retry_ms, (1, 3_600_000))?,
+            scrub_bytes_per_s: u64::from(snapshots.scrub_mib_per_s) << 20,
         })
     }
 

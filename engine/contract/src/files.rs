@@ -83,6 +83,10 @@ pub trait FileStore {
         offset_bytes: u64,
         into: &mut [u8],
     ) -> Result<usize, StoreFault>;
+
+    /// Drops whatever is cached of a file, so that the next read is of the file that has this name
+    /// now, and comes from the device.
+    fn uncache(&mut self, _name: FileName) {}
 }
 
 /// Packs bytes and unpacks them.

@@ -214,6 +214,8 @@ pub struct SnapshotPlan {
     /// After one could not be written, the next is tried no sooner (ms), and each time twice as
     /// late.
     pub retry_ms: u32,
+    /// The pace at which snapshots and log are read again to find damage; 0 for only when asked to.
+    pub scrub_bytes_per_s: u64,
 }
 
 /// Reports on the disk that clients may still ask for.

@@ -136,7 +136,7 @@ impl Writing {
         self.range(started, self.bytes, START)?;
         if started > settled {
             self.range(settled, started, FINISH)?;
-            self.drop_pages(settled, started);
+            drop_pages(&self.file, settled, started);
         }
         self.settled_bytes = started;
         self.started_bytes = self.bytes;
@@ -156,14 +156,14 @@ impl Writing {
             },
         }
     }
+}
 
-    /// Advice: whether it is taken changes nothing but memory.
-    fn drop_pages(&self, from: u64, to: u64) {
-        let (from, bytes) = (from as libc::off_t, (to - from) as libc::off_t);
-        let fd = self.file.as_raw_fd();
-        // SAFETY: the descriptor is open for the call; no memory is named.
-        let _ = unsafe { libc::posix_fadvise(fd, from, bytes, libc::POSIX_FADV_DONTNEED) };
-    }
+/// Advice: whether it is taken changes nothing but memory.
+fn drop_pages(file: &File, from: u64, to: u64) {
+    let (from, bytes) = (from as libc::off_t, (to - from) as libc::off_t);
+    let fd = file.as_raw_fd();
+    // SAFETY: the descriptor is open for the call; no memory is named.
+    let _ = unsafe { libc::posix_fadvise(fd, from, bytes, libc::POSIX_FADV_DONTNEED) };
 }
 
 impl FileStore for DataFiles {
@@ -219,7 +219,7 @@ impl FileStore for DataFiles {
         let path = self.path(name);
         let writing = self.writer(name)?;
         let synced = faults::call(Step::Sync, &path, || writing.file.sync_data());
-        writing.drop_pages(0, writing.bytes);
+        drop_pages(&writing.file, 0, writing.bytes);
         self.writing.retain(|writing| writing.name != name);
         synced.map_err(|e| fault("syncing", &path, &e))
     }
@@ -256,6 +256,13 @@ impl FileStore for DataFiles {
         let file = self.reader(name)?;
         let read = || read_at(file, offset_bytes, into);
         faults::call(Step::Read, &path, read).map_err(|e| fault("reading", &path, &e))
+    }
+
+    fn uncache(&mut self, name: FileName) {
+        if let Some(at) = self.reading.iter().position(|(reading, _)| *reading == name) {
+            // A length of 0 means all of the file.
+            drop_pages(&self.reading.remove(at).1, 0, 0);
+        }
     }
 }
 

@@ -19,8 +19,8 @@ use gavel_contract::{LogReader, Now, Plan};
 use gavel_io::clock::SystemClock;
 use gavel_io::storage::LogDirectory;
 use gavel_journal::vote::{self, VOTE_FILE_BYTES, VOTE_SLOT_BYTES, VoteRecord};
-use gavel_pipeline::{GENERATION_TERMS, Vouched, assemble, assemble_former_member};
-use gavel_raft::HardState;
+use gavel_pipeline::{Vouched, assemble, assemble_former_member};
+use gavel_raft::{ClusterGeneration, HardState};
 use gavel_replication::Stage;
 use gavel_replication::state::member_bytes;
 use gavel_types::Term;
@@ -152,11 +152,11 @@ pub(crate) fn start(
     })
 }
 
-/// The file [`VOTE`] of a restored directory. It names the last term of the backup's generation, so
-/// the next term, alone or in a new cluster, is above all that clients have seen in that one.
-pub(crate) fn vote_of_restored(term: Term) -> Vec<u8> {
-    let term = Term(term.0 | (GENERATION_TERMS - 1));
-    let body = member_bytes(&HardState { term, ..HardState::default() }, Default::default());
+/// The file [`VOTE`] of a restored directory. It names the backup's term and history, above which
+/// the first start begins a history of its own, alone or in a new cluster.
+pub(crate) fn vote_of_restored(term: Term, generation: ClusterGeneration) -> Vec<u8> {
+    let hard = HardState { term, generation, ..HardState::default() };
+    let body = member_bytes(&hard, Default::default());
     let record = VoteRecord { seq: 1, mark: Default::default(), body: &body };
     let mut file = vec![0; VOTE_FILE_BYTES];
     let slot = vote::slot_offset_bytes(record.seq) as usize;

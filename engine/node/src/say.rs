@@ -225,6 +225,17 @@ pub(crate) fn shadow(news: &ShadowNews) {
             "stored reports of {sessions} sessions are lost: {why}. A client that asks for them \
              gets the number of the oldest available report. Trading continues"
         ),
+        ShadowNews::Damaged { what } => event!(
+            DiskDamage,
+            "{}. The state in memory is sound, and a new snapshot will take the place of what is \
+             damaged. Check this disk",
+            what.trim_end_matches('.')
+        ),
+        ShadowNews::DamageRepaired { index } => event!(
+            DiskDamageRepaired,
+            "the damage is repaired: starts and joining members now begin with the snapshot of \
+             record {index}"
+        ),
         ShadowNews::Litter { what } => event!(CleanupFailed, "beside the log: {what}"),
         ShadowNews::Diverged { index, what } => {
             event!(Diverged, "at record {index} {what}. This node repairs itself; test its memory")

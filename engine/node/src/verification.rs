@@ -24,6 +24,15 @@ pub struct Verification {
     pub rounds: u64,
     /// How often a member was found wrong since then.
     pub mismatches: u64,
+    /// Members that have not yet read their log and snapshots again, as this node asked them to.
+    #[serde(default)]
+    pub scrubbing: Vec<u8>,
+    /// Members that have found damage on their disk since they started.
+    #[serde(default)]
+    pub found_damage: Vec<u8>,
+    /// Those of them that have not repaired it yet.
+    #[serde(default)]
+    pub damaged: Vec<u8>,
 }
 
 /// One member's digest.
@@ -37,18 +46,21 @@ pub struct Digest {
 
 impl From<&VerifyStatus> for Verification {
     fn from(status: &VerifyStatus) -> Self {
-        let VerifyStatus { round, differing, missing, rounds, mismatches } = *status;
+        let VerifyStatus { round, differing, missing, rounds, mismatches, scrub } = *status;
         let ids = |nodes: NodeSet| nodes.iter().map(|node| node.0).collect();
         let digests = round.digests();
         let digests = digests.map(|(id, it)| Digest { node: id.0, digest: format!("{it:016x}") });
         Self {
             index: round.index.0,
-            agree: round.index.0 > 0 && differing.or(missing).is_empty(),
+            agree: round.index.0 > 0 && differing.or(missing).or(scrub.damaged).is_empty(),
             digests: digests.collect(),
             differing: ids(differing),
             missing: ids(missing),
             rounds,
             mismatches,
+            scrubbing: ids(scrub.reading),
+            found_damage: ids(scrub.found_damage),
+            damaged: ids(scrub.damaged),
         }
     }
 }
@@ -65,6 +77,13 @@ impl std::fmt::Display for Verification {
         }
         for node in self.missing.iter().filter(|_| self.index > 0) {
             write!(f, "\n      node {node} has not reported")?;
+        }
+        for node in &self.scrubbing {
+            write!(f, "\n      node {node} has not finished reading its log and snapshots")?;
+        }
+        for node in &self.found_damage {
+            let state = if self.damaged.contains(node) { "NOT repaired yet" } else { "repaired" };
+            write!(f, "\n      node {node} found damage on its disk ({state}): see its events")?;
         }
         self.differing.iter().try_for_each(|node| write!(f, "\n      node {node} DIFFERS"))
     }

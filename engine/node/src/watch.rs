@@ -64,6 +64,16 @@ impl Watch {
                 ShadowNews::GaveUp { why, .. } | ShadowNews::Stopped { why } => {
                     Some((Instant::now(), why))
                 }
+                ShadowNews::Damaged { what } => {
+                    self.diagnosis.note(|facts| {
+                        (facts.damage, facts.damage_found) = (Some(what), facts.damage_found + 1);
+                    });
+                    continue;
+                }
+                ShadowNews::DamageRepaired { .. } => {
+                    self.diagnosis.note(|facts| facts.damage = None);
+                    continue;
+                }
                 _ => continue,
             };
             self.diagnosis.note(|facts| facts.snapshot_failure = failure);

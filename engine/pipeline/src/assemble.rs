@@ -12,10 +12,10 @@ mod former;
 mod member;
 
 use crate::authenticator::AuthenticatorLinks;
-use crate::configuration::Given;
 use crate::egress::{Egress, EgressStart};
 use crate::executor::Executor;
 use crate::gateway::{Gateway, GatewayLinks};
+use crate::openings::admin_start;
 use crate::restart::{Loaded, Restart, StartRefusal, load};
 use crate::sequencer::{NextRecord, Sequencer};
 use crate::session::Sessioned;
@@ -24,7 +24,7 @@ use crate::snapshot::CHUNK_BYTES;
 use crate::wires::{Outside, Wires};
 use alloc::vec;
 use alloc::vec::Vec;
-pub use former::{GENERATION_TERMS, assemble_former_member};
+pub use former::assemble_former_member;
 use gavel_contract::{
     Clock, Codec, Egress as EgressPort, FileStore, Ingress, LogReader, LogStore, Machine,
     MemoryLine, Outbox, Plan, SegmentNo,
@@ -34,10 +34,7 @@ use gavel_journal::{Journal, JournalLinks, JournalStart};
 use gavel_link::{
     Counter, CounterWriter, Flag, FlagWriter, LogPosition, Reader, Watermark, Writer, watermark,
 };
-use gavel_types::{
-    AdminStart, Command, Index, LogRecord, Nanos, Regime, Report, RulesVersion, SeqNo, SessionSlot,
-    SymbolId, Term,
-};
+use gavel_types::{Command, Index, LogRecord, Nanos, Report, SessionSlot, SymbolId, Term};
 use gavel_wire::server::TermRun;
 pub use member::{Life, Member, MemberAssembled, MemberFound, MemberRim, assemble_member};
 
@@ -304,19 +301,4 @@ pub(crate) fn midnight(time: Nanos) -> Nanos {
 fn single_node() -> EgressStart {
     let first = TermRun { term: SINGLE_NODE_TERM, first_index: Index(1) };
     EgressStart { sender_term: SINGLE_NODE_TERM, term_runs: vec![first] }
-}
-
-/// The first record of every start, and in a cluster of every reign: all sessions are disconnected
-/// (SAFETY 21), and the limits and rules of this start hold.
-pub(crate) fn admin_start(plan: &Plan, incarnation: u64) -> Command {
-    admin_start_under(plan, incarnation, RulesVersion::CURRENT)
-}
-
-fn admin_start_under(plan: &Plan, incarnation: u64, rules: RulesVersion) -> Command {
-    let idle_expiry_ms = plan.session.idle_expiry_ms;
-    let given = Given::of(plan);
-    let regime = Regime { rules, ..given.regime() };
-    let configuration = given.digest(&regime);
-    let start = AdminStart { incarnation, configuration, idle_expiry_ms, regime };
-    Command::admin_start(SessionSlot::NONE, SeqNo(0), &start)
 }

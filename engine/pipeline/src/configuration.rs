@@ -16,7 +16,7 @@ use gavel_types::{
     AdminStart, Body, CommandKind, LogRecord, NamedLimit, Regime, RulesVersion, StpInstruction,
     SymbolId, VenueLimits,
 };
-use xxhash_rust::xxh3::xxh3_64;
+use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 
 /// Limits of a configuration that names none. They stand in the digest of every log that was
 /// written without saying them: they never change.
@@ -88,11 +88,11 @@ pub enum Difference {
 }
 
 /// Bytes of what came later than the first logs, where it is not as it was before.
-fn later(into: &mut Vec<u8>, place: u8, symbol: SymbolId, number: u64, usual: u64) {
+fn later(into: &mut impl FnMut(&[u8]), place: u8, symbol: SymbolId, number: u64, usual: u64) {
     if number != usual {
-        into.push(place);
-        into.extend(symbol.0.to_le_bytes());
-        into.extend(number.to_le_bytes());
+        into(&[place]);
+        into(&symbol.0.to_le_bytes());
+        into(&number.to_le_bytes());
     }
 }
 
@@ -109,12 +109,13 @@ impl Given {
                 early.extend(number.to_le_bytes());
             }
         }
-        later(&mut late, 5, SymbolId(0), bits(&plan.book.conventions), 0);
+        let into = &mut |bytes: &[u8]| late.extend_from_slice(bytes);
+        later(into, 5, SymbolId(0), bits(&plan.book.conventions), 0);
         for spec in &plan.book.symbols {
-            later(&mut late, 6, spec.symbol, u64::from(spec.qty_scale), 0);
+            later(into, 6, spec.symbol, u64::from(spec.qty_scale), 0);
             let stp = (spec.stp.code(), StpInstruction::Allow.code());
-            later(&mut late, 7, spec.symbol, u64::from(stp.0), u64::from(stp.1));
-            later(&mut late, 8, spec.symbol, spec.protection.0 as u64, 0);
+            later(into, 7, spec.symbol, u64::from(stp.0), u64::from(stp.1));
+            later(into, 8, spec.symbol, spec.protection.0 as u64, 0);
         }
         let sessions_max = plan.session.sessions_max;
         let limits = VenueLimits { sessions_max, ..plan.book.limits() };
@@ -137,17 +138,26 @@ impl Given {
     /// it so that a build which knows of none but the first refuses a log of later ones.
     #[must_use]
     pub fn digest(&self, regime: &Regime) -> u64 {
-        let mut bytes = Vec::with_capacity(self.early.len() + self.late.len() + 64);
-        self.digest_in(regime, &mut bytes)
+        let mut hash = Xxh3Default::new();
+        self.digested(regime, &mut |bytes| hash.update(bytes));
+        // 0 stands for "not said".
+        hash.digest().max(1)
     }
 
+    /// The same digest, faster where many are taken.
     fn digest_in(&self, regime: &Regime, bytes: &mut Vec<u8>) -> u64 {
-        let Regime { limits, rules } = regime;
         bytes.clear();
+        self.digested(regime, &mut |more| bytes.extend_from_slice(more));
+        xxh3_64(bytes).max(1)
+    }
+
+    /// Hands out the bytes that the digest is taken of.
+    fn digested(&self, regime: &Regime, bytes: &mut impl FnMut(&[u8])) {
+        let Regime { limits, rules } = regime;
         for number in [limits.orders_max, limits.levels_max, limits.sessions_max] {
-            bytes.extend(number.to_le_bytes());
+            bytes(&number.to_le_bytes());
         }
-        bytes.extend(&self.early);
+        bytes(&self.early);
         for (place, number, usual) in [
             (1, limits.symbols_max, USUAL.symbols_max),
             (2, limits.pages_max, USUAL.pages_max),
@@ -156,11 +166,9 @@ impl Given {
         ] {
             later(bytes, place, SymbolId(0), u64::from(number), u64::from(usual));
         }
-        bytes.extend(&self.late);
+        bytes(&self.late);
         let usual = u64::from(RulesVersion::FIRST.0);
         later(bytes, 9, SymbolId(0), u64::from(rules.0), usual);
-        // 0 stands for "not said".
-        xxh3_64(bytes).max(1)
     }
 
     /// The digest of instruments and conventions alone: it is the same for all limits.
@@ -332,7 +340,6 @@ mod tests {
     use crate::testing::plan;
     use gavel_contract::SymbolSpec;
     use gavel_types::{Price, Qty};
-    use xxhash_rust::xxh3::Xxh3Default;
 
     /// A plan that says nothing that the first logs' could not say.
     fn first_plan() -> Plan {

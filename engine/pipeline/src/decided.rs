@@ -52,6 +52,11 @@ impl<R: LogReader> DecidedTail<R> {
         self.point
     }
 
+    /// The reader of blocks. Whoever moves it puts it back.
+    pub(crate) fn blocks(&mut self) -> &mut Tail<R> {
+        &mut self.tail
+    }
+
     /// Goes on from another point, up to which the log is decided.
     pub(crate) fn seek(&mut self, to: LogPoint) {
         self.tail.seek(to);

@@ -24,6 +24,7 @@ mod executor;
 mod gateway;
 #[cfg(feature = "mutate")]
 mod mutation;
+mod openings;
 mod repair;
 mod replica;
 mod restart;
@@ -39,8 +40,8 @@ mod throttle;
 mod wires;
 
 pub use assemble::{
-    Assembled, Assembly, GENERATION_TERMS, Handles, Life, Member, MemberAssembled, MemberFound,
-    MemberRim, Ports, SINGLE_NODE_TERM, assemble, assemble_former_member, assemble_member,
+    Assembled, Assembly, Handles, Life, Member, MemberAssembled, MemberFound, MemberRim, Ports,
+    SINGLE_NODE_TERM, assemble, assemble_former_member, assemble_member,
 };
 pub use authenticator::{Authenticator, AuthenticatorLinks, CLAIMS_PER_CYCLE};
 pub use configuration::{Difference, Given, configuration};

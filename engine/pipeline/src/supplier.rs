@@ -108,10 +108,13 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
                 self.points.push(point);
             }
         }
-        let (needed, segment_bytes) = (self.needed.after(), self.segment_bytes);
-        let from = self.points.iter().rfind(|it| it.last.index <= needed).or(self.points.first());
-        let from = from.map_or(SegmentNo(u64::MAX), |point| point.next_segment(segment_bytes));
-        self.retention.keep_from(from);
+        let (points, segment_bytes) = (&self.points, self.segment_bytes);
+        let segment_after = |index: Index| {
+            let from = points.iter().rfind(|it| it.last.index <= index).or(points.first());
+            from.map_or(SegmentNo(u64::MAX), |point| point.next_segment(segment_bytes))
+        };
+        let held = self.needed.held_after().map(segment_after);
+        self.retention.keep_from(segment_after(self.needed.after()), held);
         let floor = self.retention.floor().0;
         self.points.retain(|point| point.next_segment(segment_bytes).0 >= floor);
     }
@@ -161,11 +164,11 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
         }
         let ready = &mut self.ready;
         let read = self.tail.next(&mut |record| ready.push_back(*record));
-        // What cannot be read was given up since, most likely. The shadow, which reads all of the
-        // log, tells the operator of real damage.
+        // What cannot be read was given up since, most likely. The shadow finds out.
         read.unwrap_or_else(|_| {
-            let broken = self.tail.point().last.index;
+            let (broken, before) = (self.tail.blocks().point().last.index, self.points.len());
             self.points.retain(|point| point.last.index > broken);
+            self.snapshots.is_suspect |= self.points.len() < before;
             false
         })
     }

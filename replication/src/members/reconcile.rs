@@ -123,6 +123,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// The disk that a node said hello with, if the configuration has none or a silent one for it.
     fn new_disk(&self, node: NodeId) -> Option<DiskId> {
         let (hello, _) = self.members.hellos[usize::from(node.0)]?;
+        // A log of another history could never follow this one.
+        if self.history.others.has(node) || (hello.is_unfounded && hello.last > Index(0)) {
+            return None;
+        }
         let known = self.raft.config().disk_of(node);
         let owed = self.heartbeats_owed(self.raft.peer(node)?.round);
         let is_free = known == DiskId::NONE || owed > SILENT_ROUNDS;

@@ -166,7 +166,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     fn own_report(&self) -> Report {
-        let (term, disk) = (self.raft.term(), self.members.disk);
+        let (term, disk) = (self.raft.term(), self.raft.disk());
         Report { term, disk, version: self.members.sync.stored }
     }
 

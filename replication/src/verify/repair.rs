@@ -69,6 +69,11 @@ impl Repair {
         };
     }
 
+    /// Only a restart helps.
+    pub(super) fn on_unreadable_log(&mut self) {
+        self.executor = Executor::DiffersAgain;
+    }
+
     pub(super) fn on_repaired(&mut self, index: Index) {
         self.executor = Executor::Copied(index);
     }
@@ -83,15 +88,19 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     /// True of records while this node waits for a snapshot, and of the candidacy of a node that
-    /// was wrong and has not matched since, unless no other node wins.
+    /// was wrong and has not matched since, unless no other node wins. Also true of what another
+    /// history says, and of votes from a directory that may be an old copy.
     #[inline]
     pub(crate) fn ignores(&self, msg: &Message) -> bool {
         match msg.body {
+            _ if self.stands_apart() => true,
+            Body::PreVoteAnswer { .. } | Body::VoteAnswer { .. } => self.is_unchecked(msg),
             Body::Append(_) => {
                 self.mono < self.verify.repair.fenced_until && !planted!(self, RebuiltUnfenced)
             }
             Body::PreVote { .. } | Body::Vote { .. } => {
-                self.verify.suspects.has(msg.from) && !self.is_leaderless()
+                (self.verify.suspects.has(msg.from) && !self.is_leaderless())
+                    || self.is_unchecked(msg)
             }
             _ => false,
         }
@@ -180,7 +189,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let others = self.answering().without(config.witnesses.or(NodeSet::one(from)));
         // Two members that are rebuilt at one time must not count on each other.
         let can_spare = config.is_quorum(others.without(self.verify.diverged));
-        if self.leads.is_none() || self.has_diverged() || !can_spare {
+        if self.leads.is_none() || self.has_diverged() {
             return;
         }
         let (mark, asked_at) = (self.raft.snapshot(), &mut self.verify.repair.snapshot_asked_at);
@@ -192,8 +201,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             *asked_at = Some(self.mono);
             self.links.verify.snapshots_asked.add(1);
         }
-        let head = Note::SnapshotOffer(mark).head(self.raft.id(), from);
-        self.peers.send(from, Lane::Stream, head.bytes(), &[]);
+        if can_spare {
+            let head = Note::SnapshotOffer(mark).head(self.raft.id(), from);
+            self.peers.send(from, Lane::Stream, head.bytes(), &[]);
+        }
     }
 
     /// The leader can spare this node, and this is its newest snapshot.

@@ -33,6 +33,7 @@ pub struct VerifyStatus {
     pub rounds: u64,
     /// How often a member was found wrong since then.
     pub mismatches: u64,
+    pub scrub: super::ScrubStatus,
 }
 
 impl Round {

@@ -87,6 +87,24 @@ impl TailArchive for Archive {
     }
 }
 
+/// The openings of a machine without versions and limits.
+#[derive(Debug)]
+struct Ticks;
+
+impl gavel_replication::Openings for Ticks {
+    fn supported(&self) -> gavel_types::Regime {
+        gavel_types::Regime { rules: gavel_types::RulesVersion::FIRST, ..Default::default() }
+    }
+
+    fn opening(&self, _: &gavel_types::Regime) -> Command {
+        Command::tick()
+    }
+
+    fn has_instruments_of(&self, _: &gavel_types::AdminStart) -> bool {
+        true
+    }
+}
+
 /// What a crash leaves.
 #[derive(Debug, Default)]
 struct Disk {
@@ -298,6 +316,7 @@ impl Node {
             incarnation: Incarnation(self.disk.lives),
             log_generation: self.disk.generation,
             snapshot: self.disk.files.newest(&self.log),
+            snapshot_time: Nanos(0),
             base,
             runs: &runs(&self.log[base.index.0 as usize..]),
             last,
@@ -308,8 +327,9 @@ impl Node {
             unsure: LogId::default(),
             newest: &self.log,
             rule: self.log[..self.disk.commit.0 as usize].iter().rev().find_map(rule_of),
-            openings: &[Command::tick()],
-            rules: Default::default(),
+            openings: &(std::sync::Arc::new(Ticks) as _),
+            regime: Default::default(),
+            origin: Default::default(),
             seed: self.random.below(u64::MAX),
         };
         let (id, net, stale) = (self.id, Rc::clone(net), Rc::clone(&self.stale));

@@ -195,7 +195,9 @@ impl SimClient {
         if now.mono < self.dial_at {
             return false;
         }
-        let Some(session) = &mut self.session else { return false };
+        // A session that is over here has been reported to the checkers.
+        let may_dial = |session: &&mut Initiator| session.over().is_none();
+        let Some(session) = self.session.as_mut().filter(may_dial) else { return false };
         match turn.net.connect() {
             Some(socket) => {
                 session.on_connected(now);
@@ -381,6 +383,12 @@ impl SimClient {
         match session.over() {
             Some(DisconnectReason::Closed) => return self.be_away(turn),
             Some(DisconnectReason::SessionExpired) if may_be_forgotten => {
+                return self.begin_anew(turn);
+            }
+            Some(DisconnectReason::SessionExpired)
+                if turn.checkers.borrow().ledger.may_lose_sessions =>
+            {
+                turn.checkers.borrow_mut().ledger.session(self.client).roll_back(0);
                 return self.begin_anew(turn);
             }
             None if !nonsense => {}

@@ -240,6 +240,7 @@ impl Node {
                 ShadowNews::Diverged { .. }
                 | ShadowNews::PeerDiverged { .. }
                 | ShadowNews::Repaired { .. } => "the state is wrong",
+                ShadowNews::Damaged { .. } | ShadowNews::DamageRepaired { .. } => "damage is found",
                 ShadowNews::Stopped { .. } => "the shadow stops",
             });
             checkers.timeline.note(Happened::Shadow { what: format!("{news:?}") });

@@ -303,6 +303,7 @@ impl Profile {
                 every_records: if self.is_short() { 60 } else { random.between(40, 600) },
                 keep: random.between(1, 3) as u32,
                 retry_ms: random.between(1, 50) as u32,
+                scrub_bytes_per_s: 0,
             },
             reports: ReportStorePlan {
                 bytes_max: if self.is_lossy { 256 << 10 } else { 64 << 20 },

@@ -45,6 +45,10 @@ fn checkers_find_bugs_planted_in_the_replicator() {
         "reads-miss-released",
         "stall-ignored",
         "session-exposed",
+        "peers-forgotten",
+        "terms-reused",
+        "older-history-serves",
+        "opens-with-own-limits",
     ];
     for name in names {
         let bug = Bug::named(name).unwrap();

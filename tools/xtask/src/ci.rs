@@ -60,6 +60,7 @@ const SYSTEM_RUNS: &[SystemRun] = &[
     // Fresh seeds: the first is printed, and a failure prints how to replay it.
     always("sim-fresh", "cargo xtask sim --profile node-all --from fresh --minutes 0.5"),
     always("sim-clusters", "cargo xtask sim --profile cluster-all --from fresh --minutes 0.5"),
+    always("sim-venues", "cargo xtask sim --profile venue-all --from fresh --minutes 0.5"),
     with_data("day", day!("")),
     with_data("day-4096", day!("--pipeline 4096")),
     with_data("day-killed", day!("--kill-at 30 --kill-at 60")),

@@ -44,7 +44,9 @@ fn membership(found: &mut Findings, view: &Replication, lag_max_seconds: f64) {
         _ => {}
     }
     if view.role == "follower" && view.leader.is_some() && (is_behind || view.catching_up) {
-        let summary = format!("This standby is catching up: {} records.", view.queue_entries);
+        let by = view.fetching.as_ref().map(|it| format!(" by a snapshot from node {}", it.from));
+        let (by, records) = (by.unwrap_or_default(), view.queue_entries);
+        let summary = format!("This standby is catching up{by}: {records} records.");
         let action = "Wait. If the number does not fall, compare its disk and CPU with the \
                       primary's in `gavel top`.";
         found.add(Warning, "catching_up", summary, action);
@@ -86,7 +88,7 @@ fn fitness(found: &mut Findings, view: &Replication) {
 }
 
 fn peers(found: &mut Findings, view: &Replication, lag_max_seconds: f64) {
-    for peer in &view.peers {
+    for peer in view.peers.iter().filter(|it| !view.directories.is_uncounted(it.node)) {
         let node = peer.node;
         if !peer.reachable {
             let link = view.member(node).map_or(Link::Unknown, |member| member.link);

@@ -8,6 +8,7 @@
 //! finding fails `/healthz` and `/readyz`; [`failures`] lists the other effects on probes.
 
 mod cluster;
+mod directories;
 mod network;
 mod process;
 mod storage;
@@ -37,6 +38,7 @@ pub fn assess(status: &mut Status, lag_max_seconds: f64) {
     process::check(&mut found, status);
     cluster::check(&mut found, &status.replication, lag_max_seconds);
     network::check(&mut found, &status.replication);
+    directories::check(&mut found, &status.replication);
     venue::check(&mut found, status);
     storage::check(&mut found, status);
     status.findings = found.finish();

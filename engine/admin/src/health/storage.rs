@@ -6,6 +6,8 @@ use crate::model::Status;
 
 /// A disk with less room than this (bytes), or than a twentieth of its size, is reported.
 const DISK_FREE_BYTES_MIN: u64 = 1 << 30;
+/// A shadow that lacks more records than this is reported: five default intervals of snapshots.
+const SHADOW_LAG_ENTRIES_MAX: u64 = 5_000_000;
 
 pub(super) fn check(found: &mut Findings, status: &Status) {
     let storage = &status.storage;
@@ -26,6 +28,19 @@ pub(super) fn check(found: &mut Findings, status: &Status) {
     if let Some(error) = &storage.snapshot_error {
         let summary = format!("Snapshots fail, so the log keeps growing: {error}.");
         found.add(Warning, "snapshot_failed", summary, "Check the disk and the node's events.");
+    }
+    if let Some(damage) = &storage.damage {
+        let summary = format!("Scrubbing found that {damage}");
+        let action = "Do not restart this node: a new snapshot is about to replace what is \
+                      damaged. Check its disk.";
+        found.add(Warning, "disk_damage", summary, action);
+    }
+    if storage.shadow_lag_entries > SHADOW_LAG_ENTRIES_MAX {
+        let records = storage.shadow_lag_entries;
+        let summary = format!("The shadow is {records} records behind, so snapshots are late.");
+        let action = "Give the housekeeping CPUs more time, or raise snapshots.write_mib_per_s_max. \
+                      Meanwhile the log grows, and a restart takes longer.";
+        found.add(Warning, "shadow_behind", summary, action);
     }
     if let Some(error) = &storage.audit_error {
         let summary = format!("An audit record could not be stored: {error}.");

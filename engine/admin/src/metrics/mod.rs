@@ -113,6 +113,12 @@ fn storage(page: &mut Text, Status { storage, .. }: &Status) {
     page.gauge("gavel_disk_size_bytes", "Size of its file system.").value(storage.disk_size_bytes);
     page.gauge("gavel_raft_log_bytes", "Size of the log's segments.").value(storage.log_bytes);
     page.gauge("gavel_raft_log_entries", "Records after the snapshot.").value(storage.log_entries);
+    page.gauge("gavel_snapshot_interval_entries", "Records between two snapshots; 0 if off.")
+        .value(storage.snapshot_interval_entries);
+    page.gauge("gavel_shadow_lag_entries", "Committed records that the shadow has not applied.")
+        .value(storage.shadow_lag_entries);
+    page.counter("gavel_disk_damage_total", "Times that scrubbing found damage.")
+        .value(storage.damage_found);
     page.gauge("gavel_snapshot_age_seconds", "Age of the newest snapshot.")
         .optional(storage.snapshot_age_seconds);
     page.gauge("gavel_backup_age_seconds", "Age of the newest backup.")

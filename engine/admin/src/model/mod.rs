@@ -11,12 +11,14 @@ macro_rules! documents {
 pub(crate) use documents;
 
 mod change;
+mod directories;
 mod query;
 mod status;
 mod symbol_move;
 mod venue;
 
 pub use change::*;
+pub use directories::*;
 pub use query::*;
 pub use status::*;
 pub use symbol_move::*;

@@ -122,6 +122,18 @@ documents! {
         pub repairing: bool,
         /// Why this node avoids leading although it is not in maintenance.
         pub impaired: Option<String>,
+        /// The snapshot that this node is fetching.
+        #[serde(default)]
+        pub fetching: Option<super::SnapshotTransfer>,
+        /// The data directories of this node and its peers.
+        #[serde(default)]
+        pub directories: super::Directories,
+        /// Limits that take effect once every member has them.
+        #[serde(default)]
+        pub pending_limits: Vec<super::PendingLimit>,
+        /// The members that are not known to have those limits.
+        #[serde(default)]
+        pub lacking_limits: Vec<u8>,
         /// The last comparison of the members' states.
         pub state_hash: Option<StateHash>,
         /// The other members. Only the leader has this view.
@@ -372,6 +384,18 @@ documents! {
         pub write_ns: Histogram,
         /// Records in each write.
         pub batch_records: Histogram,
+        /// Committed records that the shadow, which writes the snapshots, has not applied yet.
+        #[serde(default)]
+        pub shadow_lag_entries: u64,
+        /// `snapshots.every_records`.
+        #[serde(default)]
+        pub snapshot_interval_entries: u64,
+        /// Damage in the log or a snapshot that is not repaired yet.
+        #[serde(default)]
+        pub damage: Option<String>,
+        /// How often damage was found since the start.
+        #[serde(default)]
+        pub damage_found: u64,
         /// Age of the newest snapshot.
         pub snapshot_age_seconds: Option<f64>,
         /// Why the last snapshot failed.

@@ -2,6 +2,7 @@
 //!
 //! Limits: lag in seconds has the resolution of the samples, 20 ms.
 
+use super::directories::{directories, ids, pending_limits, transfer};
 use super::observers::ReplicatorSample;
 use super::tables::snake_case;
 use gavel_admin::model::{ClusterMember, Link, Peer, Replication, StateHash};
@@ -76,7 +77,7 @@ impl ClusterView {
                 appends_failed: counts.appends_failed,
             }
         });
-        let slowest = slowest(sample);
+        let (slowest, pending) = (slowest(sample), pending_limits(&status.limits));
         let members = status.roster.entries().map(crate::members::Member::from);
         let members =
             members.map(|it| ClusterMember { node: it.node, state: it.state, link: Link::Unknown });
@@ -105,7 +106,15 @@ impl ClusterView {
                 .max()
                 .and_then(heard),
             impaired: status.impairment.map(crate::control::explain),
-            catching_up: !self.has_caught_up && status.role != Role::Leader,
+            catching_up: (!self.has_caught_up || status.fetching.is_some())
+                && status.role != Role::Leader,
+            fetching: status.fetching.map(transfer),
+            directories: directories(&status.directories),
+            lacking_limits: ids(status.limits.lacking)
+                .into_iter()
+                .filter(|_| !pending.is_empty())
+                .collect(),
+            pending_limits: pending,
             repairing: status.is_unsure,
             state_hash: state_hash(&status.verification),
             peers: peers.collect(),

@@ -12,6 +12,7 @@ use gavel_admin::model::{Link, Status};
 use gavel_admin::{health, lock, unix_seconds};
 use gavel_io::clock::SystemClock;
 use gavel_io::peers::{AddressBook, DialResult};
+use gavel_link::Watermark;
 use gavel_pipeline::Handles;
 use gavel_types::{Nanos, NodeId};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -23,6 +24,8 @@ pub(crate) struct Examiner {
     monitor: Mutex<Monitor>,
     /// A member's connections.
     peers: Option<AddressBook>,
+    commit: Watermark,
+    shadowed: Watermark,
     pub(super) diagnosis: Arc<Diagnosis>,
 }
 
@@ -36,7 +39,8 @@ impl Examiner {
     ) -> Self {
         let clock = readers.clock.clone();
         let monitor = Mutex::new(Monitor::new(readers, agents, handles.applied.clone()));
-        Self { start: start.clone(), clock, monitor, peers, diagnosis }
+        let (commit, shadowed) = (handles.commit.clone(), handles.shadowed.clone());
+        Self { start: start.clone(), clock, monitor, peers, commit, shadowed, diagnosis }
     }
 
     /// The status of a node without an admin API.
@@ -79,12 +83,21 @@ impl Examiner {
         status.stopping = facts.is_stopping;
         status.host.clock_behind_seconds = facts.clock_behind.map(|by| by.as_secs_f64());
         status.host.clock_ahead_seconds = facts.clock_ahead.map(|by| by.as_secs_f64());
-        let Status { storage, replication, .. } = &mut status;
+        let Status { storage, replication, venue, .. } = &mut status;
         host::read_storage(storage, &self.start.settings, replication.last_index);
         storage.intake_stopped = facts.intake_error.is_some();
         storage.intake_error = facts.intake_error;
         storage.snapshot_error = facts.snapshot_failure.map(|(_, why)| why);
         replication.link_troubles = crate::member::network::troubles();
+        (storage.damage, storage.damage_found) = (facts.damage, facts.damage_found);
+        storage.snapshot_interval_entries = self.start.settings.plan.snapshot.every_records;
+        storage.shadow_lag_entries =
+            self.commit.read().index.0.saturating_sub(self.shadowed.read().index.0);
+        if let Some(limit) =
+            replication.pending_limits.iter().find(|it| it.key == "book.orders_max")
+        {
+            venue.orders_max = limit.in_force.into();
+        }
         for member in &mut replication.members {
             let dial = self.peers.as_ref().and_then(|peers| peers.last_dial(NodeId(member.node)));
             member.link = dial.map_or(Link::Unknown, link);

@@ -11,6 +11,7 @@
 
 mod cluster_changes;
 mod cluster_view;
+mod directories;
 mod examiner;
 mod export;
 mod host;

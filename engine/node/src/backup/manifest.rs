@@ -28,6 +28,9 @@ pub struct Manifest {
     pub index: u64,
     /// The newest term that the node knew.
     pub term: u64,
+    /// The generation of that node's history; 0 if it was never a member, or an older build's.
+    #[serde(default)]
+    pub history: u32,
     /// Digest of all state at `index`: `node_digest` of `gavel journal digest`.
     pub digest: String,
     /// Digest of the live orders.

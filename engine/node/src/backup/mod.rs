@@ -141,6 +141,7 @@ fn attempt(
         cluster: settings.cluster.map(|cluster| cluster.name),
         index: end.last.index.0,
         term: log.vote.map_or(0, |vote| vote.term.0).max(end.last.term.0),
+        history: log.vote.map_or(0, |vote| vote.generation.0),
         bytes: target.bytes()?,
         files,
         ..Manifest::default()

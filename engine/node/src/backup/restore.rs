@@ -1,8 +1,8 @@
 //! From a backup to a data directory that starts alone, or founds a new cluster.
 //!
 //! A restored log lacks what was acknowledged after the backup, and will reuse those indexes. It
-//! therefore continues in a new generation of terms (SAFETY 16): a returning client is told of the
-//! rollback, and does not take the node for a deposed leader.
+//! therefore begins a history of its own at its first start (SAFETY 16): a returning client is told
+//! of the rollback, and does not take the node for a deposed leader.
 
 use super::files::Target;
 use super::{Damaged, Manifest};
@@ -10,6 +10,7 @@ use crate::alone;
 use crate::stored::{self, StoredLog};
 use anyhow::{Result, ensure};
 use gavel_journal::LogPoint;
+use gavel_raft::ClusterGeneration;
 use gavel_types::Term;
 use std::path::Path;
 
@@ -67,7 +68,8 @@ pub(super) fn unpack(
         target.unpack(backup, entry)?;
     }
     ensure!(target.path.join("meta").exists(), Damaged("it has no file `meta`".into()));
-    target.write(alone::VOTE, &alone::vote_of_restored(Term(manifest.term)))?;
+    let vote = alone::vote_of_restored(Term(manifest.term), ClusterGeneration(manifest.history));
+    target.write(alone::VOTE, &vote)?;
     let log = StoredLog::open(&target.path)?;
     let (_, settings) = stored::configuration(&target.path, None)?;
     let start = log.starts()?.next().unwrap_or(LogPoint::ORIGIN);

@@ -20,6 +20,7 @@ const AT_ONCE: &[&str] = &[
     "kill_switch",
     "log_repair",
     "maintenance",
+    "old_copy",
     "orders_stopped",
     "port_unprotected",
     "removed",
@@ -27,6 +28,7 @@ const AT_ONCE: &[&str] = &[
     "state_mismatch",
     "store_full",
     "udp_dropped",
+    "two_histories",
 ];
 
 /// The kinds of the events with which a finding begins and ends.

@@ -37,6 +37,9 @@ pub(crate) struct Facts {
     pub(crate) intake_error: Option<String>,
     /// When and why the last snapshot failed, unless one has succeeded since.
     pub(crate) snapshot_failure: Option<(Instant, String)>,
+    /// What scrubbing found, until it is repaired, and how often it has found something.
+    pub(crate) damage: Option<String>,
+    pub(crate) damage_found: u64,
     pub(crate) clock_behind: Option<Duration>,
     pub(crate) clock_ahead: Option<Duration>,
     /// The findings of a hosted service.

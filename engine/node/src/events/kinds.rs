@@ -62,6 +62,8 @@ kinds! {
     SegmentRemoved "segment_removed" Warning,
     Snapshot "snapshot" Info,
     SnapshotDamaged "snapshot_damaged" Warning,
+    DiskDamage "disk_damage" Warning,
+    DiskDamageRepaired "disk_damage_repaired" Warning,
     SnapshotFailed "snapshot_failed" Warning,
     SnapshotsStopped "snapshots_stopped" Error,
     ReportsLost "reports_lost" Warning,

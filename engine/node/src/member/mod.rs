@@ -25,9 +25,8 @@ use gavel_io::peers::{ClusterKey, PeerNet, PeerOptions, listen_address};
 use gavel_io::signals;
 use gavel_io::storage::TailingReader;
 use gavel_io::{cpu, hot_alloc};
-use gavel_pipeline::{Given, Life, MemberRim, Supplier, Vouched, assemble_member};
+use gavel_pipeline::{Difference, Given, Life, MemberRim, Supplier, Vouched, assemble_member};
 use gavel_raft::Incarnation;
-use gavel_replication::state::member_state;
 use gavel_replication::{Replicator, ReplicatorFault, Roster};
 use orphans::OrphanFiles;
 use std::os::fd::RawFd;
@@ -92,10 +91,9 @@ pub(crate) fn assemble<M: Machine, I: Ingress, E: Egress>(
     let mut peers = PeerNet::new(&peer_options(cluster, &roster, key, configuration))
         .map_err(|fault| Failure::new(exit::ADDRESS, fault))?;
     xdp.into_iter().for_each(|device| peers.bypass(device));
-    // A restored directory founds its cluster above the terms of the one that it comes from.
     let former = read_vouched(data, crate::alone::VOTE);
     if let Some(former) = former.map_err(|what| Failure::new(exit::DIRECTORY, what))? {
-        member.found.term = member.found.term.max(former.term);
+        member.found.comes_from(former);
     }
     roster::start(data, roster, member.roster, &peers)
         .map_err(|error| Failure::new(exit::USAGE, error))?;
@@ -184,7 +182,7 @@ fn vouched(data: &Path, vote: &Vote) -> Result<Option<Vouched>, Failure> {
     if vote.seq == 0 {
         return Ok(None);
     }
-    let Some((hard, _)) = member_state(&vote.body) else {
+    let Some(vouched) = Vouched::of(vote.mark, &vote.body) else {
         let what = format!(
             "the vote file in {} was written by another version of Gavel: start the build that \
              wrote it",
@@ -192,7 +190,7 @@ fn vouched(data: &Path, vote: &Vote) -> Result<Option<Vouched>, Failure> {
         );
         return Err(Failure::new(exit::DIRECTORY, what));
     };
-    Ok(Some(Vouched { mark: vote.mark, term: hard.term }))
+    Ok(Some(vouched))
 }
 
 /// Another one at each start of each node: clocks differ.
@@ -216,9 +214,19 @@ impl Agent for FailStop {
             hot_alloc::mark_cold();
             say::event!(ReplicationFailed, "{}", words(fault));
             events::finish();
-            std::process::exit(i32::from(exit::STORAGE));
+            std::process::exit(i32::from(status_of(fault)));
         }
         work
+    }
+}
+
+/// A start refuses a log that does not fit the configuration with the same status.
+fn status_of(fault: &ReplicatorFault) -> u8 {
+    match fault {
+        ReplicatorFault::LargerLimits { .. }
+        | ReplicatorFault::OtherInstruments(_)
+        | ReplicatorFault::UnreadableRecord(_) => exit::RECOVERY,
+        _ => exit::STORAGE,
     }
 }
 
@@ -231,6 +239,17 @@ fn words(fault: &ReplicatorFault) -> String {
         ReplicatorFault::NewerRules(version) => format!(
             "the cluster's log has version {version} of the matching rules, which this node does \
              not support. Upgrade it, or raise cluster.matching_rules_max"
+        ),
+        ReplicatorFault::LargerLimits { logged, own } => {
+            format!("the cluster's log {}", Difference::Smaller { logged: *logged, given: *own })
+        }
+        ReplicatorFault::OtherInstruments(index) => format!(
+            "record {index} of the cluster's log was written under other instruments or \
+             conventions. Give this node the [[symbol]] list and [conventions] of the others"
+        ),
+        ReplicatorFault::UnreadableRecord(index) => format!(
+            "record {index} of the cluster's log cannot be read by this build. Upgrade this node \
+             to the primary's version; if it has that, run `gavel journal verify` on the primary"
         ),
         ReplicatorFault::Contradiction(node) => format!(
             "node {node} violates the consensus protocol: it would truncate committed records, \

@@ -22,8 +22,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 /// The file's name in the data directory.
 pub(crate) const NAME: &str = "vote";
 
-/// Lowest name that is drawn: those below are given.
-const FIRST_DRAWN: u32 = 1_024;
+const _: () = assert!(gavel_replication::state::VOTE_BYTES <= VOTE_BODY_BYTES);
 
 /// Writes that were asked for and not begun: the replicator waits for each before the next matters.
 const ASKS_MAX: usize = 64;
@@ -82,8 +81,10 @@ pub(crate) fn name_disk(vote: &Vote) -> DiskId {
     if vote.seq > 0 {
         return DiskId(gavel_config::FOUNDING_DISK);
     }
-    let drawn = std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), 0_u8);
-    DiskId(FIRST_DRAWN + drawn as u32 % (u32::MAX - FIRST_DRAWN))
+    gavel_replication::drawn_disk(std::hash::BuildHasher::hash_one(
+        &std::hash::RandomState::new(),
+        0_u8,
+    ))
 }
 
 /// True if this directory belongs to a member of a cluster.

@@ -18,11 +18,9 @@ use alloc::vec;
 use gavel_contract::{
     Clock, Codec, Egress as EgressPort, FileStore, Ingress, LogReader, LogStore, Machine, Plan,
 };
+use gavel_replication::first_term;
 use gavel_types::Term;
 use gavel_wire::server::TermRun;
-
-/// Terms of one generation of a cluster (SAFETY 16).
-pub const GENERATION_TERMS: u64 = 1 << 32;
 
 /// Recovers all of a member's log, and makes the agents of a single node. Each later start of that
 /// node is one of a former member as well: its log has terms, and perhaps truncations, of a
@@ -60,7 +58,11 @@ where
         loaded.replay_member(plan, log, (Some(vote), true), 1, restore, clock)?;
     let Loaded { machine, restart, .. } = loaded;
     let start = recovered.start(incarnation)?;
-    let term = term_alone(applied.term, vote.term);
+    // A log that has gone beyond its last vote is alone already. Any other begins a history.
+    let term = match applied.term > vote.term {
+        true => applied.term,
+        false => first_term(vote.term, clock.now().utc),
+    };
     egress.restore_runs(machine.term_runs());
     egress.lead_alone(TermRun { term, first_index: applied.index.next() });
     let end = NextRecord { next: applied.index.next(), term, time: applied.time };
@@ -80,9 +82,4 @@ where
     assembly.journal.tell_marks(marks);
     assembly.handles.control.push(admin_start(plan, incarnation));
     Ok(assembly)
-}
-
-/// The term of a node that is alone from now on, or has been since the vote was last written.
-fn term_alone(last: Term, voted: Term) -> Term {
-    if last > voted { last } else { Term((voted.0 / GENERATION_TERMS + 1) * GENERATION_TERMS) }
 }

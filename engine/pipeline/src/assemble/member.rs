@@ -11,17 +11,18 @@
 mod tests;
 
 use super::{
-    Assembly, Found, Ports, Rest, Restore, SINGLE_NODE_TERM, admin_start_under, go_on, midnight,
-    put_together,
+    Assembly, Found, Ports, Rest, Restore, SINGLE_NODE_TERM, go_on, midnight, put_together,
 };
 use crate::configuration::Given;
 use crate::egress::{Egress, EgressStart};
+use crate::openings::NodeOpenings;
 use crate::restart::{Loaded, MemberLog, StartRefusal, Vouched, load, take_received};
 use crate::sequencer::{MemberTail, NextRecord, Sequencer, TailLimits};
 use crate::session::Sessioned;
 use crate::snapshot;
 use crate::supplier::{Retention, SnapshotRim, Supplier};
 use crate::wires::{MemberWires, REPLICATOR_SLOTS, Wires};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use gavel_contract::{
     Clock, ClusterPlan, Codec, CopyRuleAt, Egress as EgressPort, FileStore, Ingress, LogReader,
@@ -30,12 +31,12 @@ use gavel_contract::{
 use gavel_journal::LogPoint;
 use gavel_link::{LogPosition, Watermark};
 use gavel_raft::{ConfigAt, DiskId, HardState, Incarnation, LogId, TermRun};
-use gavel_replication::state::{member_bytes, member_state, membership};
+use gavel_replication::state::{MEMBER_BYTES, member_bytes, member_state, membership};
 use gavel_replication::{
-    ControlEnds, ReplicatorLinks, ReplicatorStart, Roster, RosterEnds, VerifyEnds,
-    rules_version_of, verify_links,
+    ControlEnds, Openings, Origin, ReplicatorLinks, ReplicatorStart, Roster, RosterEnds,
+    VerifyEnds, each_limit, regime_of, verify_links,
 };
-use gavel_types::{Command, Index, LogRecord, RulesVersion, Stamp, Term};
+use gavel_types::{Index, LogRecord, Regime, Stamp, Term};
 
 /// The additional ports of a cluster member.
 #[derive(Debug)]
@@ -82,7 +83,7 @@ pub struct MemberFound {
     /// The terms behind it.
     pub runs: Vec<TermRun>,
     /// The last record that the newest snapshot holds.
-    pub snapshot: LogId,
+    pub snapshot: Stamp,
     /// The last record. All of the log is durable.
     pub last: Index,
     /// How far it is committed, as far as that is known.
@@ -97,10 +98,12 @@ pub struct MemberFound {
     pub newest: Vec<LogRecord>,
     /// The rule of acknowledgement that the log says up to `commit`, if it says one.
     pub rule: Option<CopyRuleAt>,
-    /// The first command of each reign of this node, by version of the matching rules.
-    pub openings: Vec<Command>,
-    /// The newest version in the log; the default if it is empty.
-    pub rules: RulesVersion,
+    /// Makes the first command of each term that this node leads.
+    pub openings: Arc<dyn Openings>,
+    /// The newest rules and the largest limits in the log; the default if it is empty.
+    pub regime: Regime,
+    /// Where the directory comes from, if it was restored or left a cluster.
+    pub origin: Origin,
     /// The cluster's configurations, as far as vote and log have them.
     pub configs: Vec<ConfigAt>,
     /// This directory never belonged to a member.
@@ -126,7 +129,7 @@ pub struct Life<'a> {
 
 impl MemberFound {
     fn new<M: Machine>(
-        openings: Vec<Command>,
+        openings: Arc<dyn Openings>,
         machine: &Sessioned<M>,
         log: &MemberLog,
         (base, snapshot): (Stamp, Stamp),
@@ -134,13 +137,18 @@ impl MemberFound {
         generation: u32,
     ) -> Self {
         let last = log.recovered.last;
-        let applied = (machine.applied() > Index(0)).then(|| machine.regime().rules);
+        let applied = (machine.applied() > Index(0)).then(|| *machine.regime());
+        let regimes = log.tail.iter().filter_map(regime_of).chain(applied);
+        let regime = regimes.fold(Regime::default(), |all, it| Regime {
+            limits: each_limit(&all.limits, &it.limits, u32::max),
+            rules: all.rules.max(it.rules),
+        });
         let voted = vote.map_or(SINGLE_NODE_TERM, |vote| vote.term);
         Self {
             term: voted.max(last.term).max(SINGLE_NODE_TERM),
             base: LogId::from(base),
             runs: runs_behind(LogId::from(base), machine, log),
-            snapshot: LogId::from(snapshot),
+            snapshot,
             last: last.index,
             commit: log.commit,
             generation,
@@ -148,16 +156,19 @@ impl MemberFound {
             newest: log.newest.iter().copied().collect(),
             rule: machine.ack(),
             openings,
-            rules: log
-                .tail
-                .iter()
-                .filter_map(rules_version_of)
-                .chain(applied)
-                .max()
-                .unwrap_or_default(),
+            regime,
+            origin: Origin::default(),
             configs: log.configs.clone(),
             is_newcomer: false,
         }
+    }
+
+    /// Notes the last vote of a directory that was restored or left its cluster. A cluster that it
+    /// founds begins above that vote's term and generation.
+    pub fn comes_from(&mut self, former: Vouched) {
+        let last = self.runs.last().map_or(self.base.term, |run| run.term);
+        self.origin = Origin::new(former.generation, former.term, last);
+        self.term = self.term.max(former.term);
     }
 
     /// Reads the membership from the newest vote (empty if there is none). Returns this node's
@@ -186,7 +197,9 @@ impl MemberFound {
             return vote.to_vec();
         }
         let (hard, told) = member_state(vote).unwrap_or_default();
-        member_bytes(&HardState { term: hard.term.max(self.term), ..hard }, told).to_vec()
+        let raised = member_bytes(&HardState { term: hard.term.max(self.term), ..hard }, told);
+        // Behind it stands what the node knows of its peers' disks.
+        [&raised, vote.get(MEMBER_BYTES..).unwrap_or_default()].concat()
     }
 
     /// The replicator's initial state.
@@ -199,7 +212,8 @@ impl MemberFound {
             disk,
             incarnation,
             log_generation: self.generation,
-            snapshot: self.snapshot,
+            snapshot: LogId::from(self.snapshot),
+            snapshot_time: self.snapshot.time,
             base: self.base,
             runs: &self.runs,
             last: self.last,
@@ -210,7 +224,8 @@ impl MemberFound {
             newest: &self.newest,
             rule: self.rule,
             openings: &self.openings,
-            rules: self.rules,
+            regime: self.regime,
+            origin: self.origin,
             seed,
             roster,
         }
@@ -269,13 +284,13 @@ where
     let base = points.first().map_or(loaded.point.last, |point| point.last);
     let snapshot = loaded.point.last;
 
-    let opening = |rules| admin_start_under(plan, incarnation, RulesVersion(rules));
-    let openings = (1..=cluster.rules_max.0).map(opening).collect();
+    let openings = Arc::new(NodeOpenings::new(plan, incarnation, cluster.rules_max));
     let found = MemberFound::new(openings, &machine, &log, (base, snapshot), rim.vote, generation);
 
     let MemberLog { recovered, commit, applied, tail, .. } = log;
     let MemberWires { sequencer, truncations, marks, must_restart, replicator, .. } = member;
     let MemberWires { supply, snapshots, control, roster, .. } = member;
+    let needed = snapshots.needed.clone();
     let snapshot_rim = SnapshotRim {
         ports: (rim.files, rim.codec),
         links: snapshots,
@@ -305,6 +320,7 @@ where
     assembly.journal.follow_truncations(truncations);
     assembly.journal.tell_marks(marks.0);
     verify_with(&mut assembly, verify_ends, applied.index);
+    assembly.shadow.spare(needed);
     let bytes = limits.tail_max * size_of::<LogRecord>();
     assembly.handles.memory.push(MemoryLine { what: "records to be decided", bytes });
     let source = (rim.supply, plan.journal.segment_bytes, points);
@@ -360,7 +376,7 @@ fn points(
     let mut is_whole = snapshots.len() < plan.snapshot.keep as usize;
     for header in snapshots.iter().filter_map(|index| snapshot::header(files, *index).ok()) {
         points.push(header.point);
-        if header.is_received {
+        if header.begins_log {
             is_whole = false;
             break;
         }

@@ -23,8 +23,8 @@ use gavel_journal::JournalStart;
 use gavel_journal::format::{DurableMark, LogId};
 use gavel_journal::recovery::{Breach, Recovered, Refusal, Step, scan_member};
 use gavel_link::LogPosition;
-use gavel_raft::ConfigAt;
-use gavel_replication::state::config_of;
+use gavel_raft::{ClusterGeneration, ConfigAt};
+use gavel_replication::state::{config_of, member_state};
 use gavel_types::{Index, LogRecord, Nanos, Stamp, Term};
 
 /// The facts about the log that the newest vote records.
@@ -34,6 +34,17 @@ pub struct Vouched {
     pub mark: DurableMark,
     /// The newest term that the node knew of.
     pub term: Term,
+    /// The history that it belonged to.
+    pub generation: ClusterGeneration,
+}
+
+impl Vouched {
+    /// Reads a vote's body. None if this build cannot.
+    #[must_use]
+    pub fn of(mark: DurableMark, body: &[u8]) -> Option<Self> {
+        let (hard, _) = member_state(body)?;
+        Some(Self { mark, term: hard.term, generation: hard.generation })
+    }
 }
 
 /// A member's log, read to its end.

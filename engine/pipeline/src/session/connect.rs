@@ -50,8 +50,12 @@ impl<M: Machine> Sessioned<M> {
         let was_kept = self.gives_way();
         let is_said = start.regime.rules != RulesVersion::default();
         let rules = if is_said { start.regime.rules } else { RulesVersion::FIRST };
-        let governed = self.take_regime(&Regime { rules, ..start.regime });
-        governed.expect("the outbox of a replay always has room");
+        if self.take_regime(&Regime { rules, ..start.regime }).is_err() {
+            // A symbol that was listed after the limits were configured does not go with them. Every
+            // node finds the same, and keeps the limits that it has.
+            let kept = self.take_regime(&Regime { rules, ..self.regime });
+            kept.expect("the limits in force fit the state");
+        }
         let is_kept = self.gives_way();
         for at in 0..self.sessions.len() {
             let session = self.sessions[at];

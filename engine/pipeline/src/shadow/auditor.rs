@@ -13,7 +13,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use gavel_contract::{AuditedOrder, Machine};
 use gavel_link::{Counter, Reader, Writer};
-use gavel_replication::{SliceDone, SliceSums, Verdict, VerifyEnds};
+use gavel_replication::{ScrubEnds, SliceDone, SliceSums, Verdict, VerifyEnds};
 use gavel_types::{Index, NodeId};
 
 /// Most slices that wait for the executor; older ones are dropped.
@@ -50,6 +50,7 @@ pub(crate) struct Auditor {
     findings: usize,
     /// The shadow may be the one that is wrong, and must write no snapshot.
     pub(super) is_in_doubt: bool,
+    pub(super) scrub: ScrubEnds,
 }
 
 impl Auditor {
@@ -73,6 +74,7 @@ impl Auditor {
             unsent: 0..0,
             findings: 0,
             is_in_doubt: false,
+            scrub: ends.scrub,
         };
         (auditor, ends.slices)
     }
@@ -83,6 +85,13 @@ impl Auditor {
         self.pending.clear();
         (self.next_slice, self.is_in_doubt) = (0, false);
         self.verdicts.push(Verdict::Repaired(index));
+    }
+
+    /// The shadow stops at a block that it cannot read.
+    pub(super) fn on_unreadable_log(&mut self) {
+        if self.verdicts.has_room(1) {
+            self.verdicts.push(Verdict::LogUnreadable);
+        }
     }
 
     /// The shadow has applied a marker.

@@ -2,8 +2,10 @@
 
 use super::desk::Desk;
 use super::kept::{Kept, KeptList};
+use super::scrub::{Damage, Files, Scrubber};
+use super::start::{Restored, clean_up, restore};
 use super::store::ReportStore;
-use super::{BLOCKS_PER_CYCLE, NoTime, Rim, ShadowNews, Sizes, TruncationLinks};
+use super::{BLOCKS_PER_CYCLE, Rim, ShadowNews, Sizes, TruncationLinks};
 use crate::configuration::Given;
 use crate::decided::DecidedTail;
 use crate::session::Sessioned;
@@ -61,6 +63,22 @@ impl<R: LogReader> Source<R> {
         }
     }
 
+    fn blocks(&mut self) -> &mut Tail<R> {
+        match self {
+            Self::Alone(tail) => tail,
+            Self::Member { tail, .. } => tail.blocks(),
+        }
+    }
+
+    /// Tells the supplier that the log can be read from here on.
+    fn announce_point(&mut self) {
+        if let Self::Member { tail, points, .. } = self
+            && points.has_room(1)
+        {
+            points.push(tail.point());
+        }
+    }
+
     /// Takes the next block, if all of it is at or below `limit`, which a member's log knows
     /// itself.
     fn next(&mut self, limit: Index, visit: &mut impl FnMut(&LogRecord)) -> Result<bool, Refusal> {
@@ -87,6 +105,9 @@ pub(super) struct Following<M, R> {
     pub(super) store: ReportStore,
     given: Given,
     kept: KeptList,
+    /// A start could still replay the log from its first record.
+    has_origin: bool,
+    scrubber: Scrubber,
     /// Requests of the operator that were heard.
     asked: u64,
     /// How far the log was durable when the last one was heard, if it is not met: what the operator
@@ -124,7 +145,7 @@ impl<M: Machine, R: LogReader> Following<M, R> {
     /// # Errors
     /// What went wrong, for the operator.
     pub(super) fn begin<F: FileStore, C: Codec>(
-        origin: Origin<R>,
+        mut origin: Origin<R>,
         new_machine: &mut impl FnMut() -> M,
         sizes: &Sizes,
         rim: &mut Rim<F, C>,
@@ -132,7 +153,10 @@ impl<M: Machine, R: LogReader> Following<M, R> {
         let text = |fault: StoreFault| fault.facts;
         let Restored { machine, point, reports_file, snapshot } =
             restore(origin.snapshot, new_machine, sizes, rim).map_err(text)?;
-        let kept = clean_up(rim, sizes, snapshot).map_err(text)?;
+        let (kept, begins_log) = clean_up(rim, sizes, snapshot).map_err(text)?;
+        let segments = origin.log.segments().unwrap_or_default();
+        let has_first =
+            segments.first().is_none_or(|it| it.segment == LogPoint::ORIGIN.end.segment);
         let sessions = machine.sessions();
         let store = ReportStore::open(sizes.reports, &mut rim.files, sessions, reports_file);
         let store = store.map_err(text)?;
@@ -146,6 +170,8 @@ impl<M: Machine, R: LogReader> Following<M, R> {
             store,
             given: sizes.given.clone(),
             kept,
+            has_origin: has_first && !begins_log,
+            scrubber: Scrubber::new(sizes.snapshot.scrub_bytes_per_s),
             asked: 0,
             wanted: None,
             retry_at: Nanos(0),
@@ -182,11 +208,18 @@ impl<M: Machine, R: LogReader> Following<M, R> {
                 Ok(true) => blocks += 1,
                 Ok(false) => break,
                 Err(refusal) => {
-                    return Err(format!(
-                        "the log is damaged while it is in use: {refusal} No more snapshots are \
-                         written. The state in memory is intact: copy the data directory, then \
-                         plan a stop"
-                    ));
+                    let next = match &mut rim.auditor {
+                        Some(auditor) => {
+                            auditor.on_unreadable_log();
+                            "This member restarts, and gets the records from the primary again. \
+                             Check its disk"
+                        }
+                        None => {
+                            "No more snapshots are written. The state in memory is intact: copy \
+                             the data directory, then plan a stop"
+                        }
+                    };
+                    return Err(format!("the log is damaged while it is in use: {refusal} {next}"));
                 }
             }
         }
@@ -221,7 +254,15 @@ impl<M: Machine, R: LogReader> Following<M, R> {
         }
     }
 
-    /// Writes a snapshot if one is due, or asked for. It stands between two blocks.
+    /// Reads a part of the kept snapshots and of the log again, if that is due. True if it did.
+    pub(super) fn scrub<F: FileStore, C: Codec>(&mut self, now: Now, rim: &mut Rim<F, C>) -> bool {
+        let oldest = self.kept.all().last().filter(|_| !self.has_origin);
+        let log = (oldest.map_or(LogPoint::ORIGIN, |it| it.point), self.tail.point());
+        let files = Files { snapshots: self.kept.all(), log, tail: self.tail.blocks() };
+        self.scrubber.step(now.mono, files, rim)
+    }
+
+    /// Writes a snapshot if one is due, asked for, or needed in the place of damaged files. It stands between two blocks.
     pub(super) fn keep<F: FileStore, C: Codec>(
         &mut self,
         now: Now,
@@ -237,13 +278,14 @@ impl<M: Machine, R: LogReader> Following<M, R> {
             self.wanted = Some(limit);
         }
         let is_asked = self.wanted.is_some_and(|index| self.applied() >= index);
-        if is_asked && self.applied() == newest {
+        let is_damaged = self.scrubber.damage().is_some();
+        if is_asked && self.applied() == newest && !is_damaged {
             self.wanted = None;
             rim.links.tell(ShadowNews::AlreadyThere { index: newest });
             return;
         }
         let since = self.applied().0 - newest.0;
-        let is_due = plan.every_records > 0 && since >= plan.every_records;
+        let is_due = (plan.every_records > 0 && since >= plan.every_records) || is_damaged;
         if !is_asked && (!is_due || now.mono < self.retry_at) {
             return;
         }
@@ -259,6 +301,7 @@ impl<M: Machine, R: LogReader> Following<M, R> {
                     raw_bytes: written.raw_bytes,
                     file_bytes: written.file_bytes,
                 });
+                self.scrubber.on_snapshot(self.applied(), rim);
             }
             Err(fault) => self.give_up(&fault, now, plan, rim),
         }
@@ -271,7 +314,7 @@ impl<M: Machine, R: LogReader> Following<M, R> {
         rim: &mut Rim<F, C>,
         desk: &mut Desk,
     ) -> Result<Written, StoreFault> {
-        let kept = Kept { index: self.applied(), segment: self.tail.point().end.segment };
+        let kept = Kept { index: self.applied(), point: self.tail.point() };
         #[cfg(feature = "mutate")]
         let unflushed = rim.errs(crate::Mutation::ReportsUnflushed);
         #[cfg(not(feature = "mutate"))]
@@ -307,7 +350,17 @@ impl<M: Machine, R: LogReader> Following<M, R> {
         if is_synced {
             rim.files.sync_directory()?;
         }
+        match self.scrubber.damage() {
+            Some(Damage::Log) => {
+                self.kept.retain(|_| false);
+                self.has_origin = false;
+                raise_floor(rim, kept.point.end.segment);
+            }
+            Some(Damage::Snapshot(bad)) => self.kept.retain(|it| it != bad && it != kept.index),
+            None => {}
+        }
         self.kept.add(kept);
+        self.tail.announce_point();
         self.prune(rim);
         self.publish(rim);
         Ok(written)
@@ -338,14 +391,18 @@ impl<M: Machine, R: LogReader> Following<M, R> {
             live_orders: (0..sessions).map(live).sum(),
             sessions,
             codec,
-            is_received: false,
+            begins_log: self.scrubber.damage() == Some(Damage::Log),
         }
     }
 
-    /// Removes the snapshots that are not kept. Only once the newest is durable by name.
+    /// Removes the snapshots that are not kept, unless a member is fetching one and all is sound.
+    /// Only once the newest is durable by name.
     fn prune<F: FileStore, C: Codec>(&mut self, rim: &mut Rim<F, C>) {
         let outcome = snapshot::list(&mut rim.files).and_then(|found| {
-            let mut spare = found.iter().filter(|index| !self.kept.contains(**index));
+            let needed = rim.needed.as_ref().filter(|_| self.scrubber.damage().is_none());
+            let stays =
+                |index| self.kept.contains(index) || needed.is_some_and(|it| it.is_fetched(index));
+            let mut spare = found.iter().filter(|index| !stays(**index));
             spare.try_for_each(|index| rim.files.remove(FileName::Snapshot(*index)))
         });
         if let Err(fault) = outcome {
@@ -363,6 +420,7 @@ impl<M: Machine, R: LogReader> Following<M, R> {
             _ => floor,
         };
         if let Some(segment) = floor {
+            self.has_origin = false;
             raise_floor(rim, segment);
         }
         let newest = self.kept.newest();
@@ -381,8 +439,9 @@ impl<M: Machine, R: LogReader> Following<M, R> {
         let index = self.applied();
         // Whatever there is of it is of no use, and may be in the way. What cannot be removed is
         // tried again by the next start.
-        for name in [FileName::SnapshotHalf(index), FileName::Snapshot(index)] {
-            let _ = rim.files.remove(name);
+        let _ = rim.files.remove(FileName::SnapshotHalf(index));
+        if !self.kept.contains(index) {
+            let _ = rim.files.remove(FileName::Snapshot(index));
         }
         let base = u64::from(plan.retry_ms) * 1_000_000;
         let wait = base.saturating_mul(1 << self.failures.min(20)).min(RETRY_NS_MAX.max(base));
@@ -400,7 +459,7 @@ impl<M: Machine, R: LogReader> Following<M, R> {
             self.machine.forget_sequences();
         }
         if rim.errs(crate::Mutation::FloorBeforeDurable) {
-            raise_floor(rim, kept.segment);
+            raise_floor(rim, kept.point.end.segment);
         }
     }
 }
@@ -417,79 +476,4 @@ fn raise_floor<F, C>(rim: &mut Rim<F, C>, segment: SegmentNo) {
     if segment > rim.links.floor.at() {
         rim.links.floor.raise(segment);
     }
-}
-
-/// Where a shadow begins.
-struct Restored<M> {
-    machine: Sessioned<M>,
-    point: LogPoint,
-    reports_file: u64,
-    /// The snapshot that it is; None for the log's beginning.
-    snapshot: Option<Index>,
-}
-
-/// Restores the snapshot that recovery took, if there was one. Should that have become unreadable
-/// since, an older one, or the log's beginning: behind the oldest that is kept the log is there.
-fn restore<M: Machine, F: FileStore, C: Codec>(
-    taken: Option<Index>,
-    new_machine: &mut impl FnMut() -> M,
-    sizes: &Sizes,
-    rim: &mut Rim<F, C>,
-) -> Result<Restored<M>, StoreFault> {
-    let mut made = || Sessioned::new(&sizes.session, new_machine());
-    let newest = taken.unwrap_or(Index(0));
-    for index in snapshot::list(&mut rim.files)?.into_iter().filter(|index| *index <= newest) {
-        let mut machine = made();
-        let (files, codec, given) = (&mut rim.files, &mut rim.codec, &sizes.given);
-        match snapshot::restore(files, codec, index, given, &mut machine, &NoTime) {
-            Ok(read) => {
-                let Header { point, reports_file, .. } = read.contents.header;
-                return Ok(Restored { machine, point, reports_file, snapshot: Some(index) });
-            }
-            Err(bad) => {
-                let what = format!("the snapshot of record {index}: {bad}; an older one is read");
-                rim.links.tell(ShadowNews::Litter { what });
-            }
-        }
-    }
-    let (machine, point) = (made(), LogPoint::ORIGIN);
-    Ok(Restored { machine, point, reports_file: 0, snapshot: None })
-}
-
-/// Removes what an earlier life left half-written, and looks which snapshots stand: the one that
-/// was taken, and older ones. Newer ones are damaged, or they would have been taken. Older ones
-/// may be, too: one that an earlier start passed over, and whose removal a crash undid, would
-/// count for a good one, and the log be given up that the last good one needs. So they are read
-/// through, as many as are kept.
-fn clean_up<F: FileStore, C: Codec>(
-    rim: &mut Rim<F, C>,
-    sizes: &Sizes,
-    taken: Option<Index>,
-) -> Result<KeptList, StoreFault> {
-    for file in rim.files.list()? {
-        if let FileName::SnapshotHalf(_) = file.name {
-            rim.files.remove(file.name)?;
-        }
-    }
-    let mut kept = Vec::new();
-    for index in snapshot::list(&mut rim.files)? {
-        if taken.is_none_or(|taken| index > taken) || kept.len() == sizes.snapshot.keep as usize {
-            continue;
-        }
-        let header = if taken == Some(index) {
-            snapshot::header(&mut rim.files, index)
-        } else {
-            let checked = snapshot::check(&mut rim.files, &mut rim.codec, index);
-            checked.map(|contents| contents.header)
-        };
-        match header {
-            // Recovery has held this log against what was given: older ones of it are ours, too.
-            Ok(header) => kept.push(Kept { index, segment: header.point.end.segment }),
-            Err(bad) => {
-                let what = format!("the snapshot of record {index}: {bad}");
-                rim.links.tell(ShadowNews::Litter { what });
-            }
-        }
-    }
-    Ok(KeptList::new(sizes.snapshot.keep, kept))
 }

@@ -7,6 +7,7 @@
 
 use alloc::vec::Vec;
 use gavel_contract::SegmentNo;
+use gavel_journal::LogPoint;
 use gavel_types::Index;
 
 /// A snapshot that is durable, name and all, and whose log is needed.
@@ -14,7 +15,7 @@ use gavel_types::Index;
 pub(super) struct Kept {
     pub(super) index: Index,
     /// Where its log goes on.
-    pub(super) segment: SegmentNo,
+    pub(super) point: LogPoint,
 }
 
 /// The snapshots kept, newest first.
@@ -45,6 +46,16 @@ impl KeptList {
         self.list.truncate(self.keep);
     }
 
+    /// Newest first.
+    pub(super) fn all(&self) -> &[Kept] {
+        &self.list
+    }
+
+    /// Gives up those that do not match.
+    pub(super) fn retain(&mut self, matches: impl Fn(Index) -> bool) {
+        self.list.retain(|kept| matches(kept.index));
+    }
+
     pub(super) fn contains(&self, index: Index) -> bool {
         self.list.iter().any(|kept| kept.index == index)
     }
@@ -52,13 +63,13 @@ impl KeptList {
     /// The first segment of the log that is still needed, once enough snapshots stand behind it.
     pub(super) fn floor(&self) -> Option<SegmentNo> {
         let oldest = self.list.last().filter(|_| self.list.len() == self.keep)?;
-        Some(oldest.segment)
+        Some(oldest.point.end.segment)
     }
 
     /// A planted bug: the first segment that the newest needs.
     #[cfg(feature = "mutate")]
     pub(super) fn floor_of_newest(&self) -> Option<SegmentNo> {
-        self.list.first().map(|kept| kept.segment)
+        self.list.first().map(|kept| kept.point.end.segment)
     }
 }
 
@@ -67,7 +78,9 @@ mod tests {
     use super::*;
 
     fn kept(index: u64, segment: u64) -> Kept {
-        Kept { index: Index(index), segment: SegmentNo(segment) }
+        let mut point = LogPoint::ORIGIN;
+        point.end.segment = SegmentNo(segment);
+        Kept { index: Index(index), point }
     }
 
     #[test]

@@ -22,6 +22,8 @@ mod auditor;
 mod desk;
 mod following;
 mod kept;
+mod scrub;
+mod start;
 pub(crate) mod store;
 #[cfg(test)]
 mod tests;
@@ -41,6 +43,7 @@ use gavel_contract::{
 };
 use gavel_journal::LogPoint;
 use gavel_link::{Counter, CounterWriter, LogPosition, Reader, Watermark, WatermarkWriter, Writer};
+use gavel_replication::Needed;
 use gavel_types::{Index, NodeId};
 
 /// Most blocks of the log applied in one duty cycle.
@@ -64,6 +67,13 @@ pub enum ShadowNews {
     PeerDiverged { node: NodeId, index: Index, what: String },
     /// The executor was given the shadow's state after this record.
     Repaired { index: Index },
+    /// Scrubbing found a snapshot or the log damaged.
+    Damaged {
+        /// Which file, where and how.
+        what: String,
+    },
+    /// A snapshot of this record has taken the place of what was damaged.
+    DamageRepaired { index: Index },
     /// A snapshot is durable.
     Snapshot {
         /// Of the state after this record.
@@ -160,6 +170,8 @@ struct Rim<F, C> {
     counts: ShadowCounts,
     /// In a cluster.
     auditor: Option<Auditor>,
+    /// In a cluster: the snapshots that other members are fetching.
+    needed: Option<Needed>,
     #[cfg(feature = "mutate")]
     mutation: Option<crate::Mutation>,
 }
@@ -220,6 +232,11 @@ impl<M, R, F, C, N> Shadow<M, R, F, C, N> {
     pub(crate) fn verify_with(&mut self, auditor: Auditor, repair: repair::Source<M>) {
         (self.rim.auditor, self.repair) = (Some(auditor), Some(repair));
     }
+
+    /// From now on no snapshot is removed while a member fetches it.
+    pub(crate) fn spare(&mut self, needed: Needed) {
+        self.rim.needed = Some(needed);
+    }
 }
 
 /// The ports of a shadow.
@@ -271,6 +288,7 @@ where
                 links: Outgoing { floor, shadowed, snapshot: newest, news },
                 counts: ShadowCounts::default(),
                 auditor: None,
+                needed: None,
                 #[cfg(feature = "mutate")]
                 mutation: None,
             },
@@ -362,11 +380,12 @@ where
                     self.reads_at = gavel_types::Nanos(now.mono.0 + self.read_pause_ns);
                 }
                 let asked = (asked, limit);
+                let scrubbed = following.scrub(now, &mut self.rim);
                 if !self.rim.auditor.as_ref().is_some_and(|auditor| auditor.is_in_doubt) {
                     let (plan, desk) = (&self.sizes.snapshot, &mut self.desk);
                     following.keep(now, asked, plan, &mut self.rim, desk);
                 }
-                served + blocks
+                served + blocks + usize::from(scrubbed)
             }
             Err(why) => {
                 self.stop(why);

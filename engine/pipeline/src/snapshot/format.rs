@@ -50,8 +50,9 @@ pub struct Header {
     pub sessions: u32,
     /// How the chunks are packed.
     pub codec: u8,
-    /// Another node took it: this one's log has no records before it.
-    pub is_received: bool,
+    /// The log before it is of no use: the snapshot came from another node, or replaces records
+    /// that are damaged.
+    pub begins_log: bool,
 }
 
 impl Header {
@@ -93,7 +94,7 @@ pub(super) struct HeaderBytes {
     live_orders: U64,
     sessions: U32,
     codec: u8,
-    is_received: u8,
+    begins_log: u8,
     reserved: [u8; 6],
     /// CRC32C of what is before it.
     crc: U32,
@@ -121,7 +122,7 @@ impl HeaderBytes {
             live_orders: header.live_orders.into(),
             sessions: header.sessions.into(),
             codec: header.codec,
-            is_received: header.is_received.into(),
+            begins_log: header.begins_log.into(),
             reserved: [0; 6],
             crc: 0.into(),
         };
@@ -151,7 +152,7 @@ impl HeaderBytes {
             return Err(BadSnapshot::Machine { version: header.machine.get() });
         }
         if header.chunk_bytes.get() as usize != CHUNK_BYTES
-            || header.is_received > 1
+            || header.begins_log > 1
             || header.reserved != [0; 6]
         {
             return damaged("the header has values that are invalid in this version");
@@ -167,7 +168,7 @@ impl HeaderBytes {
             live_orders: header.live_orders.get(),
             sessions: header.sessions.get(),
             codec: header.codec,
-            is_received: header.is_received == 1,
+            begins_log: header.begins_log == 1,
         })
     }
 }

@@ -25,6 +25,7 @@ pub use format::{
     CHUNK_BYTES, FORMAT_VERSION, Header, MACHINE_VERSION, MACHINE_VERSION_1, MACHINE_VERSION_2,
 };
 pub use read::{BadSnapshot, Contents, Read, check, header, restore};
+pub(crate) use read::{Progress, check_chunk};
 pub(crate) use received::{adopt, check_received};
 pub(crate) use write::{Written, write};
 

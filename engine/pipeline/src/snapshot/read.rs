@@ -220,6 +220,40 @@ fn prepare<M: Machine>(
     Ok(())
 }
 
+/// How far a file has been read, and the totals that its end mark must have.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Progress {
+    pub(crate) at_bytes: u64,
+    chunks: u32,
+    crcs: u32,
+    raw_bytes: u64,
+    packed_bytes: u64,
+}
+
+impl Default for Progress {
+    fn default() -> Self {
+        Self { at_bytes: HEADER_BYTES as u64, chunks: 0, crcs: 0, raw_bytes: 0, packed_bytes: 0 }
+    }
+}
+
+/// One step of [`check`]: reads the chunk at `progress`. None if the file ends there, as it should.
+///
+/// # Errors
+/// [`BadSnapshot`].
+pub(crate) fn check_chunk<F: FileStore, C: Codec>(
+    files: &mut F,
+    codec: &mut C,
+    index: Index,
+    progress: Progress,
+) -> Result<Option<Progress>, BadSnapshot> {
+    let opened = Source::open(files, codec, (FileName::Snapshot(index), index), None)?;
+    let mut source = Source { progress, ..opened };
+    match source.next_chunk()? {
+        true => Ok(Some(source.progress)),
+        false => source.finish().map(|_| None),
+    }
+}
+
 /// A file, read chunk by chunk.
 struct Source<'a, F, C> {
     files: &'a mut F,
@@ -227,14 +261,10 @@ struct Source<'a, F, C> {
     clock: Option<&'a dyn Clock>,
     header: Header,
     name: FileName,
-    at_bytes: u64,
+    progress: Progress,
     raw: Vec<u8>,
     raw_used: usize,
     packed: Vec<u8>,
-    chunks: u32,
-    crcs: u32,
-    raw_bytes: u64,
-    packed_bytes: u64,
     reading: Nanos,
     bad: Option<BadSnapshot>,
 }
@@ -256,26 +286,22 @@ impl<'a, F: FileStore, C: Codec> Source<'a, F, C> {
             clock,
             header,
             name,
-            at_bytes: HEADER_BYTES as u64,
+            progress: Progress::default(),
             raw: Vec::with_capacity(CHUNK_BYTES),
             raw_used: 0,
             packed: vec![0; PACKED_BYTES_MAX],
-            chunks: 0,
-            crcs: 0,
-            raw_bytes: 0,
-            packed_bytes: 0,
             reading: Nanos(0),
             bad: None,
         })
     }
 
     fn damaged<T>(&self, what: &'static str) -> Result<T, BadSnapshot> {
-        Err(BadSnapshot::Damaged { what, offset_bytes: self.at_bytes })
+        Err(BadSnapshot::Damaged { what, offset_bytes: self.progress.at_bytes })
     }
 
     fn mark(&mut self) -> Result<Mark, BadSnapshot> {
         let mut bytes = [0; MARK_BYTES];
-        let read = self.files.read(self.name, self.at_bytes, &mut bytes);
+        let read = self.files.read(self.name, self.progress.at_bytes, &mut bytes);
         let there = read.map_err(BadSnapshot::Fault)?;
         match Mark::read(&bytes[..there]) {
             Some(mark) => Ok(mark),
@@ -294,12 +320,12 @@ impl<'a, F: FileStore, C: Codec> Source<'a, F, C> {
         let (raw, packed) = (mark.raw_bytes.get() as usize, mark.packed_bytes.get() as usize);
         let bounded = (1..=CHUNK_BYTES).contains(&raw) && packed <= PACKED_BYTES_MAX;
         // Every chunk but the last is full.
-        let follows = self.raw_bytes.is_multiple_of(CHUNK_BYTES as u64);
-        if !bounded || !follows || mark.chunk.get() != self.chunks {
+        let follows = self.progress.raw_bytes.is_multiple_of(CHUNK_BYTES as u64);
+        if !bounded || !follows || mark.chunk.get() != self.progress.chunks {
             return self.damaged("a chunk is out of sequence");
         }
         let body = &mut self.packed[..packed];
-        let read = self.files.read(self.name, self.at_bytes + MARK_BYTES as u64, body);
+        let read = self.files.read(self.name, self.progress.at_bytes + MARK_BYTES as u64, body);
         if read.map_err(BadSnapshot::Fault)? < packed {
             return self.damaged("the file ends in the middle of a chunk");
         }
@@ -311,11 +337,11 @@ impl<'a, F: FileStore, C: Codec> Source<'a, F, C> {
         unpacked.map_err(BadSnapshot::State)?;
         assert!(self.raw.len() == raw, "a codec unpacks as much as it says");
         self.raw_used = 0;
-        self.chunks += 1;
-        self.crcs = crc32c::crc32c_append(self.crcs, &crc.to_le_bytes());
-        self.raw_bytes += raw as u64;
-        self.packed_bytes += packed as u64;
-        self.at_bytes += (MARK_BYTES + packed) as u64;
+        self.progress.chunks += 1;
+        self.progress.crcs = crc32c::crc32c_append(self.progress.crcs, &crc.to_le_bytes());
+        self.progress.raw_bytes += raw as u64;
+        self.progress.packed_bytes += packed as u64;
+        self.progress.at_bytes += (MARK_BYTES + packed) as u64;
         if let (Some(clock), Some(began)) = (self.clock, began) {
             self.reading.0 += clock.now().mono.since(began);
         }
@@ -326,23 +352,23 @@ impl<'a, F: FileStore, C: Codec> Source<'a, F, C> {
     fn finish(mut self) -> Result<Contents, BadSnapshot> {
         let end = self.mark()?;
         let right = end.tag == END_TAG
-            && end.chunk.get() == self.chunks
-            && end.body_crc.get() == self.crcs
-            && end.raw_bytes.get() == self.raw_bytes
-            && end.packed_bytes.get() == self.packed_bytes;
+            && end.chunk.get() == self.progress.chunks
+            && end.body_crc.get() == self.progress.crcs
+            && end.raw_bytes.get() == self.progress.raw_bytes
+            && end.packed_bytes.get() == self.progress.packed_bytes;
         if !right {
             return self.damaged("the end mark's totals do not match the chunks");
         }
-        self.at_bytes += MARK_BYTES as u64;
-        let behind = self.files.read(self.name, self.at_bytes, &mut [0]);
+        self.progress.at_bytes += MARK_BYTES as u64;
+        let behind = self.files.read(self.name, self.progress.at_bytes, &mut [0]);
         if behind.map_err(BadSnapshot::Fault)? > 0 {
             return self.damaged("there is data after the end mark");
         }
         Ok(Contents {
             header: self.header,
-            file_bytes: self.at_bytes,
-            raw_bytes: self.raw_bytes,
-            chunks: self.chunks,
+            file_bytes: self.progress.at_bytes,
+            raw_bytes: self.progress.raw_bytes,
+            chunks: self.progress.chunks,
         })
     }
 }

@@ -56,7 +56,7 @@ pub(crate) fn adopt(
     let header = header_of(files, part, index)?;
     // All that a snapshot holds is committed.
     let point = LogPoint { commit: index.max(point.commit), ..*point };
-    let header = Header { point, reports_file: 0, is_received: true, ..header };
+    let header = Header { point, reports_file: 0, begins_log: true, ..header };
     copy(files, &header).map_err(BadSnapshot::Fault)
 }
 

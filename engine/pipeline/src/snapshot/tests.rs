@@ -40,7 +40,7 @@ fn header_of(machine: &Sessioned<Tally>) -> Header {
         live_orders: 1,
         sessions: 2,
         codec: 0,
-        is_received: false,
+        begins_log: false,
     }
 }
 

@@ -3,7 +3,7 @@
 //! Inputs -> outputs: the first segment that snapshots need, the one that members need -> the
 //! first segment that the journal keeps.
 //! Invariants: that never falls, and is never above what snapshots need.
-//! Limits: `retain_bytes`. A restart gives up what was kept for members.
+//! Limits: `retain_bytes`, but for a member that catches up by a snapshot. A restart gives up what was kept for members.
 
 use gavel_contract::{ClusterPlan, Plan, SegmentNo};
 use gavel_link::{Counter, CounterWriter, counter};
@@ -27,9 +27,11 @@ impl Retention {
         self.floor.at()
     }
 
-    pub(super) fn keep_from(&mut self, needed: SegmentNo) {
+    /// `needed` is kept within the bound, and `held` in any case.
+    pub(super) fn keep_from(&mut self, needed: SegmentNo, held: Option<SegmentNo>) {
         let most = self.of_snapshots.read().0;
         let floor = SegmentNo(needed.0.clamp(most.saturating_sub(self.segments_max), most));
+        let floor = held.map_or(floor, |held| floor.min(held));
         if floor > self.floor() {
             self.floor.raise(floor);
         }
@@ -46,8 +48,11 @@ mod tests {
         let mut retention = Retention { of_snapshots, floor: counter().0, segments_max: 4 };
         for (snapshots, needed, floor) in [(5, 3, 3), (9, 3, 5), (9, 12, 9), (10, 1, 9)] {
             shadow.raise(SegmentNo(snapshots));
-            retention.keep_from(SegmentNo(needed));
+            retention.keep_from(SegmentNo(needed), None);
             assert_eq!(retention.floor(), SegmentNo(floor));
         }
+        shadow.raise(SegmentNo(50));
+        retention.keep_from(SegmentNo(1), Some(SegmentNo(11)));
+        assert_eq!(retention.floor(), SegmentNo(11), "but one that catches up holds all it needs");
     }
 }

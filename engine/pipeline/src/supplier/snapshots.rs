@@ -28,8 +28,12 @@ pub(super) struct Snapshots<F, C> {
     newest: Watermark,
     /// That, and where the log begins, as they were told.
     told: (Index, Index),
-    /// The last that was handed out, and its length: it may lose its name meanwhile.
+    /// The last that was handed out, and its length.
     handed: (Index, u64),
+    /// The last one that was suspected.
+    repeated: Index,
+    /// The files may be damaged, and the replicator has not been told.
+    pub(super) is_suspect: bool,
     /// What comes, and how much of it is here.
     coming: Option<(Index, u64)>,
 }
@@ -42,12 +46,27 @@ impl<F: FileStore, C: Codec> Snapshots<F, C> {
         newest: Watermark,
     ) -> Self {
         let (told, handed) = ((Index(0), Index(0)), (Index(0), 0));
-        Self { files, codec, links, given, newest, told, handed, coming: None }
+        let (repeated, is_suspect) = (Index(0), false);
+        Self {
+            files,
+            codec,
+            links,
+            given,
+            newest,
+            told,
+            handed,
+            repeated,
+            is_suspect,
+            coming: None,
+        }
     }
 
     /// Does what is asked for; the log can be read from behind `base` on.
     pub(super) fn cycle(&mut self, base: Stamp) -> usize {
         self.tell_kept(base);
+        if self.links.news.has_room(3) && core::mem::take(&mut self.is_suspect) {
+            self.links.news.push(SnapshotNews::Suspect);
+        }
         let mut work = 0;
         // An ask may have two answers.
         while work < PARTS_PER_CYCLE && self.links.news.has_room(2) {
@@ -80,17 +99,28 @@ impl<F: FileStore, C: Codec> Snapshots<F, C> {
         if now == self.told || now.0 == Index(0) || !self.links.news.has_room(3) {
             return;
         }
-        if let Ok(header) = snapshot::header(&mut self.files, now.0) {
-            let (snapshot, base) = (LogId::from(header.stamp()), LogId::from(base));
-            self.links.news.push(SnapshotNews::Kept { snapshot, base });
+        let header = snapshot::header(&mut self.files, now.0);
+        self.files.uncache(FileName::Snapshot(now.0));
+        match header {
+            Ok(header) => {
+                let (snapshot, base) = (LogId::from(header.stamp()), LogId::from(base));
+                self.links.news.push(SnapshotNews::Kept { snapshot, base });
+                self.told = now;
+            }
+            // It is tried again in the next cycle, after a repair if need be.
+            Err(_) => self.is_suspect |= core::mem::replace(&mut self.repeated, now.0) != now.0,
         }
-        self.told = now;
     }
 
     fn read(&mut self, part: &mut Part) -> Result<(), StoreFault> {
         let index = part.mark.index;
-        if self.handed.0 != index {
+        let is_again = self.handed.0 == index && part.offset_bytes == 0;
+        // A receiver begins again when the file has failed its checks.
+        self.is_suspect |= is_again && core::mem::replace(&mut self.repeated, index) != index;
+        if self.handed.0 != index || is_again {
             let name = FileName::Snapshot(index);
+            // A repair may have put another file under this name.
+            self.files.uncache(name);
             let found = self.files.list()?.into_iter().find(|info| info.name == name);
             self.handed = (index, found.map_or(0, |info| info.bytes));
         }

@@ -92,7 +92,7 @@ fn a_member_goes_on_behind_another_ones_snapshot() {
         truncate(&mut to, last);
         let mut to = to.restart(2);
         assert_eq!(to.applied(), mark.index.0);
-        assert_eq!((to.member.found.base, to.member.found.snapshot), (mark, mark));
+        assert_eq!((to.member.found.base, to.member.found.snapshot.into()), (mark, mark));
         assert!(to.member.found.runs.is_empty() && to.member.found.last == mark.index);
         to.append(&records(mark.index.0 + 1, LAST + 1));
         to.commit(LAST);

@@ -54,7 +54,7 @@ pub(crate) fn plan() -> Plan {
             seal_after_ms: 5,
             full_retry_ms: 20,
         },
-        snapshot: SnapshotPlan { every_records: 100, keep: 2, retry_ms: 100 },
+        snapshot: SnapshotPlan { every_records: 100, keep: 2, retry_ms: 100, scrub_bytes_per_s: 0 },
         reports: ReportStorePlan { bytes_max: 1 << 20, gather_bytes_max: 1 << 20, pages: 4 },
         ring: RingPlan {
             gateway_to_sequencer: 256,

@@ -173,7 +173,8 @@ impl MemberRig {
 
     /// A vote that is written now.
     pub(crate) fn vote(&self) -> Vouched {
-        Vouched { mark: DurableMark::told(self.member.marks.read()), term: self.term }
+        let mark = DurableMark::told(self.member.marks.read());
+        Vouched { mark, term: self.term, generation: Default::default() }
     }
 
     /// Turns for all agents until nothing moves.
@@ -213,7 +214,8 @@ impl MemberRig {
     pub(crate) fn lead(&mut self, term: u64, last: u64) {
         self.stand(term, Some(Index(last + 1)));
         self.input(FromReplicator::Lead { term: Term(term) });
-        self.input(FromReplicator::Propose(*self.member.found.openings.last().unwrap()));
+        let openings = &self.member.found.openings;
+        self.input(FromReplicator::Propose(openings.opening(&openings.supported())));
     }
 
     /// Makes the node a follower in this term.

@@ -1,4 +1,5 @@
-//! `gavel cluster verify`: compares the state of all members now.
+//! `gavel cluster verify`: compares the state of all members now, and has each read its log and
+//! snapshots again.
 //!
 //! Inputs -> outputs: any member's data directory -> the digests at one record, and a verdict.
 //! Invariants: only a round that ends after the command began counts.
@@ -49,16 +50,17 @@ pub(super) fn run(args: &VerifyArgs) -> Result<Outcome> {
     while began.elapsed() < Duration::from_secs(args.wait.into()) {
         pause(POLL);
         found = status_of(node).map_or(found, |status| status.verification);
-        if (found.index > known && found.missing.is_empty()) || found.mismatches > mismatches {
+        let is_compared = found.index > known && found.missing.is_empty();
+        if (is_compared && found.scrubbing.is_empty()) || found.mismatches > mismatches {
             break;
         }
-        if began.elapsed() > again {
+        if !is_compared && began.elapsed() > again {
             again *= 2;
             // A failure shows as a round that does not come.
             let _ = ask(node, Request::Verify);
         }
     }
-    found.agree &= found.index > known;
+    found.agree &= found.index > known && found.scrubbing.is_empty();
     match args.json {
         true => println!("{}", serde_json::to_string(&found)?),
         false => println!("{found}"),

@@ -73,6 +73,29 @@ fn a_backup_under_load_holds_what_was_acknowledged_and_clients_learn_what_is_los
     assert!(trade(addr, "book").contains(" 2    5.00"));
 }
 
+// SAFETY 16, 18.
+#[test]
+fn a_second_restore_of_one_backup_is_not_taken_for_the_first() {
+    let venue = Venue::new();
+    let mut node = venue.node("data");
+    let (addr, mut client) = (node.addr(), connect(vec![node.addr()]));
+    buy(&mut client, 1);
+    venue.json(0, "backup data backup");
+    for attempt in 1..=2 {
+        node.kill().unwrap();
+        fs::remove_dir_all(node.data()).unwrap();
+        venue.json(0, "restore backup data");
+        node.restart().and_then(|()| node.wait_ready()).unwrap();
+        if attempt == 1 {
+            buy(&mut client, 2);
+        }
+    }
+    // The log grows past the lost record, and the client gets a report with the lost one's number.
+    fill_a_segment(addr);
+    trade(addr, "sell 1 @ 5");
+    assert_eq!(rolled_back(&mut client), 1);
+}
+
 #[test]
 fn a_whole_cluster_comes_back_from_one_members_backup() {
     let venue = Venue::new();

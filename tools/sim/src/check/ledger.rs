@@ -51,6 +51,8 @@ pub struct Ledger {
     sessions: Vec<SessionLedger>,
     /// Reports may be rolled back, if the client is told.
     pub may_roll_back: bool,
+    /// A restore may undo the beginning of a session.
+    pub may_lose_sessions: bool,
 }
 
 impl Ledger {

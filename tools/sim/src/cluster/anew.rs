@@ -68,7 +68,7 @@ impl World {
         self.checks.begins_anew(&entries);
         let lost = self.promises.begins_anew(&entries, moment);
         self.calls_again(&lost, &entries);
-        self.node(id).step(now, Input::ForceNewCluster);
+        self.node(id).step(now, Input::ForceNewCluster(Default::default(), Default::default()));
         self.after(id)?;
         let alone_ns = self.random.between(ALONE_NS.0, ALONE_NS.1);
         self.plan(alone_ns, Event::Joins);
@@ -106,7 +106,7 @@ impl World {
         let now = self.now;
         self.phase = Phase::Torn { until: Nanos(now.0 + TORN_NS) };
         self.node(id).paused_until = None;
-        self.node(id).step(now, Input::ForceNewCluster);
+        self.node(id).step(now, Input::ForceNewCluster(Default::default(), Default::default()));
         let verdict = self.after(id);
         self.forgives(verdict)
     }

@@ -18,7 +18,6 @@ use gavel_pipeline::{Handles, Life, MemberAssembled, MemberRim, NoOrders, Ports,
 use gavel_pipeline::{Vouched, assemble_member};
 use gavel_raft::{DiskId, Incarnation};
 use gavel_replication::memory::{Wire, roster_entry};
-use gavel_replication::state::member_state;
 use gavel_replication::{ControlEnds, ControlRequest, Replicator, Roster, RosterEnds};
 use gavel_types::NodeId;
 use std::cell::{Cell, RefCell};
@@ -154,8 +153,7 @@ impl Host {
         let (log, ingress, egress) = (disk.reader(), NoOrders, NoOrders);
         let ports = Ports { store, log, files, codec: Plain, ingress, egress };
         let stored = &self.votes.borrow().stored;
-        let vote = member_state(&stored.body).filter(|_| stored.seq > 0);
-        let vote = vote.map(|(hard, _)| Vouched { mark: stored.mark, term: hard.term });
+        let vote = Vouched::of(stored.mark, &stored.body).filter(|_| stored.seq > 0);
         let files = SimFiles::new(disk, rim);
         let rim = MemberRim { supply: disk.reader(), files, codec: Plain, vote };
         let make: Make = Box::new(move || Directory::planted(mutation));

@@ -57,7 +57,8 @@ impl World {
         plan.reports.bytes_max = 0;
         let (cluster, wires) =
             (cluster_plan(&crate::venue::PROFILES[0], 0), Net::new(random.word()));
-        let setting = Setting { plan, cluster, wires, checkers, mutation: None };
+        let orders_max = plan.book.orders_max;
+        let setting = Setting { plan, cluster, wires, checkers, mutation: None, orders_max };
         let host = |id| Host::new(id, &setting, mutation, random.split());
         let hosts: Vec<_> = (1..=NODES as u8).map(host).collect();
         let roles = [

@@ -367,7 +367,7 @@ fn node_command(world: &mut World, name: &str, words: &mut Words<'_>) -> Answer 
         "force" => {
             let survivor = world.host(id)?.clone();
             world.cluster.checker.forced(&survivor);
-            world.step(id, Input::ForceNewCluster)
+            world.step(id, Input::ForceNewCluster(Default::default(), Default::default()))
         }
         _ => read(world, id, words),
     }

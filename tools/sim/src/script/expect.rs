@@ -173,7 +173,7 @@ fn fact(world: &World, id: NodeId, host: &Host, name: &str) -> Result<String, St
     let raft = &host.raft;
     Ok(match name {
         "role" => show::role(raft.role()).to_owned(),
-        "term" => raft.term().to_string(),
+        "term" => raft.term().0.to_string(),
         "vote" => name_of(raft.hard_state().vote),
         "leader" => name_of(raft.leader()),
         "commit" => raft.commit().to_string(),

@@ -9,6 +9,8 @@
 //! | members | a change rests on a roster that a majority stored; a new voter has the log |
 //! | sessions | no session is answered while one node alone has its beginning |
 //! | versions | the version of the matching rules never falls |
+//! | history | no term is used in two histories, and no member leads an abandoned one |
+//! | disks | no sound disk is taken for an old copy |
 //! | time | no record is stamped far in the future |
 //! | oracle | every member's state is what the naive machine makes of the committed log |
 //!
@@ -23,8 +25,8 @@ use crate::check::{Oracle, Verdict, Violation, uuid};
 use crate::client::SimClient;
 use gavel_contract::CopyRule;
 use gavel_raft::limits::NODES_MAX;
-use gavel_raft::{LogId, NodeSet, Raft, Role};
-use gavel_replication::{rule_of, rules_version_of};
+use gavel_raft::{ClusterGeneration, LogId, NodeSet, Raft, Role};
+use gavel_replication::{regime_of, rule_of};
 use gavel_types::{CommandKind, Index, LogRecord, RulesVersion, Term};
 use std::collections::BTreeMap;
 
@@ -35,11 +37,16 @@ const AHEAD_NS_MAX: u64 = 10_000 * MS;
 #[derive(Default)]
 pub(super) struct History {
     committed: Vec<LogRecord>,
+    /// Of the newest history.
+    generation: ClusterGeneration,
     /// The newest committed rule.
     rule: Option<CopyRule>,
     /// The committed version of the matching rules.
     pub(super) version: RulesVersion,
-    leaders: BTreeMap<Term, usize>,
+    /// The committed `book.orders_max`.
+    pub(super) orders_max: u32,
+    /// The member that led each term; none if a restore has abandoned that term's history.
+    leaders: BTreeMap<Term, Option<usize>>,
     /// Records that were released before they were committed.
     exposed: Vec<LogId>,
     seen: [Seen; NODES_MAX],
@@ -61,6 +68,14 @@ impl History {
         self.seen[at] = Seen::default();
     }
 
+    /// A backup is restored whose log is known to be committed up to this record.
+    pub(super) fn go_back(&mut self, kept: Index) {
+        self.committed.truncate(kept.0 as usize);
+        self.rule = self.committed.iter().rev().find_map(rule_of).map(|at| at.rule);
+        self.leaders.values_mut().for_each(|leader| *leader = None);
+        self.exposed.clear();
+    }
+
     /// True if this record is committed.
     pub(super) fn has(&self, id: LogId) -> bool {
         self.committed.get(id.index.0 as usize - 1).is_some_and(|it| LogId::from(it.stamp) == id)
@@ -74,10 +89,12 @@ impl History {
                 (Some(known), record) if record.is_none_or(|record| record == known) => {}
                 (None, Some(record)) => {
                     self.rule = rule_of(record).map(|at| at.rule).or(self.rule);
-                    let version = rules_version_of(record).unwrap_or(self.version);
+                    let version = regime_of(record).map_or(self.version, |it| it.rules);
                     if std::mem::replace(&mut self.version, version) > version {
                         return fail("versions", format!("record {index} goes back to {version}"));
                     }
+                    self.orders_max =
+                        regime_of(record).map_or(self.orders_max, |it| it.limits.orders_max);
                     if record.stamp.time.0 > utc + AHEAD_NS_MAX {
                         return fail("time", format!("record {index} is of the future"));
                     }
@@ -111,7 +128,18 @@ impl World {
         if let Some(fault) = process.replicator.fault() {
             return fail("agreement", format!("node {} stops: {fault:?}", member.id));
         }
+        if process.replicator.counts().disks_renamed > 0 && !member.is_damaged {
+            return fail("disks", format!("node {} is taken for an old copy", member.id));
+        }
         let raft = process.replicator.raft();
+        let generation = raft.hard_state().generation;
+        self.history.generation = self.history.generation.max(generation);
+        if (1..self.history.generation.0).contains(&generation.0) {
+            return match raft.role() {
+                Role::Leader => fail("history", format!("node {} leads an older one", member.id)),
+                _ => Ok(()),
+            };
+        }
         member.durable = member.durable.max(id_at(raft, raft.durable().index));
         self.history.commit(at, process, utc)?;
         if raft.role() != Role::Leader {
@@ -129,8 +157,10 @@ impl World {
             if self.history.leaders.is_empty() {
                 self.disturb_founding();
             }
-            if *self.history.leaders.entry(term).or_insert(at) != at {
-                return fail("leader", format!("two nodes lead in term {term}"));
+            match *self.history.leaders.entry(term).or_insert(Some(at)) {
+                Some(leader) if leader == at => {}
+                Some(_) => return fail("leader", format!("two nodes lead in term {term}")),
+                None => return fail("history", format!("term {term} is used in two histories")),
             }
         }
         self.check_change(at, before)?;
@@ -230,6 +260,7 @@ impl World {
             && self.clients.iter().all(|(client, _)| is_answered(client))
             && self.replicas().all(|it| it.reads.is_empty())
             && !self.can_upgrade()
+            && !self.can_raise_limit()
             && self.is_whole()
     }
 

@@ -4,8 +4,8 @@
 //! Invariants: as in production, recovery is the only way to a state.
 //! Not here: who has a turn (world.rs), what must hold (check.rs).
 
-use super::ports::{Archive, LeasedEgress, Mortal, StartClock, VoteFile, Votes, term};
-use super::world::Setting;
+use super::ports::{Archive, LeasedEgress, Mortal, StartClock, Vote, VoteFile, Votes, term};
+use super::world::{MS, Setting};
 use crate::countdown::Countdown;
 use crate::crash::CrashPoint;
 use crate::machine::SimBook;
@@ -13,16 +13,15 @@ use crate::net::Net;
 use crate::ports::{Rim, SimFiles, SimIngress};
 use crate::random::Random;
 use gavel_book::Book;
-use gavel_contract::{Agent, ClusterPlan, MemberPlan, Now};
+use gavel_contract::{Agent, ClusterPlan, ClusterTiming, FileName, MemberPlan, Now};
 use gavel_journal::memory::{MemoryDisk, MemoryReader, MemoryStore};
 use gavel_link::Lease;
 use gavel_pipeline::snapshot::Plain;
 use gavel_pipeline::{Assembly, Life, MemberRim, Ports, Supplier, Vouched, assemble_member};
 use gavel_raft::{DiskId, Incarnation, LogId, NodeSet, Raft};
 use gavel_replication::memory::{Wire, roster_entry};
-use gavel_replication::state::member_state;
 use gavel_replication::{ControlEnds, ControlRequest, ReadTicket, Replicator, Roster, RosterEnds};
-use gavel_types::{Index, LogRecord, Nanos, NodeId, RulesVersion};
+use gavel_types::{Index, LogRecord, Nanos, NodeId, RulesVersion, Term};
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -31,6 +30,9 @@ use std::rc::Rc;
 pub(super) const AGENTS: usize = 9;
 /// The replicator's number among them.
 pub(super) const REPLICATOR: usize = 3;
+const SUPPLIER: usize = 7;
+/// What a slow host takes for a part of a snapshot.
+const SLOW_PART_NS: u64 = 4_000 * MS;
 
 type MakeBook = Box<dyn FnMut() -> SimBook>;
 type Store = Mortal<MemoryStore>;
@@ -54,12 +56,24 @@ pub(super) struct Process {
     pub(super) asleep_until: [u64; AGENTS],
 }
 
+/// A copy of all that is durable on a host.
+pub(super) struct Image {
+    pub(super) disk: MemoryDisk,
+    vote: Vote,
+    roster: Roster,
+    lives: u64,
+    /// Its log ends here at most, and is committed up to there at least.
+    pub(super) last: Index,
+    pub(super) kept: Index,
+}
+
 /// A host.
 pub(super) struct Member {
     pub(super) id: NodeId,
     pub(super) net: Net,
     pub(super) disk: MemoryDisk,
-    pub(super) disk_id: DiskId,
+    /// The name that an empty disk gets.
+    disk_id: DiskId,
     pub(super) votes: Rc<RefCell<VoteFile>>,
     /// The nodes that its configuration file lists.
     peers: NodeSet,
@@ -69,13 +83,24 @@ pub(super) struct Member {
     pub(super) process: Option<Process>,
     /// The newest record that was ever durable here.
     pub(super) durable: LogId,
-    /// Stored bytes were corrupted: recovery may refuse them.
+    /// Stored bytes were corrupted or lost: recovery may refuse them, and peers may bar the node.
     pub(super) is_damaged: bool,
     /// Its state was made wrong, and must be right again by then (ns).
     pub(super) repaired_by: Option<u64>,
     pub(super) skew_ns: i64,
     /// The newest matching rules of its build.
     pub(super) rules_max: RulesVersion,
+    /// Its `book.orders_max` and its `cluster.lease_ms` (ns).
+    pub(super) orders_max: u32,
+    pub(super) lease_ns: u64,
+    /// The last vote of the disk that it was restored from.
+    former: Option<Vouched>,
+    /// Until then a snapshot's transfer and the restart after it are slow (ns).
+    pub(super) slow_until: u64,
+    /// Snapshots that it has installed in this term since its disk was new.
+    pub(super) snapshots_in_a_row: Option<(Term, u32)>,
+    /// Until then a lease that it believes to hold is from before a pause (ns).
+    pub(super) lease_void_until: u64,
     /// It does nothing until then (ns).
     pub(super) paused_until: u64,
     /// When its next process starts (ns); never if None.
@@ -103,6 +128,12 @@ impl Member {
             repaired_by: None,
             skew_ns: 0,
             rules_max: setting.cluster.rules_max,
+            orders_max: setting.orders_max,
+            lease_ns: setting.cluster.timing.lease_ns,
+            former: None,
+            slow_until: 0,
+            snapshots_in_a_row: None,
+            lease_void_until: 0,
             paused_until: 0,
             starts_at: None,
             lives: 0,
@@ -119,6 +150,34 @@ impl Member {
         self.peers = peers.or(NodeSet::one(self.id));
         self.roster = self.peers.iter().map(|node| roster_entry(node.0)).collect();
         (self.votes, self.is_damaged, self.lives) = (Rc::default(), false, 0);
+        (self.former, self.snapshots_in_a_row, self.slow_until) = (None, None, 0);
+    }
+
+    /// What a snapshot of its volume would hold, if it runs.
+    pub(super) fn image(&self) -> Option<Image> {
+        let raft = self.raft()?;
+        Some(Image {
+            disk: self.disk.least(),
+            vote: self.votes.borrow().stored.clone(),
+            roster: self.roster,
+            lives: self.lives,
+            last: raft.log().last().index,
+            kept: raft.commit().min(raft.durable().index),
+        })
+    }
+
+    /// Its volume is reverted to an image.
+    pub(super) fn put_back(&mut self, image: &Image) {
+        assert!(self.process.is_none(), "a disk is changed while the host is down");
+        (self.disk, self.roster, self.lives) = (image.disk.least(), image.roster, image.lives);
+        self.votes = Rc::new(VoteFile { stored: image.vote.clone(), ..Default::default() }.into());
+        self.is_damaged = true;
+    }
+
+    /// Its empty disk gets the log and the snapshots of an image, and no vote.
+    pub(super) fn restore(&mut self, backup: &Image) {
+        (self.disk, self.lives) = (backup.disk.least(), backup.lives);
+        self.former = Vouched::of(Default::default(), &backup.vote.body);
     }
 
     /// Starts a process on what the disk holds.
@@ -133,11 +192,13 @@ impl Member {
             node: self.id,
             members,
             rules_max: self.rules_max,
+            timing: ClusterTiming { lease_ns: self.lease_ns, ..setting.cluster.timing },
             ..setting.cluster.clone()
         };
         let crash = CrashPoint::default();
         let (node, mut parts) = self.assemble(setting, &cluster, now, &crash)?;
         let vote = self.votes.borrow().stored.clone();
+        self.former.into_iter().for_each(|former| parts.found.comes_from(former));
         let disk = parts.found.belong(&vote.body).unwrap_or(self.disk_id);
         let body = parts.found.vote(&vote.body);
         let life = Life {
@@ -194,7 +255,9 @@ impl Member {
     ) -> Result<(Node, Parts), String> {
         let (countdown, checkers) = (Countdown::new(None), setting.checkers.clone());
         let rim = Rim { crash: crash.clone(), countdown, checkers, mutation: None };
-        let (disk, plan, mono) = (&self.disk, &setting.plan, Rc::clone(&self.mono));
+        let mut plan = setting.plan.clone();
+        plan.book.orders_max = self.orders_max;
+        let (disk, plan, mono) = (&self.disk, &plan, Rc::clone(&self.mono));
         let store = disk.store(plan.journal.blocks_in_flight_max + 1, plan.journal.block_bytes_max);
         let ports = Ports {
             store: Mortal(store, crash.clone()),
@@ -207,8 +270,7 @@ impl Member {
         let book = plan.book.clone();
         let make: MakeBook = Box::new(move || SimBook::new(Book::new(&book), None));
         let stored = &self.votes.borrow().stored;
-        let vote = member_state(&stored.body).filter(|_| stored.seq > 0);
-        let vote = vote.map(|(hard, _)| Vouched { mark: stored.mark, term: hard.term });
+        let vote = Vouched::of(stored.mark, &stored.body).filter(|_| stored.seq > 0);
         let files = SimFiles::new(disk, rim);
         let rim = MemberRim { supply: disk.reader(), files, codec: Plain, vote };
         let (log, clock) = (&mut disk.reader(), &StartClock(now));
@@ -244,7 +306,15 @@ impl Member {
             4 => node.executor.duty_cycle(now),
             5 => node.egress.duty_cycle(now),
             6 => node.shadow.duty_cycle(now),
-            7 => process.supplier.duty_cycle(now),
+            SUPPLIER => {
+                let (work, time) = (process.supplier.duty_cycle(now), setting.wires.now.get());
+                let is_part = |name: &FileName| matches!(name, FileName::SnapshotPart(_));
+                if work > 0 && time < self.slow_until && self.disk.file_names().iter().any(is_part)
+                {
+                    process.asleep_until[SUPPLIER] = time + SLOW_PART_NS;
+                }
+                work
+            }
             _ if !process.roster.stored.has_room(1) || self.votes.borrow().is_stalled => 0,
             _ => process.roster.updates.pop().map_or(0, |update| {
                 setting.wires.set_dialled(self.id.0.into(), update.dialled);
@@ -298,5 +368,6 @@ impl Process {
         self.crash.is_dead()
             || self.must_restart.cause().is_some()
             || self.node.journal.fault().is_some()
+            || self.replicator.fault().is_some()
     }
 }

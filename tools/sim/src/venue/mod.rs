@@ -12,13 +12,18 @@
 //! Source: SAFETY 4 to 8, 11, 15, 17 to 21, 25.
 
 mod check;
+mod disks;
 mod divergence;
+#[cfg(test)]
+mod garbage;
 mod grey;
 mod member;
 mod operator;
 pub(crate) mod ports;
 mod profile;
 mod reads;
+mod restore;
+mod settings;
 mod upgrade;
 mod weather;
 pub(crate) mod world;

@@ -4,6 +4,7 @@
 //! Inputs -> outputs: the primary's status -> control requests, hosts installed and switched off.
 //! Not here: when a change is tried (weather.rs).
 
+use super::member::Image;
 use super::weather::Hit;
 use super::world::{MS, World};
 use gavel_contract::MemberRole;
@@ -22,12 +23,24 @@ pub(super) struct Operator {
     pub(super) members: NodeSet,
     /// A disk was lost, and the cluster was not seen whole since.
     pub(super) is_healing: bool,
+    /// Of a member's disk, to be put back.
+    pub(super) image: Option<Image>,
+    pub(super) backup: Option<Image>,
+    /// Of all disks before the last restore.
+    pub(super) abandoned: Vec<Image>,
     repaired_at: u64,
 }
 
 impl Operator {
     pub(super) fn new(members: NodeSet) -> Self {
-        Self { members, is_healing: false, repaired_at: 0 }
+        Self {
+            members,
+            is_healing: false,
+            image: None,
+            backup: None,
+            abandoned: Vec::new(),
+            repaired_at: 0,
+        }
     }
 }
 
@@ -46,7 +59,8 @@ impl World {
             let raft = process.replicator.raft();
             let has_log = raft.config_at() == leader.config_at() && !raft.is_unsure();
             entry.stage == Stage::Active
-                && leader.config().disk_of(entry.node) == member.disk_id
+                && leader.config().disk_of(entry.node) == raft.disk()
+                && !raft.hard_state().barred.has(entry.node)
                 && !leader.hard_state().barred.has(entry.node)
                 && (raft.term(), member.roster.version) == (leader.term(), roster.version)
                 && (has_log || entry.role == MemberRole::Witness)

@@ -21,7 +21,8 @@ pub struct Profile {
     pub(super) faults: &'static [Class],
 }
 
-const COMMON: &[Class] = &[Class::Single, Class::Correlated, Class::ClientLoss, Class::DiskLoss];
+const COMMON: &[Class] =
+    &[Class::Single, Class::Correlated, Class::ClientLoss, Class::DiskLoss, Class::Settings];
 
 /// All of them.
 pub const PROFILES: &[Profile] = &[
@@ -81,6 +82,20 @@ pub const PROFILES: &[Profile] = &[
         rule: CopyRule::QUORUM,
         faults: &[Class::Single, Class::Correlated, Class::DiskLoss, Class::Upgrade],
     },
+    Profile {
+        name: "venue-hardware",
+        about: "one fault at a time: old images, lost writes, rot, slow transfers, paused machines",
+        voters: 3,
+        rule: CopyRule::QUORUM,
+        faults: &[Class::Single, Class::Hardware],
+    },
+    Profile {
+        name: "venue-restore",
+        about: "one fault at a time: a backup is restored again and again, and old members return",
+        voters: 3,
+        rule: CopyRule::QUORUM,
+        faults: &[Class::Single, Class::Restore],
+    },
 ];
 
 /// A bug of the replicator that can be planted.
@@ -127,4 +142,14 @@ pub const BUGS: &[Bug] = &[
     bug("stall-ignored", "venue-grey", Mutation::StallIgnored),
     bug("drains-forever", "venue-grey", Mutation::DrainsForever),
     bug("repair-skipped", "venue-diverge", Mutation::RepairSkipped),
+    bug("old-copy-trusted", "venue-hardware", Mutation::OldCopyTrusted),
+    bug("peers-forgotten", "venue-hardware", Mutation::PeersForgotten),
+    bug("old-copy-stays-barred", "venue-hardware", Mutation::OldCopyStaysBarred),
+    bug("transfer-unheld", "venue-hardware", Mutation::TransferUnheld),
+    bug("commit-untold", "venue-hardware", Mutation::CommitUntold),
+    bug("never-scrubs", "venue-hardware", Mutation::NeverScrubs),
+    bug("terms-reused", "venue-restore", Mutation::TermsReused),
+    bug("older-history-serves", "venue-restore", Mutation::OlderServes),
+    bug("opens-with-own-limits", "venue-quorum", Mutation::OpensWithOwnLimits),
+    bug("own-lease-waited", "venue-quorum", Mutation::OwnLeaseWaited),
 ];

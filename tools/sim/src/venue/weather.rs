@@ -38,6 +38,12 @@ pub(super) enum Class {
     Grey,
     /// Members begin with the first matching rules.
     Upgrade,
+    /// Limits and leases are changed node by node.
+    Settings,
+    /// Old images, lost writes, rot in a running node, slow transfers, paused virtual machines.
+    Hardware,
+    /// The cluster is restored from a backup.
+    Restore,
 }
 
 /// Something that happens later; numbers are places in the list of members.
@@ -50,18 +56,20 @@ pub(super) enum Timed {
     End(usize),
     EndMaintenance(usize),
     Replaced(usize, Term),
+    Disk(super::disks::Step),
+    GoOnFrom(usize),
 }
 
 /// Whom a fault hits, and for how long.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Hit {
     /// A member: mostly the primary.
     pub(super) at: usize,
     /// Another member.
-    other: usize,
-    client: usize,
-    ns: u64,
-    until: u64,
+    pub(super) other: usize,
+    pub(super) client: usize,
+    pub(super) ns: u64,
+    pub(super) until: u64,
     /// A random word.
     pub(super) draw: u64,
 }
@@ -108,6 +116,19 @@ const FAULTS: &[Fault] = &[
     }),
     ("destroy", Class::Members, 6, World::destroy),
     ("member_change", Class::Members, 50, World::change_members),
+    ("raise_limit", Class::Settings, 12, World::raise_limit),
+    ("change_lease", Class::Settings, 4, World::change_lease),
+    ("reset_all_links", Class::Settings, 4, |world, hit| {
+        let mut others = (0..world.members.len()).filter(|other| *other != hit.at);
+        others.try_for_each(|other| world.disconnect(Hit { other, ..hit }))
+    }),
+    ("old_image", Class::Hardware, 25, World::old_image),
+    ("lost_write", Class::Hardware, 25, World::lose_write),
+    ("live_rot", Class::Hardware, 15, World::rot_live),
+    ("slow_transfer", Class::Hardware, 15, World::slow_transfer),
+    ("machine_pause", Class::Hardware, 25, World::pause_machine),
+    ("restore", Class::Restore, 60, World::back_up_or_restore),
+    ("old_members_return", Class::Restore, 30, World::bring_old_members_back),
 ];
 
 /// The names of all faults of venues.
@@ -129,6 +150,8 @@ impl World {
             Timed::End(at) => self.end(at, 100 * MS),
             Timed::EndMaintenance(at) => _ = self.ask(at, ControlRequest::Maintenance(false)),
             Timed::Replaced(at, term) => return self.check_replaced(at, term),
+            Timed::Disk(step) => return self.take_step(step),
+            Timed::GoOnFrom(at) => self.go_on_from(at),
         }
         Ok(())
     }
@@ -198,7 +221,7 @@ impl World {
         Some(())
     }
 
-    fn pause(&mut self, hit: Hit) -> Option<()> {
+    pub(super) fn pause(&mut self, hit: Hit) -> Option<()> {
         let is_running = self.members[hit.at].paused_until <= self.time();
         is_running.then(|| self.members[hit.at].paused_until = hit.until)
     }

@@ -8,6 +8,7 @@ use super::check::History;
 use super::member::{AGENTS, Member, Process, REPLICATOR};
 use super::operator::Operator;
 use super::profile::Profile;
+use super::settings::ORDERS_STEP;
 use super::weather::{Class, Timed};
 use crate::check::{Shared, Verdict, Violation};
 use crate::cli::Trial;
@@ -37,6 +38,10 @@ const STORM_NS_MAX: u64 = 10 * STORM_NS;
 /// Time in which the venue must come to rest afterwards.
 const CALM_NS: u64 = 60_000 * MS;
 
+/// What a slow host takes to start from a snapshot that it has fetched.
+const SLOW_START_NS: u64 = 6_000 * MS;
+const SLOW_EVERY_RECORDS: u64 = 120;
+
 const CLIENTS: usize = 3;
 /// Hosts of a venue whose members change.
 const HOSTS: usize = 6;
@@ -53,6 +58,8 @@ pub(crate) struct Setting {
     pub(crate) wires: Rc<Wires>,
     pub(crate) checkers: Shared,
     pub(crate) mutation: Option<Mutation>,
+    /// The `book.orders_max` that members begin with; the plan has the most that they get.
+    pub(crate) orders_max: u32,
 }
 
 pub(super) struct World {
@@ -76,6 +83,8 @@ pub(super) struct World {
     pub(super) submitted: u64,
     began: u64,
     pub(super) is_storm: bool,
+    /// False where members are made to break the protocol, so that no promise holds.
+    pub(super) is_checked: bool,
 }
 
 /// Slower than production, so that a minute has few heartbeats and many faults.
@@ -115,13 +124,22 @@ impl World {
         let node = crate::Profile::named("calm").expect("a profile of that name");
         let mut plan = node.plan(&mut random);
         plan.snapshot.every_records *= 3;
+        plan.snapshot.scrub_bytes_per_s = u64::from(mutation != Some(Mutation::NeverScrubs)) << 22;
+        let has = |class| profile.faults.contains(&class);
+        if has(Class::Hardware) && random.one_in(2) {
+            // Several snapshots fall into one slow transfer.
+            plan.snapshot.every_records = SLOW_EVERY_RECORDS;
+        }
+        let orders_max = if has(Class::Settings) { ORDERS_STEP } else { plan.book.orders_max };
+        let may_roll_back = profile.rule == CopyRule::LOCAL || has(Class::Restore);
         let connections = plan.session.connections_max as usize;
         let limits = NetLimits { connections, socket_bytes: node.socket_bytes(&mut random) };
-        checkers.borrow_mut().ledger.may_roll_back = profile.rule == CopyRule::LOCAL;
+        checkers.borrow_mut().ledger.may_roll_back = may_roll_back;
+        checkers.borrow_mut().ledger.may_lose_sessions = has(Class::Restore);
         let retain_bytes = [0, 2, 64][random.place(3)] * plan.journal.segment_bytes;
         let (cluster, wires) = (cluster_plan(profile, retain_bytes), Wires::new(random.word()));
         let began = wires.now.get();
-        let setting = Setting { plan, cluster, wires, checkers, mutation };
+        let setting = Setting { plan, cluster, wires, checkers, mutation, orders_max };
         let voters = Less::of(less.nodes, profile.voters);
         let founders = NodeSet::from_word((2 << voters) - 1);
         let hosts = if profile.faults.contains(&Class::Members) { HOSTS } else { voters };
@@ -136,7 +154,7 @@ impl World {
         };
         let members = (1..=hosts as u8).map(member).collect();
         let mut habits = node.habits;
-        if profile.rule == CopyRule::LOCAL {
+        if may_roll_back {
             // A client that has finished its session never hears of a rollback.
             habits.finishes_one_in = 0;
         }
@@ -155,6 +173,7 @@ impl World {
             rounds: 0,
             submitted: 0,
             is_storm: true,
+            is_checked: true,
             profile,
             less,
             setting,
@@ -217,7 +236,9 @@ impl World {
     }
 
     pub(super) fn holds_lease(&self, at: usize) -> bool {
-        self.members[at].process.as_ref().is_some_and(|it| it.lease.until() > self.now(at).mono)
+        let member = &self.members[at];
+        member.process.as_ref().is_some_and(|it| it.lease.until() > self.now(at).mono)
+            && self.time() >= member.lease_void_until
     }
 
     /// The member that may answer clients now.
@@ -235,7 +256,7 @@ impl World {
     }
 
     /// Members, their disks and the clients have a turn; then time passes.
-    fn round(&mut self) -> Verdict {
+    pub(super) fn round(&mut self) -> Verdict {
         self.rounds += 1;
         let (time, elapsed) = (self.time(), Nanos(self.elapsed_ns()));
         self.setting.checkers.borrow_mut().timeline.at(self.rounds, elapsed);
@@ -280,7 +301,7 @@ impl World {
                 continue;
             }
             worked |= member.turn(agent, now, &self.setting);
-            if agent == REPLICATOR {
+            if agent == REPLICATOR && self.is_checked {
                 self.check_member(at)?;
                 self.check_reads(at)?;
                 self.hear_findings(at)?;
@@ -310,10 +331,12 @@ impl World {
     }
 
     /// Ends a member's process, if it runs; the next one starts after so long.
-    pub(super) fn end(&mut self, at: usize, down_ns: u64) {
+    pub(super) fn end(&mut self, at: usize, mut down_ns: u64) {
         let Some(process) = &self.members[at].process else { return };
         if process.replicator.counts().snapshots_taken > 0 {
             self.see("a snapshot is installed");
+            self.count_snapshot(at, process.replicator.raft().term());
+            down_ns += if self.time() < self.members[at].slow_until { SLOW_START_NS } else { 0 };
         }
         self.note(format!("node {} ends", at + 1));
         self.members[at].crash(&self.setting);

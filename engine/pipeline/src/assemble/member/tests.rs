@@ -314,7 +314,8 @@ fn a_members_log_is_no_single_nodes_unless_that_is_asked_for() {
         assert_eq!(node.executor.machine().applied(), Index(incarnation + 1), "all of it counts");
         turns(&mut node, 400);
         let runs = node.executor.machine().term_runs().to_vec();
-        assert_eq!(runs[1], TermRun { term: Term(1 << 32), first_index: Index(8) });
+        let term = gavel_replication::first_term(vote.term, gavel_types::Nanos(0));
+        assert_eq!(runs[1], TermRun { term, first_index: Index(8) });
         assert_eq!((runs.len(), node.handles.shadowed.read().index), (2, Index(incarnation + 2)));
     }
 }

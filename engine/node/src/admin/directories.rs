@@ -1,0 +1,42 @@
+//! From the replicator's view of directories, limits and snapshots to the status document.
+
+use gavel_admin::model::{Directories, PendingLimit, SnapshotTransfer};
+use gavel_raft::NodeSet;
+use gavel_replication::{Fetching, LimitsStatus};
+
+pub(super) fn ids(nodes: NodeSet) -> Vec<u8> {
+    nodes.iter().map(|node| node.0).collect()
+}
+
+pub(super) fn directories(seen: &gavel_replication::Directories) -> Directories {
+    Directories {
+        members: ids(seen.members),
+        newest: ids(seen.newest),
+        superseded: ids(seen.superseded),
+        outside: ids(seen.outside),
+        foreign: ids(seen.foreign),
+        stale: ids(seen.stale),
+        was_stale: seen.was_stale,
+        empty: ids(seen.empty),
+        without_vote: ids(seen.without_vote),
+        unfit: ids(seen.unfit),
+        other_peers: ids(seen.other_peers),
+        absent: ids(seen.absent),
+    }
+}
+
+/// None while the log names no limits.
+pub(super) fn pending_limits(limits: &LimitsStatus) -> Vec<PendingLimit> {
+    let pairs = limits.in_force.named().into_iter().zip(limits.own.named());
+    let raised = pairs.filter(|((_, in_force), (_, own))| (1..*own).contains(in_force));
+    let pending = |((key, in_force), (_, configured)): ((&str, _), _)| PendingLimit {
+        key: key.into(),
+        in_force,
+        configured,
+    };
+    raised.map(pending).collect()
+}
+
+pub(super) fn transfer(Fetching { from, index, failures }: Fetching) -> SnapshotTransfer {
+    SnapshotTransfer { from: from.0, index: index.0, failures }
+}

@@ -1,0 +1,50 @@
+//! The first record of every start, and in a cluster of every term: all sessions are disconnected
+//! (SAFETY 21), and the limits and rules that it names hold from there on.
+//!
+//! Not here: which limits and rules a cluster's leader chooses (gavel-replication).
+
+use crate::configuration::Given;
+use gavel_contract::Plan;
+use gavel_replication::Openings;
+use gavel_types::{AdminStart, Command, Regime, RulesVersion, SeqNo, SessionSlot};
+
+/// The openings of one start of a node.
+#[derive(Debug)]
+pub(crate) struct NodeOpenings {
+    given: Given,
+    rules_max: RulesVersion,
+    incarnation: u64,
+    idle_expiry_ms: u64,
+}
+
+impl NodeOpenings {
+    pub(crate) fn new(plan: &Plan, incarnation: u64, rules_max: RulesVersion) -> Self {
+        let (given, idle_expiry_ms) = (Given::of(plan), plan.session.idle_expiry_ms);
+        Self { given, rules_max, incarnation, idle_expiry_ms }
+    }
+}
+
+impl Openings for NodeOpenings {
+    fn supported(&self) -> Regime {
+        Regime { rules: self.rules_max, ..self.given.regime() }
+    }
+
+    fn opening(&self, regime: &Regime) -> Command {
+        let Self { incarnation, idle_expiry_ms, .. } = *self;
+        let configuration = self.given.digest(regime);
+        let start = AdminStart { incarnation, configuration, idle_expiry_ms, regime: *regime };
+        Command::admin_start(SessionSlot::NONE, SeqNo(0), &start)
+    }
+
+    fn has_instruments_of(&self, start: &AdminStart) -> bool {
+        // The first release names its limits by the digest alone; recovery searches for them.
+        let is_comparable = start.regime.has_limits() && start.configuration != 0;
+        !is_comparable || start.configuration == self.given.digest(&start.regime)
+    }
+}
+
+/// The opening of a single node's start.
+pub(crate) fn admin_start(plan: &Plan, incarnation: u64) -> Command {
+    let openings = NodeOpenings::new(plan, incarnation, RulesVersion::CURRENT);
+    openings.opening(&openings.supported())
+}

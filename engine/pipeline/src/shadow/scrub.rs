@@ -1,0 +1,195 @@
+//! Scrubbing: reads the kept snapshots and the log behind them again, so that damage is found
+//! before a start or a joining member needs those files.
+//!
+//! The repair is a new snapshot: the shadow applied the records while they were sound. It takes the
+//! place of a damaged snapshot, or of all of the log before it. Not chosen: fetching the damaged
+//! block from another member. Each node cuts its log into other blocks, and a single node has no
+//! peer.
+//!
+//! Inputs -> outputs: the kept files, requests of the replicator -> damage for the shadow to
+//! repair, news for the operator.
+//! Invariants: the reader of the log is put back where it was.
+//! Limits: the Plan's pace, [`LOG_STEP_BYTES`], [`REST_NS`]. A pass that was asked for is not paced.
+//! Not here: writing the snapshot (following.rs); stored reports, whose damage loses no state.
+
+use super::kept::Kept;
+use super::{Rim, ShadowNews};
+use crate::snapshot::{self, Progress};
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use gavel_contract::{Codec, FileName, FileStore, LogReader};
+use gavel_journal::{LogPoint, Tail};
+use gavel_types::{Index, Nanos};
+
+/// How much of the log one step reads, and one block more at most.
+const LOG_STEP_BYTES: u64 = 256 << 10;
+
+/// Between two passes.
+const REST_NS: u64 = 10_000_000_000;
+
+/// What has to be replaced.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Damage {
+    Snapshot(Index),
+    Log,
+}
+
+/// What is to be read.
+pub(super) struct Files<'a, R> {
+    pub(super) snapshots: &'a [Kept],
+    /// The first and the last point of the log that a start could read.
+    pub(super) log: (LogPoint, LogPoint),
+    pub(super) tail: &'a mut Tail<R>,
+}
+
+/// One reading of all files that were kept when it began.
+#[derive(Debug)]
+struct Pass {
+    /// The snapshots that are left; the last is being read.
+    snapshots: Vec<Index>,
+    progress: Option<Progress>,
+    at: LogPoint,
+    /// The number of the block behind the last one to read.
+    until_block: u64,
+    /// The last step failed. It is tried once more, since a read may fail by chance.
+    has_failed: bool,
+}
+
+#[derive(Debug)]
+pub(super) struct Scrubber {
+    bytes_per_s: u64,
+    pass: Option<Pass>,
+    /// When the next step is due (monotone).
+    due_at: Option<Nanos>,
+    /// The request that is being carried out.
+    request: Option<u64>,
+    damage: Option<Damage>,
+}
+
+impl Scrubber {
+    pub(super) fn new(bytes_per_s: u64) -> Self {
+        Self { bytes_per_s, pass: None, due_at: None, request: None, damage: None }
+    }
+
+    /// What was found and is not repaired yet.
+    pub(super) fn damage(&self) -> Option<Damage> {
+        self.damage
+    }
+
+    /// A snapshot of this record is durable.
+    pub(super) fn on_snapshot<F, C>(&mut self, index: Index, rim: &mut Rim<F, C>) {
+        if self.damage.take().is_some() {
+            rim.auditor.iter_mut().for_each(|auditor| auditor.scrub.repaired.add(1));
+            rim.links.tell(ShadowNews::DamageRepaired { index });
+        }
+    }
+
+    /// Takes the next step if it is due. True if it read anything.
+    pub(super) fn step<R: LogReader, F: FileStore, C: Codec>(
+        &mut self,
+        now: Nanos,
+        files: Files<'_, R>,
+        rim: &mut Rim<F, C>,
+    ) -> bool {
+        let ends = rim.auditor.as_ref().map(|it| (it.scrub.asked.read(), it.scrub.done.at()));
+        if let Some((asked, _)) =
+            ends.filter(|(asked, done)| asked > done && self.request.is_none())
+        {
+            (self.request, self.pass) = (Some(asked), None);
+        }
+        let is_due =
+            now >= *self.due_at.get_or_insert(Nanos(now.0 + REST_NS)) && self.bytes_per_s > 0;
+        if self.damage.is_some() || !(is_due || self.request.is_some()) {
+            return false;
+        }
+        let mut pass = self.pass.take().unwrap_or_else(|| Pass::new(&files));
+        match pass.read(files, rim) {
+            Ok(Some(bytes)) => {
+                let pause_ns = (bytes * 1_000_000_000).checked_div(self.bytes_per_s).unwrap_or(0);
+                self.due_at = Some(Nanos(now.0 + pause_ns));
+                self.pass = Some(Pass { has_failed: false, ..pass });
+            }
+            Ok(None) => {
+                self.due_at = Some(Nanos(now.0 + REST_NS));
+                if let Some((request, auditor)) = self.request.take().zip(rim.auditor.as_mut()) {
+                    auditor.scrub.done.raise(request);
+                }
+            }
+            Err(_) if !pass.has_failed => self.pass = Some(Pass { has_failed: true, ..pass }),
+            // Another pass follows the repair: there may be more.
+            Err((damage, what)) => {
+                self.damage = Some(damage);
+                rim.auditor.iter_mut().for_each(|auditor| auditor.scrub.found.add(1));
+                rim.links.tell(ShadowNews::Damaged { what });
+            }
+        }
+        true
+    }
+}
+
+impl Pass {
+    fn new<R>(files: &Files<'_, R>) -> Self {
+        Self {
+            snapshots: files.snapshots.iter().rev().map(|kept| kept.index).collect(),
+            progress: None,
+            at: files.log.0,
+            until_block: files.log.1.end.block_seq,
+            has_failed: false,
+        }
+    }
+
+    /// Reads the next part, and returns its length. None if the pass is over.
+    fn read<R: LogReader, F: FileStore, C: Codec>(
+        &mut self,
+        files: Files<'_, R>,
+        rim: &mut Rim<F, C>,
+    ) -> Result<Option<u64>, (Damage, String)> {
+        let is_kept = |index: Index| files.snapshots.iter().any(|kept| kept.index == index);
+        while self.snapshots.pop_if(|index| !is_kept(*index)).is_some() {
+            self.progress = None;
+        }
+        let Some(&index) = self.snapshots.last() else { return self.read_log(files) };
+        if self.progress.is_none() {
+            rim.files.uncache(FileName::Snapshot(index));
+        }
+        let before = self.progress.unwrap_or_default();
+        self.progress = snapshot::check_chunk(&mut rim.files, &mut rim.codec, index, before)
+            .map_err(|why| {
+                let name = format!("snap-{:016x}.gvs", index.0);
+                (Damage::Snapshot(index), format!("the snapshot {name} is damaged: {why}"))
+            })?;
+        if self.progress.is_none() {
+            self.snapshots.pop();
+        }
+        Ok(Some(self.progress.map_or(0, |after| after.at_bytes - before.at_bytes)))
+    }
+
+    fn read_log<R: LogReader>(
+        &mut self,
+        Files { log: (oldest, _), tail, .. }: Files<'_, R>,
+    ) -> Result<Option<u64>, (Damage, String)> {
+        // The part of the log that the pass had reached may have been given up meanwhile.
+        if self.at.end.block_seq < oldest.end.block_seq {
+            self.at = oldest;
+        }
+        if self.at.end.block_seq >= self.until_block {
+            return Ok(None);
+        }
+        let (back, mut bytes) = (tail.point(), 0);
+        tail.seek(self.at);
+        let outcome = loop {
+            match tail.step(self.until_block - 1, &mut |_| ()) {
+                Ok(Some(block)) => bytes += block.block_bytes() as u64,
+                Ok(None) => break Ok(Some(bytes)),
+                Err(why) => break Err((Damage::Log, format!("the log is damaged: {why}"))),
+            }
+            if bytes >= LOG_STEP_BYTES {
+                break Ok(Some(bytes));
+            }
+        };
+        self.at = tail.point();
+        tail.seek(back);
+        outcome
+    }
+}

@@ -1,0 +1,90 @@
+//! What a shadow finds at its start: the state to begin with, and the snapshots that are kept.
+
+use super::kept::{Kept, KeptList};
+use super::{NoTime, Rim, ShadowNews, Sizes};
+use crate::session::Sessioned;
+use crate::snapshot::{self, Header};
+use alloc::format;
+use alloc::vec::Vec;
+use gavel_contract::{Codec, FileName, FileStore, Machine, StoreFault};
+use gavel_journal::LogPoint;
+use gavel_types::Index;
+
+/// The state that a shadow begins with.
+pub(super) struct Restored<M> {
+    pub(super) machine: Sessioned<M>,
+    pub(super) point: LogPoint,
+    pub(super) reports_file: u64,
+    /// The snapshot that it is; None for the log's beginning.
+    pub(super) snapshot: Option<Index>,
+}
+
+/// Restores the snapshot that recovery took, if there was one. Should that have become unreadable
+/// since, an older one, or the log's beginning: behind the oldest that is kept the log is there.
+pub(super) fn restore<M: Machine, F: FileStore, C: Codec>(
+    taken: Option<Index>,
+    new_machine: &mut impl FnMut() -> M,
+    sizes: &Sizes,
+    rim: &mut Rim<F, C>,
+) -> Result<Restored<M>, StoreFault> {
+    let mut made = || Sessioned::new(&sizes.session, new_machine());
+    let newest = taken.unwrap_or(Index(0));
+    for index in snapshot::list(&mut rim.files)?.into_iter().filter(|index| *index <= newest) {
+        let mut machine = made();
+        let (files, codec, given) = (&mut rim.files, &mut rim.codec, &sizes.given);
+        match snapshot::restore(files, codec, index, given, &mut machine, &NoTime) {
+            Ok(read) => {
+                let Header { point, reports_file, .. } = read.contents.header;
+                return Ok(Restored { machine, point, reports_file, snapshot: Some(index) });
+            }
+            Err(bad) => {
+                let what = format!("the snapshot of record {index}: {bad}; an older one is read");
+                rim.links.tell(ShadowNews::Litter { what });
+            }
+        }
+    }
+    let (machine, point) = (made(), LogPoint::ORIGIN);
+    Ok(Restored { machine, point, reports_file: 0, snapshot: None })
+}
+
+/// Removes what an earlier life left half-written, and looks which snapshots stand: the one that
+/// was taken, and older ones. Newer ones are damaged, or they would have been taken. Older ones
+/// may be, too: one that an earlier start passed over, and whose removal a crash undid, would
+/// count for a good one, and the log be given up that the last good one needs. So they are read
+/// through, as many as are kept. Also says whether the log before the oldest is of no use.
+pub(super) fn clean_up<F: FileStore, C: Codec>(
+    rim: &mut Rim<F, C>,
+    sizes: &Sizes,
+    taken: Option<Index>,
+) -> Result<(KeptList, bool), StoreFault> {
+    for file in rim.files.list()? {
+        if let FileName::SnapshotHalf(_) = file.name {
+            rim.files.remove(file.name)?;
+        }
+    }
+    let (mut kept, mut begins_log) = (Vec::new(), false);
+    for index in snapshot::list(&mut rim.files)? {
+        let has_enough = begins_log || kept.len() == sizes.snapshot.keep as usize;
+        if taken.is_none_or(|taken| index > taken) || has_enough {
+            continue;
+        }
+        let header = if taken == Some(index) {
+            snapshot::header(&mut rim.files, index)
+        } else {
+            let checked = snapshot::check(&mut rim.files, &mut rim.codec, index);
+            checked.map(|contents| contents.header)
+        };
+        match header {
+            // Recovery has held this log against what was given: older ones of it are ours, too.
+            Ok(header) => {
+                begins_log = header.begins_log;
+                kept.push(Kept { index, point: header.point });
+            }
+            Err(bad) => {
+                let what = format!("the snapshot of record {index}: {bad}");
+                rim.links.tell(ShadowNews::Litter { what });
+            }
+        }
+    }
+    Ok((KeptList::new(sizes.snapshot.keep, kept), begins_log))
+}

@@ -1,0 +1,238 @@
+//! Histories: what a restore, `gavel cluster alone` or a new cluster begins, and what happens where
+//! two of them meet.
+//!
+//! A history's generation is the second in which it began. One that goes on from an older log takes
+//! the microsecond as its first term. No history has an election each microsecond, so no other has
+//! reached that term, and (term, index) names one record for ever. Such terms stay below 2^53, which
+//! JSON readers and metrics hold exactly.
+//!
+//! | a peer's log is of | then |
+//! |---|---|
+//! | a newer history | this member stops for good, and so does every member that hears it |
+//! | an older history, or none | it is not added, and nothing that it says counts |
+//!
+//! Inputs -> outputs: peers' summaries -> who is listened to; [`Directories`] for the operator.
+//! Invariants: a node with a log of its own takes nothing from a cluster that it does not belong to.
+//! Not here: old copies within one history (lives.rs), founding (members.rs).
+//! Source: SAFETY 16.
+
+use crate::replicator::{Replicator, planted};
+use crate::summary::{Fact, Summary};
+use gavel_contract::{MemberRole, Peers, TailArchive, VoteStore};
+use gavel_raft::limits::TERMS_PER_GENERATION;
+use gavel_raft::{ClusterGeneration, Input, NodeSet};
+use gavel_types::{Index, Nanos, NodeId, Term};
+
+/// How long the operator is shown that this directory was an old copy. Joining again may take less
+/// time than lies between two looks.
+const RENAMED_NS: u64 = 30_000_000_000;
+
+/// The first term of a history that begins now, after one that is known to have reached `known`.
+#[must_use]
+pub fn first_term(known: Term, utc: Nanos) -> Term {
+    let micros = utc.0 / 1_000;
+    match micros > known.0 {
+        true => Term(micros),
+        // The clock is behind the log. Its low bits still tell two attempts apart.
+        false => Term(known.0 + TERMS_PER_GENERATION + micros % TERMS_PER_GENERATION),
+    }
+}
+
+/// Where a directory comes from that is no member's.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Origin {
+    /// Its history; if it has not served since it was restored or left its cluster, the one before.
+    generation: ClusterGeneration,
+    has_served: bool,
+}
+
+impl Origin {
+    /// Of a directory that left this history at the term `left`, and whose log ends in `last`.
+    #[must_use]
+    pub fn new(former: ClusterGeneration, left: Term, last: Term) -> Self {
+        let has_served = last > left;
+        let began_s = u32::try_from(last.0 / 1_000_000).unwrap_or(u32::MAX);
+        let own = ClusterGeneration(began_s.max(former.0.saturating_add(1)));
+        Self { generation: if has_served { own } else { former }, has_served }
+    }
+}
+
+/// What is wrong with the data directories of this node and its connected peers. Each set may hold
+/// this node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Directories {
+    /// Those that belong to a cluster.
+    pub members: NodeSet,
+    /// Those that hold the newest history among them.
+    pub newest: NodeSet,
+    /// Members of an older history, which is not served again.
+    pub superseded: NodeSet,
+    /// Those with a log that belong to no cluster: restored, alone, or a single node's.
+    pub outside: NodeSet,
+    /// Those of another cluster with the same name and generation.
+    pub foreign: NodeSet,
+    /// Old copies that have not been added again.
+    pub stale: NodeSet,
+    /// This node was found to be one a short while ago.
+    pub was_stale: bool,
+    pub empty: NodeSet,
+    /// Those that are to vote, and do not.
+    pub without_vote: NodeSet,
+    /// Voters that cannot lead.
+    pub unfit: NodeSet,
+    /// Those that would found a cluster of other members than this node would.
+    pub other_peers: NodeSet,
+    /// Those that are to vote, and are not connected.
+    pub absent: NodeSet,
+}
+
+#[derive(Debug)]
+pub(crate) struct History {
+    origin: Origin,
+    /// The peers whose last summary was of another history.
+    pub(crate) others: NodeSet,
+    /// A leader does not count this directory, and no peer has a disk that it knows. Clusters that
+    /// older builds founded all have the same generation.
+    pub(crate) is_foreign: bool,
+    /// When this node's directory was last found to be an old copy.
+    pub(crate) renamed_at: Option<Nanos>,
+}
+
+impl History {
+    pub(crate) fn new(origin: Origin) -> Self {
+        Self { origin, others: NodeSet::EMPTY, is_foreign: false, renamed_at: None }
+    }
+}
+
+fn is_empty(summary: &Summary) -> bool {
+    summary.says(Fact::IsOutside) && summary.held == 0
+}
+
+impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
+    /// True if this node belongs to no cluster yet.
+    #[inline]
+    pub(crate) fn is_outside(&self) -> bool {
+        self.raft.hard_state().generation.0 == 0 && self.raft.config().members().is_empty()
+    }
+
+    /// True if its log is not that of the cluster around it.
+    #[inline]
+    pub(crate) fn stands_apart(&self) -> bool {
+        self.history.is_foreign || (self.is_outside() && self.raft.log().last().index > Index(0))
+    }
+
+    /// The history that this node's log belongs to; 0 if none.
+    pub(crate) fn history_generation(&self) -> ClusterGeneration {
+        match self.history.origin {
+            Origin { generation, has_served: true } if self.is_outside() => generation,
+            _ => self.raft.hard_state().generation,
+        }
+    }
+
+    /// The input by which this node founds a cluster now.
+    pub(crate) fn founding_input(&self) -> Input<'static> {
+        let now_s = u32::try_from(self.utc.0 / 1_000_000_000).unwrap_or(u32::MAX);
+        let generation = now_s.max(self.history.origin.generation.0.saturating_add(1));
+        let goes_on = self.raft.log().last().index > Index(0) && !planted!(self, TermsReused);
+        let term = if goes_on { first_term(self.raft.term(), self.utc) } else { Term(0) };
+        Input::ForceNewCluster(ClusterGeneration(generation), term)
+    }
+
+    /// Compares a peer's history with this node's. True if they are the same, or may become so.
+    pub(crate) fn compare_history(&mut self, from: NodeId, summary: &Summary) -> bool {
+        let (own, is_member) = (self.history_generation().0, !self.is_outside());
+        let is_over = summary.generation > own
+            || (summary.generation == own && summary.says(Fact::IsSuperseded));
+        if is_member && is_over && !self.raft.is_superseded() && !planted!(self, OlderServes) {
+            self.step(Input::Supersede);
+        }
+        self.history.is_foreign = is_member && self.is_unknown_to_all();
+        let is_apart = summary.says(Fact::IsOutside) || summary.says(Fact::IsForeign);
+        let is_same = !self.stands_apart()
+            && (is_empty(summary) || (!is_apart && (!is_member || summary.generation == own)));
+        let others = self.history.others.without(NodeSet::one(from));
+        self.history.others = if is_same { others } else { others.or(NodeSet::one(from)) };
+        is_same
+    }
+
+    fn is_unknown_to_all(&self) -> bool {
+        let (config, disk) = (self.raft.config(), self.raft.disk());
+        let generation = self.history_generation().0;
+        let disowning = self.summaries.nodes(|_, it| {
+            it.generation == generation && it.says(Fact::Leads) && it.your_disk != disk.0
+        });
+        let known = self.summaries.nodes(|node, it| config.disk_of(node).0 == it.disk);
+        // A node that catches up passes through configurations that are older than all disks.
+        config.disk_of(self.raft.id()) == disk && !disowning.is_empty() && known.is_empty()
+    }
+
+    pub(crate) fn directories(&self) -> Directories {
+        let id = self.raft.id();
+        let (own, dialled) = (self.summary_for(id), self.dialled());
+        let nodes = |matches: &dyn Fn(&Summary) -> bool| {
+            let peers = self.summaries.nodes(|_, it| matches(it)).and(dialled);
+            if matches(&own) { peers.or(NodeSet::one(id)) } else { peers }
+        };
+        let heard = dialled.iter().filter_map(|node| self.summaries.of(node));
+        let generation = heard.map(|it| it.generation).fold(own.generation, u32::max);
+        let is_superseded = |it: &Summary| {
+            it.says(Fact::IsSuperseded) || (!it.says(Fact::IsOutside) && it.generation < generation)
+        };
+        let barred = self.raft.hard_state().barred.and(nodes(&|_| true));
+        let voters = self.members.roster.nodes(|it| it.stays() && it.role != MemberRole::Learner);
+        Directories {
+            members: nodes(&|it| !it.says(Fact::IsOutside)),
+            was_stale: self.history.renamed_at.is_some_and(|at| self.mono.since(at) < RENAMED_NS),
+            newest: nodes(&|it| it.generation == generation && !is_superseded(it) && !is_empty(it)),
+            superseded: nodes(&is_superseded),
+            outside: nodes(&|it| it.says(Fact::IsOutside) && !is_empty(it)),
+            foreign: nodes(&|it| it.says(Fact::IsForeign)),
+            stale: nodes(&|it| it.says(Fact::IsStale)).or(barred),
+            empty: nodes(&is_empty),
+            without_vote: nodes(&|it| !it.says(Fact::Votes)).or(barred).and(voters),
+            unfit: nodes(&|it| it.says(Fact::Votes) && it.says(Fact::CannotLead)),
+            other_peers: self.members.with_other_plan().and(nodes(&|it| it.says(Fact::IsOutside))),
+            absent: voters.and(dialled).without(self.builds.connected()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: Nanos = Nanos(1_800_000_000_000_000_000);
+
+    // SAFETY 16: two histories that go on from one log share no term.
+    #[test]
+    fn two_restores_of_one_backup_begin_with_different_terms() {
+        let backup = Term(TERMS_PER_GENERATION + 3);
+        let first = first_term(backup, NOW);
+        let second = first_term(backup, Nanos(NOW.0 + 5_000_000));
+        assert_eq!(second.0 - first.0, 5_000);
+        assert!(first.0 > 2 * TERMS_PER_GENERATION && second.0 < 1 << 53);
+    }
+
+    #[test]
+    fn a_clock_that_is_behind_the_backup_still_gives_new_and_different_terms() {
+        let backup = first_term(Term(1), NOW);
+        let [first, second] = [1, 2].map(|s| first_term(backup, Nanos(s * 1_000_000_000)));
+        assert!(first.0 > backup.0 + TERMS_PER_GENERATION && second > first);
+    }
+
+    #[test]
+    fn a_directory_has_a_history_of_its_own_once_it_has_served() {
+        let (former, left) = (ClusterGeneration(1_700_000_000), Term(TERMS_PER_GENERATION + 3));
+        assert_eq!(
+            Origin::new(former, left, left),
+            Origin { generation: former, has_served: false }
+        );
+        let alone = Origin::new(former, left, first_term(left, NOW));
+        assert_eq!(
+            alone,
+            Origin { generation: ClusterGeneration(1_800_000_000), has_served: true }
+        );
+        let ahead = Origin::new(ClusterGeneration(1_900_000_000), left, first_term(left, NOW));
+        assert_eq!(ahead.generation, ClusterGeneration(1_900_000_001));
+    }
+}

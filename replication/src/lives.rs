@@ -1,0 +1,316 @@
+//! Recognises a member whose directory was put back to an older copy, or lost a confirmed write.
+//!
+//! Each start of a node draws a token, and its vote file keeps the last [`LIVES_KEPT`]. Each peer
+//! keeps, in its own vote file, the newest start and token that it has seen of that node, and how
+//! far that node's log was committed and durable. An old copy shows in one of three ways:
+//!
+//! | the node says | the copy is from |
+//! |---|---|
+//! | a lower count of starts | before several starts that the peer saw |
+//! | another token for the start that the peer saw | before that start, however often it restarted |
+//! | a shorter log | the same start, or the disk lost a write |
+//!
+//! The peer bars the node and tells it so. The node then gives its disk a new name, and the leader
+//! adds it as it adds an empty one: as a learner first.
+//!
+//! Inputs -> outputs: peers' summaries -> barred nodes, a new name for this node's disk.
+//! Invariants: a peer of which a token is known takes part in no election before it is checked.
+//! Limits: [`LIVES_KEPT`], [`WRITE_EVERY_NS`]. A copy that is newer than all that a peer has seen
+//! cannot be recognised by that peer.
+//! Source: SAFETY 15.
+
+use crate::builds::READS_SUMMARIES;
+use crate::replicator::{Replicator, planted};
+use crate::summary::{Fact, Summary};
+use gavel_contract::{Peers, TailArchive, VoteStore};
+use gavel_raft::limits::{MEMBERS_MAX, NODES_MAX};
+use gavel_raft::{Config, DiskId, Incarnation, Input, Message};
+use gavel_types::{Index, NodeId};
+use zerocopy::little_endian::{U16, U32};
+use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout};
+
+/// Starts whose tokens a node keeps.
+const LIVES_KEPT: usize = 16;
+
+/// Between two writes of the vote for nothing but the progress of peers.
+const WRITE_EVERY_NS: u64 = 1_000_000_000;
+
+/// The token of a start by a build without tokens.
+const UNKNOWN: u16 = 0;
+/// The token of a start that ended before it wrote a vote, so that no peer has seen it.
+const SILENT: u16 = 1;
+
+/// Lowest name of a disk that is drawn: those below are given.
+const FIRST_DRAWN: u32 = 1_024;
+
+/// By incarnation, modulo the length.
+pub(crate) type Tokens = [u16; LIVES_KEPT];
+
+/// The name that a random word gives a disk.
+#[must_use]
+pub fn drawn_disk(random: u64) -> DiskId {
+    DiskId(FIRST_DRAWN + random as u32 % (u32::MAX - FIRST_DRAWN))
+}
+
+/// What is known of one peer's disk.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct Known {
+    disk: DiskId,
+    /// The low bits of its newest incarnation, and that one's token.
+    life: u16,
+    token: u16,
+    kept: Index,
+}
+
+/// The part of a vote behind the membership. Older builds neither read nor keep it.
+#[derive(Clone, Copy, FromBytes, IntoBytes, Immutable, KnownLayout)]
+#[repr(C)]
+pub(crate) struct StoredLives {
+    incarnation: U32,
+    tokens: [U16; LIVES_KEPT],
+    /// The nodes of `peers`, by rising id. Their disks are those of the vote's configuration.
+    nodes: U32,
+    peers: [StoredPeer; MEMBERS_MAX - 1],
+}
+
+#[derive(Clone, Copy, FromBytes, IntoBytes, Immutable, KnownLayout)]
+#[repr(C)]
+pub(crate) struct StoredPeer {
+    life: U16,
+    token: U16,
+    /// The low 48 bits: all that an index has.
+    kept: [u8; 6],
+}
+
+/// This node's tokens, and what it knows of its peers' disks.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Lives {
+    incarnation: u32,
+    tokens: Tokens,
+    known: [Known; NODES_MAX],
+    /// For the next name of this node's disk.
+    random: u64,
+}
+
+impl Lives {
+    /// Begins a life. `stored` is what the last one wrote under this configuration, if anything.
+    pub(crate) fn begin(stored: &[u8], config: &Config, life: Incarnation, seed: u64) -> Self {
+        let random = mix(seed);
+        let known = [Known::default(); NODES_MAX];
+        let mut lives = Self { incarnation: life.0, tokens: [UNKNOWN; LIVES_KEPT], known, random };
+        if let Ok((stored, _)) = StoredLives::ref_from_prefix(stored) {
+            lives.tokens = stored.tokens.map(U16::get);
+            let silent = (stored.incarnation.get().saturating_add(1)..life.0).take(LIVES_KEPT);
+            silent.for_each(|life| lives.tokens[life as usize % LIVES_KEPT] = SILENT);
+            let nodes = gavel_raft::NodeSet::from_word(stored.nodes.get());
+            for (node, peer) in nodes.iter().zip(&stored.peers) {
+                let kept = peer.kept.iter().rev().fold(0, |all, byte| all << 8 | u64::from(*byte));
+                let (life, token) = (peer.life.get(), peer.token.get());
+                lives.known[usize::from(node.0)] =
+                    Known { disk: config.disk_of(node), life, token, kept: Index(kept) };
+            }
+        }
+        lives.tokens[life.0 as usize % LIVES_KEPT] = (random as u16).max(SILENT + 1);
+        lives
+    }
+
+    /// What a vote with this configuration keeps.
+    pub(crate) fn stored(&self, config: &Config) -> StoredLives {
+        let mut stored = StoredLives::new_zeroed();
+        (stored.incarnation, stored.tokens) = (self.incarnation.into(), self.tokens.map(U16::new));
+        let known = config.members().iter().map(|it| (it, self.of(it, config.disk_of(it))));
+        let known = known.filter_map(|(node, known)| Some((node, known?)));
+        for ((node, known), place) in known.zip(&mut stored.peers) {
+            stored.nodes |= 1 << node.0;
+            (place.life, place.token) = (known.life.into(), known.token.into());
+            place.kept.copy_from_slice(&known.kept.0.to_le_bytes()[..6]);
+        }
+        stored
+    }
+
+    /// A planted bug: nothing is known of the peers.
+    #[cfg(feature = "mutate")]
+    pub(crate) fn forget_peers(&mut self) {
+        self.known = [Known::default(); NODES_MAX];
+    }
+
+    pub(crate) fn tokens(&self) -> Tokens {
+        self.tokens
+    }
+
+    fn of(&self, node: NodeId, disk: DiskId) -> Option<&Known> {
+        self.known.get(usize::from(node.0)).filter(|it| it.disk == disk && disk != DiskId::NONE)
+    }
+
+    /// True if a summary contradicts what is known of that disk.
+    fn is_old_copy(&self, node: NodeId, summary: &Summary) -> bool {
+        let Some(known) = self.of(node, DiskId(summary.disk)) else { return false };
+        let starts_since = (summary.incarnation as u16).wrapping_sub(known.life) as i16;
+        let token = summary.tokens[usize::from(known.life) % LIVES_KEPT];
+        let is_other_life =
+            starts_since < LIVES_KEPT as i16 && token != known.token && token != UNKNOWN;
+        starts_since < 0 || is_other_life || summary.held < known.kept.0
+    }
+
+    /// Notes a summary that is no old copy's. True if it is of a life that was not known.
+    fn note(&mut self, node: NodeId, summary: &Summary) -> bool {
+        let (disk, life) = (DiskId(summary.disk), summary.incarnation as u16);
+        let before = self.of(node, disk).copied();
+        let kept = before.map_or(Index(0), |it| it.kept).max(Index(summary.kept));
+        let token = summary.tokens[usize::from(life) % LIVES_KEPT];
+        self.known[usize::from(node.0)] = Known { disk, life, token, kept };
+        before.is_none_or(|it| it.life != life)
+    }
+
+    fn next_disk(&mut self) -> DiskId {
+        self.random = mix(self.random);
+        drawn_disk(self.random)
+    }
+}
+
+/// One step of SplitMix64: seeds that differ in one bit give unrelated tokens.
+fn mix(word: u64) -> u64 {
+    let word = word.wrapping_add(0x9E37_79B9_7F4A_7C15);
+    let word = (word ^ (word >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
+    let word = (word ^ (word >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
+    word ^ (word >> 31)
+}
+
+impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
+    /// True if an election message must be ignored, because its sender's process has not sent a
+    /// summary yet.
+    pub(crate) fn is_unchecked(&self, msg: &Message) -> bool {
+        self.votes.lives.of(msg.from, msg.disk).is_some()
+            && self.summaries.of(msg.from).is_none_or(|it| it.incarnation != msg.incarnation.0)
+            && !self.builds.older_than(READS_SUMMARIES).has(msg.from)
+    }
+
+    /// Bars a member whose directory is an old copy, and notes the progress of any other.
+    pub(crate) fn check_life(&mut self, from: NodeId, summary: &Summary) {
+        let is_member = self.raft.config().disk_of(from) == DiskId(summary.disk);
+        if !is_member || self.raft.hard_state().barred.has(from) {
+            return;
+        }
+        let is_old = summary.incarnation < self.life_of(from).0
+            || self.votes.lives.is_old_copy(from, summary);
+        if is_old && !planted!(self, OldCopyTrusted) {
+            self.step(Input::Bar(from));
+            self.summaries.is_up(from);
+        } else if self.votes.lives.note(from, summary) {
+            self.store_lives();
+        }
+    }
+
+    /// Renames this node's disk if a peer bars it, or if the leader has replaced it by a disk that
+    /// this directory knows nothing of.
+    pub(crate) fn check_own_disk(&mut self, summary: &Summary) {
+        let (own, counted) = (self.raft.disk(), DiskId(summary.your_disk));
+        let is_replaced = summary.says(Fact::Leads)
+            && ![own, DiskId::NONE].contains(&counted)
+            && self.raft.config().disk_of(self.raft.id()) == own
+            && summary.config > self.raft.config_at().index.0;
+        if (summary.says(Fact::BarsYou) && counted == own) || is_replaced {
+            self.rename_disk();
+        }
+    }
+
+    /// Called once per heartbeat interval.
+    pub(crate) fn look_at_lives(&mut self) {
+        let own = self.raft.id();
+        // A leader of an older build says so in its heartbeats only.
+        let is_barred = self.raft.hard_state().barred.has(own);
+        if is_barred && self.raft.config().disk_of(own) == self.raft.disk() {
+            self.rename_disk();
+        }
+        if self.mono.since(self.lives_stored_at) >= WRITE_EVERY_NS {
+            self.store_lives();
+        }
+    }
+
+    /// Writes the vote if more is known of the peers than it says. A vote that cannot be written
+    /// ends the process, so a full disk is not asked.
+    pub(crate) fn store_lives(&mut self) {
+        self.lives_stored_at = self.mono;
+        if self.votes.has_news_of_lives() && !self.fitness.is_disk_full {
+            self.votes.write_again(self.raft.hard_state(), self.told);
+        }
+    }
+
+    fn rename_disk(&mut self) {
+        if planted!(self, OldCopyStaysBarred) || self.raft.is_superseded() {
+            return;
+        }
+        let disk = self.votes.lives.next_disk();
+        self.step(Input::RenameDisk(disk));
+        self.votes.rename_disk(disk, self.raft.hard_state(), self.told);
+        self.counts.disks_renamed += 1;
+        self.history.renamed_at = Some(self.mono);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gavel_raft::NodeSet;
+
+    const PEER: NodeId = NodeId(2);
+
+    fn config() -> Config {
+        Config::of_voters(NodeSet::of(&[1, 2, 31]), DiskId(7))
+    }
+
+    /// The next life of a directory, so many starts later.
+    fn restarted(lives: &Lives, starts: u32, seed: u64) -> Lives {
+        let life = Incarnation(lives.incarnation + starts);
+        Lives::begin(lives.stored(&config()).as_bytes(), &config(), life, seed)
+    }
+
+    fn summary(lives: &Lives, held: u64) -> Summary {
+        let mut summary = Summary::default();
+        (summary.disk, summary.incarnation, summary.tokens) = (7, lives.incarnation, lives.tokens);
+        (summary.held, summary.kept) = (held, held);
+        summary
+    }
+
+    /// A directory's image, its next life, and a peer that has seen that and was restarted since.
+    fn image_and_witness() -> (Lives, Lives, Lives) {
+        let image = Lives::begin(&[], &config(), Incarnation(65_535), 1);
+        let later = restarted(&image, 1, 2);
+        let mut witness = Lives::begin(&[], &config(), Incarnation(1), 3);
+        assert!(witness.note(PEER, &summary(&later, 1 << 40)));
+        (image, later, restarted(&witness, 1, 4))
+    }
+
+    // SAFETY 15: a copy is known by its starts, however often it is started.
+    #[test]
+    fn an_old_image_is_recognised_after_both_nodes_restarted() {
+        let (image, _, witness) = image_and_witness();
+        let mut copy = image.clone();
+        for start in 0..LIVES_KEPT as u64 {
+            copy = restarted(&copy, 1, 10 + start);
+            assert!(witness.is_old_copy(PEER, &summary(&copy, 1 << 40)), "start {start}");
+        }
+        let crashed_early = restarted(&image, 3, 9);
+        assert!(witness.is_old_copy(PEER, &summary(&crashed_early, 1 << 40)));
+    }
+
+    #[test]
+    fn a_true_directory_is_no_old_copy_unless_its_log_is_shorter() {
+        let (_, mut later, witness) = image_and_witness();
+        for start in 0..3 * LIVES_KEPT as u64 {
+            assert!(!witness.is_old_copy(PEER, &summary(&later, 1 << 40)), "start {start}");
+            assert!(witness.is_old_copy(PEER, &summary(&later, (1 << 40) - 1)));
+            later = restarted(&later, 1 + start as u32 % 2, 10 + start);
+        }
+    }
+
+    #[test]
+    fn a_build_without_tokens_in_between_and_another_disk_are_not_suspected() {
+        let (image, later, witness) = image_and_witness();
+        let upgraded_again = Lives::begin(&[], &config(), Incarnation(later.incarnation + 2), 5);
+        assert!(!witness.is_old_copy(PEER, &summary(&upgraded_again, 1 << 40)));
+        let mut other = summary(&image, 0);
+        other.disk = 8;
+        assert!(!witness.is_old_copy(PEER, &other));
+    }
+}

@@ -1,0 +1,226 @@
+//! What every node tells each peer about its data directory and its settings.
+//!
+//! A summary is the first frame on a new stream, and is repeated every [`SUMMARY_HEARTBEATS`]. It
+//! is sent outside the consensus protocol, so it also passes between nodes that do not count each
+//! other as members. Builds that do not know it ignore it.
+//!
+//! Inputs -> outputs: this node's state -> summaries; peers' summaries -> the checks below.
+//! Invariants: a summary names only a start and a disk that are in the vote file.
+//! Not here: old copies of a disk (lives.rs), other histories (history.rs), limits (versions.rs),
+//! scrubbing (verify/scrub.rs).
+//! Source: SAFETY 11, 15, 16.
+
+use crate::builds::READS_SUMMARIES;
+use crate::lives::Tokens;
+use crate::notes::Note;
+use crate::replicator::{Replicator, planted};
+use gavel_contract::{Lane, Peers, TailArchive, VoteStore};
+use gavel_raft::limits::NODES_MAX;
+use gavel_raft::{Input, NodeSet, Role};
+use gavel_types::{Index, NodeId};
+use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
+
+/// Heartbeats between two summaries.
+const SUMMARY_HEARTBEATS: u64 = 4;
+
+/// One fact about the sender: a bit of [`Summary::facts`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Fact {
+    /// It belongs to no cluster yet.
+    IsOutside,
+    /// It votes, by its own configuration.
+    Votes,
+    Leads,
+    /// It has met a newer history.
+    IsSuperseded,
+    /// Its directory is of another cluster with the same generation.
+    IsForeign,
+    /// Its directory is an old copy, and it has not been added again.
+    IsStale,
+    /// It takes the receiver's directory for an old copy.
+    BarsYou,
+    /// It cannot lead: its log is damaged, or it is unfit.
+    CannotLead,
+    /// Its log is damaged to an unknown extent. Only a record of a newer term ends that doubt.
+    NeedsNewTerm,
+    /// A term that it began now would have larger limits than the log has.
+    RaisesLimits,
+    /// It has found damage on its disk since it started.
+    FoundDamage,
+    /// That damage is not repaired yet.
+    IsDamaged,
+}
+
+/// The body of the note. A later build may append fields.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout,
+)]
+#[repr(C)]
+pub(crate) struct Summary {
+    /// Where its log ends, or ended before some of it was damaged.
+    pub(crate) held: u64,
+    /// How far its log is committed and durable.
+    pub(crate) kept: u64,
+    /// The record of its configuration.
+    pub(crate) config: u64,
+    /// How long its own lease has to be waited for.
+    lease_ns: u64,
+    /// The longest such time that other nodes have told it.
+    longest_lease_ns: u64,
+    /// The history that its log belongs to; 0 if none.
+    pub(crate) generation: u32,
+    pub(crate) disk: u32,
+    pub(crate) incarnation: u32,
+    /// The receiver's disk in its configuration.
+    pub(crate) your_disk: u32,
+    facts: u32,
+    /// The limits that it has memory for, in the order of `VenueLimits::named`.
+    pub(crate) limits: [u32; 7],
+    /// How often it has asked all members to scrub their disks.
+    pub(crate) scrubs_wanted: u32,
+    /// The receiver's last such request that it has carried out.
+    pub(crate) scrubs_done: u32,
+    pub(crate) tokens: Tokens,
+}
+
+const _: () = assert!(size_of::<Summary>() == 128);
+
+impl Summary {
+    pub(crate) fn says(&self, fact: Fact) -> bool {
+        self.facts >> fact as u32 & 1 == 1
+    }
+}
+
+/// The newest summary of each connected peer.
+#[derive(Debug, Default)]
+pub(crate) struct Summaries {
+    heard: [Option<Summary>; NODES_MAX],
+    /// By id: the longest lease that it has told of. A lease outlives its holder's connection.
+    leases_ns: [(u64, u64); NODES_MAX],
+    own_lease_ns: u64,
+    /// The peers that are to be sent one.
+    due: NodeSet,
+    heartbeats: u64,
+}
+
+impl Summaries {
+    pub(crate) fn new(own_lease_ns: u64) -> Self {
+        Self { own_lease_ns, ..Self::default() }
+    }
+
+    pub(crate) fn of(&self, node: NodeId) -> Option<&Summary> {
+        self.heard.get(usize::from(node.0))?.as_ref()
+    }
+
+    /// The peers whose summary matches.
+    pub(crate) fn nodes(&self, matches: impl Fn(NodeId, &Summary) -> bool) -> NodeSet {
+        let heard = (0..).map(NodeId).zip(&self.heard);
+        let found = heard.filter(|(node, it)| it.as_ref().is_some_and(|it| matches(*node, it)));
+        NodeSet::from_word(found.fold(0, |word, (node, _)| word | 1 << node.0))
+    }
+
+    pub(crate) fn saying(&self, fact: Fact) -> NodeSet {
+        self.nodes(|_, it| it.says(fact))
+    }
+
+    pub(crate) fn is_up(&mut self, node: NodeId) {
+        self.due.insert(node);
+    }
+
+    pub(crate) fn forget(&mut self, node: NodeId) {
+        self.heard[usize::from(node.0)] = None;
+    }
+}
+
+impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
+    /// Called once per heartbeat interval.
+    pub(crate) fn repeat_summaries(&mut self) {
+        if self.summaries.heartbeats.is_multiple_of(SUMMARY_HEARTBEATS) {
+            self.summaries.due = self.dialled();
+        }
+        self.summaries.heartbeats += 1;
+        self.send_summaries();
+    }
+
+    /// Sends those that are due, once this start and this disk's name are durable.
+    #[inline]
+    pub(crate) fn send_summaries(&mut self) {
+        if self.summaries.due.is_empty() || !self.votes.is_identity_durable() {
+            return;
+        }
+        let due = core::mem::take(&mut self.summaries.due);
+        for node in due.without(self.builds.older_than(READS_SUMMARIES)).iter() {
+            let summary = self.summary_for(node);
+            let head = Note::Summary(summary).head(self.raft.id(), node);
+            self.peers.send(node, Lane::Stream, head.bytes(), summary.as_bytes());
+        }
+    }
+
+    #[cold]
+    pub(crate) fn summary_for(&self, node: NodeId) -> Summary {
+        let (raft, hard) = (&self.raft, self.raft.hard_state());
+        let unsure = if raft.is_unsure() { self.unsure } else { Default::default() };
+        let is_unbounded = unsure.index == gavel_raft::LogPosition::INDEX_MAX;
+        let is_stale = hard.barred.has(raft.id());
+        let facts = [
+            (Fact::IsOutside, self.is_outside()),
+            (Fact::Votes, raft.is_voter() && !is_stale),
+            (Fact::Leads, raft.role() == Role::Leader),
+            (Fact::IsSuperseded, hard.is_superseded && !self.is_outside()),
+            (Fact::IsForeign, self.history.is_foreign),
+            (Fact::IsStale, is_stale),
+            (Fact::BarsYou, hard.barred.has(node)),
+            (Fact::CannotLead, raft.is_unsure() || self.is_unfit()),
+            (Fact::NeedsNewTerm, is_unbounded && unsure.term >= raft.term()),
+            (Fact::RaisesLimits, self.raises_limits()),
+            (Fact::FoundDamage, self.has_found_damage()),
+            (Fact::IsDamaged, self.is_damaged()),
+        ];
+        let leases = self.dialled().iter().map(|it| self.summaries.leases_ns[usize::from(it.0)].0);
+        let (scrubs_wanted, scrubs_done) = self.scrubs_for(node);
+        Summary {
+            held: raft.log().last().index.max(unsure.index).0,
+            kept: self.kept().0,
+            config: raft.config_at().index.0,
+            lease_ns: self.summaries.own_lease_ns,
+            longest_lease_ns: leases.max().unwrap_or(0),
+            generation: self.history_generation().0,
+            disk: raft.disk().0,
+            incarnation: raft.incarnation().0,
+            your_disk: raft.config().disk_of(node).0,
+            facts: facts.iter().fold(0, |word, (fact, is)| word | u32::from(*is) << *fact as u32),
+            limits: self.versions.supported().limits.named().map(|(_, value)| value),
+            scrubs_wanted,
+            scrubs_done,
+            tokens: self.votes.lives.tokens(),
+        }
+    }
+
+    /// How far this node's log is committed and durable. It never ends before that again.
+    pub(crate) fn kept(&self) -> Index {
+        self.raft.durable().index.min(self.raft.commit())
+    }
+
+    #[cold]
+    pub(crate) fn on_summary(&mut self, from: NodeId, summary: Summary) {
+        self.summaries.heard[usize::from(from.0)] = Some(summary);
+        if self.compare_history(from, &summary) {
+            self.check_life(from, &summary);
+            self.check_own_disk(&summary);
+            self.hear_lease(from, &summary);
+            self.hear_scrubs(from, &summary);
+        }
+    }
+
+    /// SAFETY 11: a new leader waits for the longest lease that any member may hold. A voter passes
+    /// on what it has heard, since the winner may have started after the holder was cut off.
+    fn hear_lease(&mut self, from: NodeId, summary: &Summary) {
+        let (dialled, leases) = (self.dialled(), &mut self.summaries.leases_ns);
+        leases[usize::from(from.0)] = (summary.lease_ns, summary.longest_lease_ns);
+        let told = dialled.iter().map(|node| leases[usize::from(node.0)]);
+        let longest_ns = told.map(|(own, heard)| own.max(heard)).max().unwrap_or(0);
+        if !planted!(self, OwnLeaseWaited) {
+            self.step(Input::LongestLease(longest_ns));
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! An operator's verification also has every member read its log and snapshots again.
+//!
+//! Inputs -> outputs: requests, in this node and in peers' summaries -> requests to the shadow;
+//! the shadow's counters -> who has finished, and who found damage.
+//! Not here: reading and repairing (gavel-pipeline, the shadow).
+
+use crate::builds::READS_SUMMARIES;
+use crate::replicator::{Replicator, planted};
+use crate::summary::{Fact, Summary};
+use gavel_contract::{Peers, TailArchive, VoteStore};
+use gavel_link::{Counter, CounterWriter, counter};
+use gavel_raft::NodeSet;
+use gavel_raft::limits::NODES_MAX;
+use gavel_types::NodeId;
+
+/// The shadow's ends.
+#[derive(Debug)]
+pub struct ScrubEnds {
+    /// How often a pass at full speed was asked for.
+    pub asked: Counter<u64>,
+    /// The last of those requests for which a pass has ended.
+    pub done: CounterWriter<u64>,
+    /// How often damage was found.
+    pub found: CounterWriter<u64>,
+    /// How many of those findings are repaired.
+    pub repaired: CounterWriter<u64>,
+}
+
+/// The replicator's ends.
+#[derive(Debug)]
+pub(super) struct ScrubLinks {
+    asked: CounterWriter<u64>,
+    done: Counter<u64>,
+    found: Counter<u64>,
+    repaired: Counter<u64>,
+}
+
+pub(super) fn links() -> (ScrubEnds, ScrubLinks) {
+    let (asked, done, found, repaired) = (counter(), counter(), counter(), counter());
+    (
+        ScrubEnds { asked: asked.1, done: done.0, found: found.0, repaired: repaired.0 },
+        ScrubLinks { asked: asked.0, done: done.1, found: found.1, repaired: repaired.1 },
+    )
+}
+
+/// Scrubbing, as one member sees it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ScrubStatus {
+    /// Members that have not finished the pass that this node asked for last.
+    pub reading: NodeSet,
+    /// Members that have found damage since they started.
+    pub found_damage: NodeSet,
+    /// Those of them that have not repaired it yet.
+    pub damaged: NodeSet,
+}
+
+/// By the id of the node that asks: the number of its newest request, and of the request to this
+/// node's shadow that carries it out.
+#[derive(Debug, Default)]
+pub(super) struct Requests([(u32, u64); NODES_MAX]);
+
+impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
+    /// Asks every member for a pass.
+    pub(crate) fn ask_for_scrubs(&mut self) {
+        let own = self.raft.id();
+        self.scrub_for(own, self.scrubs_for(own).0 + 1);
+    }
+
+    pub(crate) fn hear_scrubs(&mut self, from: NodeId, summary: &Summary) {
+        match summary.scrubs_wanted {
+            0 => self.verify.scrubs.0[usize::from(from.0)] = (0, 0),
+            number if number == self.verify.scrubs.0[usize::from(from.0)].0 => {}
+            number => self.scrub_for(from, number),
+        }
+    }
+
+    fn scrub_for(&mut self, node: NodeId, number: u32) {
+        self.scrub_now();
+        self.verify.scrubs.0[usize::from(node.0)] = (number, self.links.verify.scrub.asked.at());
+    }
+
+    /// Asks this node's shadow for a pass.
+    pub(crate) fn scrub_now(&mut self) {
+        self.links.verify.scrub.asked.add(u64::from(!planted!(self, NeverScrubs)));
+    }
+
+    /// This node's newest request, and that node's newest one if it is carried out here, else 0.
+    pub(crate) fn scrubs_for(&self, node: NodeId) -> (u32, u32) {
+        let request = |node: NodeId| self.verify.scrubs.0[usize::from(node.0)];
+        let (number, local) = request(node);
+        let is_done = self.links.verify.scrub.done.read() >= local;
+        (request(self.raft.id()).0, if is_done { number } else { 0 })
+    }
+
+    pub(crate) fn has_found_damage(&self) -> bool {
+        self.links.verify.scrub.found.read() > 0
+    }
+
+    pub(crate) fn is_damaged(&self) -> bool {
+        let scrub = &self.links.verify.scrub;
+        scrub.repaired.read() < scrub.found.read()
+    }
+
+    pub(super) fn scrub_status(&self) -> ScrubStatus {
+        let (own, members) = (self.raft.id(), self.raft.config().replicas());
+        let with_own = |peers: NodeSet, is: bool| match is {
+            true => peers.or(NodeSet::one(own)).and(members),
+            false => peers.and(members),
+        };
+        let (wanted, own_done) = self.scrubs_for(own);
+        let done = self.summaries.nodes(|_, it| it.scrubs_done == wanted);
+        let done = with_own(done.or(self.builds.older_than(READS_SUMMARIES)), own_done == wanted);
+        ScrubStatus {
+            reading: if wanted > 0 { members.without(done) } else { NodeSet::EMPTY },
+            found_damage: with_own(
+                self.summaries.saying(Fact::FoundDamage),
+                self.has_found_damage(),
+            ),
+            damaged: with_own(self.summaries.saying(Fact::IsDamaged), self.is_damaged()),
+        }
+    }
+}

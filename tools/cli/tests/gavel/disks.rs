@@ -1,0 +1,134 @@
+//! Clusters of real processes whose data directories are old copies, of another history, or damaged.
+
+use crate::members::operate;
+use crate::rule::{cluster, leader, status, trade, wait};
+use crate::{gavel, place};
+use gavel_cli::cluster::PrivateCluster;
+use gavel_cli::private_node::{PrivateNode, Setup};
+use gavel_node::control::{Answer, Request, ask};
+use gavel_node::diagnosis::Finding;
+use std::net::SocketAddr;
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+
+fn data(nodes: &PrivateCluster, addr: SocketAddr) -> PathBuf {
+    nodes.data(addr).unwrap().to_owned()
+}
+
+/// The primary, and the two standbys.
+fn roles(nodes: &PrivateCluster) -> (SocketAddr, [SocketAddr; 2]) {
+    let primary = leader(nodes);
+    let standbys: Vec<_> = nodes.addrs().into_iter().filter(|addr| *addr != primary).collect();
+    (primary, standbys.try_into().unwrap())
+}
+
+/// Waits until the node on this directory has a finding, and returns its advice.
+pub(crate) fn advice(data: &Path, code: &str) -> String {
+    wait(code, &mut || findings(data)?.into_iter().find(|finding| finding.code == code)).action
+}
+
+pub(crate) fn findings(data: &Path) -> Option<Vec<Finding>> {
+    match ask(data, Request::Findings) {
+        Ok(Answer::Findings(findings)) => Some(findings),
+        _ => None,
+    }
+}
+
+/// Waits until all three vote, and have the same state.
+fn heal(dir: &Path, nodes: &PrivateCluster) {
+    wait("all vote", &mut || {
+        let peers = status(&data(nodes, leader(nodes)))?.peers;
+        (peers.iter().filter(|peer| peer.votes && peer.durable > 0).count() == 2).then_some(())
+    });
+    operate(dir, "verify nodes --wait 5");
+}
+
+fn copy(from: &Path, to: &Path) {
+    let mut cp = std::process::Command::new("cp");
+    assert!(cp.arg("-a").args([from, to]).status().unwrap().success());
+}
+
+// SAFETY 15.
+#[test]
+fn an_old_image_elects_nobody_with_a_restarted_standby_and_joins_again_by_itself() {
+    let place = place();
+    let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
+    let (primary, [reverted, serviced]) = roles(&nodes);
+    let (image, own) = (dir.join("image"), data(&nodes, reverted));
+    nodes.kill(reverted).unwrap();
+    copy(&own, &image);
+    // One start only: after the revert its count of starts is the same again.
+    nodes.revive(reverted).unwrap();
+    heal(dir, &nodes);
+    nodes.signal(serviced, "TERM").unwrap();
+    wait("it stops", &mut || nodes.ended().unwrap());
+    trade(nodes.addrs(), 1, 10);
+    [reverted, primary].into_iter().for_each(|addr| nodes.kill(addr).unwrap());
+    std::fs::remove_dir_all(&own).unwrap();
+    copy(&image, &own);
+    [reverted, serviced].into_iter().for_each(|addr| nodes.revive(addr).unwrap());
+    assert!(advice(&data(&nodes, serviced), "old_copy").starts_with("Start node"));
+    advice(&own, "old_copy");
+    nodes.revive(primary).unwrap();
+    heal(dir, &nodes);
+    let book = crate::gavel_json(dir, &["replay-log", own.to_str().unwrap(), "--book", "1"]).1;
+    assert_eq!(book["book"]["bids"][0]["qty"], 55, "all ten orders are there");
+}
+
+// SAFETY 16.
+#[test]
+fn old_members_do_not_serve_beside_a_node_that_went_on_alone_and_it_grows_back_to_three() {
+    let place = place();
+    let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
+    trade(nodes.addrs(), 1, 3);
+    operate(dir, "verify nodes --wait 5");
+    nodes.stop().unwrap();
+    let [survivor, old @ ..]: [SocketAddr; 3] = nodes.addrs().try_into().unwrap();
+    let own = data(&nodes, survivor);
+    let name = std::fs::read_to_string(own.with_extension("toml")).unwrap();
+    let name =
+        name.lines().find_map(|line| line.strip_prefix("name = ")).unwrap().trim_matches('"');
+    assert!(
+        gavel(dir, &["cluster", "alone", own.to_str().unwrap(), "--name", name]).status.success()
+    );
+    let (data_dir, config) = (Some(own.clone()), Some(dir.join("small.toml")));
+    let setup = Setup { data: data_dir, config, goes_on: true, ..Setup::default() };
+    let mut alone = PrivateNode::spawn_as(crate::rule::binary(), &setup, None).unwrap();
+    alone.wait_ready().unwrap();
+    trade(vec![alone.addr()], 2, 4);
+    alone.stop().unwrap();
+
+    nodes.addrs().into_iter().for_each(|addr| nodes.revive(addr).unwrap());
+    for addr in nodes.addrs() {
+        wait("both are named", &mut || {
+            advice(&data(&nodes, addr), "two_histories")
+                .starts_with("Stop nodes 2, 3")
+                .then_some(())
+        });
+        assert!(!status(&data(&nodes, addr)).unwrap().serves);
+    }
+    for addr in old {
+        nodes.kill(addr).unwrap();
+        std::fs::remove_dir_all(data(&nodes, addr)).unwrap();
+        nodes.revive(addr).unwrap();
+    }
+    heal(dir, &nodes);
+    let book = crate::gavel_json(dir, &["replay-log", "nodes/node-3", "--book", "1"]).1;
+    assert_eq!(book["book"]["bids"][0]["qty"], 6 + 10, "the survivor's orders are there");
+}
+
+#[test]
+fn verify_finds_a_rotten_block_on_a_running_standby_and_the_node_repairs_it() {
+    let place = place();
+    let (dir, nodes) = (place.path(), cluster(place.path(), "quorum"));
+    let (_, [standby, _]) = roles(&nodes);
+    trade(nodes.addrs(), 1, 10);
+    assert_eq!(operate(dir, "verify nodes --wait 5")["found_damage"], serde_json::json!([]));
+    let (id, own) = (status(&data(&nodes, standby)).unwrap().node, data(&nodes, standby));
+    let segment = own.join("wal-0000000000000001.seg");
+    let log = std::fs::OpenOptions::new().write(true).open(segment).unwrap();
+    log.write_all_at(b"rot", 4_096 + 40).unwrap();
+    let journal = || gavel(dir, &["journal", "verify", own.to_str().unwrap()]).status.success();
+    assert_eq!(operate(dir, "verify nodes --wait 5")["found_damage"], serde_json::json!([id]));
+    wait("the files that a start needs are sound", &mut || journal().then_some(()));
+}

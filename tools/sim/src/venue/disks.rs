@@ -1,0 +1,197 @@
+//! Disks as operators and hardware treat them: put back to an old image, losing a confirmed write,
+//! rotting while the node runs, and too slow for a snapshot's transfer.
+//!
+//! Inputs -> outputs: a fault -> its steps, one after the other; verdicts on scrubbing and catching
+//! up.
+//! Invariants: each begins while the cluster is whole, and no other fault comes before it is over.
+//! Not here: that nothing is lost (check.rs); backups (restore.rs).
+//! Source: SAFETY 3, 15.
+
+use super::member::Image;
+use super::weather::{Hit, Timed};
+use super::world::{MS, World};
+use crate::check::{Verdict, Violation};
+use gavel_contract::{FileName, LogReader};
+use gavel_journal::LogPoint;
+use gavel_journal::recovery::scan_member;
+use gavel_pipeline::snapshot::{self, Plain};
+use gavel_replication::ControlRequest;
+use gavel_types::Term;
+
+/// Until every peer has stored what it has seen of a node.
+const LEARNT_NS: u64 = 2_000 * MS;
+/// One rest of the scrubber, its pass, and the repair.
+const SCRUBBED_NS: u64 = 12_000 * MS;
+/// How long a slow host stays slow.
+const SLOW_NS: u64 = 40_000 * MS;
+/// The second may be needed because the first was given up before the member asked for it.
+const SNAPSHOTS_IN_A_ROW_MAX: u32 = 2;
+
+/// A later step of one of these faults.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Step {
+    /// The image is old by now, if the log has grown.
+    ImageIsOld(Hit),
+    /// Another member goes down for maintenance.
+    StopWitness(Hit),
+    /// The two that ran fail, and the image takes the place of one of them.
+    PutBack(Hit),
+    /// The member crashes, and its log is that of the image.
+    LoseWrites(Hit),
+    /// The member, if it is still in this life, has only sound files.
+    Scrubbed(usize, u64),
+}
+
+impl World {
+    /// Keeps other faults away for so long.
+    pub(super) fn hold_faults(&mut self, ns: u64) {
+        self.faults_end = self.faults_end.max(self.time() + ns);
+    }
+
+    fn then(&mut self, after_ns: u64, step: Step) {
+        self.agenda.push((self.time() + after_ns, Timed::Disk(step)));
+        self.hold_faults(after_ns + 3_000 * MS);
+    }
+
+    pub(super) fn old_image(&mut self, hit: Hit) -> Option<()> {
+        self.operator.image = Some(self.members[hit.at].image()?);
+        if hit.draw & 1 == 0 {
+            self.end(hit.at, 0);
+        }
+        self.then(LEARNT_NS, Step::ImageIsOld(hit));
+        Some(())
+    }
+
+    /// A primary that loses a write may lose the last copy beside one, so it is spared.
+    pub(super) fn lose_write(&mut self, hit: Hit) -> Option<()> {
+        let at = if self.primary()?.0 == hit.at { hit.other } else { hit.at };
+        self.operator.image = Some(self.members[at].image()?);
+        self.then((hit.draw >> 8) % (300 * MS), Step::LoseWrites(Hit { at, ..hit }));
+        Some(())
+    }
+
+    /// A snapshot or the log rots while the node runs. If it is the primary's snapshot, another
+    /// member may need it at once.
+    pub(super) fn rot_live(&mut self, hit: Hit) -> Option<()> {
+        let is_primary = self.primary()?.0 == hit.at;
+        let member = &mut self.members[hit.at];
+        member.process.as_ref()?.node.shadow.machine()?;
+        let (at, back) = (hit.draw >> 16, (hit.draw >> 8) as usize % 4);
+        if hit.draw & 1 == 0 {
+            let mut names = member.disk.file_names().into_iter();
+            let name = names.rfind(|name| matches!(name, FileName::Snapshot(_)))?;
+            let bytes = member.disk.file_bytes(name)?.len() as u64;
+            member.disk.flip_file_bit(name, at.checked_rem(bytes)?, 0);
+        } else {
+            let segments = member.disk.reader().segments().ok()?;
+            let info = segments.iter().rev().nth(back)?;
+            member.disk.flip_bit(info.segment, at.checked_rem(info.bytes)?, 0);
+        }
+        member.is_damaged = true;
+        let lives = member.lives;
+        match hit.draw & 7 {
+            0 | 2 if is_primary => self.reseed(hit.other),
+            4 | 5 => _ = self.ask(hit.other, ControlRequest::Verify),
+            _ => {}
+        }
+        self.then(SCRUBBED_NS, Step::Scrubbed(hit.at, lives));
+        Some(())
+    }
+
+    /// A member gets an empty disk, on which a transfer and a restart outlast several snapshots.
+    pub(super) fn slow_transfer(&mut self, hit: Hit) -> Option<()> {
+        let (primary, process) = self.primary()?;
+        let needs_snapshot = process.replicator.raft().log().base().index.0 > 0;
+        let at = needs_snapshot.then_some(if primary == hit.at { hit.other } else { hit.at })?;
+        self.reseed(at);
+        self.members[at].slow_until = self.time() + SLOW_NS;
+        self.hold_faults(3_000 * MS);
+        Some(())
+    }
+
+    fn reseed(&mut self, at: usize) {
+        self.end(at, 0);
+        self.members[at].install(&self.setting, self.operator.members);
+    }
+
+    pub(super) fn take_step(&mut self, step: Step) -> Verdict {
+        match step {
+            Step::ImageIsOld(hit) => {
+                let (image, raft) = (self.operator.image.as_ref(), self.members[hit.at].raft());
+                let is_old = |(image, raft): (&Image, &gavel_raft::Raft)| {
+                    raft.commit().min(raft.durable().index) > image.last
+                };
+                if image.zip(raft).is_some_and(is_old) && self.is_whole() {
+                    self.then(LEARNT_NS, Step::StopWitness(hit));
+                }
+            }
+            Step::StopWitness(hit) if self.is_whole() => {
+                self.end(hit.other, 2_000 * MS + (hit.draw >> 8) % (1_000 * MS));
+                self.then(1_500 * MS, Step::PutBack(hit));
+            }
+            Step::StopWitness(_) => {}
+            Step::PutBack(hit) => self.put_back(hit),
+            Step::LoseWrites(hit) => {
+                let is_standby = self.primary().is_some_and(|(primary, _)| primary != hit.at);
+                if let Some(image) = self.operator.image.take().filter(|_| is_standby) {
+                    self.end(hit.at, 0);
+                    (self.members[hit.at].disk, self.members[hit.at].is_damaged) =
+                        (image.disk, true);
+                    self.see("a confirmed write is lost");
+                }
+            }
+            Step::Scrubbed(at, lives) if self.members[at].lives == lives => {
+                return self.check_files(at);
+            }
+            Step::Scrubbed(..) => {}
+        }
+        Ok(())
+    }
+
+    fn put_back(&mut self, hit: Hit) {
+        let Some(image) = self.operator.image.take() else { return };
+        for at in (0..self.members.len()).filter(|at| *at != hit.other) {
+            self.end(at, if at == hit.at { 0 } else { 5_000 * MS });
+        }
+        self.members[hit.at].put_back(&image);
+        // Restarts bring its count of starts level with what the others have seen.
+        for restart in 1..=hit.draw >> 4 & 3 {
+            self.agenda.push((self.time() + restart * 150 * MS, Timed::End(hit.at)));
+        }
+        self.hold_faults(7_000 * MS);
+        self.see("an old image is put back");
+    }
+
+    /// Every snapshot of a running member, and the log behind the oldest, can be read.
+    fn check_files(&self, at: usize) -> Verdict {
+        let Some(disk) = self.members[at].image().map(|image| image.disk) else { return Ok(()) };
+        let fail = |what| Err(Violation::new("scrub", format!("node {} keeps {what}", at + 1)));
+        let (mut files, mut oldest) = (disk.files(), LogPoint::ORIGIN);
+        let names = self.members[at].disk.file_names();
+        // A removal is not durable at once, and a snapshot that a member fetched stays a while.
+        let listed = snapshot::list(&mut files).unwrap_or_default().into_iter();
+        let kept = listed.filter(|index| names.contains(&FileName::Snapshot(*index)));
+        for index in kept.take(self.setting.plan.snapshot.keep as usize) {
+            match snapshot::check(&mut files, &mut Plain, index) {
+                Ok(contents) => oldest = contents.header.point,
+                Err(why) => return fail(format!("a damaged snapshot: {why}")),
+            }
+        }
+        let (bytes, mark) = (self.setting.plan.journal.segment_bytes, Default::default());
+        match scan_member(&mut disk.reader(), bytes, &oldest, &mark, &mut |_| ()) {
+            Ok(found) if found.damaged.is_none() => Ok(()),
+            found => fail(format!("a damaged log: {:?}", found.map(|it| it.damaged))),
+        }
+    }
+
+    /// A member has installed a snapshot. Under one leader it must not need one after another.
+    pub(super) fn count_snapshot(&mut self, at: usize, term: Term) {
+        let member = &mut self.members[at];
+        let before = member.snapshots_in_a_row.filter(|it| it.0 == term).map_or(0, |it| it.1);
+        member.snapshots_in_a_row = Some((term, before + 1));
+        if before == SNAPSHOTS_IN_A_ROW_MAX && member.slow_until > self.setting.wires.now.get() {
+            let what = format!("node {} is sent one snapshot after another", at + 1);
+            self.setting.checkers.borrow_mut().judge(Err(Violation::new("catch-up", what)));
+        }
+    }
+}

@@ -1,0 +1,30 @@
+//! Members that hold the cluster's key and send wrong frames. Nothing is promised then, but that no
+//! node panics: it drops the frame, or ends with a message.
+
+use super::world::{MS, World};
+use super::{PROFILES, Trial};
+use crate::cli::Kind;
+
+/// Seeds of a run of the tests. `GAVEL_SEEDS` asks for more.
+const SEEDS: u64 = 20;
+
+#[test]
+fn no_frame_of_a_peer_makes_a_member_panic() {
+    let seeds = std::env::var("GAVEL_SEEDS").map_or(SEEDS, |seeds| seeds.parse().unwrap());
+    let (profile, kind) = (&PROFILES[0], Kind::chosen(PROFILES[0].name).unwrap()[0]);
+    let panics = |seed: &u64| {
+        let trial = Trial { seed: *seed, kind, bug: None, fails: None, less: Default::default() };
+        let mut world = World::new(&trial, profile, None, Default::default());
+        world.is_checked = false;
+        let run = std::panic::AssertUnwindSafe(|| {
+            while world.elapsed_ns() < 10_000 * MS {
+                let has_served = world.submitted > 0 || seed.is_multiple_of(8);
+                world.setting.wires.garble(if has_served { 4 << (seed % 6) } else { 0 });
+                // Clients' checkers do find fault.
+                let _ = world.round();
+            }
+        });
+        std::panic::catch_unwind(run).is_err()
+    };
+    assert_eq!((1..=seeds).filter(panics).collect::<Vec<_>>(), [0; 0]);
+}

@@ -1,0 +1,67 @@
+//! A backup that is restored again and again, and old members that return afterwards.
+//!
+//! Invariants: no term of an abandoned history is used again (check.rs); members of an abandoned
+//! history commit nothing beside a newer one; clients are told what a restore has undone.
+//! Not here: the backup's files (gavel-node): a backup is the image of a disk without its vote.
+//! Source: SAFETY 16, 18.
+
+use super::member::Image;
+use super::weather::{Hit, Timed};
+use super::world::{MS, World};
+
+/// How long old members run beside the newer history before the operator empties them.
+const MEETING_NS: u64 = 3_000 * MS;
+/// From a restore until the new cluster has served a while.
+const RESTORED_NS: u64 = 4_000 * MS;
+
+impl World {
+    /// The first time it makes the backup; later it mostly restores that one.
+    pub(super) fn back_up_or_restore(&mut self, hit: Hit) -> Option<()> {
+        if self.operator.backup.is_none() || hit.draw & 7 == 0 {
+            self.operator.backup = Some(self.members[hit.at].image()?);
+            return Some(());
+        }
+        let images = self.members.iter().map(|member| member.image());
+        self.operator.abandoned = images.collect::<Option<_>>()?;
+        let backup = self.operator.backup.take()?;
+        self.restore(hit.at, &backup);
+        self.operator.backup = Some(backup);
+        Some(())
+    }
+
+    /// Two hosts boot with their disks of before the last restore.
+    pub(super) fn bring_old_members_back(&mut self, hit: Hit) -> Option<()> {
+        let (survivor, _) = self.primary()?;
+        let abandoned = std::mem::take(&mut self.operator.abandoned);
+        abandoned.first()?;
+        for (at, image) in abandoned.iter().enumerate().filter(|(at, _)| *at != survivor) {
+            self.end(at, (hit.draw >> (8 * at)) % (500 * MS));
+            self.members[at].put_back(image);
+        }
+        self.agenda.push((self.time() + MEETING_NS, Timed::GoOnFrom(survivor)));
+        self.hold_faults(MEETING_NS + RESTORED_NS);
+        self.see("two histories meet");
+        Some(())
+    }
+
+    /// The operator empties the other directories, and founds a cluster from this member's log.
+    pub(super) fn go_on_from(&mut self, at: usize) {
+        if self.members[at].process.is_none() {
+            return self.agenda.push((self.time() + 10 * MS, Timed::GoOnFrom(at)));
+        }
+        let image = self.members[at].image().expect("it runs");
+        self.restore(at, &image);
+    }
+
+    fn restore(&mut self, founder: usize, backup: &Image) {
+        for at in 0..self.members.len() {
+            self.end(at, at as u64 * 70 * MS);
+            self.members[at].install(&self.setting, self.operator.members);
+            (self.members[at].skew_ns, self.members[at].durable) = (0, Default::default());
+        }
+        self.members[founder].restore(backup);
+        self.history.go_back(backup.kept);
+        self.hold_faults(RESTORED_NS);
+        self.see("a backup is restored");
+    }
+}
