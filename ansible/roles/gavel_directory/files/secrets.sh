@@ -33,6 +33,8 @@ for wanted; do
             -addext "subjectAltName=IP:$address,DNS:$name"
         ;;
     certificate=*) issue "users/$name" "$name" -addext extendedKeyUsage=clientAuth ;;
-    password=*) if missing "users/$name.token"; then openssl rand -hex 32 >"users/$name.token"; fi ;;
+    password=*)
+        if missing "users/$name.token"; then openssl rand -hex 32 >"users/$name.token"; fi
+        ;;
     esac
 done
