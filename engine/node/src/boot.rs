@@ -293,11 +293,7 @@ fn run(
         handles.authenticator.take().map(|links| authenticate(start, links, clock, &stop));
     let authenticator = authenticator.transpose()?;
     let tiles = seat(start, agents, sleeper, clock, &stop)?;
-    if !start.topology.housekeeping.is_empty() {
-        // This thread is housekeeping from here on.
-        cpu::confine_current(&start.topology.housekeeping)
-            .map_err(|fault| Failure::new(exit::USAGE, fault))?;
-    }
+    move_to_housekeeping(start)?;
     if !signals.is_to_serve() {
         // Another thread is ending the process.
         return Ok(());
@@ -346,6 +342,15 @@ fn run(
     }
     say::stopped(&handles, hot_alloc::counted());
     Ok(())
+}
+
+/// Confines the calling thread to the housekeeping CPUs, if the topology names any.
+fn move_to_housekeeping(start: &Start) -> Result<(), Failure> {
+    if start.topology.housekeeping.is_empty() {
+        return Ok(());
+    }
+    cpu::confine_current(&start.topology.housekeeping)
+        .map_err(|fault| Failure::new(exit::USAGE, fault))
 }
 
 /// Gives clients time to receive their last reports; a second signal cuts it short.
