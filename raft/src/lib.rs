@@ -45,6 +45,7 @@ mod raft;
 mod reads;
 mod release;
 mod set;
+mod start;
 mod transfer;
 
 pub use clock::{Now, Timing};
@@ -59,6 +60,7 @@ pub use port::{
     Accept, Deadline, Dropped, DurablePoint, HardState, Input, Output, ReadAnswer, Refusal,
     Restored, Role, Send, Want,
 };
-pub use raft::{Options, Raft, Start, Window};
+pub use raft::Raft;
 pub use release::Released;
 pub use set::NodeSet;
+pub use start::{Options, Start, Window};
