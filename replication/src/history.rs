@@ -3,8 +3,8 @@
 //!
 //! A history's generation is the second in which it began. One that goes on from an older log takes
 //! the microsecond as its first term. No history has an election each microsecond, so no other has
-//! reached that term, and (term, index) names one record for ever. Such terms stay below 2^53, which
-//! JSON readers and metrics hold exactly.
+//! reached that term, and (term, index) names one record for ever. Such terms stay below 2^53,
+//! which JSON readers and metrics hold exactly.
 //!
 //! | a peer's log is of | then |
 //! |---|---|
@@ -12,7 +12,8 @@
 //! | an older history, or none | it is not added, and nothing that it says counts |
 //!
 //! Inputs -> outputs: peers' summaries -> who is listened to; [`Directories`] for the operator.
-//! Invariants: a node with a log of its own takes nothing from a cluster that it does not belong to.
+//! Invariants: a node with a log of its own takes nothing from a cluster that it does not belong
+//! to.
 //! Not here: old copies within one history (lives.rs), founding (members.rs).
 //! Source: SAFETY 16.
 

@@ -7,7 +7,7 @@
 //! | the node says | the copy is from |
 //! |---|---|
 //! | a lower count of starts | before several starts that the peer saw |
-//! | another token for the start that the peer saw | before that start, however often it restarted |
+//! | another token for the start that the peer saw | before that start, even after restarts |
 //! | a shorter log | the same start, or the disk lost a write |
 //!
 //! The peer bars the node and tells it so. The node then gives its disk a new name, and the leader

@@ -57,8 +57,12 @@ fn foreign_clients_of_every_version_trade_over_the_wire() {
     let node = Node::start(directory.path());
     let (host, port) = node.address.rsplit_once(':').unwrap();
     // One after the other on one node, each generated from a schema of its own.
-    let schemas =
-        ["schema/gavel.xml", "tests/schemas/version_1.xml", "tests/schemas/version_0.xml"];
+    let schemas = [
+        "schema/gavel.xml",
+        "tests/schemas/version_2.xml",
+        "tests/schemas/version_1.xml",
+        "tests/schemas/version_0.xml",
+    ];
     for schema in schemas.iter().chain(&schemas[..1]) {
         let output = Command::new(&python)
             .env("GAVEL_SCHEMA", scripts.join("../..").join(schema))

@@ -83,6 +83,8 @@ struct Conn {
     held_used: usize,
     /// Those that egress was told.
     numbers: Numbers,
+    /// The schema version that its Negotiate or Establish named.
+    version: u16,
     /// It stands in the ready queue.
     is_queued: bool,
     /// The authenticator has not been asked for its challenge yet.
@@ -231,6 +233,7 @@ impl<P: Ingress> Gateway<P> {
             held,
             held_used: 0,
             numbers: Numbers::default(),
+            version: 0,
             is_queued: false,
             is_unchallenged: self.limits.needs_credentials,
             claim: None,

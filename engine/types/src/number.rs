@@ -72,8 +72,8 @@ number! {
     Index(u64)
 }
 number! {
-    /// Raft term; the first is 1. Its upper half is the cluster's generation, which rises when a
-    /// cluster is founded, restored or reduced to one node.
+    /// Raft term; the first is 1. Its upper half is shown as a generation. It leaps when a cluster
+    /// is founded, restored or reduced to one node.
     Term(u64) without Display
 }
 

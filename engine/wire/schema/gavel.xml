@@ -9,6 +9,7 @@
     appends to a block is to be skipped by blockLength, and what an older one does not have is null
     (sinceVersion says which). Version 1 has more kinds of orders and reports, and steering; version
     2 has Redirect and NewLeaderEvent, by which a cluster's clients find the node that leads.
+    Version 3 has two more codes of Terminate, and no other change: the node writes 2 in headers.
 
     Codes are FIXP's and FIX's; those that neither has are numbered from 100 on. Versions 0 and 1
     number some codes in another way. The version in the header of Negotiate and Establish says
@@ -23,7 +24,7 @@
     field needs its offset to be found.
 -->
 <sbe:messageSchema xmlns:sbe="http://fixprotocol.io/2016/sbe" package="gavel" id="18262"
-        version="2" semanticVersion="FIX.5.0SP2" byteOrder="littleEndian"
+        version="3" semanticVersion="FIX.5.0SP2" byteOrder="littleEndian"
         headerType="messageHeader" description="Gavel order entry">
     <types>
         <composite name="messageHeader" description="in front of every root block">
@@ -147,8 +148,8 @@
             <validValue name="SlowReader">103</validValue>
             <validValue name="ShuttingDown">104</validValue>
             <validValue name="NoRoom">105</validValue>
-            <validValue name="KeyWithdrawn" sinceVersion="2">106</validValue>
-            <validValue name="OperatorRequest" sinceVersion="2">107</validValue>
+            <validValue name="KeyWithdrawn" sinceVersion="3">106</validValue>
+            <validValue name="OperatorRequest" sinceVersion="3">107</validValue>
         </enum>
         <enum name="IntakeState" encodingType="uint8">
             <validValue name="Open">0</validValue>

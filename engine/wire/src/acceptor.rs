@@ -112,7 +112,7 @@ impl Close {
     }
 
     /// The code for readers that know only the older ones: members of an earlier build, which read
-    /// the log, and clients of schema versions 0 and 1.
+    /// the log, and clients of schema versions 0 to 2.
     #[must_use]
     pub const fn older_code(&self) -> TerminationCode {
         match self.code {

@@ -23,7 +23,14 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 pub const SCHEMA_ID: u16 = 18262;
 
 /// Version of the schema that this build speaks.
-pub const SCHEMA_VERSION: u16 = 2;
+pub const SCHEMA_VERSION: u16 = 3;
+
+/// Version in the header of what this build writes: no message has changed since, and clients of
+/// that version may refuse a later one. Only Negotiate and Establish name [`SCHEMA_VERSION`].
+pub const WRITTEN_VERSION: u16 = 2;
+
+/// First version that has the codes KeyWithdrawn and OperatorRequest.
+pub const EXACT_CODES_VERSION: u16 = 3;
 
 /// SOFH encoding type of SBE 1.0, little endian.
 pub const ENCODING_SBE_LE: u16 = 0xEB50;
@@ -220,6 +227,14 @@ pub(crate) fn put<T: Template>(block: &T, out: &mut [u8]) -> usize {
     put_with_groups(block, 0, out)
 }
 
+/// As [`put`], for a message whose header tells the node which version its client reads.
+pub(crate) fn put_opening<T: Template>(block: &T, out: &mut [u8]) -> usize {
+    let whole_bytes = put(block, out);
+    let (preamble, _) = Preamble::mut_from_prefix(out).expect("a frame has a preamble");
+    preamble.version = SCHEMA_VERSION.into();
+    whole_bytes
+}
+
 /// Writes a frame's headers and block, and leaves `groups_bytes` behind it to the caller; returns
 /// the length of the whole.
 ///
@@ -239,7 +254,7 @@ pub(crate) fn put_with_groups<T: Template>(
         block_bytes: (size_of::<T>() as u16).into(),
         template: T::ID.into(),
         schema: SCHEMA_ID.into(),
-        version: SCHEMA_VERSION.into(),
+        version: WRITTEN_VERSION.into(),
     };
     out[..PREAMBLE_BYTES].copy_from_slice(preamble.as_bytes());
     out[PREAMBLE_BYTES..PREAMBLE_BYTES + size_of::<T>()].copy_from_slice(block.as_bytes());

@@ -38,7 +38,7 @@ impl Numbers {
     pub const fn version(self) -> u16 {
         match self {
             Self::Early => 1,
-            Self::Standard => crate::frame::SCHEMA_VERSION,
+            Self::Standard => crate::frame::WRITTEN_VERSION,
         }
     }
 }

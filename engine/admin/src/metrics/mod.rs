@@ -133,7 +133,6 @@ fn raft(page: &mut Text, Status { replication: view, totals, .. }: &Status) {
         page.labelled(&[("state", state)], u8::from(state == role));
     }
     page.gauge("gavel_raft_term", "The term.").value(view.term);
-    // Prometheus keeps samples as doubles, which cannot tell terms above 2^53 apart.
     page.gauge("gavel_raft_term_generation", "The term's generation.").value(view.term >> 32);
     page.gauge("gavel_raft_term_number", "Its number in the generation.").value(view.term as u32);
     page.gauge("gavel_raft_has_leader", "1 if a leader is known.").flag(view.has_leader());

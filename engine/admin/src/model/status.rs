@@ -84,8 +84,7 @@ documents! {
         pub role: String,
         /// The Raft term.
         pub term: u64,
-        /// The term as GENERATION:NUMBER, or its number alone in generation 0. Unlike `term`, it
-        /// survives a reader that holds numbers as doubles.
+        /// The term as GENERATION:NUMBER, or its number alone in generation 0.
         #[serde(default)]
         pub term_text: String,
         /// The leader, if one is known.

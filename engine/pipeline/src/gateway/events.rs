@@ -5,12 +5,12 @@ use crate::connection::{FromEgress, ToEgress};
 use gavel_contract::{Ingress, Received};
 use gavel_types::{ConnId, DisconnectCause, TerminationCode};
 use gavel_wire::acceptor::Close;
-use gavel_wire::numbers::Numbers;
+use gavel_wire::frame::EXACT_CODES_VERSION;
 
 impl Conn {
     /// The most exact code that its client knows.
     pub(super) fn code_of(&self, close: Close) -> TerminationCode {
-        if self.numbers == Numbers::Standard { close.code } else { close.older_code() }
+        if self.version >= EXACT_CODES_VERSION { close.code } else { close.older_code() }
     }
 }
 

@@ -15,7 +15,11 @@ impl<P: Ingress> Gateway<P> {
         let message = client::decode(frame).ok()?;
         let numbers = frame.numbers();
         let opens = matches!(message, ClientMessage::Negotiate(_) | ClientMessage::Establish(_));
-        if opens && numbers != conn.numbers && conn.acceptor.slot().is_none() {
+        let opens = opens && conn.acceptor.slot().is_none();
+        if opens {
+            conn.version = frame.version;
+        }
+        if opens && numbers != conn.numbers {
             // Such a message may take two places downstream: it is longer than two preambles.
             conn.numbers = numbers;
             self.links.requests.push(ToEgress::Reads { conn: conn.acceptor.conn(), numbers });

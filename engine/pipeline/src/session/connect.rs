@@ -51,8 +51,8 @@ impl<M: Machine> Sessioned<M> {
         let is_said = start.regime.rules != RulesVersion::default();
         let rules = if is_said { start.regime.rules } else { RulesVersion::FIRST };
         if self.take_regime(&Regime { rules, ..start.regime }).is_err() {
-            // A symbol that was listed after the limits were configured does not go with them. Every
-            // node finds the same, and keeps the limits that it has.
+            // A symbol that was listed after the limits were configured does not go with them.
+            // Every node finds the same, and keeps the limits that it has.
             let kept = self.take_regime(&Regime { rules, ..self.regime });
             kept.expect("the limits in force fit the state");
         }

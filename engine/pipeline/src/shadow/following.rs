@@ -262,7 +262,8 @@ impl<M: Machine, R: LogReader> Following<M, R> {
         self.scrubber.step(now.mono, files, rim)
     }
 
-    /// Writes a snapshot if one is due, asked for, or needed in the place of damaged files. It stands between two blocks.
+    /// Writes a snapshot if one is due, asked for, or needed in the place of damaged files. It
+    /// stands between two blocks.
     pub(super) fn keep<F: FileStore, C: Codec>(
         &mut self,
         now: Now,

@@ -9,7 +9,8 @@
 //! Inputs -> outputs: the kept files, requests of the replicator -> damage for the shadow to
 //! repair, news for the operator.
 //! Invariants: the reader of the log is put back where it was.
-//! Limits: the Plan's pace, [`LOG_STEP_BYTES`], [`REST_NS`]. A pass that was asked for is not paced.
+//! Limits: the Plan's pace, [`LOG_STEP_BYTES`], [`REST_NS`]. A pass that was asked for is not
+//! paced.
 //! Not here: writing the snapshot (following.rs); stored reports, whose damage loses no state.
 
 use super::kept::Kept;

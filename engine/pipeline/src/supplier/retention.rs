@@ -3,7 +3,8 @@
 //! Inputs -> outputs: the first segment that snapshots need, the one that members need -> the
 //! first segment that the journal keeps.
 //! Invariants: that never falls, and is never above what snapshots need.
-//! Limits: `retain_bytes`, but for a member that catches up by a snapshot. A restart gives up what was kept for members.
+//! Limits: `retain_bytes`, but for a member that catches up by a snapshot. A restart gives up what
+//! was kept for members.
 
 use gavel_contract::{ClusterPlan, Plan, SegmentNo};
 use gavel_link::{Counter, CounterWriter, counter};

@@ -5,7 +5,7 @@ use super::steering::{
     encode_define_symbol, encode_kill, encode_set_bands, encode_set_phase, encode_set_risk,
 };
 use super::{Application, Credentials, Establish, Negotiate, RetransmitRequest};
-use crate::frame::put;
+use crate::frame::{put, put_opening};
 use crate::numbers::{Numbered, Numbers};
 use crate::template::{self as wire, WireCredentials};
 use gavel_types::{
@@ -25,7 +25,7 @@ pub fn encode_negotiate(message: &Negotiate, out: &mut [u8]) -> usize {
         client_flow: message.client_flow.number(Numbers::Standard),
         credentials: credentials(&message.credentials),
     };
-    put(&block, out)
+    put_opening(&block, out)
 }
 
 /// Establish.
@@ -42,7 +42,7 @@ pub fn encode_establish(message: &Establish, out: &mut [u8]) -> usize {
         last_seq_num: message.last.number.0.into(),
         credentials: credentials(&message.credentials),
     };
-    put(&block, out)
+    put_opening(&block, out)
 }
 
 /// Sequence: the number of the next application message.

@@ -40,7 +40,9 @@ def check(path, expected):
         ours, theirs = expected.get(key, "absent"), fields.get(key, "absent")
         if ours != theirs:
             faults.append(f"{key} is {theirs!r}, expected {ours!r}")
-    if not faults and codec.encode(name, expected) != frame:
+    encoded = b"" if faults else codec.encode(name, expected)
+    # The version in the header is left out: Gavel names an older one where that suffices.
+    if not faults and encoded[:12] + encoded[14:] != frame[:12] + frame[14:]:
         faults.append("encodes to other bytes")
     return faults
 

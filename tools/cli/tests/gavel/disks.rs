@@ -1,4 +1,5 @@
-//! Clusters of real processes whose data directories are old copies, of another history, or damaged.
+//! Clusters of real processes whose data directories are old copies, of another history, or
+//! damaged.
 
 use crate::members::operate;
 use crate::rule::{cluster, leader, status, trade, wait};

@@ -1,7 +1,7 @@
 //! Changes of the venue, judged by what a trading client receives.
 
 use super::{Api, eventually, start};
-use crate::support::{Client, say, uuid};
+use crate::support::{Client, NO_HURRY_MS, say, uuid};
 use gavel_types::{OrderRejectReason, Side, TerminationCode};
 use gavel_wire::server::SequencedBody;
 use serde_json::json;
@@ -110,6 +110,19 @@ fn a_session_is_limited_by_version_and_disconnected() {
     api.ok(&format!("POST /admin/session/{}/disconnect", uuid(1)), "");
     client.hear_the_end(TerminationCode::OperatorRequest);
     assert!(api.ok("GET /admin/sessions", "")["sessions"][0]["connection"].is_null());
+}
+
+#[test]
+fn a_client_of_schema_version_2_gets_no_code_that_its_schema_lacks() {
+    let (_place, node, api) = start("");
+    let mut client = Client::connect(node.address, 1);
+    client.negotiate();
+    let mut establish = say::establish(1, NO_HURRY_MS, 1, Default::default());
+    establish[12..14].copy_from_slice(&2_u16.to_le_bytes());
+    client.send(&establish);
+    client.acked(NO_HURRY_MS);
+    api.ok(&format!("POST /admin/session/{}/disconnect", uuid(1)), "");
+    client.hear_the_end(TerminationCode::ShuttingDown);
 }
 
 #[test]
