@@ -11,7 +11,7 @@
 //! | a newer history | this member stops for good, and so does every member that hears it |
 //! | an older history, or none | it is not added, and nothing that it says counts |
 //!
-//! Inputs -> outputs: peers' summaries -> who is listened to; [`Directories`] for the operator.
+//! Inputs -> outputs: peers' summaries and handshakes -> who is listened to; [`Directories`].
 //! Invariants: a node with a log of its own takes nothing from a cluster that it does not belong
 //! to.
 //! Not here: old copies within one history (lives.rs), founding (members.rs).
@@ -144,8 +144,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let (own, is_member) = (self.history_generation().0, !self.is_outside());
         let is_over = summary.generation > own
             || (summary.generation == own && summary.says(Fact::IsSuperseded));
-        if is_member && is_over && !self.raft.is_superseded() && !planted!(self, OlderServes) {
-            self.step(Input::Supersede);
+        if is_over {
+            self.supersede();
         }
         self.history.is_foreign = is_member && self.is_unknown_to_all();
         let is_apart = summary.says(Fact::IsOutside) || summary.says(Fact::IsForeign);
@@ -154,6 +154,21 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let others = self.history.others.without(NodeSet::one(from));
         self.history.others = if is_same { others } else { others.or(NodeSet::one(from)) };
         is_same
+    }
+
+    /// The same for nodes that do not list this one, and so send it no summary.
+    pub(crate) fn compare_handshakes(&mut self) {
+        let own = self.history_generation().0;
+        self.peers.set_history(own);
+        if self.dialled().iter().any(|node| self.peers.history_of(node) > own) {
+            self.supersede();
+        }
+    }
+
+    fn supersede(&mut self) {
+        if !self.is_outside() && !self.raft.is_superseded() && !planted!(self, OlderServes) {
+            self.step(Input::Supersede);
+        }
     }
 
     fn is_unknown_to_all(&self) -> bool {
@@ -175,7 +190,13 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             if matches(&own) { peers.or(NodeSet::one(id)) } else { peers }
         };
         let heard = dialled.iter().filter_map(|node| self.summaries.of(node));
-        let generation = heard.map(|it| it.generation).fold(own.generation, u32::max);
+        let told = dialled.iter().map(|node| self.peers.history_of(node));
+        let generation = heard.map(|it| it.generation).chain(told).fold(own.generation, u32::max);
+        let is_newer = |node: &NodeId| {
+            generation > own.generation && self.peers.history_of(*node) == generation
+        };
+        let newer = dialled.iter().filter(is_newer);
+        let newer = newer.fold(NodeSet::EMPTY, |all, node| all.or(NodeSet::one(node)));
         let is_superseded = |it: &Summary| {
             it.says(Fact::IsSuperseded) || (!it.says(Fact::IsOutside) && it.generation < generation)
         };
@@ -184,8 +205,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         Directories {
             members: nodes(&|it| !it.says(Fact::IsOutside)),
             was_stale: self.history.renamed_at.is_some_and(|at| self.mono.since(at) < RENAMED_NS),
-            newest: nodes(&|it| it.generation == generation && !is_superseded(it) && !is_empty(it)),
-            superseded: nodes(&is_superseded),
+            newest: nodes(&|it| it.generation == generation && !is_superseded(it) && !is_empty(it))
+                .or(newer),
+            superseded: nodes(&is_superseded).or(self.summaries.nodes(|_, it| is_superseded(it))),
             outside: nodes(&|it| it.says(Fact::IsOutside) && !is_empty(it)),
             foreign: nodes(&|it| it.says(Fact::IsForeign)),
             stale: nodes(&|it| it.says(Fact::IsStale)).or(barred),

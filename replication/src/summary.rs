@@ -23,6 +23,9 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
 /// Heartbeats between two summaries.
 const SUMMARY_HEARTBEATS: u64 = 4;
 
+/// Heartbeats for which the summary of a node that is not dialled counts: no event tells its end.
+const UNLISTED_HEARTBEATS: u64 = 64;
+
 /// One fact about the sender: a bit of [`Summary::facts`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fact {
@@ -95,6 +98,8 @@ impl Summary {
 #[derive(Debug, Default)]
 pub(crate) struct Summaries {
     heard: [Option<Summary>; NODES_MAX],
+    /// By id: `heartbeats` when that summary came.
+    heard_at: [u64; NODES_MAX],
     /// By id: the longest lease that it has told of. A lease outlives its holder's connection.
     leases_ns: [(u64, u64); NODES_MAX],
     own_lease_ns: u64,
@@ -139,6 +144,11 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             self.summaries.due = self.dialled();
         }
         self.summaries.heartbeats += 1;
+        let summaries = &self.summaries;
+        let age = |node: NodeId| summaries.heartbeats - summaries.heard_at[usize::from(node.0)];
+        let old = summaries.nodes(|node, _| age(node) > UNLISTED_HEARTBEATS);
+        old.without(self.dialled()).iter().for_each(|node| self.summaries.forget(node));
+        self.compare_handshakes();
         self.send_summaries();
     }
 
@@ -204,6 +214,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     #[cold]
     pub(crate) fn on_summary(&mut self, from: NodeId, summary: Summary) {
         self.summaries.heard[usize::from(from.0)] = Some(summary);
+        self.summaries.heard_at[usize::from(from.0)] = self.summaries.heartbeats;
         if self.compare_history(from, &summary) {
             self.check_life(from, &summary);
             self.check_own_disk(&summary);

@@ -67,6 +67,15 @@ pub trait Peers {
     /// Asks whether the node's process lives: [`PeerEvent::Refused`] follows if it does not.
     fn probe(&mut self, node: NodeId);
 
+    /// The generation of this node's history, which is told to every node that dials this one.
+    fn set_history(&mut self, _generation: u32) {}
+
+    /// The generation that a node told when it was dialled; 0 if it told none. This reaches a node
+    /// that the other does not list, and so never sends a frame to.
+    fn history_of(&self, _node: NodeId) -> u32 {
+        0
+    }
+
     /// Both clocks now.
     fn clocks(&self) -> LeaseClocks;
 }

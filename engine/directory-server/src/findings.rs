@@ -19,10 +19,8 @@ pub(crate) const REMOVED: &str = "removed";
 pub(crate) const STORE_FULL: &str = "store_full";
 const UNPROTECTED: &str = "port_unprotected";
 const EXPIRING: &str = "certificate_expiring";
-const RELOAD_FAILED: &str = "reload_failed";
 const FORWARDING_FAILS: &str = "forwarding_fails";
-const OWN: [&str; 6] =
-    [NOT_JOINED, STORE_FULL, UNPROTECTED, EXPIRING, RELOAD_FAILED, FORWARDING_FAILS];
+const OWN: [&str; 5] = [NOT_JOINED, STORE_FULL, UNPROTECTED, EXPIRING, FORWARDING_FAILS];
 /// In the data directory, from a start with an empty store until the node has caught up once.
 const JOINING_FILE: &str = "joining";
 /// Between two looks at the node.
@@ -100,10 +98,6 @@ fn own(hub: &Hub) -> Vec<Finding> {
         };
         let action = "Replace the files of directory_server.tls_cert and tls_key, and reload.";
         add(Warning, EXPIRING, summary, action);
-    }
-    if let Some(why) = &*hub.reload_failure.borrow() {
-        let summary = format!("The last reload failed, so nothing was withdrawn or added: {why}");
-        add(Warning, RELOAD_FAILED, summary, "Correct the files, and reload again.");
     }
     if let Some((why, action)) =
         hub.forward_failure.borrow().as_ref().filter(|_| !service.log().leadership().leads)

@@ -52,7 +52,6 @@ pub(crate) struct Hub {
     pub(crate) diagnosis: Arc<Diagnosis>,
     pub(crate) is_removed: Cell<bool>,
     pub(crate) is_learner: Cell<bool>,
-    pub(crate) reload_failure: RefCell<Option<String>>,
     /// Why writes do not reach the leader, and what to do about it.
     pub(crate) forward_failure: RefCell<Option<(String, &'static str)>>,
     pub(crate) connections: Cell<usize>,
@@ -97,7 +96,6 @@ impl Hub {
             member: RefCell::default(),
             is_removed: false.into(),
             is_learner: false.into(),
-            reload_failure: RefCell::default(),
             forward_failure: RefCell::default(),
             connections: 0.into(),
             draining: 0.into(),

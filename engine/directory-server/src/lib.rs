@@ -81,10 +81,9 @@ impl hosted::Service for Server<'_> {
     }
 
     fn reload(&self) -> Result<(), String> {
-        let files = directory_files::read_again(self.start).map_err(|error| error.to_string());
-        let result = files.as_ref().map(drop).map_err(String::clone);
-        self.running.order(Order::Reload(files.map(|files| self.flags.access(files).into())));
-        result
+        let files = directory_files::read_again(self.start).map_err(|error| error.to_string())?;
+        self.running.order(Order::Reload(self.flags.access(files).into()));
+        Ok(())
     }
 
     fn drain(&self) {

@@ -50,8 +50,8 @@ pub(crate) struct Connection {
 
 /// What the node's main thread asks of the service's.
 pub(crate) enum Order {
-    /// The files as they are now, or why they cannot be used.
-    Reload(Result<Box<Access>, String>),
+    /// The files as they are now.
+    Reload(Box<Access>),
     /// Send clients elsewhere, and complete their calls.
     Drain,
 }
@@ -122,9 +122,7 @@ pub(crate) fn start(
 async fn obey(hub: Rc<Hub>, mut orders: UnboundedReceiver<(Order, mpsc::Sender<()>)>) {
     while let Some((order, _done)) = orders.recv().await {
         match order {
-            Order::Reload(access) => {
-                hub.reload_failure.replace(access.map(|access| hub.reload(*access)).err());
-            }
+            Order::Reload(access) => hub.reload(*access),
             Order::Drain => {
                 hub.begin_to_stop();
                 let (began, mut ticks) = (Instant::now(), interval(Duration::from_millis(1)));

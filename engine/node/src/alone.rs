@@ -14,10 +14,12 @@
 //! Source: SAFETY 16.
 
 use crate::boot::{Failure, MakeBook, Node, NodePorts};
+use crate::stored::StoredLog;
 use crate::{exit, member, written_under};
 use gavel_contract::{LogReader, Now, Plan};
 use gavel_io::clock::SystemClock;
 use gavel_io::storage::LogDirectory;
+use gavel_journal::LogPoint;
 use gavel_journal::vote::{self, VOTE_FILE_BYTES, VOTE_SLOT_BYTES, VoteRecord};
 use gavel_pipeline::{Vouched, assemble, assemble_former_member};
 use gavel_raft::{ClusterGeneration, HardState};
@@ -99,6 +101,7 @@ pub fn decide(directory: &Path, typed: &str, now: Now) -> Result<(), String> {
     }
     // No node runs here, and none begins meanwhile.
     let _lock = LogDirectory::open(directory).map_err(|fault| fault.to_string())?;
+    check_log(directory)?;
     let others = others.iter().map(u8::to_string).collect::<Vec<_>>().join(", ");
     let text = format!(
         "# This node was a member of a cluster, and goes on alone: an operator stated that every\n\
@@ -107,6 +110,22 @@ pub fn decide(directory: &Path, typed: &str, now: Now) -> Result<(), String> {
         now.utc.0
     );
     keep(directory, &text).map_err(|error| format!("{}: {error}", directory.display()))
+}
+
+/// Refuses a log that no single node would start with, while the others' directories still exist.
+fn check_log(directory: &Path) -> Result<(), String> {
+    let Ok(log) = StoredLog::open(directory) else { return Ok(()) };
+    let start = log.starts().map(|mut starts| starts.next().unwrap_or(LogPoint::ORIGIN));
+    let why = match start.and_then(|start| log.read(&start, &mut |_| ())) {
+        Ok(end) if !end.point().is_unsure() => return Ok(()),
+        Ok(_) => "it was damaged, and has not been fetched again".into(),
+        Err(why) => format!("{why:#}"),
+    };
+    Err(format!(
+        "this node cannot go on alone: choose another member, or restore a backup. The log in {}: \
+         {why}",
+        directory.display()
+    ))
 }
 
 /// The decision first: without it the vote is a member's.
@@ -141,6 +160,12 @@ pub(crate) fn start(
     clock: &SystemClock,
     ports: NodePorts,
 ) -> Result<Node, Failure> {
+    // A start with [cluster] that founded nothing has left a vote, which promises nothing.
+    if let Err(error) = fs::remove_file(data.join(member::VOTE))
+        && error.kind() != io::ErrorKind::NotFound
+    {
+        return Err(Failure::new(exit::DIRECTORY, format!("{}: {error}", data.display())));
+    }
     let vote = vouched(data).map_err(|what| Failure::new(exit::DIRECTORY, what))?;
     let node = match vote {
         None => assemble(plan, make, log, incarnation, clock, ports),

@@ -14,9 +14,11 @@
 
 use crate::events::{self, Kind};
 use crate::{exit, say};
+use gavel_admin::lock;
+use gavel_admin::model::{Finding, Severity};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::{Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 const NAME: &str = "reloads";
@@ -26,6 +28,16 @@ const POLL: Duration = Duration::from_millis(10);
 
 /// The configuration keys that name a systemd credential.
 static COPIED: OnceLock<Vec<String>> = OnceLock::new();
+
+/// Why the last reload could not use a file.
+static FAILURE: Mutex<Option<String>> = Mutex::new(None);
+
+/// The finding of a reload that has failed, until one succeeds.
+pub(crate) fn finding() -> Option<Finding> {
+    let summary = format!("The last reload failed: {}", lock(&FAILURE).as_ref()?);
+    let action = "What that file withdraws is still valid, and the next start would refuse it.";
+    Some(Finding::new(Severity::Warning, "reload_failed", summary, action))
+}
 
 /// Called once by a node that starts with this configuration.
 pub(crate) fn prepare(configuration: &str) {
@@ -42,8 +54,9 @@ pub(crate) fn copied() -> &'static [String] {
 
 /// Runs a reload in the node, and leaves its result for [`request`].
 pub(crate) fn run(reload: impl Fn()) {
-    let failures = events::collect(Kind::ReloadFailed, || {
-        reload();
+    let mut failures = events::collect(Kind::ReloadFailed, reload);
+    *lock(&FAILURE) = failures.first().cloned();
+    failures.extend(events::collect(Kind::ReloadFailed, || {
         for key in copied() {
             let why = format!(
                 "{key} names a systemd credential, which is a copy made at the start: a change of \
@@ -53,7 +66,7 @@ pub(crate) fn run(reload: impl Fn()) {
             let kind = if key == "cluster.key" { Kind::ConfigSuspect } else { Kind::ReloadFailed };
             events::emit(kind, &why);
         }
-    });
+    }));
     if let Some(file) = file() {
         answer(&file, read(&file).map_or(0, |(count, _)| count) + 1, &failures);
     }
@@ -68,8 +81,8 @@ pub(crate) fn request(process: u32) -> u8 {
 
 fn ask(process: u32) -> Result<Vec<String>, String> {
     let file = file().ok_or(
-        "--reload is for ExecReload= of a unit with RuntimeDirectory=. Elsewhere, run `gavel \
-         config reload`, or send SIGHUP",
+        "--reload is for ExecReload= of a unit with RuntimeDirectory=. Elsewhere, send SIGHUP; \
+         a matching node also takes `gavel config reload`",
     )?;
     let before = read(&file);
     gavel_io::signals::hang_up(process)

@@ -27,7 +27,10 @@ fn severity(view: &Replication, nodes: &[u8]) -> Severity {
 fn two_histories(found: &mut Findings, view: &Replication) {
     let Directories { superseded, newest, .. } = &view.directories;
     let older = name_nodes(superseded);
-    let newer = if newest.is_empty() { "another node".into() } else { name_nodes(newest) };
+    let newer = match newest.is_empty() {
+        true => "the node that is not connected now".into(),
+        false => name_nodes(newest),
+    };
     let summary = format!(
         "Two histories have met. The newer one, on {newer}, began with a restore, with `gavel \
          cluster alone` or as a new cluster. The older one, on {older}, is not served again."
@@ -51,14 +54,27 @@ fn other_logs(found: &mut Findings, view: &Replication) {
                       start them again. A backup is restored on one node only.";
         found.add(Critical, "several_logs", summary, action).explains("no_leader");
     }
+    let absent = &view.directories.absent;
+    if members.is_empty() && outside[..] == [view.node] && !absent.is_empty() {
+        let summary = format!(
+            "This node was restored, left its cluster or was a single node. It waits to found a \
+             new cluster with {}.",
+            name_nodes(absent)
+        );
+        let action = "Start the others with empty data directories, never with their old ones. To \
+                      go on without them, list only this node in cluster.peers.";
+        found.add(Critical, "founding", summary, action).explains("no_leader").explains("joining");
+    }
     let strangers = [(outside, "was restored, left its cluster or is a single node's")];
     let strangers = strangers.into_iter().filter(|_| !members.is_empty());
     for (nodes, why) in strangers.chain([(foreign, "is of an earlier cluster of the same name")]) {
         for node in nodes {
             let summary = format!("Node {node} is not admitted: its data directory {why}.");
             let action = format!(
-                "Stop node {node}, empty its data directory and start it again. To go on from its \
-                 log instead, stop all nodes and empty the directories of the others."
+                "Decide which log is to go on. If that of node {node}: stop all nodes, and empty \
+                 the data directory of {}. If the cluster's: stop node {node}, empty its data \
+                 directory and start it again.",
+                name_nodes(&members.iter().copied().filter(|it| it != node).collect::<Vec<_>>())
             );
             let severity = if *node == view.node { Critical } else { Warning };
             found.add(severity, "foreign_log", summary, &action).about(*node);
@@ -214,6 +230,7 @@ mod tests {
         let causes = [
             ("several_logs", Directories { outside: all(), without_vote: all(), ..none() }),
             ("votes_lost", Directories { members: vec![1], without_vote: two(), ..none() }),
+            ("founding", Directories { outside: vec![1], absent: two(), ..none() }),
             ("peers_differ", Directories { other_peers: two(), ..none() }),
             ("no_candidate", Directories { members: all(), unfit: all(), ..none() }),
             ("old_copy", Directories { stale: vec![2], absent: vec![3], ..none() }),

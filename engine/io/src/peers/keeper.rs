@@ -111,6 +111,8 @@ struct Shared {
     keys: Mutex<ClusterKey>,
     /// Of `keys`, for the hot half.
     fingerprints: [AtomicU64; KEYS_MAX],
+    /// The generation that diallers are told.
+    history: AtomicU32,
     slots: [Slot; NODES_MAX],
     threads: Mutex<Vec<JoinHandle<()>>>,
     is_over: AtomicBool,
@@ -151,6 +153,7 @@ impl Keeper {
             listen: bound,
             keys: Mutex::new(options.key.clone()),
             fingerprints: options.key.0.each_ref().map(Key::fingerprint).map(AtomicU64::new),
+            history: AtomicU32::new(0),
             slots: Default::default(),
             threads: Mutex::default(),
             is_over: AtomicBool::new(false),
@@ -181,6 +184,15 @@ impl Keeper {
 
     pub(super) fn watch(&self) -> PeerWatch {
         PeerWatch(Arc::clone(&self.shared))
+    }
+
+    pub(super) fn set_history(&self, generation: u32) {
+        self.shared.history.store(generation, Ordering::Relaxed);
+    }
+
+    /// True if this accepted session was told an older history than this node has now.
+    pub(super) fn is_outdated(&self, session: &Session) -> bool {
+        session.history.is_some_and(|told| told < self.shared.history.load(Ordering::Relaxed))
     }
 
     /// Asks for the next tick.

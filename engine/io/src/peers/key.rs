@@ -58,8 +58,8 @@ pub enum KeyFault {
     },
     /// It holds something else.
     #[error(
-        "{path} holds no cluster key: {why}. Make one with `gavel cluster key {path}`, and copy it \
-         to every node"
+        "{path} is no file of cluster keys: {why}. `gavel cluster key NEW-FILE` makes a key, which \
+         every node needs"
     )]
     Malformed { path: String, why: String },
     /// It holds more than an old and a new key.

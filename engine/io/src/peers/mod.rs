@@ -278,8 +278,11 @@ impl PeerNet {
     fn tick(&mut self) {
         for peer in &mut self.peers {
             peer.out.is_over |= peer.out.session().is_some_and(|it| self.keeper.is_withdrawn(it));
-            peer.into.is_withdrawn =
-                peer.into.session().is_some_and(|it| self.keeper.is_withdrawn(it));
+            // A node that gets no frames learns of a newer history only by dialling again.
+            let gets_frames = peer.out.is_connected();
+            peer.into.is_withdrawn = peer.into.session().is_some_and(|it| {
+                self.keeper.is_withdrawn(it) || (!gets_frames && self.keeper.is_outdated(it))
+            });
             if peer.out.session().is_some_and(|session| session.checks_udp) {
                 let probe = (self.keeper.id(), PROBE_LANE);
                 peer.send_datagram(&self.udp, probe, &[0; DATAGRAM_BYTES_MAX], &[]);
@@ -432,6 +435,14 @@ impl Peers for PeerNet {
 
     fn probe(&mut self, node: NodeId) {
         self.keeper.probe(node);
+    }
+
+    fn set_history(&mut self, generation: u32) {
+        self.keeper.set_history(generation);
+    }
+
+    fn history_of(&self, node: NodeId) -> u32 {
+        self.place(node).and_then(|place| self.peers[place].out.session()?.history).unwrap_or(0)
     }
 
     fn clocks(&self) -> LeaseClocks {

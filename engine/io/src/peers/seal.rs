@@ -7,7 +7,8 @@
 //! then:       length, kind, tag, bytes                tag = keyed digest of these, lane, count
 //! ```
 //!
-//! Version 4 adds the acceptor's second proof, its reason for a refusal, and the check of UDP.
+//! Version 4 adds the acceptor's second proof, its history, its reason for a refusal, and the check
+//! of UDP.
 //!
 //! Inputs -> outputs: two greetings -> a session key; bytes -> a tag.
 //! Invariants: a session's key is a function of both nonces, so nothing of one connection can be
@@ -68,6 +69,7 @@ pub(super) struct Hello {
 pub(super) struct Answer {
     /// As the dialler's.
     pub(super) configuration: U64,
+    /// From version 4 on, an acceptor's first four bytes are the generation of its history.
     pub(super) nonce: [u8; 32],
     /// The newest version that this side speaks; in a Welcome, that both do.
     pub(super) version: u8,
@@ -86,6 +88,15 @@ pub(super) struct Welcome {
 pub(super) type Proof = [u8; 32];
 
 impl Answer {
+    pub(super) fn with_history(mut self, generation: u32) -> Self {
+        self.nonce[..4].copy_from_slice(&generation.to_le_bytes());
+        self
+    }
+
+    fn history(&self) -> Option<u32> {
+        self.nonce.first_chunk().filter(|_| self.version >= 4).copied().map(u32::from_le_bytes)
+    }
+
     fn proofs(&self) -> usize {
         match self.version {
             REFUSED => 0,
@@ -222,6 +233,8 @@ pub(super) struct Session {
     pub(super) fingerprint: u64,
     /// The peer takes part in the check of datagrams.
     pub(super) checks_udp: bool,
+    /// The generation that the acceptor told.
+    pub(super) history: Option<u32>,
     pub(super) stream_frames: u64,
     /// Of datagrams, and of probes.
     datagrams: [u64; 2],
@@ -262,6 +275,7 @@ impl Session {
             key: Zeroizing::new(hello.derive(key, b"session", answer)),
             fingerprint: key.fingerprint(),
             checks_udp: answer.version >= 4,
+            history: answer.history(),
             stream_frames: 0,
             datagrams: [0; 2],
         }

@@ -177,6 +177,14 @@ impl core::error::Error for Refusal {}
 const RESTORE: &str = "Nothing was changed. Restore the segment from a copy, or start with an \
     empty directory if the log may be lost";
 
+impl Refusal {
+    /// Its text without the advice to restore a segment, which holds only for a start.
+    #[must_use]
+    pub fn cause(&self) -> alloc::string::String {
+        alloc::format!("{self}").replace(RESTORE, "").trim_end().into()
+    }
+}
+
 impl Display for Refusal {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
         match self {

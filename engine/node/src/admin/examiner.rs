@@ -80,6 +80,7 @@ impl Examiner {
         status.version = env!("CARGO_PKG_VERSION").into();
         status.time = unix_seconds(SystemTime::now());
         status.findings = facts.of_service;
+        status.findings.extend(crate::reload::finding());
         status.stopping = facts.is_stopping;
         status.host.clock_behind_seconds = facts.clock_behind.map(|by| by.as_secs_f64());
         status.host.clock_ahead_seconds = facts.clock_ahead.map(|by| by.as_secs_f64());

@@ -263,6 +263,9 @@ impl Service {
                 gone.join(", ")
             );
         }
+        if own.cluster.is_some() {
+            summary += " This holds for this node only: reload every member.";
+        }
         for key in crate::reload::copied() {
             summary +=
                 &format!(" But {key} names a systemd credential, which only a restart renews.");

@@ -87,6 +87,14 @@ pub(crate) fn assemble<M: Machine, I: Ingress, E: Egress>(
         let what = format!("the log in {}: {refusal}{changed}", data.display());
         Failure::new(exit::RECOVERY, what)
     })?;
+    if member.found.unsure != Default::default() {
+        say::event!(
+            DiskDamage,
+            "the log is damaged after record {}. This node gets the rest from the primary, and \
+             does not lead until then. Check this disk",
+            member.found.last
+        );
+    }
     let configuration = Given::of(plan).instruments();
     let mut peers = PeerNet::new(&peer_options(cluster, &roster, key, configuration))
         .map_err(|fault| Failure::new(exit::ADDRESS, fault))?;

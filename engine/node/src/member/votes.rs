@@ -89,7 +89,9 @@ pub(crate) fn name_disk(vote: &Vote) -> DiskId {
 
 /// True if this directory belongs to a member of a cluster.
 pub(crate) fn is_member(directory: &Path) -> bool {
-    directory.join(NAME).exists()
+    let path = directory.join(NAME);
+    let is_outside = |vote: Vote| super::setup::is_still_outside(directory, &vote.body);
+    path.exists() && !read(&path).is_ok_and(is_outside)
 }
 
 /// Opens the vote file of a directory, making it if there is none, and reads the newest record.

@@ -183,7 +183,9 @@ impl Pass {
             match tail.step(self.until_block - 1, &mut |_| ()) {
                 Ok(Some(block)) => bytes += block.block_bytes() as u64,
                 Ok(None) => break Ok(Some(bytes)),
-                Err(why) => break Err((Damage::Log, format!("the log is damaged: {why}"))),
+                Err(why) => {
+                    break Err((Damage::Log, format!("the log is damaged: {}", why.cause())));
+                }
             }
             if bytes >= LOG_STEP_BYTES {
                 break Ok(Some(bytes));

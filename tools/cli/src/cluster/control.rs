@@ -103,7 +103,11 @@ fn findings_of(dir: &Path) -> Vec<Finding> {
 pub(super) fn status(args: &StatusArgs) -> Result<Outcome> {
     let members = members(&args.dir)?;
     let found: Vec<Option<Status>> = members.iter().map(|dir| status_of(dir)).collect();
-    ensure!(found.iter().any(Option::is_some), "no node on {} answers", args.dir.display());
+    ensure!(
+        found.iter().any(Option::is_some),
+        "no node on {} answers. For a node without [cluster], use `gavel status`",
+        args.dir.display()
+    );
     let serves = found.iter().flatten().any(|status| {
         status.serves || (status.leader.is_some() && members.len() == 1 && status.role != "leader")
     });

@@ -77,6 +77,88 @@ fn an_old_image_elects_nobody_with_a_restarted_standby_and_joins_again_by_itself
 }
 
 // SAFETY 16.
+/// Runs `gavel cluster alone`, and returns its refusal.
+fn leave(data: &Path) -> Result<(), String> {
+    let text = std::fs::read_to_string(data.with_extension("toml")).unwrap();
+    let name = text.lines().find_map(|line| line.strip_prefix("name = ")).unwrap();
+    let words = ["cluster", "alone", data.to_str().unwrap(), "--name", name.trim_matches('"')];
+    let output = gavel(data, &words);
+    output.status.success().then_some(()).ok_or(String::from_utf8(output.stderr).unwrap())
+}
+
+fn start_alone(data: &Path, config: PathBuf) -> PrivateNode {
+    let (data, config) = (Some(data.to_owned()), Some(config));
+    let setup = Setup { data, config, goes_on: true, ..Setup::default() };
+    let mut node = PrivateNode::spawn_as(crate::rule::binary(), &setup, None).unwrap();
+    node.wait_ready().unwrap();
+    node
+}
+
+#[test]
+fn old_members_do_not_serve_beside_a_survivor_that_lists_only_itself() {
+    let place = place();
+    let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
+    trade(nodes.addrs(), 1, 3);
+    operate(dir, "verify nodes --wait 5");
+    nodes.stop().unwrap();
+    let own = data(&nodes, nodes.addrs()[0]);
+    leave(&own).unwrap();
+    let text = std::fs::read_to_string(own.with_extension("toml")).unwrap();
+    let mut config: toml::Table = text.parse().unwrap();
+    config["cluster"]["peers"].as_array_mut().unwrap().truncate(1);
+    std::fs::write(own.with_extension("toml"), config.to_string()).unwrap();
+    nodes.revive(nodes.addrs()[0]).unwrap();
+    trade(vec![nodes.addrs()[0]], 2, 4);
+
+    nodes.addrs()[1..].iter().for_each(|addr| nodes.revive(*addr).unwrap());
+    for addr in nodes.addrs() {
+        let dir = data(&nodes, addr);
+        wait("both are named", &mut || {
+            let advice = advice(&dir, "two_histories");
+            (advice.starts_with("Stop nodes 2, 3") && advice.contains("of node 1")).then_some(())
+        });
+        assert_eq!(status(&dir).unwrap().serves, dir == own);
+    }
+}
+
+#[test]
+fn a_reload_that_failed_is_a_finding_until_one_succeeds() {
+    let place = place();
+    let mut nodes = cluster(place.path(), "quorum");
+    let (addr, own) = (nodes.addrs()[0], data(&nodes, nodes.addrs()[0]));
+    let config = std::fs::read_to_string(own.with_extension("toml")).unwrap();
+    let config: toml::Table = config.parse().unwrap();
+    let key = own.with_file_name(config["cluster"]["key"].as_str().unwrap());
+    let good = std::fs::read(&key).unwrap();
+    std::fs::write(&key, "no key").unwrap();
+    nodes.signal(addr, "HUP").unwrap();
+    advice(&own, "reload_failed");
+    std::fs::write(&key, good).unwrap();
+    nodes.signal(addr, "HUP").unwrap();
+    wait("it ends", &mut || {
+        findings(&own)?.iter().all(|it| it.code != "reload_failed").then_some(())
+    });
+}
+
+#[test]
+fn a_damaged_log_does_not_go_on_alone() {
+    let place = place();
+    let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
+    trade(nodes.addrs(), 1, 10);
+    operate(dir, "verify nodes --wait 5");
+    nodes.addrs().into_iter().for_each(|addr| nodes.kill(addr).unwrap());
+    let (addr, own) = (nodes.addrs()[1], data(&nodes, nodes.addrs()[1]));
+    let segment = own.join("wal-0000000000000001.seg");
+    let log = std::fs::OpenOptions::new().write(true).open(segment).unwrap();
+    log.write_all_at(b"rot", 4_096 + 40).unwrap();
+    assert!(leave(&own).unwrap_err().contains("choose another member"));
+    // The start cuts the log, and finds no primary to get the rest from.
+    nodes.revive(addr).unwrap();
+    advice(&own, "log_repair");
+    nodes.kill(addr).unwrap();
+    assert!(leave(&own).unwrap_err().contains("choose another member"));
+}
+
 #[test]
 fn old_members_do_not_serve_beside_a_node_that_went_on_alone_and_it_grows_back_to_three() {
     let place = place();
@@ -86,16 +168,13 @@ fn old_members_do_not_serve_beside_a_node_that_went_on_alone_and_it_grows_back_t
     nodes.stop().unwrap();
     let [survivor, old @ ..]: [SocketAddr; 3] = nodes.addrs().try_into().unwrap();
     let own = data(&nodes, survivor);
-    let name = std::fs::read_to_string(own.with_extension("toml")).unwrap();
-    let name =
-        name.lines().find_map(|line| line.strip_prefix("name = ")).unwrap().trim_matches('"');
-    assert!(
-        gavel(dir, &["cluster", "alone", own.to_str().unwrap(), "--name", name]).status.success()
-    );
-    let (data_dir, config) = (Some(own.clone()), Some(dir.join("small.toml")));
-    let setup = Setup { data: data_dir, config, goes_on: true, ..Setup::default() };
-    let mut alone = PrivateNode::spawn_as(crate::rule::binary(), &setup, None).unwrap();
-    alone.wait_ready().unwrap();
+    leave(&own).unwrap();
+    // The operator forgets to take the section [cluster] out, which undoes nothing.
+    nodes.revive(survivor).unwrap();
+    assert!(advice(&own, "founding").contains("never with their old ones"));
+    nodes.kill(survivor).unwrap();
+    assert!(leave(&own).unwrap_err().contains("already left"));
+    let mut alone = start_alone(&own, dir.join("small.toml"));
     trade(vec![alone.addr()], 2, 4);
     alone.stop().unwrap();
 

@@ -121,7 +121,8 @@ fn greet(
     let refuse = |why| shared.refusals.add(address, node, why);
     // Any id that knows the key is welcome: it may have joined while this node was down.
     let is_other = (1..NODES_MAX).contains(&usize::from(node.0)) && node != shared.id;
-    let welcome = hello.welcome(&keys, &shared.cluster, shared.id, answer(shared).ok()?);
+    let answer = answer(shared).ok()?.with_history(shared.history.load(Ordering::Relaxed));
+    let welcome = hello.welcome(&keys, &shared.cluster, shared.id, answer);
     let welcome = match welcome.and_then(|it| is_other.then_some(it).ok_or(Stranger::Id(node))) {
         Ok(welcome) => welcome,
         Err(why) => {
