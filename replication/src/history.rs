@@ -21,7 +21,7 @@ use crate::replicator::{Replicator, planted};
 use crate::summary::{Fact, Summary};
 use gavel_contract::{MemberRole, Peers, TailArchive, VoteStore};
 use gavel_raft::limits::TERMS_PER_GENERATION;
-use gavel_raft::{ClusterGeneration, Input, NodeSet};
+use gavel_raft::{ClusterGeneration, DiskId, Input, NodeSet};
 use gavel_types::{Index, Nanos, NodeId, Term};
 
 /// How long the operator is shown that this directory was an old copy. Joining again may take less
@@ -182,6 +182,23 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         config.disk_of(self.raft.id()) == disk && !disowning.is_empty() && known.is_empty()
     }
 
+    /// The nodes that count on their vote, though a newer configuration has another disk for them.
+    fn replaced_disks(&self) -> NodeSet {
+        let (config, id) = (self.raft.config(), self.raft.id());
+        let (own, own_disk) = (self.raft.config_at().index.0, self.raft.disk().0);
+        let is_other = |counted: u32, disk: u32| ![DiskId::NONE.0, disk].contains(&counted);
+        let peers = self.summaries.nodes(|node, it| {
+            it.says(Fact::Votes) && it.config < own && is_other(config.disk_of(node).0, it.disk)
+        });
+        let disowning =
+            self.summaries.nodes(|_, it| it.config > own && is_other(it.your_disk, own_disk));
+        let same_history = self.dialled().without(self.history.others);
+        match self.raft.is_voter() && !disowning.and(same_history).is_empty() {
+            true => peers.and(same_history).or(NodeSet::one(id)),
+            false => peers.and(same_history),
+        }
+    }
+
     pub(crate) fn directories(&self) -> Directories {
         let id = self.raft.id();
         let (own, dialled) = (self.summary_for(id), self.dialled());
@@ -210,7 +227,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             superseded: nodes(&is_superseded).or(self.summaries.nodes(|_, it| is_superseded(it))),
             outside: nodes(&|it| it.says(Fact::IsOutside) && !is_empty(it)),
             foreign: nodes(&|it| it.says(Fact::IsForeign)),
-            stale: nodes(&|it| it.says(Fact::IsStale)).or(barred),
+            stale: nodes(&|it| it.says(Fact::IsStale)).or(barred).or(self.replaced_disks()),
             empty: nodes(&is_empty),
             without_vote: nodes(&|it| !it.says(Fact::Votes)).or(barred).and(voters),
             unfit: nodes(&|it| it.says(Fact::Votes) && it.says(Fact::CannotLead)),

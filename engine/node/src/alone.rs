@@ -59,7 +59,10 @@ pub fn next_step(directory: &Path) -> String {
             "Start `gavel directory serve` on {name} with only this node in cluster.peers, then \
              add members with `gavel cluster add`."
         ),
-        false => format!("Start gaveld on {name} without the [cluster] section."),
+        false => format!(
+            "Start gaveld on {name} with only this node in cluster.peers. It also starts without \
+             the [cluster] section, but then cannot stop old members that come back."
+        ),
     }
 }
 
