@@ -1,6 +1,6 @@
 //! Names and addresses of sessions.
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Result, bail, ensure};
 use gavel_client::Key;
 use gavel_types::SessionUuid;
 use std::collections::hash_map::RandomState;
@@ -52,7 +52,12 @@ pub(crate) fn resolve(text: &str) -> Result<Vec<SocketAddr>> {
 
 /// A client's key, as `gaveld --make-key` wrote it.
 pub(crate) fn read_key(path: &Path) -> Result<Key> {
-    Key::read(path).context("this needs a key file from gaveld --make-key")
+    Key::read(path).map_err(|error| match error {
+        gavel_text::Error::Text { .. } => {
+            anyhow::Error::new(error).context("this is not a key file from gaveld --make-key")
+        }
+        gavel_text::Error::Io { .. } => error.into(),
+    })
 }
 
 /// Bytes as lower-case hex digits.

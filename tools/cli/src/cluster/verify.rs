@@ -3,7 +3,7 @@
 //!
 //! Inputs -> outputs: any member's data directory -> the digests at one record, and a verdict.
 //! Invariants: only a round that ends after the command began counts.
-//! Limits: `--wait`.
+//! Limits: `--wait`, [`SCRUB_WAIT`].
 //! Not here: the comparison (gavel-replication).
 
 use super::control::{leader_of, members, status_of};
@@ -18,6 +18,9 @@ use std::time::{Duration, Instant};
 const POLL: Duration = Duration::from_millis(10);
 /// Before a round is asked for again, doubling: a member that restarts misses the one under way.
 const ASK_AGAIN: Duration = Duration::from_secs(2);
+
+/// Longest wait for the members' scrubbing. A long log takes more, and that fails nothing.
+const SCRUB_WAIT: Duration = Duration::from_secs(10);
 
 /// What `gavel cluster verify` is told.
 #[derive(Clone, Debug, clap::Args)]
@@ -51,7 +54,8 @@ pub(super) fn run(args: &VerifyArgs) -> Result<Outcome> {
         pause(POLL);
         found = status_of(node).map_or(found, |status| status.verification);
         let is_compared = found.index > known && found.missing.is_empty();
-        if (is_compared && found.scrubbing.is_empty()) || found.mismatches > mismatches {
+        let is_read = found.scrubbing.is_empty() || began.elapsed() > SCRUB_WAIT;
+        if (is_compared && is_read) || found.mismatches > mismatches {
             break;
         }
         if !is_compared && began.elapsed() > again {
@@ -60,7 +64,7 @@ pub(super) fn run(args: &VerifyArgs) -> Result<Outcome> {
             let _ = ask(node, Request::Verify);
         }
     }
-    found.agree &= found.index > known && found.scrubbing.is_empty();
+    found.agree &= found.index > known;
     match args.json {
         true => println!("{}", serde_json::to_string(&found)?),
         false => println!("{found}"),
