@@ -31,6 +31,10 @@ use gavel_contract::{Lane, Peers, TailArchive, VoteStore};
 use gavel_raft::{ConfigAt, Input, LogId, Role};
 use gavel_types::{Index, Nanos, NodeId, Stamp};
 
+/// Heartbeats for which a member with a log waits before it fetches a snapshot. The leader may have
+/// offered it before it heard where that log ends, and send records instead.
+const LOG_HEARTBEATS: u64 = 10;
+
 /// Between a part that came and the next that is asked for, at least.
 const PART_EVERY_NS: u64 = 1_000_000;
 
@@ -112,6 +116,10 @@ impl CatchUp {
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// The core wants a snapshot. It says so again as long as that has not come.
     pub(crate) fn fetch(&mut self, from: NodeId, mark: LogId) {
+        let is_sound = !self.has_diverged() && !self.raft.is_unsure();
+        if self.catch_up.fetching.is_none() && self.raft.commit() > Index(0) && is_sound {
+            self.catch_up.rests_until = Nanos(self.mono.0 + LOG_HEARTBEATS * self.heartbeat_ns);
+        }
         let is_resting = self.mono < self.catch_up.rests_until;
         let failures = self.catch_up.fetching.map_or(0, |it| it.failures);
         self.catch_up.fetching = Some(Fetching { from, index: mark.index, failures });

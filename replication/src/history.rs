@@ -28,6 +28,10 @@ use gavel_types::{Index, Nanos, NodeId, Term};
 /// time than lies between two looks.
 const RENAMED_NS: u64 = 30_000_000_000;
 
+/// Older builds counted generations from 1, so below this two clusters may share one. From here on
+/// it is a time, and a member whose peers were all replaced is still of this cluster.
+const COUNTED_GENERATIONS: u32 = 1 << 20;
+
 /// The first term of a history that begins now, after one that is known to have reached `known`.
 #[must_use]
 pub fn first_term(known: Term, utc: Nanos) -> Term {
@@ -147,7 +151,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if is_over {
             self.supersede();
         }
-        self.history.is_foreign = is_member && self.is_unknown_to_all();
+        self.history.is_foreign =
+            is_member && own < COUNTED_GENERATIONS && self.is_unknown_to_all();
         let is_apart = summary.says(Fact::IsOutside) || summary.says(Fact::IsForeign);
         let is_same = !self.stands_apart()
             && (is_empty(summary) || (!is_apart && (!is_member || summary.generation == own)));

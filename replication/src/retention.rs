@@ -56,7 +56,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             *place = place.zip(durable).and_then(|(hold, durable)| {
                 let progressed_at =
                     if durable > hold.durable { self.mono } else { hold.progressed_at };
-                let is_behind = durable < hold.snapshot.max(raft.snapshot().index);
+                // A member that has only the snapshot may still have to restart from it.
+                let is_behind = durable <= hold.snapshot || durable < raft.snapshot().index;
                 let lasts = is_behind && self.mono.since(progressed_at) < STALLED_NS;
                 lasts.then_some(Hold { durable, progressed_at, ..hold })
             });
