@@ -220,8 +220,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// True if this node's disk is no member's, by its own configuration or by the leader's.
     fn is_uncounted(&self) -> bool {
         let disk = self.raft.disk();
-        let leader = self.raft.leader().and_then(|leader| self.summaries.of(leader));
-        let is_unlisted = leader.is_some_and(|it| it.says(Fact::Leads) && it.your_disk != disk.0);
+        // A leader that does not list this node sends it no heartbeat, so the core knows none.
+        let leaders = self.summaries.nodes(|_, it| it.says(Fact::Leads) && it.your_disk != disk.0);
+        let is_unlisted = !leaders.without(self.history.others).is_empty();
         let is_listed = self.raft.config().disk_of(self.raft.id()) == disk;
         (!is_listed || is_unlisted || self.rejoins()) && !self.history.is_foreign
     }
