@@ -1,10 +1,10 @@
 //! Turns a cluster member into a single node, and records the operator's decision beside the log.
 //!
 //! ```text
-//! DIR/vote   a member's: it starts in its cluster only
+//! DIR/vote   marks a member, which starts only in its cluster
 //!   -> the operator types the cluster's name: every other node of it was stopped for good
 //! DIR/alone  who decided what, when      DIR/vote.alone  the last vote
-//!   -> it starts without a [cluster] section, and all of its log counts
+//!   -> the node starts without a [cluster] section, and its whole log counts as committed
 //! ```
 //!
 //! Inputs -> outputs: a data directory and a name that was typed -> a single node's directory.
@@ -30,15 +30,15 @@ use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::Path;
 
-/// What was decided, in words.
+/// The file that records the operator's decision as text.
 const DECISION: &str = "alone";
-/// The last vote of the member that this node was.
+/// The file that keeps a former member's last vote.
 pub(crate) const VOTE: &str = "vote.alone";
 
 /// The facts that the operator must confirm.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Question {
-    /// The cluster's name: it is to be typed.
+    /// The cluster's name, which the operator must type.
     pub cluster: String,
     /// The nodes that must have been stopped for good, by their ids.
     pub others: Vec<u8>,
@@ -69,7 +69,7 @@ pub fn next_step(directory: &Path) -> String {
 /// The confirmation needed before this directory's member may continue alone.
 ///
 /// # Errors
-/// If it is no member's, or does not say of which cluster.
+/// If the directory does not belong to a member, or does not name its cluster.
 pub fn question(directory: &Path) -> Result<Question, String> {
     let name = directory.display();
     if !member::is_member(directory) {
@@ -94,7 +94,7 @@ pub fn question(directory: &Path) -> Result<Question, String> {
 /// typed, as a statement that every other node was stopped for good.
 ///
 /// # Errors
-/// If it is another name, a node runs there, or the disk refuses.
+/// If `typed` is not the cluster's name, a node runs on the directory, or a write fails.
 pub fn decide(directory: &Path, typed: &str, now: Now) -> Result<(), String> {
     let Question { cluster, others } = question(directory)?;
     if typed.trim() != cluster {
@@ -102,7 +102,7 @@ pub fn decide(directory: &Path, typed: &str, now: Now) -> Result<(), String> {
             "{typed:?} is not the name of this node's cluster: nothing is changed"
         ));
     }
-    // No node runs here, and none begins meanwhile.
+    // The lock ensures that no node runs on the directory or starts meanwhile.
     let _lock = LogDirectory::open(directory).map_err(|fault| fault.to_string())?;
     check_log(directory)?;
     let others = others.iter().map(u8::to_string).collect::<Vec<_>>().join(", ");
@@ -115,7 +115,8 @@ pub fn decide(directory: &Path, typed: &str, now: Now) -> Result<(), String> {
     keep(directory, &text).map_err(|error| format!("{}: {error}", directory.display()))
 }
 
-/// Refuses a log that no single node would start with, while the others' directories still exist.
+/// Refuses a log that a single node could not start from, while the operator can still choose
+/// another member's directory.
 fn check_log(directory: &Path) -> Result<(), String> {
     let Ok(log) = StoredLog::open(directory) else { return Ok(()) };
     let start = log.starts().map(|mut starts| starts.next().unwrap_or(LogPoint::ORIGIN));
@@ -131,7 +132,8 @@ fn check_log(directory: &Path) -> Result<(), String> {
     ))
 }
 
-/// The decision first: without it the vote is a member's.
+/// Writes the decision file and then renames the vote, so that after a crash in between the node is
+/// still a member.
 fn keep(directory: &Path, text: &str) -> io::Result<()> {
     let half = directory.join("alone.tmp");
     let mut file = File::create(&half)?;
@@ -142,7 +144,8 @@ fn keep(directory: &Path, text: &str) -> io::Result<()> {
     File::open(directory)?.sync_all()
 }
 
-/// The log's durable mark in the newest vote, if this is or was a member's directory.
+/// The log's durable mark as recorded in the newest vote, if the directory belongs to a current or
+/// former member.
 ///
 /// # Errors
 /// If there is a vote, and it cannot be read.
@@ -151,7 +154,7 @@ pub fn vouched(directory: &Path) -> Result<Option<Vouched>, String> {
     member::read_vouched(directory, name)
 }
 
-/// The agents of a node that is no cluster's, or no more.
+/// Assembles the agents of a single node, which may be a former cluster member.
 ///
 /// # Errors
 /// [`Failure`] with the exit status and what to tell the operator.
@@ -163,7 +166,8 @@ pub(crate) fn start(
     clock: &SystemClock,
     ports: NodePorts,
 ) -> Result<Node, Failure> {
-    // A start with [cluster] that founded nothing has left a vote, which promises nothing.
+    // A start with [cluster] that never founded a cluster leaves a vote file without any promise in
+    // it.
     if let Err(error) = fs::remove_file(data.join(member::VOTE))
         && error.kind() != io::ErrorKind::NotFound
     {
@@ -180,8 +184,8 @@ pub(crate) fn start(
     })
 }
 
-/// The file [`VOTE`] of a restored directory. It names the backup's term and history, above which
-/// the first start begins a history of its own, alone or in a new cluster.
+/// Contents of the [`VOTE`] file for a restored directory: the backup's term and history
+/// generation. The first start, alone or in a new cluster, begins a new history above them.
 pub(crate) fn vote_of_restored(term: Term, generation: ClusterGeneration) -> Vec<u8> {
     let hard = HardState { term, generation, ..HardState::default() };
     let body = member_bytes(&hard, Default::default());
@@ -210,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_clusters_name_lets_a_member_go() {
+    fn leaving_a_cluster_requires_typing_its_name() {
         let place = tempfile::tempdir().unwrap();
         let directory = place.path();
         of_cluster(directory);
@@ -238,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_that_does_not_name_its_cluster_stays_a_members() {
+    fn a_member_without_a_stored_cluster_name_cannot_leave() {
         let place = tempfile::tempdir().unwrap();
         fs::write(place.path().join(member::VOTE), "a vote").unwrap();
         assert!(question(place.path()).unwrap_err().contains("configuration.toml"));

@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: an authenticator -> answers, until the node stops.
 //! Limits: an idle thread polls every [`IDLE`].
-//! Not here: what is verified (gavel-pipeline), how (gavel-io).
+//! Not here: the credential rules (gavel-pipeline), the signature algorithm (gavel-io).
 
 use gavel_contract::{Agent, Clock, SessionKey, Verifier};
 use gavel_io::clock::SystemClock;
@@ -14,33 +14,34 @@ use std::sync::mpsc::{Sender, channel};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-/// How long an idle authenticator rests: an idle node costs nothing, and opening a session takes a
-/// millisecond longer.
+/// How long an idle authenticator sleeps. This keeps an idle node cheap, and adds up to a
+/// millisecond to opening a session.
 const IDLE: Duration = Duration::from_millis(1);
 
-/// A gateway that is held up, as by a full disk, reads no orders meanwhile.
+/// Longest wait for the gateway to learn of withdrawn keys. A gateway that is blocked longer, for
+/// example by a full disk, reads no orders meanwhile.
 const WITHDRAW_WITHIN: Duration = Duration::from_secs(1);
 
-/// The running thread.
+/// Handle of the authenticator thread.
 pub(crate) struct Running {
     thread: JoinHandle<()>,
-    /// Each list with a sender that is dropped once the list is in force.
+    /// Sends new key lists, each with a sender that the thread drops once the list is in force.
     keys: Sender<(Vec<SessionKey>, Sender<()>)>,
 }
 
 impl Running {
-    /// From now on these keys open sessions, and no others. Returns once the gateway has been told
-    /// which connections end, or after [`WITHDRAW_WITHIN`].
+    /// Replaces the keys that may open sessions. Returns once the gateway has been told which
+    /// connections to close, or after [`WITHDRAW_WITHIN`].
     pub(crate) fn know(&self, keys: Vec<SessionKey>) {
-        // A thread that is gone opens no sessions.
+        // Errors are ignored: if the thread has exited, no session can be opened anyway.
         let (pending, done) = channel();
         let _ = self.keys.send((keys, pending));
         let _ = done.recv_timeout(WITHDRAW_WITHIN);
     }
 
-    /// Waits for its end.
+    /// Waits for the thread to exit.
     pub(crate) fn join(self) {
-        // A panic of it has been printed; what was acknowledged does not depend on it.
+        // A panic has been printed already, and no acknowledged order depends on this thread.
         let _ = self.thread.join();
     }
 }
@@ -58,7 +59,7 @@ pub(crate) fn start<V: Verifier + Send + 'static>(
     let (keys, newer) = channel();
     let thread = thread::Builder::new().name("gavel-auth".into()).spawn(move || {
         if !housekeeping.is_empty() {
-            // If it cannot be confined it still must answer.
+            // Keep running even if the CPU affinity cannot be set.
             let _ = cpu::confine_current(&housekeeping);
         }
         let mut pending = None;

@@ -1,8 +1,8 @@
 //! A thread for an agent that is not hot: it may block, allocate, and wait for a CPU.
 //!
 //! Inputs -> outputs: an agent and a clock -> its duty cycles.
-//! Invariants: it runs on the housekeeping CPUs.
-//! Limits: [`REST_MAX`] is the longest that it sleeps when there is nothing to do.
+//! Invariants: the thread runs on the housekeeping CPUs.
+//! Limits: an idle thread sleeps for [`REST_MAX`] at most.
 //! Not here: hot agents (tiles).
 
 use gavel_contract::{Agent, Clock};
@@ -12,10 +12,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
-/// Its rest after a round without work. It doubles with each further one, because every wake-up
-/// can take the CPU from a tile.
+/// The sleep after the first idle round. It doubles with each further idle round, because every
+/// wake-up can preempt a tile.
 const REST_MIN: Duration = Duration::from_millis(1);
-/// The longest that a request for old reports or records waits until it is seen.
+/// The longest sleep, which bounds how long a request for old reports or records goes unnoticed.
 const REST_MAX: Duration = Duration::from_millis(8);
 
 /// How long the shadow leaves the disk alone once it has caught up with the log (ns).
@@ -44,10 +44,10 @@ pub(crate) fn start(
     thread::Builder::new().name(name).spawn(move || {
         let _end = AbortOnPanic;
         if priority == Priority::Lowest {
-            // If it is refused, the thread has an ordinary share: slower for others, not wrong.
+            // If the priority cannot be lowered, other threads are only slower.
             let _ = cpu::step_back();
         }
-        // With the default slice, a tile on the same CPU waits up to a scheduler tick.
+        // With the default time slice, a tile on the same CPU waits up to a scheduler tick.
         cpu::shorten_slice();
         let mut rest = REST_MIN;
         while !stop.load(Ordering::Acquire) {
@@ -57,7 +57,7 @@ pub(crate) fn start(
             } else {
                 rest = REST_MIN;
                 if priority == Priority::Lowest {
-                    // A slice ends only at a scheduler tick, and a tile may be waiting.
+                    // Yield: a time slice ends only at a scheduler tick, and a tile may be waiting.
                     thread::yield_now();
                 }
             }
@@ -66,7 +66,7 @@ pub(crate) fn start(
     Ok(())
 }
 
-/// An agent that panics has broken an invariant: the process ends, rather than go on without it.
+/// Aborts the process if the agent panics: an invariant is broken, so the node must not continue.
 struct AbortOnPanic;
 
 impl Drop for AbortOnPanic {

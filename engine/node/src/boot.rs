@@ -43,7 +43,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-/// How long a stopping node waits for its clients to be told.
+/// How long a stopping node waits for its clients to be notified.
 const STOP_GRACE: Duration = Duration::from_millis(500);
 
 /// Why a node did not start, or ended.
@@ -51,7 +51,7 @@ const STOP_GRACE: Duration = Duration::from_millis(500);
 pub struct Failure {
     /// Exit status.
     pub code: u8,
-    /// For a person.
+    /// The message for the operator.
     pub what: String,
 }
 
@@ -61,7 +61,7 @@ impl Failure {
     }
 }
 
-/// What this host offers to a topology.
+/// The CPUs and NUMA nodes that a topology may use on this host.
 #[must_use]
 pub fn host() -> Host {
     let allowed_cpus = cpu::allowed_cpus();
@@ -69,24 +69,24 @@ pub fn host() -> Host {
     Host { allowed_cpus, numa_nodes, fifo: false }
 }
 
-/// Makes the machine: here, and once more for the shadow.
+/// A factory for the state machine, called once for the executor and once for the shadow.
 pub(crate) type Make<M> = Box<dyn FnMut() -> M + Send>;
 pub(crate) type MakeBook = Make<Book>;
 
-/// What the agents of a node meet the world through.
+/// The I/O ports of a node's agents.
 pub(crate) type NodePorts<I = TcpIngress, E = TcpEgress> =
     Ports<Silenced<FileLogStore>, I, E, TailingReader, DataFiles, Zstd>;
 
 pub(crate) type Node<M = Book, I = TcpIngress, E = TcpEgress> =
     Assembly<M, Silenced<FileLogStore>, I, E, TailingReader, DataFiles, Zstd, Make<M>>;
 
-/// Serves until it is asked to stop.
+/// Starts a node and serves until it is asked to stop.
 ///
 /// # Errors
 /// [`Failure`] with the exit status and what to tell the operator.
 #[expect(clippy::too_many_lines, reason = "the steps of a start, in their order")]
 pub fn serve(start: Start) -> Result<(), Failure> {
-    // Signals are taken before anything else, so that none is lost while recovering.
+    // Install the signal handlers first, so that no signal is lost during recovery.
     let signals = Signals::take().map_err(no_thread)?;
     let supervisor = Supervisor::start().map_err(no_thread)?;
     let began = Instant::now();
@@ -148,7 +148,7 @@ pub fn serve(start: Start) -> Result<(), Failure> {
         }
     };
     written_under::keep(&settings.data_dir, &start.text);
-    // Its thread and its buffers have done what they are for.
+    // Recovery is done: free the read-ahead thread and its buffers.
     drop(log);
     if let Some(segment) = node.handles.recovered.unprepared {
         directory
@@ -170,7 +170,7 @@ pub fn serve(start: Start) -> Result<(), Failure> {
     let step = ClockStep::resume(&settings.data_dir, node.sequencer.step_guard(), clock.now());
     let watch = Watch::new(&node.handles, full_disk, step);
     readiness.extend(member.as_ref().map(|member| member.readiness));
-    // Without it a parked tile looks for work at short intervals.
+    // Without a sleeper, a parked tile polls for work at short intervals.
     let sleeper =
         (start.topology.tiles.len() == 1).then(|| Sleeper::new(&readiness).ok()).flatten();
     let parts = (node, member, sleeper);
@@ -179,7 +179,7 @@ pub fn serve(start: Start) -> Result<(), Failure> {
     ended
 }
 
-/// The agents of a node that is no cluster's.
+/// Assembles the agents of a single node. Refuses a cluster member's data directory.
 fn alone(
     start: &Start,
     make: MakeBook,
@@ -230,7 +230,7 @@ pub(crate) fn store_options(start: &Start) -> StoreOptions {
     options
 }
 
-/// The journal on its tile: a fault ends the process at once, on whatever thread it shows.
+/// Wraps the journal so that a storage fault ends the process at once, from the journal's thread.
 pub(crate) struct FailStop<S: LogStore>(pub(crate) Journal<S>, pub(crate) Arc<ReadyFile>);
 
 impl<S: LogStore> Agent for FailStop<S> {
@@ -298,7 +298,8 @@ fn run(
         // Another thread is ending the process.
         return Ok(());
     }
-    // What it takes from here on is not hot, and a limit on locked memory is none of its business.
+    // Later allocations are not on the hot path, and must not count against the locked-memory
+    // limit.
     let _ = memory::lock_no_more();
     // The control socket must be open before the ready file appears.
     let diagnosis = Arc::clone(&watch.diagnosis);
@@ -359,7 +360,7 @@ fn wait_for_clients(signals: &Signals) {
     while Instant::now() < deadline && signals.wait(Watch::EVERY) != Some(Signal::Stop) {}
 }
 
-/// Opens the control socket of a cluster's member. The node serves without it, too.
+/// Opens a cluster member's control socket. A failure is only logged.
 pub(crate) fn hear_operators(
     start: &Start,
     control: &Arc<control::Replicator>,
@@ -376,7 +377,7 @@ pub(crate) fn hear_operators(
     }
 }
 
-/// An agent for a tile, timed if that was asked for.
+/// Boxes an agent for a tile, with tracing of its duty cycles if requested.
 fn placed(agent: impl Agent + Send + 'static, trace: Option<&Trace>) -> Box<dyn Agent + Send> {
     match trace {
         Some(trace) => Box::new(trace.of(agent)),
@@ -384,17 +385,17 @@ fn placed(agent: impl Agent + Send + 'static, trace: Option<&Trace>) -> Box<dyn 
     }
 }
 
-/// Why a node serves no longer.
+/// Why a node stops serving.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ending {
-    /// It was asked to stop.
+    /// A signal asked the node to stop.
     Stop,
-    /// It has executed records that its cluster's log lacks: it has to start anew.
+    /// The node has executed records that its cluster's log lacks, so it must restart.
     Anew,
 }
 
-/// Does what signals ask for and tells what changes, until the node is to stop. `look` answers
-/// whether it must start anew.
+/// The main loop: handles signals and calls `look` periodically, until the node must stop. `look`
+/// returns true if the node must restart.
 pub(crate) fn serve_on(
     signals: &Signals,
     reload: impl Fn(),
@@ -404,7 +405,7 @@ pub(crate) fn serve_on(
     loop {
         match signals.wait(Watch::EVERY) {
             Some(Signal::Stop) => {
-                // The next start must know of a step of the clock that has only just happened.
+                // Check once more, so that a very recent clock step is saved for the next start.
                 look(handles);
                 return Ending::Stop;
             }
@@ -419,7 +420,7 @@ pub(crate) fn serve_on(
     }
 }
 
-/// Starts the agent that checks signatures, where housekeeping runs.
+/// Starts the authenticator thread on the housekeeping CPUs.
 fn authenticate(
     start: &Start,
     links: AuthenticatorLinks,
@@ -434,7 +435,8 @@ fn authenticate(
     authenticator::start(agent, clock.clone(), cpus, Arc::clone(stop)).map_err(no_thread)
 }
 
-/// The system refused a thread. Its own words are "Resource temporarily unavailable".
+/// Explains a failure to spawn a thread, for which the OS says only "Resource temporarily
+/// unavailable".
 pub(crate) fn no_thread(error: std::io::Error) -> Failure {
     let what = format!(
         "a thread cannot be started: {error}. Raise the limit on threads (ulimit -u, systemd \
@@ -443,7 +445,7 @@ pub(crate) fn no_thread(error: std::io::Error) -> Failure {
     Failure::new(exit::USAGE, what)
 }
 
-/// Starts the tiles, one after the other, each with its agents; every one is in its place then.
+/// Starts the tiles with their agents, one at a time. Returns once every tile's thread is set up.
 fn seat(
     start: &Start,
     mut agents: Vec<Box<dyn Agent + Send>>,

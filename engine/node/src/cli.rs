@@ -135,7 +135,7 @@ pub fn run_with(
         Ok(args) => args,
         Err(error) => {
             let code = if error.use_stderr() { exit::USAGE } else { exit::OK };
-            // Printing to a closed pipe is nobody's loss.
+            // Ignore a failed print, such as to a closed pipe.
             let _ = error.print();
             return ExitCode::from(code);
         }
@@ -175,7 +175,8 @@ fn refuse(error: &ConfigError) -> u8 {
 
 fn serve(mut args: Args, life: impl FnOnce(Start) -> Result<(), boot::Failure>) -> u8 {
     let mut notes = Vec::new();
-    // Before anything else, so that nobody takes the address of the last life for this one's.
+    // Clear the ready file first, so that nobody mistakes the previous process's address for this
+    // one's.
     if let Some(written) = args.ready_file.take() {
         let cleared = flag_path("--ready-file", &written, &mut notes).and_then(|path| {
             ReadyFile::clear(&path)?;
@@ -210,7 +211,7 @@ fn address(text: &str) -> Result<SocketAddr, String> {
     })
 }
 
-/// Prints what was asked for. That nobody reads it to its end is nobody's loss.
+/// Prints `text` and returns the exit status. A broken pipe is not an error.
 fn print(text: &str) -> u8 {
     match written(text) {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => {
@@ -252,7 +253,7 @@ fn make_key(written_path: &Path) -> u8 {
         key_entry(&name, &public_key)
     );
     if let Err(error) = written(&entry) {
-        // Without its entry a secret is of no use, and the next try would find the file there.
+        // Remove the secret: it is useless without its entry, and would block the next attempt.
         let _ = std::fs::remove_file(&path);
         say::event!(Failed, "the key's entry cannot be printed: {error}. No key is made.");
         return exit::USAGE;

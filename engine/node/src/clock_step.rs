@@ -4,7 +4,8 @@
 //! Inputs -> outputs: clock samples -> the UTC that the log follows; the file [`NAME`].
 //! Invariants: the file exists only while a step is held back. It relates UTC to `CLOCK_BOOTTIME`,
 //! so it counts only until the host boots again.
-//! Limits: a step while no node runs, or within one look before a crash, is followed at once.
+//! Limits: the log follows a step at once if it happens while no node runs, or between the last
+//! check and a crash.
 //! Source: SAFETY 21.
 
 use crate::say;
@@ -16,7 +17,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// In the data directory: the host's boot id, and the trusted UTC of that boot (ns).
+/// The file in the data directory that holds the host's boot id and the trusted UTC of that boot
+/// (ns).
 const NAME: &str = "clock-step";
 const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 
@@ -26,7 +28,7 @@ pub(crate) struct ClockStep {
     file: PathBuf,
     /// How far the clock is ahead of the UTC that the log follows.
     pub(crate) ahead: Option<Duration>,
-    /// At the last look.
+    /// The trusted time at the last call of `look`.
     trusted: Now,
 }
 
@@ -64,7 +66,8 @@ impl ClockStep {
         trusted
     }
 
-    /// If the file cannot be written, a restart follows the step at once.
+    /// Saves a held-back step, or removes the file if there is none. If the write fails, a restart
+    /// follows the step at once.
     fn keep(&self) {
         let _ = match self.ahead {
             Some(_) => fs::read_to_string(BOOT_ID).and_then(|id| {
@@ -76,7 +79,7 @@ impl ClockStep {
     }
 }
 
-/// What UTC is now, by the clock that the last process trusted.
+/// The current UTC according to the clock that the previous process trusted.
 fn kept_utc(file: &Path) -> Option<Nanos> {
     let text = fs::read_to_string(file).ok()?;
     let (id, booted) = text.strip_suffix('\n')?.split_once(' ')?;

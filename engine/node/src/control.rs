@@ -35,27 +35,26 @@ pub const SOCKET: &str = "control";
 pub const LINE_BYTES_MAX: u64 = 64 << 10;
 /// How long either side waits for the other.
 pub const PATIENCE: Duration = Duration::from_secs(2);
-/// The end of every refusal whose cause passes by itself.
+/// The suffix of every refusal whose cause is temporary.
 pub const TRY_AGAIN: &str = "try again";
-/// How long a thread that may block rests between two looks at a ring.
+/// The interval at which the replicator's answer ring is polled.
 const LOOK: Duration = Duration::from_micros(50);
 
 /// A request on the control socket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
-    /// How the member is.
+    /// Asks for the member's status.
     Status,
-    /// What is wrong with it. Slower than `Status`: it waits for fresh samples.
+    /// Asks for the member's health findings. Slower than `Status`: it waits for fresh samples.
     Findings,
-    /// Let this node lead, or the one with the longest copy of the log.
+    /// Transfer leadership to the given node, or else to the one with the longest log.
     Transfer(Option<u8>),
-    /// Let orders count as acknowledged once so many members have them on disk, and hold them; 0
-    /// for a majority.
+    /// Set the acknowledgement rule: how many copies an order needs. 0 means a majority.
     Rule {
-        /// On disk.
+        /// Copies on disk.
         durable: u8,
-        /// In memory.
+        /// Copies in memory.
         held: u8,
     },
     /// Change the members.
@@ -77,22 +76,22 @@ pub enum Request {
 #[serde(rename_all = "snake_case")]
 #[expect(clippy::large_enum_variant, reason = "one answer exists at a time")]
 pub enum Answer {
-    /// How the member is.
+    /// The member's status.
     Status(Status),
-    /// What is wrong with it, most severe first.
+    /// The member's health findings, most severe first.
     Findings(Vec<Finding>),
-    /// The handover to this node has begun.
+    /// A handover to the node with this id has begun.
     Transferring(u8),
     /// The request was accepted: the status shows when it has taken effect.
     Proposed,
-    /// Nothing was done, and why.
+    /// The request was refused for this reason, and nothing was changed.
     Refused(String),
 }
 
-/// How a member is.
+/// The status of a cluster member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Status {
-    /// Its id.
+    /// The member's node id.
     pub node: u8,
     /// leader, follower, candidate or pre-candidate.
     pub role: String,
@@ -101,54 +100,54 @@ pub struct Status {
     pub leader: Option<u8>,
     /// When an order counts as acknowledged: the rule in force.
     pub ack: String,
-    /// The record of the log that says so; 0 if the configuration does.
+    /// The index of the record that set the rule; 0 if the rule comes from the configuration.
     #[serde(default)]
     pub ack_since: u64,
-    /// Which of local, held and quorum promises as much as the rule does.
+    /// The named rule (local, held or quorum) whose guarantee equals that of the rule in force.
     #[serde(default)]
     pub promise: String,
-    /// Under the promise of local: most orders that may be lost, and how old (ms).
+    /// Under the guarantee of `local`: the most orders that may be lost.
     #[serde(default)]
     pub local_records_max: u64,
-    /// See `local_records_max`.
+    /// Under the guarantee of `local`: the greatest age of an order that may be lost (ms).
     #[serde(default)]
     pub local_ms_max: u64,
     /// How many nodes vote.
     #[serde(default)]
     pub voters: usize,
-    /// The last record of its log.
+    /// The index of the last record in the member's log.
     pub last: u64,
-    /// The last one on its disk.
+    /// The index of the last record on the member's disk.
     pub durable: u64,
-    /// The last one that is committed, as far as it knows.
+    /// The commit index, as far as the member knows.
     pub commit: u64,
-    /// It leads, and answers clients.
+    /// True if the member is the leader and answers clients.
     pub serves: bool,
-    /// False if it cannot write: then it does not lead.
+    /// False if the member cannot write its log; it then does not lead.
     pub writes: bool,
-    /// Some of its log was damaged, and is being sent again.
+    /// True if part of the member's log was damaged and is being fetched again.
     pub unsure: bool,
     /// The other members, as the leader sees them.
     pub peers: Vec<Peer>,
     /// All members with their roles and addresses, removed ones included.
     #[serde(default)]
     pub members: Vec<Member>,
-    /// It leads only if no other node can.
+    /// True in maintenance, when the member leads only if no other node can.
     #[serde(default)]
     pub maintenance: bool,
-    /// Why it avoids leading although it is not in maintenance.
+    /// Why the member avoids leading although it is not in maintenance.
     #[serde(default)]
     pub impaired: Option<String>,
-    /// The version of the matching rules in its log.
+    /// The version of the matching rules in the member's log.
     #[serde(default)]
     pub matching_rules: u32,
-    /// The newest version that it supports.
+    /// The newest version of the matching rules that the member supports.
     #[serde(default)]
     pub matching_rules_max: u32,
     /// A connected member that runs an older build.
     #[serde(default)]
     pub old_build: Option<u8>,
-    /// A connected member whose build reads less than this one.
+    /// A connected member whose build can read fewer formats than this build.
     #[serde(default)]
     pub earlier_build: Option<u8>,
     /// The members' digests at one record.
@@ -159,15 +158,15 @@ pub struct Status {
 /// A member, as the leader sees it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Peer {
-    /// Its id.
+    /// The peer's node id.
     pub node: u8,
-    /// True if its vote counts.
+    /// True if the peer is a voter.
     pub votes: bool,
-    /// True if it answers heartbeats.
+    /// True if the peer answers heartbeats.
     pub answers: bool,
-    /// The last record on its disk.
+    /// The index of the last record on the peer's disk.
     pub durable: u64,
-    /// Records that it has not received yet.
+    /// The number of records that the peer has not received yet.
     pub behind: u64,
 }
 
@@ -269,7 +268,7 @@ fn rule_refused(why: RuleRefusal) -> Answer {
     })
 }
 
-/// The replicator, for threads that may block.
+/// A blocking handle to the replicator, for threads that are not hot.
 #[derive(Debug)]
 pub(crate) struct Replicator {
     ends: Mutex<ControlEnds>,
@@ -281,7 +280,7 @@ impl Replicator {
         Arc::new(Self { ends: Mutex::new(ends), reads })
     }
 
-    /// Its answer; none if it does not run any more.
+    /// Sends a request and waits for the answer; `None` if the replicator does not respond.
     fn ask(&self, request: ControlRequest) -> Option<ControlAnswer> {
         let mut ends = self.ends.lock().unwrap_or_else(PoisonError::into_inner);
         // Discard late answers to earlier requests.
@@ -336,13 +335,13 @@ impl Replicator {
         }
     }
 
-    /// Another hot thread does not run: a primary hands over.
+    /// Tells the replicator that another hot thread has stalled, so that a primary hands over.
     pub(crate) fn report_stall(&self) {
         let _ = self.ask(ControlRequest::TileStalled);
     }
 
-    /// Before the process ends: if this node leads, another one is to lead, and clients wait for
-    /// no election. Gives up the lease in any case (SAFETY 13).
+    /// Called before the process exits. A leader hands over, so that clients need not wait for an
+    /// election. The lease is given up in any case (SAFETY 13).
     pub(crate) fn step_down(&self) {
         if let Some(ControlAnswer::Transferring(_)) = self.ask(ControlRequest::Transfer(None)) {
             let until = Instant::now() + PATIENCE;
@@ -358,8 +357,8 @@ impl Replicator {
     }
 }
 
-/// A path to a socket in this directory that is never too long for the system (108 bytes): through
-/// the directory itself, which has to stay open meanwhile.
+/// A path to the socket that always fits the system's limit of 108 bytes. It goes through the
+/// directory's file descriptor, which must stay open while the path is used.
 fn short_path(directory: &File) -> PathBuf {
     format!("/proc/self/fd/{}/{SOCKET}", directory.as_raw_fd()).into()
 }
@@ -408,7 +407,7 @@ fn hear(mut caller: &UnixStream, replicator: &Replicator, diagnosis: &Diagnosis)
 /// Asks the node that runs on this data directory.
 ///
 /// # Errors
-/// If none runs there, it is no cluster's member, or it does not answer.
+/// If no node runs there, it is not a cluster member, or it does not answer.
 pub fn ask(data: &Path, request: Request) -> io::Result<Answer> {
     let directory = File::open(data)?;
     let mut node = UnixStream::connect(short_path(&directory))?;
@@ -428,7 +427,7 @@ mod tests {
     use gavel_replication::control_links;
 
     #[test]
-    fn a_caller_is_answered_whatever_it_says_and_however_long_the_path_is() {
+    fn the_control_socket_answers_invalid_requests_and_works_under_a_long_path() {
         let dir = tempfile::tempdir().expect("a directory");
         let data = dir.path().join("d".repeat(120)).join("e".repeat(120));
         fs::create_dir_all(&data).expect("a long path");

@@ -1,7 +1,7 @@
 //! Reads the certificates and passwords that `[directory_server]` names, at start and at a reload.
 //!
 //! Invariants: a reload that fails changes nothing; only a restart switches TLS off.
-//! Not here: what they allow (gavel-directory-server).
+//! Not here: access control (gavel-directory-server).
 
 use crate::admin::settings::{read_configuration, read_file, read_tls, read_tokens};
 use crate::cli::Start;
@@ -10,30 +10,30 @@ use gavel_admin::tls::{self, ServerTls};
 use gavel_config::{ConfigError, DirectoryServerSettings, Settings, line_of};
 use gavel_io::peers::ClusterKey;
 
-/// What a reload replaces.
+/// The directory server's settings and credentials, which a reload replaces.
 pub struct Loaded {
-    /// The section.
+    /// The `[directory_server]` section.
     pub settings: DirectoryServerSettings,
-    /// The port's side of TLS.
+    /// The server-side TLS configuration.
     pub tls: Option<ServerTls>,
-    /// A standby's side of TLS to the leader.
+    /// The TLS client with which a standby connects to the leader.
     pub peer_tls: Option<tls::Connector>,
-    /// By user; `None` for one with a client certificate.
+    /// Each user's password; `None` for a user with a client certificate.
     pub passwords: Vec<Option<String>>,
-    /// Shows the leader that forwarded writes come from a member.
+    /// Proves to the leader that forwarded writes come from a member.
     pub cluster_key: ClusterKey,
 }
 
-/// The files of the configuration that the node was started with.
+/// Reads the files named by the configuration that the node was started with.
 ///
 /// # Errors
-/// If one cannot be read, or does not hold what it should.
+/// If a file is unreadable or invalid.
 pub fn read(start: &Start) -> Result<Loaded, ConfigError> {
     let file = start.config_file.as_ref().map(|path| path.display().to_string());
     load(start, &start.settings.directory_server, (&file.unwrap_or_default(), &start.text))
 }
 
-/// The files of the configuration as it is now.
+/// Reads the configuration file again, and the files that it names.
 ///
 /// # Errors
 /// As [`read`], and if the configuration is invalid.

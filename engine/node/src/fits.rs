@@ -12,22 +12,22 @@ use gavel_config::{ClusterSettings, Idle};
 use gavel_contract::{BookPlan, Machine, Plan};
 use gavel_io::confines::{Bound, Confines, MemoryBound};
 
-/// Rings, connections, the program itself, and what the kernel keeps for it (bytes).
+/// Memory for rings, connections, the program itself and its kernel structures (bytes).
 const OTHER_BYTES: u64 = 32 << 20;
-/// Addresses that are taken and hardly used: the program, stacks, the ends of huge pages (bytes).
-/// Under a limit on addresses the threads have no heaps of their own (cli.rs).
+/// Address space that is reserved but hardly used: the program, stacks, huge-page padding (bytes).
+/// Under an address-space limit, threads share one heap (cli.rs).
 const UNUSED_BYTES: u64 = 256 << 20;
 /// Threads beside the tiles: shadow, authenticator, read-ahead, log writer, flight recorder.
 /// The admin API adds two.
 const OTHER_THREADS: u64 = 7;
-/// A book is measured at this part of its size.
+/// A book's memory is extrapolated from a sample book that is smaller by this factor.
 const PART: u32 = 64;
 
 /// The resources that a node will use.
 #[derive(Clone, Copy, Debug)]
 struct Needs {
     memory_bytes: u64,
-    /// More, while a file is checked or reloaded.
+    /// Additional memory while a configuration file is checked or reloaded.
     parse_bytes: u64,
     threads: u64,
     /// Tiles that never sleep.
@@ -38,13 +38,13 @@ struct Needs {
 /// The result of the check: a refusal, and warnings.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Verdict {
-    /// Why it cannot serve here.
+    /// Why the node cannot run under these limits.
     pub(crate) refusal: Option<String>,
-    /// What will be slow, or may end it.
+    /// Limits that will slow the node down or may get it killed.
     pub(crate) warnings: Vec<String>,
 }
 
-/// Holds a node against what confines this process.
+/// Compares the node's needs with this process's resource limits.
 pub(crate) fn look(start: &Start) -> Verdict {
     let tiles = &start.topology.tiles;
     let plan = &start.settings.plan;
@@ -61,10 +61,10 @@ pub(crate) fn look(start: &Start) -> Verdict {
     verdict
 }
 
-/// Memory that a node with this plan takes by the time when its shadow follows.
+/// Estimates the memory that a node with this plan uses once its shadow is running.
 #[must_use]
 pub fn memory_bytes(plan: &Plan) -> u64 {
-    // Tables grow with their limits, and some have room beyond them: two small books tell both.
+    // Tables have a fixed overhead and grow with their limits: two small books give both terms.
     let one = book_bytes(&plan.book, 1);
     let growth = book_bytes(&plan.book, 2).saturating_sub(one);
     let machine = one + u64::from(PART - 1) * growth;
@@ -72,7 +72,7 @@ pub fn memory_bytes(plan: &Plan) -> u64 {
     2 * machine + reports as u64 + OTHER_BYTES
 }
 
-/// Memory of a book with so many parts in [`PART`] of this one's limits.
+/// Memory of a book whose limits are `parts` / [`PART`] of those in `book`.
 fn book_bytes(book: &BookPlan, parts: u32) -> u64 {
     let part = |whole: u32| whole.div_ceil(PART) * parts;
     let small = BookPlan {
@@ -140,7 +140,7 @@ fn no_memory(needed: u64, bound: &MemoryBound) -> Option<String> {
     })
 }
 
-/// Where it may go well.
+/// A warning if memory is tight, although the node may still run.
 fn tight(needed: u64, bound: &MemoryBound) -> Option<String> {
     let (needs, has) = (mib(needed), mib(bound.bytes));
     let whose = &bound.whose;
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_go_well_is_refused_with_its_numbers() {
+    fn limits_that_are_too_low_refuse_the_start_with_their_numbers() {
         let none = Confines::default;
         for (confines, parts) in [
             (memory(400, 0, 0, true), ["644 MiB", "400 MiB", "orders_max"]),
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn what_may_go_well_is_told() {
+    fn tight_limits_cause_a_warning() {
         let none = Confines::default;
         for (confines, part) in [
             (memory(400, 0, 300, true), "goes to the swap"),
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn a_books_memory_is_foreseen() {
+    fn the_memory_estimate_is_within_three_per_cent() {
         for text in ["", "[book]\norders_max = 65536\n", "[book]\norders_max = 3000000\n"] {
             let plan = Settings::parse("a.toml", text).unwrap().plan;
             let foreseen = memory_bytes(&plan);

@@ -1,4 +1,4 @@
-//! The life cycle of a cluster member that hosts another machine than the book: the directory.
+//! The life cycle of a cluster member whose state machine is the directory instead of the book.
 //!
 //! Inputs -> outputs: a [`Start`], a machine and its service -> a node that serves until stopped.
 //! Invariants: sequencer, journal and replicator have a tile of their own, so a slow request
@@ -41,7 +41,7 @@ pub(crate) const MARKER: &str = "directory";
 pub struct Hosted<M> {
     pub replica: Replica<M>,
     pub clock: SystemClock,
-    /// Asks the replicator, as the control socket does. It blocks.
+    /// Sends a request to the replicator, as the control socket does, and blocks until the answer.
     pub control: Arc<dyn Fn(control::Request) -> control::Answer + Send + Sync>,
     /// The node's findings, to which the service may add its own.
     pub diagnosis: Arc<Diagnosis>,
@@ -49,16 +49,16 @@ pub struct Hosted<M> {
 
 /// A service that runs on a thread of its own.
 pub trait Service {
-    /// Where clients connect.
+    /// The address that clients connect to.
     fn address(&self) -> SocketAddr;
 
-    /// To be called when the replica has news.
+    /// A waker that the node calls when new records or a read index are ready for the replica.
     fn waker(&self) -> Waker;
 
-    /// Reads its files again, and returns once they are in force.
+    /// Reloads the service's files, and returns once they are in force.
     ///
     /// # Errors
-    /// Why they cannot be used. Then nothing has changed.
+    /// If the files cannot be used; nothing has changed then.
     fn reload(&self) -> Result<(), String>;
 
     /// Before the node stops: sends clients elsewhere, and completes the calls under way.
@@ -79,8 +79,8 @@ pub fn is_hosted(data: &Path) -> bool {
     data.join(MARKER).is_file()
 }
 
-/// The plan of a hosted machine. Without instruments its digest differs from every matching
-/// engine's, which refuse it.
+/// The plan of a hosted machine. It has no instruments, so its digest differs from that of every
+/// matching engine, and these refuse its log.
 pub(crate) fn plan(settings: &Settings) -> Plan {
     let mut plan = settings.plan.clone();
     plan.book.symbols.clear();
@@ -90,7 +90,8 @@ pub(crate) fn plan(settings: &Settings) -> Plan {
     plan
 }
 
-/// Why the matching engine and its tools must not use this data directory, if so.
+/// An error message if this is a directory node's data directory, which the matching engine and its
+/// tools must not use.
 pub(crate) fn foreign(data: &Path) -> Option<String> {
     is_hosted(data).then(|| {
         let data = data.display();

@@ -1,8 +1,8 @@
 //! What a tile does between rounds without work.
 //!
-//! A tile that may park polls on for a while, because a wake-up costs tens of microseconds, and
-//! then sleeps. Where its CPU is contended it sleeps at once: a thread that yields waits for the
-//! others' whole time slices, and one that is woken does not.
+//! A tile that may park keeps polling for a while, because a wake-up costs tens of microseconds,
+//! and then sleeps. If its CPU is contended it sleeps at once: a thread that yields waits out the
+//! other threads' whole time slices, while a thread that is woken does not.
 //!
 //! Limits: [`SLEEP`], [`NAP`].
 //! Not here: what wakes a tile (gavel-io, doorbell.rs).
@@ -13,17 +13,20 @@ use gavel_types::Nanos;
 use std::thread;
 use std::time::Duration;
 
-/// Longest sleep of a tile that its ports wake: the resolution of its agents' timers.
+/// Longest sleep of a tile that I/O readiness can wake. This is the resolution of its agents'
+/// timers.
 const SLEEP: Duration = Duration::from_micros(500);
-/// Sleep of a tile among several. Rings wake no thread, so an order may wait this long.
+/// Sleep time when there are several tiles. Rings wake no thread, so an order may wait this long.
 const NAP: Duration = Duration::from_micros(50);
 /// How long a tile polls after its last work.
 const POLL_NS: u64 = 5_000_000;
-/// A yield that lasts this long gave a time slice to a thread that does not yield.
+/// A yield that lasts this long means that the CPU is contended: another thread used a whole time
+/// slice.
 const CONTENDED_NS: u64 = 1_500_000;
-/// How long a tile does not poll after that.
+/// How long a tile refrains from polling after it has detected contention.
 const CONTENTION_LASTS_NS: u64 = 50_000_000;
-/// Rounds without work before a sleep: an agent may leave something for one that ran before it.
+/// Idle rounds before a sleep. One is not enough: an agent may leave work for an agent earlier in
+/// the round.
 const ROUNDS_BEFORE_SLEEP: u32 = 2;
 
 pub(crate) struct Idler {
@@ -51,12 +54,14 @@ impl Idler {
         }
     }
 
-    /// For a tile whose work comes from another thread, which polling would keep from the CPU.
+    /// Disables polling, for a tile whose work comes from another thread that polling would starve
+    /// of CPU time.
     pub(crate) fn without_polling(self) -> Self {
         Self { poll_ns: 0, ..self }
     }
 
-    /// Follows every round, which began at `now`.
+    /// Called after every round, which began at `now`: spins, yields or sleeps if there was no
+    /// work.
     #[inline]
     pub(crate) fn after_round(&mut self, work: usize, now: Nanos) {
         match self.kind {

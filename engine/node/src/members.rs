@@ -11,7 +11,7 @@ use gavel_replication::{MemberChange, MemberRefusal, RosterEntry, Stage};
 use gavel_types::NodeId;
 use serde::{Deserialize, Serialize};
 
-/// An address in JSON is its text.
+/// Serializes an address as a string.
 mod as_text {
     use gavel_contract::Address;
     use serde::{Deserialize, Deserializer, Serializer, de};
@@ -44,29 +44,29 @@ pub enum Role {
 pub enum Change {
     /// Add a node.
     Add {
-        /// Its id.
+        /// The new node's id.
         node: u8,
-        /// Where other nodes reach it.
+        /// The address at which other nodes reach the new node.
         #[serde(with = "as_text")]
         address: Address,
-        /// Where clients reach it.
+        /// The address at which clients reach the new node.
         #[serde(with = "as_text")]
         orders: Address,
-        /// What it is to do.
+        /// The role that the new node is to get.
         role: Role,
         /// A member to remove once the new one is active.
         replaces: Option<u8>,
     },
     /// Remove a member, or cancel its joining.
     Remove {
-        /// Its id.
+        /// The member's node id.
         node: u8,
     },
     /// Make a learner a voter, or a voter a learner.
     SetRole {
-        /// Its id.
+        /// The member's node id.
         node: u8,
-        /// What it is to do.
+        /// The new role.
         role: Role,
     },
 }
@@ -74,16 +74,16 @@ pub enum Change {
 /// One member in a status.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
-    /// Its id.
+    /// The member's node id.
     pub node: u8,
-    /// The role it has, or is to get.
+    /// The role that the member has, or is to get.
     pub role: Role,
     /// joining, active, leaving or removed.
     pub state: String,
-    /// Where other nodes reach it.
+    /// The address at which other nodes reach the member.
     #[serde(with = "as_text")]
     pub address: Address,
-    /// Where clients reach it.
+    /// The address at which clients reach the member.
     #[serde(with = "as_text")]
     pub orders: Address,
 }

@@ -1,10 +1,10 @@
-//! Bounds the memory that reading a file may take, so that no file ends a node.
+//! Bounds the memory used to parse a file, so that no file can make a node run out of memory.
 //!
 //! A TOML parser takes up to some hundred times the size of its text. The cost is estimated from
 //! the text's punctuation, before it is parsed.
 //!
-//! Invariants: the start has counted the budget (fits.rs).
-//! Limits: [`BASE_BYTES`], and twice what the files of the start cost.
+//! Invariants: the resource check at startup includes this budget (fits.rs).
+//! Limits: [`BASE_BYTES`], plus twice the cost of the files read at startup.
 
 use crate::cli::Start;
 use gavel_config::ConfigError;
@@ -13,7 +13,8 @@ use std::sync::OnceLock;
 
 const BASE_BYTES: u64 = 64 << 20;
 
-/// Memory for a byte of text, a token, a value, and a table or a list. They err on the high side.
+/// Estimated parser memory per byte of text, per token, per value, and per table or list. The
+/// estimates err on the high side.
 const PER_BYTE: u64 = 32;
 const PER_TOKEN: u64 = 100;
 const PER_VALUE: u64 = 300;
@@ -34,13 +35,13 @@ fn cost_bytes(text: &str) -> u64 {
     text.bytes().map(cost).sum()
 }
 
-/// Fixes the budget of a node that starts, and returns it.
+/// Sets the budget once, at startup, and returns it.
 pub(crate) fn fix(start: &Start) -> u64 {
     let own = cost_bytes(&start.text) + start.keys.len() as u64 * PER_KEY;
     *BUDGET_BYTES.get_or_init(|| BASE_BYTES + 2 * own)
 }
 
-/// The longest file that is worth reading.
+/// The size of the longest file that could fit the budget.
 pub(crate) fn file_bytes_max() -> usize {
     let most = BUDGET_BYTES.get().map_or(usize::MAX, |budget| (budget / PER_BYTE) as usize);
     most.min(gavel_text::FILE_BYTES_MAX)

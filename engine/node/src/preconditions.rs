@@ -1,8 +1,8 @@
 //! Checks an operator's request against what the leader knows of its members, before the
 //! replicator acts on it.
 //!
-//! Invariants: a member that is late for a moment is no reason to refuse: a check is repeated for
-//! [`GRACE`].
+//! Invariants: a failed check is repeated for [`GRACE`], so that a member's momentary lag causes no
+//! refusal.
 //! Not here: what the replicator refuses by itself, such as a request to a standby.
 
 use crate::control::{Request, Status};
@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 const GRACE: Duration = Duration::from_millis(500);
 const POLL: Duration = Duration::from_millis(1);
 
-/// Why the request cannot have the result that was asked for, if that is known.
+/// The reason to refuse the request, if it is known that it cannot succeed.
 pub(crate) fn objection(request: Request, status: impl Fn() -> Option<Status>) -> Option<String> {
     if !matches!(request, Request::Transfer(Some(_)) | Request::Rule { .. }) {
         return None;

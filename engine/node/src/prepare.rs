@@ -13,7 +13,7 @@ use gavel_io::credentials;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-/// What stands in errors for a file where a flag is to blame.
+/// Shown in errors in place of a file name when a flag is at fault.
 const COMMAND_LINE: &str = "command line";
 
 /// Where a path was written: the flag, or the key of the configuration.
@@ -37,14 +37,14 @@ impl Asked<'_> {
         }
     }
 
-    /// The path that is meant. A name that is there exactly as it is written is what is meant, and
-    /// `notes` says so: no log is left behind because its name could be read in another way.
+    /// Expands `~` and variables in a path. If a file exists under the literal name, that one is
+    /// used and a note is added to `notes`, so that expansion never abandons an existing log.
     pub(crate) fn path(
         &self,
         written: &Path,
         notes: &mut Vec<String>,
     ) -> Result<PathBuf, ConfigError> {
-        // What is no text has nothing that a shell would replace.
+        // A path that is not UTF-8 is not expanded.
         let Some(text) = written.to_str() else { return Ok(written.into()) };
         let meant = expand(text, |name| std::env::var(name).ok());
         let is_as_written = meant.as_ref().is_ok_and(|path| path == written);
@@ -95,12 +95,13 @@ impl Asked<'_> {
     }
 }
 
-/// The whole path, links and all; as it is where the working directory is gone.
+/// The absolute path, without resolving symlinks; unchanged if the working directory is gone.
 pub(crate) fn whole(path: &Path) -> PathBuf {
     std::path::absolute(path).unwrap_or_else(|_| path.into())
 }
 
-/// Why there can be no directory at a path, if something else is in the way of it.
+/// Why `path` cannot be a data directory, if it is an unfinished restore, a backup, a file or a
+/// dangling link.
 pub(crate) fn in_the_way(path: &Path) -> Option<String> {
     if crate::backup::is_unfinished(path) {
         let name = path.display();
@@ -134,7 +135,7 @@ pub(crate) fn in_the_way(path: &Path) -> Option<String> {
     None
 }
 
-/// The path of a flag.
+/// Expands a path given with a command-line flag.
 pub(crate) fn flag_path(
     name: &str,
     written: &Path,
@@ -148,7 +149,7 @@ pub(crate) fn flag_text(name: &str, path: &Path) -> Result<String, ConfigError> 
     Asked::flag(name).text(path)
 }
 
-/// Reads a file of keys for a reload. It may be empty: the last key can be withdrawn too.
+/// Reads the clients' key file for a reload. It may be empty: the last key can be withdrawn too.
 pub(crate) fn read_keys(path: &Path) -> Result<Vec<SessionKey>, ConfigError> {
     let text = Asked::flag("sessions.keys").text(path)?;
     parse_keys(&path.display().to_string(), &text, credentials::is_public_key)

@@ -3,7 +3,7 @@
 //! Inputs -> outputs: a path, then an address -> a file of one line, for supervisors and scripts.
 //! Invariants: a reader sees a complete address or no file. The node locks the file, so a second
 //! start cannot remove it. Other files are never overwritten.
-//! Limits: a process that is killed leaves it; the next start removes it first of all.
+//! Limits: a killed process leaves the file behind; the next start removes it before anything else.
 //! Not here: when a node serves.
 
 use gavel_config::ConfigError;
@@ -14,20 +14,20 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
-/// More than an address takes (bytes).
+/// An upper bound on the length of an address (bytes).
 const ADDRESS_BYTES_MAX: u64 = 128;
 
 /// A ready file that this process will write, or has written.
 #[derive(Debug)]
 pub(crate) struct ReadyFile(Mutex<Option<Place>>);
 
-/// Where it is, until it is removed.
+/// The ready file's paths and handle, held until it is removed.
 #[derive(Debug)]
 struct Place {
     path: PathBuf,
-    /// It is written here, and renamed when it is whole.
+    /// The temporary path, renamed to `path` once the address is written.
     half: PathBuf,
-    /// Locked.
+    /// The open file, which this process keeps locked.
     file: File,
 }
 
@@ -76,11 +76,11 @@ fn look(path: &Path) -> Result<Found, ConfigError> {
 }
 
 impl ReadyFile {
-    /// Removes what an earlier process left. That of a node that runs stays: whether this one may
-    /// start at all is decided later.
+    /// Removes a ready file left by an earlier process. The file of a running node stays: whether
+    /// this node may start is decided later.
     ///
     /// # Errors
-    /// If there is something that is no ready file, or that cannot be removed.
+    /// If the path holds something other than a ready file, or the removal fails.
     pub(crate) fn clear(path: &Path) -> Result<(), ConfigError> {
         if let Found::Left = look(path)? {
             std::fs::remove_file(path).map_err(|error| {
@@ -91,11 +91,11 @@ impl ReadyFile {
         Ok(())
     }
 
-    /// Takes the place for this process, so that nothing stands in the way when it serves. None: no
-    /// ready file is asked for.
+    /// Reserves the ready file for this process, so that publishing it later cannot be blocked.
+    /// `path` is `None` if no ready file was requested.
     ///
     /// # Errors
-    /// If a node that runs has it, or it cannot be written.
+    /// If a running node holds the file, or it cannot be written.
     pub(crate) fn claim(path: Option<&Path>) -> Result<Arc<Self>, ConfigError> {
         let Some(path) = path else { return Ok(Arc::new(Self(Mutex::new(None)))) };
         Self::clear(path)?;
@@ -118,7 +118,7 @@ impl ReadyFile {
         Ok(Arc::new(Self(Mutex::new(Some(place)))))
     }
 
-    /// Says where this node serves.
+    /// Writes the node's address to the ready file.
     ///
     /// # Errors
     /// If the file cannot be written.
@@ -132,7 +132,7 @@ impl ReadyFile {
         })
     }
 
-    /// Removes it, if it still is this process's. A second call does nothing.
+    /// Removes the ready file if it still belongs to this process. A second call does nothing.
     pub(crate) fn remove(&self) {
         let mut place = self.0.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         let Some(Place { path, half, file }) = place.take() else { return };
@@ -140,7 +140,7 @@ impl ReadyFile {
         for path in [path, half] {
             let found = std::fs::symlink_metadata(&path);
             if found.is_ok_and(|found| (found.dev(), found.ino()) == (ours.dev(), ours.ino())) {
-                // If it cannot be removed the next start will say so.
+                // If the removal fails, the next start reports it.
                 let _ = std::fs::remove_file(&path);
             }
         }

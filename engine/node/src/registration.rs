@@ -20,7 +20,7 @@ use std::net::SocketAddr;
 use std::thread;
 use std::time::Duration;
 
-/// Between two looks for the result of a look-up.
+/// The interval at which the result of a DNS lookup is polled.
 const LOOKUP_POLL: Duration = Duration::from_millis(50);
 
 /// Starts the thread on the caller's CPUs. It ends with the process, and the lease runs out.
@@ -104,7 +104,7 @@ impl Registration {
         client.timeout = timeout;
         let token = log_in(&client, &self.settings.login)?;
         let call = |path: &str, body: Value| post(&client, token.as_deref(), path, &body);
-        // A TTL of 0, which means that the lease has ended, is left out.
+        // The answer omits a TTL of 0, which means that the lease has expired.
         if !self.lease.is_null()
             && !call("lease/keepalive", json!({ "ID": self.lease }))?["result"]["TTL"].is_null()
         {

@@ -7,7 +7,7 @@
 //! The file holds the number of reloads so far, then a line for each failure of the last one.
 //!
 //! Invariants: a reload has failed if it has logged `reload_failed`. A systemd credential is a copy
-//! made at the start, so reading it again is a failure too: what was withdrawn would stay valid.
+//! made at startup, so rereading one counts as a failure too: withdrawn keys would stay valid.
 //! Limits: [`ANSWER_MAX`].
 //! Not here: what is reloaded (reread.rs, hosted.rs).
 //! Source: systemd.service(5), `ExecReload=`; systemd.exec(5), `LoadCredential=`.
@@ -39,7 +39,7 @@ pub(crate) fn finding() -> Option<Finding> {
     Some(Finding::new(Severity::Warning, "reload_failed", summary, action))
 }
 
-/// Called once by a node that starts with this configuration.
+/// Called once at startup: notes which keys name systemd credentials, and creates the result file.
 pub(crate) fn prepare(configuration: &str) {
     COPIED.get_or_init(|| copied_keys(configuration));
     if let Some(file) = file().filter(|file| !file.exists()) {
@@ -47,7 +47,7 @@ pub(crate) fn prepare(configuration: &str) {
     }
 }
 
-/// The configuration keys whose files a reload cannot see change.
+/// The configuration keys that name a systemd credential, whose changes a reload cannot see.
 pub(crate) fn copied() -> &'static [String] {
     COPIED.get().map_or(&[], Vec::as_slice)
 }
@@ -124,7 +124,7 @@ fn answer(file: &Path, count: u64, failures: &[String]) {
     let lines = failures.iter().map(|why| events::printable(why) + "\n");
     let (text, half) =
         (format!("{count}\n{}", lines.collect::<String>()), file.with_extension("tmp"));
-    // Without an answer the request fails by its timeout.
+    // If the write fails, `gaveld --reload` times out.
     let _ = fs::write(&half, text).and_then(|()| fs::rename(&half, file));
 }
 

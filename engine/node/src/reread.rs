@@ -1,7 +1,7 @@
 //! What SIGHUP and `gavel config reload` read again: `[admin]`, the clients' keys, the cluster key.
 //!
-//! Invariants: a file that cannot be used changes nothing. When a reload has ended, what it
-//! withdrew opens nothing any more.
+//! Invariants: an unusable file changes nothing. Once a reload has ended, the credentials that it
+//! withdrew grant no access.
 //! Not here: the admin API's own files (admin/settings.rs); systemd (reload.rs).
 
 use crate::admin::Service;
@@ -11,14 +11,15 @@ use crate::{authenticator, member, say};
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Reloads that the main thread has begun, and ended.
+/// Counts of the reloads that the main thread has begun and ended.
 static BEGUN: AtomicU64 = AtomicU64::new(0);
 static ENDED: AtomicU64 = AtomicU64::new(0);
 
-/// Asks the main thread for a reload. The function that is returned is true once that has ended.
+/// Asks the main thread for a reload. The returned function returns true once that reload has
+/// ended.
 pub(crate) fn request() -> impl Fn() -> bool {
     let begun = BEGUN.load(Ordering::Acquire);
-    // A valid signal is always raised.
+    // Raising a valid signal cannot fail.
     let _ = signal_hook::low_level::raise(signal_hook::consts::SIGHUP);
     move || ENDED.load(Ordering::Acquire) > begun
 }

@@ -30,11 +30,11 @@ pub(crate) use event;
 pub(crate) struct Mode {
     pub(crate) name: &'static str,
     pub(crate) notes: Vec<String>,
-    /// What the disk keeps of it.
+    /// Whether the disk keeps written data across a power loss or a reboot.
     pub(crate) keeps: Keeps,
 }
 
-/// How paths were understood, where they can be read in two ways.
+/// Logs warnings about the order address and about ambiguous paths.
 pub(crate) fn notes(start: &Start) {
     crate::member::setup::warn_of_address(start);
     for note in &start.notes {
@@ -74,7 +74,7 @@ pub(crate) fn not_tuned(wrong: &[String]) {
 }
 
 pub(crate) fn recovered(handles: &Handles) {
-    // That a snapshot is damaged is said even by a quiet node.
+    // A damaged snapshot is reported even with --quiet.
     for passed in &handles.restart.passed_over {
         event!(
             SnapshotDamaged,
@@ -104,7 +104,7 @@ pub(crate) fn recovered(handles: &Handles) {
     }
 }
 
-/// Most symbols that are named.
+/// Most symbols that the warning about Day orders lists.
 const SYMBOLS_NAMED_MAX: usize = 8;
 
 /// Warns of Day orders from earlier days, even with --quiet: an operator must end them.
@@ -152,7 +152,7 @@ pub(crate) fn serving(
     stages: &StartTimes,
     times: &Times,
 ) {
-    // That orders can be lost is said even by a quiet node.
+    // Storage that can lose orders is reported even with --quiet.
     match &mode.keeps {
         Keeps::All => {}
         Keeps::UntilCrash(why) => event!(
@@ -195,14 +195,14 @@ pub(crate) fn serving(
     if events::is_json() {
         return tell!(Serving, "Serving orders on {address}.");
     }
-    // Last and set apart, so that it stays on the screen below the details.
+    // Printed last and set apart, so that the address stays on the screen below the details.
     tell!("");
     tell!(Serving, "Serving orders on {address}. Ctrl-C stops.");
     tell!("Next, see a trade from another terminal:");
     tell!("  cargo run --release -p gavel-client --example trade -- {address}");
 }
 
-/// Prints the shadow's news. Failures are printed even with --quiet.
+/// Logs an event from the shadow. Failures are printed even with --quiet.
 pub(crate) fn shadow(news: &ShadowNews) {
     let mib = |bytes: u64| bytes as f64 / f64::from(1 << 20);
     match news {
@@ -280,7 +280,7 @@ pub(crate) fn no_pause() {
     );
 }
 
-/// A member goes back to what its cluster has decided, or on to it.
+/// Logs why the member restarts.
 pub(crate) fn begins_anew(cause: Option<RestartCause>) {
     if cause == Some(RestartCause::Diverged) {
         return event!(Rebuilding, "this node restarts to rebuild its state from snapshot and log");

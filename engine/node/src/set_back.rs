@@ -2,7 +2,7 @@
 //! until the clock has caught up, and timers fire late.
 //!
 //! Inputs -> outputs: the last record's time at start, then clock samples -> warnings.
-//! Invariants: one message when it begins, one when it is over.
+//! Invariants: one warning when the clock falls behind, and one when it has caught up.
 //! Limits: steps below [`LEAST_NS`] are normal for time daemons and are ignored. Changes between
 //! two samples are not seen.
 //! Source: SAFETY 21.
@@ -11,7 +11,7 @@ use gavel_contract::Now;
 use gavel_types::Nanos;
 use std::time::Duration;
 
-/// Least distance that is told (ns).
+/// The smallest backward step that is reported (ns).
 const LEAST_NS: u64 = 1_000_000_000;
 
 /// The clock fell behind the log, or caught up.
@@ -19,16 +19,16 @@ const LEAST_NS: u64 = 1_000_000_000;
 pub(crate) enum ClockWarning {
     /// The clock is behind the log's time, by so much.
     Behind(Duration),
-    /// It has caught up.
+    /// The clock has caught up with the log's time.
     CaughtUp,
 }
 
-/// Where log time is, and whether the clock is behind it.
+/// Tracks the log's time, and whether the clock is behind it.
 #[derive(Debug)]
 pub(crate) struct SetBack {
-    /// As the sequencer counts it.
+    /// The log's time, computed as the sequencer does.
     time: Nanos,
-    /// At the last look.
+    /// The monotonic time at the last sample.
     mono: Option<Nanos>,
     is_behind: bool,
 }
@@ -39,7 +39,7 @@ impl SetBack {
         Self { time: last, mono: None, is_behind: false }
     }
 
-    /// Looks at the clocks.
+    /// Takes a clock sample, and returns a warning if the clock has fallen behind or caught up.
     pub(crate) fn look(&mut self, now: Now) -> Option<ClockWarning> {
         let passed = now.mono.since(self.mono.unwrap_or(now.mono));
         self.mono = Some(now.mono);
@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_goes_on_is_not_worth_a_word() {
+    fn a_clock_that_advances_or_steps_back_slightly_causes_no_warning() {
         let mut watch = SetBack::new(Nanos(10 * S));
         for (mono, utc) in [(1, 10 * S), (2, 11 * S), (2, 11 * S - S / 2), (4, 13 * S)] {
             assert_eq!(watch.look(at(mono, utc)), None, "{utc}");
@@ -78,20 +78,20 @@ mod tests {
     }
 
     #[test]
-    fn one_that_is_set_back_is_told_once_and_once_when_it_has_caught_up() {
+    fn a_clock_set_back_is_reported_once_and_again_when_it_has_caught_up() {
         let mut watch = SetBack::new(Nanos(0));
         assert_eq!(watch.look(at(1, 100 * S)), None);
         assert_eq!(watch.look(at(1, 40 * S)), Some(ClockWarning::Behind(Duration::from_secs(60))));
         assert_eq!(watch.look(at(11, 50 * S)), None);
         assert_eq!(watch.look(at(11, 30 * S)), None, "further back is the same trouble");
-        // UTC is where it was; the log has gone on at half speed, and is at 135 s.
+        // UTC is back at 100 s, but the log's time has advanced at half speed to 135 s.
         assert_eq!(watch.look(at(71, 100 * S)), None);
         assert_eq!(watch.look(at(141, 170 * S)), Some(ClockWarning::CaughtUp));
         assert_eq!(watch.look(at(142, 171 * S)), None);
     }
 
     #[test]
-    fn a_log_from_the_future_is_told_at_the_start() {
+    fn a_log_ahead_of_the_clock_is_reported_at_the_start() {
         let mut watch = SetBack::new(Nanos(3_600 * S));
         assert_eq!(watch.look(at(1, S)), Some(ClockWarning::Behind(Duration::from_secs(3_599))));
     }

@@ -31,7 +31,7 @@ pub(crate) enum Signal {
 /// Signals, waited for on the main thread.
 pub(crate) struct Signals {
     told: mpsc::Receiver<Signal>,
-    /// How far the start is.
+    /// `STARTING`, `SERVING`, or `BROKEN_OFF` if a stop signal arrived during startup.
     stage: Arc<AtomicU8>,
 }
 
@@ -40,7 +40,7 @@ const SERVING: u8 = 1;
 const BROKEN_OFF: u8 = 2;
 
 impl Signals {
-    /// Hears signals from now on.
+    /// Installs the signal handlers, and starts the thread that receives signals.
     ///
     /// # Errors
     /// If the system refuses a handler or a thread.
@@ -57,7 +57,7 @@ impl Signals {
                     SIGUSR1 => Signal::Snapshot,
                     SIGHUP => Signal::ReadAgain,
                     SIGTSTP => Signal::Pause,
-                    // Means nothing here, and is no reason to end.
+                    // SIGUSR2 is caught only so that it does not kill the process.
                     SIGUSR2 => continue,
                     _ => Signal::Stop,
                 };
@@ -74,7 +74,8 @@ impl Signals {
         Ok(Self { told, stage })
     }
 
-    /// The node is about to serve: from now on it stops in order. False if it is ending already.
+    /// Marks the node as serving, so that a stop signal now causes an orderly shutdown. False if
+    /// the process is already exiting.
     pub(crate) fn is_to_serve(&self) -> bool {
         go_on(&self.stage, SERVING)
     }
@@ -85,7 +86,7 @@ impl Signals {
     }
 }
 
-/// Leaves the start, to this stage; false if that was done before.
+/// Moves from `STARTING` to `next`; false if that stage was already left.
 fn go_on(stage: &AtomicU8, next: u8) -> bool {
     stage.compare_exchange(STARTING, next, Ordering::AcqRel, Ordering::Acquire).is_ok()
 }

@@ -3,7 +3,8 @@
 //! On a full disk every retry fails with an allocated message. The messages go to a housekeeping
 //! thread, which frees them and prints the newest.
 //!
-//! Inputs -> outputs: a store -> the same store, whose "full" answers have no text; the texts.
+//! Inputs -> outputs: a store -> the same store with empty disk-full messages, and a ring of those
+//! messages.
 //! Invariants: no message is freed here; a completion waits until the ring has room for its
 //! message.
 //! Limits: [`TEXTS_MAX`] queued messages.
@@ -14,27 +15,28 @@ use gavel_contract::{
 };
 use gavel_link::{Reader, Writer, ring};
 
-/// Most texts that wait to be taken.
+/// Most queued error messages.
 const TEXTS_MAX: usize = 64;
 
 /// The operation that failed on a full disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum NoRoom {
-    /// Another segment: what the system says.
+    /// Creating a segment failed, with this error message.
     Segment(String),
-    /// A write into a segment that is there.
+    /// A write into an existing segment failed.
     Write(LogWrite),
 }
 
-/// A store that gives the texts of a full disk away.
+/// A log store that moves its disk-full messages into a ring.
 pub(crate) struct Silenced<S> {
     store: S,
     texts: Writer<NoRoom>,
-    /// At most one segment is prepared at a time, so at most one answer waits.
+    /// A failed segment whose message waits for room in the ring. Only one segment is prepared at a
+    /// time.
     withheld: Option<(SegmentNo, String)>,
 }
 
-/// The store, and its texts.
+/// Wraps a store, and also returns the ring of its disk-full messages.
 pub(crate) fn silenced<S>(store: S) -> (Silenced<S>, Reader<NoRoom>) {
     let (texts, taken) = ring(TEXTS_MAX);
     (Silenced { store, texts, withheld: None }, taken)
@@ -72,7 +74,7 @@ impl<S: LogStore> LogStore for Silenced<S> {
                     self.withheld = Some((segment, why.facts));
                 }
                 LogDone::NoRoom(write) => {
-                    // There is nothing to free in it: without a place it is not told.
+                    // This notice owns no heap memory, so it can be dropped if the ring is full.
                     if self.texts.has_room(1) {
                         self.texts.push(NoRoom::Write(write));
                     }
@@ -95,7 +97,7 @@ impl<S: LogStore> LogStore for Silenced<S> {
 mod tests {
     use super::*;
 
-    /// Says that the disk is full whenever it is asked for a segment, and nothing else.
+    /// A store that fails every new segment with a disk-full error, and does nothing else.
     struct Full(Option<SegmentNo>);
 
     impl LogStore for Full {
@@ -123,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_waits_until_its_text_has_a_place() {
+    fn a_failure_is_withheld_until_the_ring_has_room_for_its_message() {
         let (mut store, mut texts) = silenced(Full(None));
         let silent = |segment| {
             let why = StoreFault { kind: StoreFaultKind::Full, facts: String::new() };

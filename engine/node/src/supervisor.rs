@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 
 /// Longest recovery during which the watchdog is fed: the unit's `TimeoutStartSec`.
 const RECOVERY_MAX: Duration = Duration::from_secs(15 * 60);
-/// How often the watchdog is fed within its timeout.
+/// How many times the watchdog is fed within its timeout.
 const FEEDS_PER_TIMEOUT: u32 = 4;
 
 /// The node's side of the service manager.
@@ -60,7 +60,7 @@ impl Supervisor {
         })
     }
 
-    /// Clients can connect.
+    /// Tells systemd that the node is ready for clients.
     pub(crate) fn ready(&mut self, address: SocketAddr) {
         self.recovering = None;
         notify(&[NotifyState::Ready, NotifyState::Status(&format!("orders on {address}"))]);
@@ -97,7 +97,7 @@ impl Supervisor {
         }
     }
 
-    /// An orderly shutdown begins.
+    /// Tells systemd that an orderly shutdown has begun.
     pub(crate) fn stopping(self) {
         notify(&[NotifyState::Stopping, NotifyState::Status("stopping")]);
     }
@@ -109,7 +109,7 @@ pub(crate) fn failed(why: &str) {
 }
 
 fn notify(state: &[NotifyState<'_>]) {
-    // A service manager that hears nothing acts on its own timeouts.
+    // If the notification is lost, systemd acts on its own timeouts.
     let _ = sd_notify::notify(state);
 }
 

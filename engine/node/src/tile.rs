@@ -23,13 +23,13 @@ pub struct Running {
 }
 
 impl Running {
-    /// Its rounds so far, as of its last look at the stop flag; the count wraps.
+    /// The number of rounds that the tile has run; the count wraps.
     #[must_use]
     pub fn rounds(&self) -> u32 {
         self.progress.load(Ordering::Relaxed)
     }
 
-    /// Waits for its end.
+    /// Waits for the tile's thread to exit.
     pub fn join(self) {
         if self.handle.join().is_err() {
             // The panic has been printed; a tile that panics has broken an invariant.
@@ -38,8 +38,8 @@ impl Running {
     }
 }
 
-/// A tile that panics has broken an invariant: the process ends, also where panics unwind, rather
-/// than go on with some of its agents.
+/// Aborts the process if a tile panics, even when panics unwind: an invariant is broken, so the
+/// other agents must not continue.
 struct AbortOnPanic;
 
 impl Drop for AbortOnPanic {
@@ -50,8 +50,8 @@ impl Drop for AbortOnPanic {
     }
 }
 
-/// Starts a tile. `placed` is called once, from the thread, when it sits where the topology says,
-/// or with what went wrong.
+/// Starts a tile. The new thread calls `placed` once, with the result of pinning itself to the CPU
+/// that the topology names.
 ///
 /// # Errors
 /// If the system refuses a thread.

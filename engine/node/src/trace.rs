@@ -8,7 +8,7 @@ use std::fmt::Write;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
-/// Cycles kept of one agent; later ones are counted, not kept.
+/// Most cycles recorded for one agent; later ones are dropped.
 const CYCLES_MAX: usize = 1 << 20;
 
 /// What one agent did: (start, end) of each cycle with work (monotone, ns).

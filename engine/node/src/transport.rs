@@ -19,13 +19,13 @@ use std::os::fd::RawFd;
 pub(crate) struct Transport {
     pub(crate) ingress: TcpIngress,
     pub(crate) egress: TcpEgress,
-    /// For the peer network.
+    /// The AF_XDP device for the peer network, if any.
     pub(crate) peers: Option<Device>,
-    /// What wakes a sleeping tile.
+    /// The file descriptors whose readiness wakes a sleeping tile.
     pub(crate) readiness: Vec<RawFd>,
 }
 
-/// What `[xdp]` asks for, checked against the addresses and the topology.
+/// The AF_XDP redirects that `[xdp]` configures, checked against the addresses and the topology.
 pub(crate) fn redirects(
     settings: &Settings,
     topology: &Topology,
@@ -143,7 +143,7 @@ pub(crate) fn run_loader(start: &Start) -> Result<(), Failure> {
     let path = &start.settings.transport.loader;
     let loader = Loader::start(path, &start.redirects).map_err(failure)?;
     events::announce(Kind::Serving, &format!("AF_XDP loader at {}", path.display()));
-    // A service manager that hears nothing acts on its own timeouts.
+    // If the notification is lost, systemd acts on its own timeouts.
     let _ = sd_notify::notify(&[sd_notify::NotifyState::Ready]);
     loop {
         if let Err(error) = loader.serve_one().map_err(failure)? {

@@ -1,14 +1,14 @@
-//! Whether this host is tuned for low latency: said at a start, and asked for by
-//! `--require-tuning`.
+//! Checks whether this host is tuned for low latency. The result is printed at startup, and
+//! enforced by `--require-tuning`.
 //!
-//! Not here: what belongs to it, and how it is mended (gavel-tuning).
+//! Not here: the tuning knobs, and how they are applied (gavel-tuning).
 
 use crate::cli::Start;
 use crate::say;
 use std::path::Path;
 
-/// Looks at the host, and says what is not tuned. Returns why the node must not start, if the host
-/// has to be tuned and is not.
+/// Checks the host and prints the settings that are not tuned. Returns the reason to refuse the
+/// start, if tuning is required and missing.
 pub(crate) fn look(start: &Start) -> Option<String> {
     if start.quiet && !start.require_tuning {
         return None;

@@ -12,17 +12,18 @@ use serde::{Deserialize, Serialize};
 pub struct Verification {
     /// The record of the newest round; 0 before the first.
     pub index: u64,
-    /// Every member with a copy reported the same digest there.
+    /// True if every member with a copy of the log reported the same digest at `index`.
     pub agree: bool,
     /// The digests reported so far.
     pub digests: Vec<Digest>,
-    /// Members that were wrong and have not matched since; without a majority, all that reported.
+    /// Members whose digest differed and has not matched since; if no digest has a majority, all
+    /// that reported.
     pub differing: Vec<u8>,
     /// Members that have not reported for this round.
     pub missing: Vec<u8>,
     /// Rounds since this node started.
     pub rounds: u64,
-    /// How often a member was found wrong since then.
+    /// The number of digest mismatches since this node started.
     pub mismatches: u64,
     /// Members that have not yet read their log and snapshots again, as this node asked them to.
     #[serde(default)]
@@ -30,7 +31,7 @@ pub struct Verification {
     /// Members that have found damage on their disk since they started.
     #[serde(default)]
     pub found_damage: Vec<u8>,
-    /// Those of them that have not repaired it yet.
+    /// The members of `found_damage` that have not repaired their damage yet.
     #[serde(default)]
     pub damaged: Vec<u8>,
 }
@@ -38,7 +39,7 @@ pub struct Verification {
 /// One member's digest.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Digest {
-    /// Its id.
+    /// The member's node id.
     pub node: u8,
     /// 16 hexadecimal digits.
     pub digest: String,

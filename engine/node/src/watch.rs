@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 /// The state at the last poll.
 pub(crate) struct Watch {
     intake: Flag,
-    /// What the store says of a full disk.
+    /// The log store's disk-full messages.
     full_disk: Reader<NoRoom>,
     why: String,
     is_stopped: bool,
@@ -25,7 +25,7 @@ pub(crate) struct Watch {
 }
 
 impl Watch {
-    /// How often it looks.
+    /// The polling interval.
     pub(crate) const EVERY: Duration = Duration::from_millis(100);
 
     pub(crate) fn new(handles: &Handles, full_disk: Reader<NoRoom>, step: ClockStep) -> Self {
@@ -42,7 +42,7 @@ impl Watch {
         }
     }
 
-    /// Notes what changed since the last look.
+    /// Polls the clock, the shadow and the disk, and passes changes on to the diagnosis.
     pub(crate) fn look(&mut self, handles: &mut Handles, now: Now, admin: Option<&Service>) {
         let now = self.step.look(now);
         if self.step.ahead.is_some() != self.diagnosis.facts().clock_ahead.is_some() {
@@ -56,7 +56,8 @@ impl Watch {
         while let Some(news) = handles.news.pop() {
             say::shadow(&news);
             if matches!(news, ShadowNews::Repaired { .. }) {
-                // The executor has new memory. If locking is refused, the start has said so.
+                // Lock the executor's new memory. If locking is not allowed, that was reported at
+                // startup.
                 let _ = gavel_io::memory::lock_no_more();
             }
             let failure = match news {

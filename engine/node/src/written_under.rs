@@ -1,8 +1,8 @@
 //! Keeps a copy of the configuration beside the log, so that a refused start can name the changed
 //! keys and tools can find the cluster's name.
 //!
-//! Inputs -> outputs: the text of a configuration that serves -> a file in the data directory; that
-//! file and the plan of a start that was refused -> the keys that differ.
+//! Inputs -> outputs: the configuration of a successful start -> a file in the data directory; that
+//! file and the plan of a refused start -> the keys that differ.
 //! Invariants: a start does not need the copy; the log's own digest decides. Without it, changed
 //! keys are not named and `gavel cluster alone` is refused.
 //! Not here: limits, which the log itself names.
@@ -13,18 +13,18 @@ use std::path::Path;
 
 pub(crate) const NAME: &str = "configuration.toml";
 
-/// Keeps the text, if it is another than was kept.
+/// Stores the configuration text, unless the stored copy is identical.
 pub(crate) fn keep(directory: &Path, text: &str) {
     let path = directory.join(NAME);
     if std::fs::read_to_string(&path).is_ok_and(|kept| kept == text) {
         return;
     }
     let half = path.with_extension("half");
-    // On a full disk it is not kept, and the keys are not named.
+    // Ignore errors such as a full disk: a refused start then cannot name the changed keys.
     let _ = std::fs::write(&half, text).and_then(|()| std::fs::rename(&half, &path));
 }
 
-/// The cluster whose member was last started here, if one was.
+/// The `[cluster]` settings of the last start in this directory, if it had any.
 pub(crate) fn cluster(directory: &Path) -> Option<ClusterSettings> {
     let kept = std::fs::read_to_string(directory.join(NAME)).ok()?;
     Settings::parse(NAME, &kept).ok()?.cluster

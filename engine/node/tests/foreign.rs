@@ -56,7 +56,7 @@ fn foreign_clients_of_every_version_trade_over_the_wire() {
     let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let node = Node::start(directory.path());
     let (host, port) = node.address.rsplit_once(':').unwrap();
-    // One after the other on one node, each generated from a schema of its own.
+    // Clients generated from each schema version trade on the same node, one after the other.
     let schemas = [
         "schema/gavel.xml",
         "tests/schemas/version_2.xml",

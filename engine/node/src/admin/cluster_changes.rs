@@ -94,7 +94,7 @@ impl Service {
         Ok(Applied { leader, ..Applied::new(changed, summary) })
     }
 
-    /// Maintenance lasts across restarts.
+    /// Re-enters maintenance after a restart if the marker file exists.
     pub(super) fn resume_maintenance(&self) {
         if self.start.settings.data_dir.join(MAINTENANCE_FILE).exists() {
             // A replicator that answers late still carries out the request.

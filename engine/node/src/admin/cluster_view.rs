@@ -1,4 +1,4 @@
-//! From the replicator's samples to lag, reachability and failovers.
+//! Derives lag, reachability and failover counts from the replicator's samples.
 //!
 //! Limits: lag in seconds has the resolution of the samples, 20 ms.
 
@@ -12,7 +12,7 @@ use gavel_raft::Role;
 use gavel_types::{Index, Nanos, NodeId, Term};
 use std::collections::VecDeque;
 
-/// Points kept of the log's growth; beyond this the older half is thinned.
+/// Most samples of the log's growth that are kept; beyond this the older half is thinned.
 const HISTORY_MAX: usize = 2_048;
 /// A peer is down after this much silence and more than a few missed heartbeats.
 const SILENCE_NS_MAX: u64 = 1_000_000_000;
@@ -23,9 +23,9 @@ pub(super) struct ClusterView {
     /// The last leader that was known.
     leader: Option<NodeId>,
     last: Option<Index>,
-    /// What a leader had committed when this process first heard one.
+    /// The leader's commit index when this process first learned of a leader.
     first_commit: Option<Index>,
-    /// This process has applied as much.
+    /// True once this process has applied the log up to `first_commit`.
     has_caught_up: bool,
     pub(super) failovers: u64,
     pub(super) received_entries: u64,
@@ -159,7 +159,7 @@ impl History {
         self.0.push_back((head, at));
     }
 
-    /// Forgets what every member has.
+    /// Drops the samples up to `upto`, the index that every member has reached.
     fn forget(&mut self, upto: Index) {
         while self.0.len() > 1 && self.0.pop_front_if(|(index, _)| *index <= upto).is_some() {}
     }
@@ -171,7 +171,7 @@ impl History {
     }
 }
 
-/// What the slowest peer has on its disk; at a standby, what it has itself.
+/// The durable index of the slowest peer; on a standby, its own durable index.
 fn slowest(ReplicatorSample { status, .. }: &ReplicatorSample) -> Index {
     status.peers.iter().flatten().map(|peer| peer.durable).min().unwrap_or(status.durable)
 }

@@ -1,4 +1,5 @@
-//! From the replicator's view of directories, limits and snapshots to the status document.
+//! Converts the replicator's view of data directories, limits and snapshots for the status
+//! document.
 
 use gavel_admin::model::{Directories, PendingLimit, SnapshotTransfer};
 use gavel_raft::NodeSet;
@@ -25,7 +26,7 @@ pub(super) fn directories(seen: &gavel_replication::Directories) -> Directories 
     }
 }
 
-/// None while the log names no limits.
+/// Limits that are configured higher than those in force. Empty while the log records no limits.
 pub(super) fn pending_limits(limits: &LimitsStatus) -> Vec<PendingLimit> {
     let pairs = limits.in_force.named().into_iter().zip(limits.own.named());
     let raised = pairs.filter(|((_, in_force), (_, own))| (1..*own).contains(in_force));

@@ -1,7 +1,7 @@
 //! Collects the figures that every node has: with or without an admin API, book or directory.
 //!
 //! Invariants: the monitor is not locked while waiting, or while the disk is read.
-//! Not here: what only the admin API knows (service.rs); the health rules (gavel-admin).
+//! Not here: figures that only the admin API has (service.rs); the health rules (gavel-admin).
 
 use super::monitor::{Agents, Monitor, STALL};
 use super::service::wait;
@@ -22,7 +22,7 @@ pub(crate) struct Examiner {
     start: Start,
     clock: SystemClock,
     monitor: Mutex<Monitor>,
-    /// A member's connections.
+    /// The state of the connections to peers; `None` on a single node.
     peers: Option<AddressBook>,
     commit: Watermark,
     shadowed: Watermark,
@@ -51,15 +51,16 @@ impl Examiner {
         status
     }
 
-    /// The monitor with all samples taken in.
+    /// Locks the monitor and drains all pending samples into it.
     pub(super) fn monitor(&self, loaded: &Loaded) -> MutexGuard<'_, Monitor> {
         let mut monitor = lock(&self.monitor);
         monitor.drain(&self.start, loaded);
         monitor
     }
 
-    /// Waits for the next samples, so that an answer shows everything that happened before it;
-    /// `with_tables`, also for a new count of sessions and orders. Returns when it began.
+    /// Waits for the next samples, so that an answer reflects everything that happened before the
+    /// request. If `with_tables`, also waits for a new count of sessions and orders. Returns the
+    /// time at which the wait began.
     pub(super) fn await_samples(&self, loaded: &Loaded, with_tables: bool) -> Nanos {
         let asked = self.clock.mono();
         if with_tables {
@@ -73,7 +74,8 @@ impl Examiner {
         asked
     }
 
-    /// The status before the health rules. An agent not sampled since `asked` counts as stalled.
+    /// The status before the health rules are applied. An agent not sampled since `asked` counts as
+    /// stalled.
     pub(super) fn figures(&self, loaded: &Loaded, asked: Nanos) -> Status {
         let mut status = self.monitor(loaded).status(&self.start, asked);
         let facts = self.diagnosis.facts();

@@ -11,7 +11,7 @@ use std::ops::ControlFlow;
 const RING_SLOTS: usize = 2_048;
 const _: () = assert!(RING_SLOTS > Export::ROWS_MAX);
 
-/// The number of the query, and a row or how the export ended.
+/// A query number, with either an exported row or the export's final result.
 pub(super) type Exported = (u64, ControlFlow<Result<(), MoveRefusal>, ExportedRow>);
 
 struct Job {
@@ -32,7 +32,7 @@ pub(super) fn links() -> (Exporter, Reader<Exported>) {
 }
 
 impl Exporter {
-    /// Replaces an export that was given up.
+    /// Starts an export, replacing any abandoned one.
     pub(super) fn begin(&mut self, query: u64, symbol: SymbolId, number: u32) {
         self.job = Some(Job { query, symbol, number, cursor: Export::new(symbol) });
     }

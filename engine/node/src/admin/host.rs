@@ -21,7 +21,7 @@ pub(super) fn cpu_seconds() -> f64 {
     fields.skip(11).take(2).flat_map(str::parse::<f64>).sum::<f64>() / TICKS_PER_S
 }
 
-/// The host's ticks of waiting for I/O, and all its ticks.
+/// The host's CPU time in ticks: the time spent waiting for I/O, and the total.
 pub(super) fn io_wait_ticks() -> (u64, u64) {
     let stat = fs::read_to_string("/proc/stat").unwrap_or_default();
     let ticks: Vec<u64> = stat.split_whitespace().skip(1).take(8).flat_map(str::parse).collect();
@@ -32,7 +32,8 @@ pub(super) fn resident_bytes() -> u64 {
     memory_bytes("/proc/self/status", &["VmRSS"])
 }
 
-/// Walks the page tables, which can delay a hot thread's page fault: call it only at the start.
+/// Memory in huge pages. Reading it walks the page tables, which can delay a hot thread's page
+/// fault, so call this only at startup.
 pub(super) fn hugepage_bytes() -> u64 {
     memory_bytes("/proc/self/smaps_rollup", &["AnonHugePages", "Private_Hugetlb"])
 }
@@ -63,7 +64,7 @@ pub(super) fn list(data_dir: &Path) -> (u64, Vec<SnapshotFile>) {
     (segments, snapshots)
 }
 
-/// Fills in what the file system knows.
+/// Fills in the storage figures that come from the file system.
 pub(super) fn read_storage(storage: &mut Storage, settings: &gavel_config::Settings, last: u64) {
     let data_dir = &settings.data_dir;
     let (segments, snapshots) = list(data_dir);

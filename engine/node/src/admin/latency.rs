@@ -1,4 +1,4 @@
-//! Where the time of a request goes: sampled stamps at each hop, joined off the hot path.
+//! Request latency by stage: timestamps are sampled at each hop and joined off the hot path.
 //!
 //! Every record whose index is a multiple of the stride is sampled. An agent reads the clock once,
 //! at the end of a duty cycle that handled such a record, so orders carry no stamps. Sampling by
@@ -24,13 +24,13 @@ const STAGES: [&str; 9] =
     ["total", "gateway", "sequencer", "match", "submit", "journal", "commit", "release", "egress"];
 /// Gateway, sequencer, executor, journal (submitted, durable), replicator, egress.
 const HOPS: usize = 7;
-/// About 2,000 a second.
+/// About 2,000 samples a second.
 const SAMPLES_PER_TICK_MAX: u64 = 200;
-/// Stamps of one hop in its ring, and as many again waiting to be joined.
+/// Capacity of each hop's ring of spans, and of its queue of spans that wait to be joined.
 const SPANS_MAX: usize = 2_048;
-/// Percentiles cover between one and two of these.
+/// Percentiles cover the last one to two windows of this length.
 const WINDOW_NS: u64 = 10_000_000_000;
-/// Percentiles show longer times as this.
+/// Longer latencies are clamped to this value in percentiles.
 const LATENCY_NS_MAX: u64 = 600_000_000_000;
 
 /// The records, or commands, that one duty cycle handled.
@@ -52,7 +52,7 @@ struct Sampling {
     offset: AtomicU64,
 }
 
-/// The hot side of one hop.
+/// Records the timestamps of one hop, on the hot thread.
 pub(super) struct Stamper {
     spans: Writer<Span>,
     sampling: Arc<Sampling>,
@@ -78,7 +78,7 @@ pub(super) fn links(clock: &SystemClock) -> ([Stamper; HOPS], Latency) {
 }
 
 impl Stamper {
-    /// The gateway has passed on so many commands.
+    /// Records that the gateway has forwarded `commands` commands in total.
     #[inline]
     pub(super) fn read(&mut self, commands: u64, now: Nanos) {
         if commands != self.position {
@@ -86,7 +86,8 @@ impl Stamper {
         }
     }
 
-    /// The sequencer is at this index and has taken so many commands from the gateway.
+    /// Records that the sequencer is at index `last` and has taken `taken` commands from the
+    /// gateway.
     #[inline]
     pub(super) fn sequenced(&mut self, last: Index, taken: u64, now: Nanos) {
         let offset = last.0.wrapping_sub(taken);
@@ -104,14 +105,15 @@ impl Stamper {
         }
     }
 
-    /// Egress has sent reports of these records. Records without a report are passed over.
+    /// Records that egress has sent the reports of this range of records. Records without a report
+    /// are skipped.
     #[inline]
     pub(super) fn sent(&mut self, (first, last): (Index, Index), now: Nanos) {
         self.position = self.position.max(first.0 - 1);
         self.reached(last, now);
     }
 
-    /// Takes over the current stride.
+    /// Loads the stride that the monitor has last set.
     pub(super) fn refresh(&mut self) {
         (self.stride, self.next) = (self.sampling.stride.load(Relaxed), 0);
     }
@@ -144,19 +146,20 @@ impl Hop {
         }
     }
 
-    /// Positions are asked for in ascending order.
+    /// Finds the span that contains `position` and drops earlier spans, so calls must be in
+    /// ascending order.
     fn find(&mut self, position: u64) -> Option<Span> {
         while self.spans.pop_front_if(|span| span.last < position).is_some() {}
         self.spans.front().copied().filter(|span| span.first <= position)
     }
 }
 
-/// The monitor's side.
+/// Joins the hops' timestamps into latency histograms, on the monitor's side.
 pub(super) struct Latency {
     hops: Vec<Hop>,
     sampling: Arc<Sampling>,
     stages: [Stage; STAGES.len()],
-    /// At the last tick.
+    /// The applied index at the last tick.
     applied: Option<Index>,
     window_began: Nanos,
 }
@@ -189,7 +192,8 @@ impl Latency {
         }
     }
 
-    /// Matching, writing and replicating overlap: each stage gets the time that it adds.
+    /// Returns the stage durations of one record. Matching, writing and replicating overlap, so
+    /// each stage is charged only the time that it adds.
     fn join(&mut self, index: u64, sent: &Span) -> Option<[u64; STAGES.len()]> {
         let sequenced = self.hops[1].find(index)?;
         let read = self.hops[0].find(index.wrapping_sub(sequenced.offset))?;
@@ -289,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn under_load_few_requests_are_stamped_and_they_stand_for_all() {
+    fn under_load_few_requests_are_sampled_and_weighted_to_the_full_count() {
         let clock = SystemClock::new();
         let (mut stampers, mut latency) = links(&clock);
         latency.tick(Index(0), Nanos(0));

@@ -65,7 +65,8 @@ impl Listener {
         Ok(Self { socket, url })
     }
 
-    /// The URL for other hosts: `ip` stands in if the port listens on every address.
+    /// The URL for other hosts. If the admin port listens on every address, the host of `orders` is
+    /// used.
     pub(crate) fn url_at(&self, orders: &gavel_contract::Address) -> String {
         let orders = orders.to_string();
         let host = orders.trim_end_matches(|letter: char| letter.is_ascii_digit());
@@ -78,7 +79,7 @@ impl Listener {
             return;
         }
         if fs::write(&half, line).and_then(|()| fs::rename(&half, file)).is_err() {
-            // A full disk is reported by the journal; the start names the URL in any case.
+            // A full disk is reported by the journal, and the URL is printed at startup anyway.
             let _ = (fs::remove_file(half), fs::remove_file(file));
         }
     }

@@ -5,8 +5,8 @@
 //! sequencer  <--control ring--------------- Service --> replicator's control ring
 //! ```
 //!
-//! Invariants: hot threads publish on a timer, so a scrape asks nothing of them; they never wait
-//! for this module, and drop what finds no room.
+//! Invariants: hot threads publish on a timer, so a scrape costs them nothing; they never wait for
+//! this module, and drop samples when a ring is full.
 //! Not here: HTTP, access, audit and the formats (gavel-admin).
 
 mod cluster_changes;
@@ -42,7 +42,7 @@ use gavel_io::peers::AddressBook;
 use gavel_pipeline::Handles;
 use std::sync::Arc;
 
-/// Starts the diagnosis of a matching node, and its admin API if that has a port.
+/// Starts a matching node's health diagnosis, and its admin API if there is a listener.
 pub(crate) fn start(
     start: &Start,
     (listener, readers): (Option<Listener>, Readers),

@@ -28,9 +28,9 @@ const RINGS: [&str; 4] =
 /// Which hot agents have a probe.
 #[derive(Clone, Copy)]
 pub(crate) enum Agents {
-    /// All but the replicator.
+    /// Every agent but the replicator.
     Single,
-    /// All.
+    /// Every agent.
     Member,
     /// Only the replicator, as on a directory node.
     Hosted,
@@ -38,13 +38,13 @@ pub(crate) enum Agents {
 
 pub(super) struct Monitor {
     pub(super) readers: Readers,
-    /// Positions in [`AGENTS`].
+    /// The agents that have a probe, as indexes into [`AGENTS`].
     probed: std::ops::Range<usize>,
     applied: Watermark,
     cluster: ClusterView,
-    /// Each ring's last sample, and how many found it full.
+    /// Each ring's last sample, and the number of samples in which it was at least 7/8 full.
     rings: [(Occupancy, u64); RINGS.len()],
-    /// What recovery had applied.
+    /// The applied index when recovery ended.
     applied_at_start: Index,
     /// Rates are the difference of these two readings, the older first.
     readings: [Reading; 2],
@@ -57,7 +57,7 @@ struct Reading {
     totals: Totals,
     /// Time of the sample and busy time, for each agent.
     agents: [(Nanos, u64); AGENTS.len()],
-    /// Count and total duration (ns).
+    /// Number of log writes, and their total duration (ns).
     writes: (u64, u64),
     cpu_seconds: f64,
     io_wait_ticks: (u64, u64),

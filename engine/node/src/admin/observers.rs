@@ -20,7 +20,7 @@ use gavel_types::{ConnId, Index, MoveCommand, Nanos, Term};
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 
-/// Most writes of the log that are timed at once.
+/// Most in-flight log writes that are timed at once.
 const WRITES_MAX: usize = 64;
 
 /// One probe for each hot agent.
@@ -33,7 +33,7 @@ pub(crate) struct Probes {
     pub(crate) replicator: Probe<ReplicatorObserver, Option<ReplicatorSample>>,
 }
 
-/// The other ends of the probes.
+/// The reading ends of the probes.
 pub(crate) struct Readers {
     pub(super) gateway: Feed<(GatewayCounts, Occupancy)>,
     pub(super) sequencer: Feed<(Index, [Occupancy; 2])>,
@@ -48,7 +48,8 @@ pub(crate) struct Readers {
     pub(super) clock: SystemClock,
 }
 
-/// Probes that are not `is_on` publish their samples, and time no duty cycle and no request.
+/// Creates all probes. Unless `is_on`, they still publish samples but do not time duty cycles or
+/// requests.
 pub(crate) fn probes(clock: &SystemClock, is_on: bool) -> (Probes, Readers) {
     let ([read, sequenced, matched, submitted, written, replicated, sent], latency) =
         latency::links(clock);
@@ -145,10 +146,11 @@ pub(crate) struct JournalObserver {
     submitted: Stamper,
     stamper: Stamper,
     clock: SystemClock,
-    /// Writes in flight: how many blocks had been issued with each, and when.
+    /// For each write in flight: the total number of blocks issued up to it, and its start time.
     writes: VecDeque<(u64, Nanos)>,
     sample: JournalSample,
-    /// The last durable block, and how many have become durable in this process.
+    /// The sequence number of the last durable block. `completed` counts the blocks that have
+    /// become durable in this process.
     block_seq: Option<u64>,
     completed: u64,
 }
@@ -203,7 +205,7 @@ pub(crate) struct ExecutorObserver {
 
 impl Observer<Executor<Book>> for ExecutorObserver {
     type Counts = ExecutorSample;
-    /// The findings about the venue need the tables.
+    /// Health findings about the venue need the session and symbol tables.
     const IS_NEEDED: bool = true;
 
     #[inline]

@@ -15,7 +15,7 @@ const RING_SLOTS: usize = 8;
 /// Reads one kind of agent, on that agent's thread.
 pub(crate) trait Observer<A> {
     type Counts;
-    /// `after_cycle` runs even while the admin API is off.
+    /// If true, `after_cycle` runs even while the admin API is off.
     const IS_NEEDED: bool = false;
 
     /// Runs after every duty cycle, so it must cost a few instructions when nothing is due.

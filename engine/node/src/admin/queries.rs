@@ -28,7 +28,7 @@ use std::time::{Duration, Instant};
 
 /// Longest wait for each step of a read: longer than a failover.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
-/// First pause between two looks.
+/// Initial polling interval.
 const POLL: Duration = Duration::from_micros(50);
 
 #[derive(Clone, Copy)]
@@ -38,7 +38,7 @@ pub(super) enum Query {
     Move(SymbolId),
     /// Starts the export of a move with this number.
     Export(SymbolId, u32),
-    /// Only the index is wanted.
+    /// Asks only for the applied index.
     Position,
 }
 
@@ -55,18 +55,18 @@ pub(super) struct Answer {
     /// Bids and asks, each with its number of levels.
     sides: Option<[([MdLevel; DEPTH_MAX as usize], usize); 2]>,
     order: Option<OrderState>,
-    /// `None` under rules without moves.
+    /// `None` if the matching rules in force do not support symbol moves.
     pub(super) symbol_move: Option<((MoveState, u32), MoveReceipt)>,
 }
 
-/// The executor's side.
+/// Answers queries on the executor's thread.
 pub(super) struct Responder {
     queries: Reader<(u64, Query)>,
     answers: Writer<Answer>,
     pub(super) exporter: Exporter,
 }
 
-/// The API's side.
+/// The admin API's ends of the query and answer rings.
 pub(super) struct Queries {
     queries: Writer<(u64, Query)>,
     answers: Reader<Answer>,
@@ -118,7 +118,8 @@ impl Responder {
                 answer.order = slot.and_then(|slot| machine.machine().order_state(slot, cl_ord_id));
             }
             Query::Move(symbol) => {
-                // Until its first AdminStart a machine has the build's rules, not the log's.
+                // Until its first AdminStart record, a machine has the build's matching rules, not
+                // the log's.
                 let has_moves = machine.has_moves() && machine.regime().has_limits();
                 answer.symbol_move =
                     has_moves.then(|| (machine.move_state(symbol), machine.move_receipt()));
@@ -192,7 +193,7 @@ impl Service {
         self.query(Query::Position, how).map(|_| Sessions { sessions })
     }
 
-    /// Waits until this node has executed all that was acknowledged anywhere before the call.
+    /// Waits until this node has executed every record that any node acknowledged before the call.
     pub(super) fn catch_up(&self, how: Consistency) -> Result<(), Problem> {
         let Some(replicator) = self.replicator.as_ref().filter(|_| how != Consistency::Stale)
         else {

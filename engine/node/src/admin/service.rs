@@ -27,15 +27,15 @@ use std::time::{Duration, Instant, SystemTime};
 pub(super) const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Longest wait for a snapshot or a new member.
 pub(super) const OPERATION_TIMEOUT: Duration = Duration::from_secs(3_600);
-/// Pause between two looks at a ring. Hot threads wake no other thread.
+/// Polling interval for rings; hot threads never wake another thread.
 const POLL: Duration = Duration::from_millis(5);
-/// How often the host's tuning is checked while the node is watched.
+/// Least time between two checks of the host's tuning, which run when the status is requested.
 const TUNING_INTERVAL: Duration = Duration::from_secs(300);
 
 pub(crate) struct Service {
     pub(super) start: Start,
     pub(super) loaded: Mutex<Arc<Loaded>>,
-    /// To the sequencer.
+    /// The control ring to the sequencer.
     pub(super) commands: Mutex<Writer<Command>>,
     pub(super) replicator: Option<Arc<control::Replicator>>,
     pub(super) is_in_maintenance: AtomicBool,
@@ -111,7 +111,7 @@ impl Service {
         }
     }
 
-    /// The monitor with all samples taken in.
+    /// Locks the monitor and drains all pending samples into it.
     pub(super) fn monitor(&self) -> MutexGuard<'_, Monitor> {
         self.examiner.monitor(&self.loaded())
     }
@@ -130,7 +130,7 @@ impl Service {
         Err(Problem { leader: view.leader, ..Problem::conflict("not_primary", detail) })
     }
 
-    /// `with_tables`: sessions and orders are counted anew.
+    /// Builds the status with its health findings. If `with_tables`, recounts sessions and orders.
     fn examine(&self, with_tables: bool) -> Status {
         let loaded = self.loaded();
         let asked = self.examiner.await_samples(&loaded, with_tables);
@@ -174,7 +174,7 @@ impl Service {
         let changed = newest() < wanted;
         let mut is_asked = false;
         let progress = || {
-            // The shadow writes the state that it has, so it must catch up first.
+            // The shadow snapshots its own current state, so it must catch up first.
             if !is_asked && self.shadowed.read().index.0 >= wanted {
                 is_asked = true;
                 self.wants_snapshot.store(true, Relaxed);
@@ -211,7 +211,7 @@ impl Service {
         let path = parent.join(format!("backup-{:.0}", unix_seconds(SystemTime::now()) * 1e3));
         let mut applied = Applied::new(true, format!("A backup is in {}.", path.display()));
         if !dry_run {
-            // This thread ends with the backup. If refused, it keeps an ordinary share of the CPU.
+            // Lower the priority of this thread, which ends with the backup. Failure is harmless.
             let _ = gavel_io::cpu::step_back();
             let manifest = backup::create(&self.start.settings.data_dir, &path)
                 .map_err(|error| Problem::conflict("backup_failed", format!("{error:#}")))?;

@@ -22,10 +22,11 @@ use std::sync::{Arc, Mutex};
 
 const TOKEN_CHARS: std::ops::RangeInclusive<usize> = 16..=4_096;
 
-/// Held while a text is parsed: the budget (parse_budget.rs) is for one at a time.
+/// Held while a configuration is parsed: the memory budget (parse_budget.rs) covers one parse at a
+/// time.
 static PARSING: Mutex<()> = Mutex::new(());
 
-/// What a reload replaces.
+/// The admin settings and credentials that a reload replaces.
 #[derive(Clone, Debug)]
 pub(crate) struct Loaded {
     pub(super) settings: AdminSettings,
@@ -71,7 +72,8 @@ fn check_exposure(settings: &AdminSettings, key: &Asked<'_>) -> Result<(), Confi
     Err(key.refuse(&what, "Set admin.tls_cert, admin.tls_key and admin.users, or use 127.0.0.1"))
 }
 
-/// `keys` name the certificate, its key and the clients' authority.
+/// Loads the TLS files. `keys` are the configuration keys of the certificate, the private key and
+/// the client CA, for error messages.
 pub(crate) fn read_tls(
     identity: Option<&(PathBuf, PathBuf)>,
     client_ca: Option<&Path>,
@@ -138,7 +140,8 @@ pub(crate) fn read_file(key: &Asked<'_>, written: &Path) -> Result<(PathBuf, Str
     key.text(&path).map(|text| (path, text))
 }
 
-/// The file's group may read it: systemd credentials and Prometheus need that.
+/// Reads a secret, refusing a file that is open to all users. Group access is allowed, because
+/// systemd credentials and Prometheus need it.
 pub(crate) fn read_secret(key: &Asked<'_>, written: &Path) -> Result<String, ConfigError> {
     let (path, text) = read_file(key, written)?;
     if path.metadata().is_ok_and(|file| file.permissions().mode() & 0o006 != 0) {
@@ -157,7 +160,7 @@ impl Service {
         Arc::clone(&lock(&self.loaded))
     }
 
-    /// The keys of the file as they are in force, flags aside.
+    /// The configuration keys in force, ignoring command-line flags.
     fn keys_in_force(&self) -> BTreeMap<String, (String, bool)> {
         let mut keys = effective_keys(&self.start.text);
         keys.extend(
@@ -187,7 +190,8 @@ impl Service {
         self.keys_in_force().into_iter().filter_map(differs).collect()
     }
 
-    /// Opens no file that `text` names: a caller must not be able to probe the host with it.
+    /// Validates a configuration. Opens no file that `text` names, so that a caller cannot probe
+    /// the host with it.
     pub(super) fn validate(&self, text: Option<&str>) -> ConfigCheck {
         let _one_at_a_time = lock(&PARSING);
         let source = text
@@ -236,7 +240,7 @@ impl Service {
         Ok(loaded)
     }
 
-    /// Puts `[admin]` in force, whatever state the other files are in.
+    /// Reloads `[admin]`, even if the other reloadable files are invalid.
     pub(super) fn reload_admin(&self) -> Result<(), Problem> {
         let _one_at_a_time = lock(&PARSING);
         let loaded = self.read_admin(&lock(&self.keys))?;

@@ -1,7 +1,7 @@
 //! The steps of a symbol's move, as requests of the admin API.
 //!
 //! Invariants: an answer shows committed state only, whatever the acknowledgement rule; no step is
-//! logged before the log's rules have moves, which every member then supports.
+//! logged until the log's matching rules support moves, which implies that every member does.
 //! Limits: [`PAGE_COMMANDS`]; one export is kept until its last page is read or another begins.
 //! Not here: the order of steps across two clusters (`gavel directory symbols move`).
 
@@ -18,7 +18,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use zerocopy::{IntoBytes, TryFromBytes};
 
-/// About 1 MB of JSON. Other changes, such as a kill switch, wait for one page at most.
+/// Commands per export page: about 1 MB of JSON. Other changes, such as a kill switch, wait for one
+/// page at most.
 const PAGE_COMMANDS: usize = 8_192;
 
 /// An export that is being read.
@@ -35,7 +36,7 @@ impl Service {
         asked: &SymbolMove,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        // The last sample will do if it says yes: a deposed primary commits nothing.
+        // Trusting the last sample is safe if it says primary: a deposed primary commits nothing.
         if !self.is_primary() {
             self.require_primary()?;
         }
@@ -67,7 +68,7 @@ impl Service {
         Ok(Applied { symbol_move: Some(status), ..Applied::new(changed, summary) })
     }
 
-    /// Takes back a move whose freeze has timed out. A Thaw that comes too late changes nothing.
+    /// Cancels a move whose freeze has timed out. A Thaw that comes too late changes nothing.
     pub(super) fn thaw_overdue(&self, utc: gavel_types::Nanos) {
         let Some((due, thaw)) = self.monitor().readers.executor.last.counts.next_thaw else {
             return;
@@ -105,7 +106,8 @@ impl Service {
         let unconfirmed =
             || Problem::unconfirmed("The step is not committed. It may still take effect.");
         let mut ring = lock(&self.commands);
-        // The clock tells it from requests that timed out and may still be applied.
+        // A clock-based id distinguishes this request from earlier ones that timed out and may
+        // still be applied.
         let request_id = (self.clock.now().utc.0 / 1_000) as u32;
         let request_id = request_id ^ u32::from(request_id == last.request_id);
         for command in commands {

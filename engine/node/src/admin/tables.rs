@@ -33,7 +33,7 @@ enum Table {
     Symbols,
 }
 
-/// The executor's side.
+/// Copies table rows into a ring, on the executor's thread.
 pub(super) struct Scanner {
     rows: Writer<Row>,
     wanted: Arc<AtomicU64>,
@@ -44,10 +44,10 @@ pub(super) struct Scanner {
     finished: Nanos,
 }
 
-/// The monitor's side.
+/// Assembles the scanner's rows into tables, on the monitor's side.
 pub(super) struct Tables {
     rows: Reader<Row>,
-    /// A scan is wanted that begins at this time or later.
+    /// Requests a scan that begins at this time or later.
     wanted: Arc<AtomicU64>,
     partial: Venue,
     /// The last whole scan, and when it began.
@@ -122,7 +122,7 @@ impl Tables {
         self.wanted.fetch_max(now.0, Relaxed);
     }
 
-    /// `symbols` ascend by id.
+    /// Takes in the rows that have arrived. `symbols` must be sorted by id.
     pub(super) fn drain(&mut self, key_names: &BTreeMap<u64, String>, symbols: &[SymbolSpec]) {
         while let Some(row) = self.rows.pop() {
             match row {
@@ -165,7 +165,7 @@ impl Tables {
     }
 }
 
-/// Billionths as a decimal number.
+/// Formats a count of billionths as a decimal number.
 pub(super) fn decimal(units: u64) -> String {
     let text = format!("{}.{:09}", units / 1_000_000_000, units % 1_000_000_000);
     text.trim_end_matches('0').trim_end_matches('.').to_owned()

@@ -14,7 +14,7 @@ use gavel_types::{
     SteeringResult,
 };
 
-/// What a scope names, and its present state.
+/// The venue, account, session or symbol that a scope refers to, with its current state.
 struct Resolved {
     scope: KillScope,
     target: u32,
@@ -34,14 +34,14 @@ impl Service {
     ) -> Result<Applied, Problem> {
         self.require_writable()?;
         if action == OperatorAction::Release {
-            // A release that finds no switch is not logged, so the state must be current.
+            // A release is not logged if no kill switch is active, so the state must be current.
             self.catch_up(gavel_admin::model::Consistency::Linearizable)?;
         }
         let found = resolve(&*self.venue()?, scope)?;
         let (changed, mut summary) = describe(action, scope, &found)?;
         let cancels = matches!(action, OperatorAction::Kill | OperatorAction::MassCancel);
         let (mut index, mut cancelled) = (None, found.orders);
-        // Releasing an account without a switch would take a place in the table of accounts.
+        // Releasing an account that has no kill switch would use up a slot in the account table.
         let is_void = action == OperatorAction::Release && !changed;
         if !dry_run && !is_void {
             let receipt = self.submit(action, &found, RiskLimits::default())?;
@@ -151,7 +151,7 @@ impl Service {
             )
         })?;
         match receipt.result {
-            // The next status is to show the change.
+            // Rescan the tables, so that the next status shows the change.
             SteeringResult::Done => self.venue().map(|_| receipt),
             SteeringResult::NoRoom => Err(Problem::conflict(
                 "no_room",
@@ -185,7 +185,7 @@ fn resolve(venue: &Venue, scope: &Scope) -> Result<Resolved, Problem> {
     Ok(Resolved { scope, target, is_killed, is_stopped, orders: orders.map(u64::from) })
 }
 
-/// Whether the action changes a switch, and the state after it in words.
+/// Returns whether the action changes a stop or kill switch, and a description of the new state.
 fn describe(
     action: OperatorAction,
     scope: &Scope,

@@ -1,7 +1,7 @@
 //! Whether the node whose directory is backed up holds its cluster's current state.
 //!
-//! Invariants: the node's own findings decide. An election that is over within [`GRACE`] is no
-//! reason for doubt.
+//! Invariants: the answer comes from the node's own health findings. An election that ends within
+//! [`GRACE`] does not make a backup stale.
 
 use crate::control::{Answer, Request, ask};
 use std::path::Path;
@@ -32,7 +32,7 @@ fn doubt(data: &Path) -> Option<String> {
     };
     let mut doubts = findings.into_iter().filter(|finding| match finding.code.as_str() {
         "joining" | "catching_up" => true,
-        // These stop orders, and leave the log as current as it was.
+        // On a leader these findings stop order entry, but its log is still current.
         "disk_full" | "rule_unmet" if status.role == "leader" => false,
         _ => finding.severity == crate::diagnosis::Severity::Critical,
     });

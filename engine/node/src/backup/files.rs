@@ -1,4 +1,4 @@
-//! Files on their way into a backup and out of it.
+//! Writes, compresses and verifies the files of a backup or a restore.
 
 use super::{Damaged, FileEntry};
 use anyhow::{Context, Result, bail, ensure};
@@ -11,10 +11,11 @@ use std::path::{Path, PathBuf};
 const CHUNK_BYTES: usize = 1 << 20;
 /// The fastest ordinary level: a backup races the recycling of segments.
 const ZSTD_LEVEL: i32 = 1;
-/// The root of a fresh volume has it, and counts as empty.
+/// The root of a freshly formatted volume holds this directory, and still counts as empty.
 const LOST_AND_FOUND: &str = "lost+found";
 
-/// A directory that was new or empty. Unless it is kept, it is left as it was found.
+/// An output directory that was new or empty. Dropping it without calling `keep` removes all that
+/// was written.
 pub(super) struct Target {
     pub(super) path: PathBuf,
     is_new: bool,
@@ -58,7 +59,7 @@ impl Target {
         self.create(name, |mut file| Ok(file.write_all(bytes)?))
     }
 
-    /// Compresses what `read` gives, until it gives nothing.
+    /// Compresses the output of `read` into a file, until `read` returns 0.
     pub(super) fn pack(
         &mut self,
         name: &str,
@@ -107,7 +108,7 @@ impl Target {
 
 impl Drop for Target {
     fn drop(&mut self) {
-        // The error that led here is the one to report.
+        // Ignore cleanup errors: the caller reports the original failure.
         self.written.iter().rev().for_each(|path| drop(fs::remove_file(path)));
         if self.is_new {
             let _ = fs::remove_dir(&self.path);

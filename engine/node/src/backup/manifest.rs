@@ -1,4 +1,4 @@
-//! What a backup says of itself. The manifest is written last: without it a backup is incomplete.
+//! The manifest that describes a backup. It is written last: without it a backup is incomplete.
 
 use super::Damaged;
 use crate::written_under;
@@ -15,20 +15,21 @@ pub(super) const FORMAT: u32 = 1;
 pub struct Manifest {
     /// Version of the layout.
     pub format: u32,
-    /// The version of Gavel that made it.
+    /// The version of Gavel that made the backup.
     pub version: String,
-    /// It holds every record that was durable on its node at this time (RFC 3339).
+    /// The backup holds every record that was durable on the source node at this time (RFC 3339).
     pub created: String,
-    /// Why that node may have lacked records that its cluster had acknowledged by then.
+    /// Why the source node may have lacked records that its cluster had acknowledged by then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stale: Option<String>,
-    /// The cluster of that node.
+    /// The name of the source node's cluster.
     pub cluster: Option<String>,
-    /// The last record.
+    /// The index of the last record.
     pub index: u64,
     /// The newest term that the node knew.
     pub term: u64,
-    /// The generation of that node's history; 0 if it was never a member, or an older build's.
+    /// The generation of the source node's history; 0 if it was never a member, or if an older
+    /// build made the backup.
     #[serde(default)]
     pub history: u32,
     /// Digest of all state at `index`: `node_digest` of `gavel journal digest`.
@@ -37,18 +38,18 @@ pub struct Manifest {
     pub book_digest: String,
     /// Size of all files, compressed.
     pub bytes: u64,
-    /// Each is stored as `NAME.zst`.
+    /// The files, each stored as `NAME.zst`.
     pub files: Vec<FileEntry>,
 }
 
 /// One file of a data directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FileEntry {
-    /// Its name there.
+    /// The file's name in the data directory.
     pub name: String,
-    /// Its length, uncompressed.
+    /// Uncompressed length.
     pub bytes: u64,
-    /// BLAKE3 of its contents, uncompressed.
+    /// BLAKE3 hash of the uncompressed contents.
     pub blake3: String,
 }
 
@@ -75,7 +76,7 @@ impl Manifest {
     }
 }
 
-/// Also keeps a restore inside its directory.
+/// True if `name` is a file that a backup may hold. This also prevents path traversal in a restore.
 fn is_data_file(name: &str) -> bool {
     let starts = ["meta", "wal-", "snap-", "rep-", written_under::NAME, crate::hosted::MARKER];
     starts.iter().any(|start| name.starts_with(start))

@@ -1,4 +1,4 @@
-//! Backups: the newest snapshot, the log behind it and the stored reports, compressed.
+//! Backups: the newest snapshot, the log after it and the stored reports, compressed.
 //!
 //! Inputs -> outputs: a data directory, in use or not -> a backup directory -> a data directory.
 //! Invariants: the node is never paused. A backup gets its manifest only after it was unpacked and
@@ -31,12 +31,13 @@ use std::io::{self, Read, Write};
 use std::path::Path;
 use std::time::SystemTime;
 
-/// How often a backup begins again because the node took a snapshot and gave up files meanwhile.
+/// Most attempts at a backup. It is retried if the node takes a snapshot and removes files
+/// meanwhile.
 pub const ATTEMPTS_MAX: u32 = 5;
-/// In the data directory: when the last backup was made.
+/// The file in the data directory that records when the last backup was made.
 const LAST_BACKUP: &str = "last-backup";
 
-/// A backup does not hold what its manifest says.
+/// Error: a backup's contents do not match its manifest.
 #[derive(Debug)]
 pub struct Damaged(String);
 
@@ -90,14 +91,14 @@ pub fn last_made(data: &Path) -> Option<SystemTime> {
     humantime::parse_rfc3339(fs::read_to_string(data.join(LAST_BACKUP)).ok()?.trim()).ok()
 }
 
-/// True of a backup, on which a node would begin an empty log.
+/// True if `path` is a backup directory. A node started on one would begin an empty log.
 pub(crate) fn is_backup(path: &Path) -> bool {
     path.join(manifest::NAME).exists() && path.join("meta.zst").exists()
 }
 
 fn note_time(data: &Path, manifest: &Manifest) -> io::Result<()> {
     let half = data.join(LAST_BACKUP).with_extension("tmp");
-    // It exists only after a crash.
+    // The temporary file exists only after a crash.
     let _ = fs::remove_file(&half);
     writeln!(File::create_new(&half)?, "{}", manifest.created)?;
     files::give_to_owner(data, &half)?;
@@ -115,7 +116,8 @@ fn attempt(
     let (text, settings) = stored::configuration(data, config)?;
     let mut target = Target::new(to)?;
     let start = log.starts()?.next().unwrap_or(LogPoint::ORIGIN);
-    // An open file outlives its removal; a segment does not outlive its recycling.
+    // Open the snapshot first: an open file stays readable after its removal, unlike a recycled
+    // segment.
     let (snapshot, reports_file) = open_snapshot(data, start.last.index)?.unzip();
     let end = log.read(&start, &mut |_| ())?.point();
     ensure!(end.last.index > Index(0), "the log in {} has no records yet", data.display());
@@ -154,7 +156,8 @@ fn attempt(
     Ok(manifest)
 }
 
-/// The name and file of a snapshot, and the last file of reports that belongs to it.
+/// Opens a snapshot. Returns its name, its file and the number of the last report file that it
+/// covers.
 fn open_snapshot(data: &Path, index: Index) -> Result<Option<((String, File), u64)>> {
     if index == Index(0) {
         return Ok(None);
@@ -166,8 +169,8 @@ fn open_snapshot(data: &Path, index: Index) -> Result<Option<((String, File), u6
     Ok(Some(((name, file), header.reports_file)))
 }
 
-/// The identity, the mark of a directory node, and the stored reports up to a number, opened one at
-/// a time. Later reports are made again from the log.
+/// Opens, one at a time, the `meta` files, a directory node's marker, and the report files up to
+/// number `reports_file`. Later reports are regenerated from the log.
 fn other_files(
     data: &Path,
     reports_file: u64,
@@ -183,7 +186,7 @@ fn other_files(
     Ok(names.into_iter().map(|name| (name.clone(), File::open(data.join(name)))))
 }
 
-/// Packs the segments between two points, with zeros in place of what lies behind the second.
+/// Compresses the segments from `start` to `end`, with zeros in place of the bytes after `end`.
 fn pack_segments(
     data: &Path,
     segment_bytes: u64,

@@ -1,4 +1,4 @@
-//! From a backup to a data directory that starts alone, or founds a new cluster.
+//! Restores a backup into a data directory that starts as a single node or founds a new cluster.
 //!
 //! A restored log lacks what was acknowledged after the backup, and will reuse those indexes. It
 //! therefore begins a history of its own at its first start (SAFETY 16): a returning client is told
@@ -14,7 +14,7 @@ use gavel_raft::ClusterGeneration;
 use gavel_types::Term;
 use std::path::Path;
 
-/// Exists while a restore is under way, so that no node starts on half of one.
+/// A marker file that exists during a restore, so that no node starts on a partial one.
 const UNFINISHED: &str = "restore-unfinished";
 
 /// Restores a backup into a new or empty data directory.

@@ -95,7 +95,8 @@ impl Episodes {
 mod tests {
     use super::*;
 
-    /// The events of a finding that is present, with this advice, for so many seconds in turn.
+    /// The events logged for a finding that goes through `spells`: each is its advice (`None` while
+    /// it is absent) and a duration in seconds.
     fn logged(code: &str, spells: &[(Option<&str>, u64)]) -> Vec<Kind> {
         let (mut episodes, mut now, mut kinds) = (Episodes::default(), Instant::now(), Vec::new());
         for (action, seconds) in spells {
@@ -109,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn a_short_trouble_is_no_event_and_a_long_one_has_a_begin_and_an_end() {
+    fn a_short_finding_is_not_logged_and_a_long_one_logs_its_begin_and_end() {
         let spells = [(Some("a"), 4), (None, 3), (Some("a"), 50), (None, 3)];
         assert_eq!(logged("peer_down", &spells), [Kind::PeerSilent, Kind::PeerBack]);
         assert_eq!(logged("joining", &spells), [Kind::Finding, Kind::FindingEnded]);

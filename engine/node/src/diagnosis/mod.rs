@@ -5,8 +5,8 @@
 //! probes of the hot agents -------+--> Examiner --> Status --> health rules --> findings
 //! ```
 //!
-//! Invariants: every node has one, with or without an admin API, and so has a directory node. The
-//! events come from a thread of their own, so a slow disk delays no signal.
+//! Invariants: every node has a [`Diagnosis`], with or without an admin API, and so has a directory
+//! node. Its events are logged from a separate thread, so a slow disk delays no signal.
 //! Limits: a finding that lasts less than [`EVERY`] may not be logged.
 //! Not here: the rules (gavel-admin, `health`); collecting the figures (admin/examiner.rs).
 
@@ -23,21 +23,21 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::thread::Thread;
 use std::time::{Duration, Instant};
 
-/// Between two examinations for the event log.
+/// The interval at which findings are checked for the event log.
 const EVERY: Duration = Duration::from_millis(500);
 
 /// Returns the node's status with its findings. It blocks for a few milliseconds.
 type Examine = Box<dyn Fn() -> Status + Send + Sync>;
 
-/// What is known of the node beside the samples of its hot agents.
+/// Facts about the node that do not come from the samples of its hot agents.
 #[derive(Clone, Default)]
 pub(crate) struct Facts {
     pub(crate) is_stopping: bool,
-    /// While the disk is full: what the system said.
+    /// The OS error message, while the disk is full.
     pub(crate) intake_error: Option<String>,
     /// When and why the last snapshot failed, unless one has succeeded since.
     pub(crate) snapshot_failure: Option<(Instant, String)>,
-    /// What scrubbing found, until it is repaired, and how often it has found something.
+    /// The damage that scrubbing found, until it is repaired. `damage_found` counts such finds.
     pub(crate) damage: Option<String>,
     pub(crate) damage_found: u64,
     pub(crate) clock_behind: Option<Duration>,
@@ -46,7 +46,7 @@ pub(crate) struct Facts {
     pub(crate) of_service: Vec<Finding>,
 }
 
-/// The meeting point of those who observe a node and those who show its findings.
+/// Shared state between the threads that observe a node and those that show its findings.
 #[derive(Default)]
 pub struct Diagnosis {
     facts: Mutex<Facts>,
@@ -67,7 +67,7 @@ impl Diagnosis {
         lock(&self.facts).of_service = findings;
     }
 
-    /// The findings now.
+    /// Examines the node and returns its current findings.
     pub(crate) fn findings(&self) -> Vec<Finding> {
         self.examine.get().map(|examine| examine().findings).unwrap_or_default()
     }
@@ -102,7 +102,7 @@ impl Diagnosis {
         let (mut episodes, mut changes) = (Episodes::default(), Changes::default());
         loop {
             let status = examine();
-            // A node that stops has no leader and stalled agents, which is no news.
+            // Log nothing during shutdown: a missing leader and stalled agents are expected then.
             if !self.facts().is_stopping {
                 replicator.inspect(|replicator| changes.log(replicator));
                 for (kind, code, message) in episodes.update(&status.findings, Instant::now()) {

@@ -67,8 +67,8 @@ impl Line {
     }
 }
 
-/// Escapes what would end a line, steer a terminal or reverse the text. The escapes are JSON's, so
-/// a line of JSON keeps its value.
+/// Escapes line breaks, terminal control characters and bidirectional overrides. The escapes are
+/// JSON's, so a line of JSON keeps its value.
 #[must_use]
 pub fn printable(text: &str) -> String {
     let mut shown = String::with_capacity(text.len());

@@ -15,7 +15,7 @@ pub enum Level {
 }
 
 impl Level {
-    /// Its name in JSON.
+    /// The level's name in JSON.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -101,7 +101,7 @@ kinds! {
 }
 
 impl Kind {
-    /// Its stable id.
+    /// The kind's stable id.
     #[must_use]
     pub const fn id(self) -> &'static str {
         KINDS[self as usize].0

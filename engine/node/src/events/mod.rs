@@ -3,7 +3,7 @@
 //! Inputs -> outputs: a [`Kind`] and a message -> one line, and one slot of the recorder.
 //! Invariants: the caller never waits for a terminal, a pipe or a disk; console and recorder each
 //! have a thread. An event is one line, whatever its message holds.
-//! Limits: those of a `Sink`; what finds no room is counted by [`dropped`].
+//! Limits: those of a `Sink`; events lost to a full queue are counted by [`dropped`].
 //! Not here: the messages (say.rs).
 
 mod console;
@@ -28,16 +28,15 @@ use std::time::SystemTime;
 pub struct Event {
     /// RFC 3339, UTC, in microseconds.
     pub time: String,
-    /// How urgent it is.
     pub level: Level,
     /// See [`Kind::id`].
     pub id: String,
     /// The code of the finding that begins or ends with this event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub finding: Option<String>,
-    /// The node's process.
+    /// The node's process id.
     pub pid: u32,
-    /// For people; the wording may change.
+    /// Human-readable text; the wording may change.
     pub message: String,
 }
 
@@ -64,7 +63,8 @@ thread_local! {
     static COLLECTED: RefCell<Option<(Kind, Vec<String>)>> = const { RefCell::new(None) };
 }
 
-/// Starts the console's thread. Before that, or if the system refuses it, callers write themselves.
+/// Starts the console's thread. Until then, or if the thread cannot be spawned, callers write to
+/// the console directly.
 pub(crate) fn begin(format: LogFormat, quiet: bool) {
     CONSOLE.get_or_init(|| Console::new(format, quiet));
     if let Ok(sink) = Sink::start("gavel-events", Line::write) {
@@ -97,7 +97,7 @@ pub(crate) fn record_in(directory: &Path) {
 
 /// Logs an event; as text it goes to standard error.
 pub(crate) fn emit(kind: Kind, message: &str) {
-    // A thread that is ending has no such variable, and collects nothing.
+    // The thread-local is gone while a thread exits; nothing is collected then.
     let _ = COLLECTED.try_with(|collected| {
         if let Some((_, messages)) = collected.borrow_mut().as_mut().filter(|it| it.0 == kind) {
             messages.push(message.into());
@@ -126,18 +126,18 @@ pub(crate) fn emit_finding(kind: Kind, code: &str, message: &str) {
 pub(crate) fn announce(kind: Kind, message: &str) {
     let event = Event::now(kind, message.trim_start());
     print(console().announcement(&event, message));
-    // The details of a few starts would push everything else out.
+    // Startup details are not recorded: a few restarts would push all other events out.
     if kind != Kind::Startup {
         record(event);
     }
 }
 
-/// True if the console is read by a program.
+/// True if events are printed as JSON.
 pub(crate) fn is_json() -> bool {
     console().format == LogFormat::Json
 }
 
-/// Events that the console or the recorder could not take.
+/// The number of events that the console or the recorder has dropped.
 #[must_use]
 pub fn dropped() -> u64 {
     LINES.get().map_or(0, Sink::dropped) + RECORDER.get().map_or(0, Sink::dropped)

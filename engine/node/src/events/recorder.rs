@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 
 /// The file's name in the data directory.
 pub const NAME: &str = "flight-recorder";
-/// Events that are kept.
+/// The number of events that are kept.
 pub const SLOTS: u64 = 256;
 const SLOT_BYTES: usize = 1_024;
 const FILE_BYTES: u64 = SLOTS * SLOT_BYTES as u64;
@@ -25,7 +25,7 @@ const FILE_BYTES: u64 = SLOTS * SLOT_BYTES as u64;
 /// What a flight recorder holds.
 #[derive(Debug, Serialize)]
 pub struct Recording {
-    /// A node has it open.
+    /// True if a running node has the file open.
     pub running: bool,
     /// Oldest first.
     pub events: Vec<Event>,
@@ -44,7 +44,7 @@ pub fn read(directory: &Path) -> io::Result<Recording> {
 
 pub(super) struct Recorder {
     path: PathBuf,
-    /// Opened at the first event that finds room for it.
+    /// Opened on the first event; if that fails, as on a full disk, on the next one.
     file: Option<File>,
     sequence: u64,
 }

@@ -49,7 +49,7 @@ impl<T: Send + 'static> Sink<T> {
         }
     }
 
-    /// Items that found the queue full, or whose write failed.
+    /// The number of items dropped because the queue was full or the write failed.
     pub(super) fn dropped(&self) -> u64 {
         self.dropped.load(Ordering::Relaxed)
     }

@@ -1,13 +1,13 @@
 //! Events for changes in a cluster that are not findings: a new leader, new matching rules, a
 //! member that matches the others again.
 //!
-//! Limits: a leader that comes and goes between two looks shows only in the term.
+//! Limits: a leader that comes and goes between two polls shows only in the term.
 
 use crate::control::{Answer, Replicator, Request, Status};
 use crate::say;
 use gavel_types::Term;
 
-/// The member's status at the last look.
+/// The member's status at the last poll.
 #[derive(Default)]
 pub(crate) struct Changes(Option<Status>);
 

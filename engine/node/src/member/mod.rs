@@ -42,23 +42,23 @@ type NodeReplicator = Replicator<PeerNet, VoteFile, OrphanFiles>;
 
 /// What a member runs beside a single node's agents.
 pub(crate) struct Member {
-    /// For a hot tile.
+    /// The replicator, which runs on a hot tile.
     pub(crate) replicator: FailStop,
-    /// Readable when a peer has sent something.
+    /// A file descriptor that is readable when a peer has sent something.
     pub(crate) readiness: RawFd,
-    /// For a thread that may block.
+    /// The supplier, which runs on a thread that may block.
     pub(crate) supplier: Supplier<TailingReader, DataFiles, Zstd>,
-    /// Its index is above 0 when this process must end and start anew.
+    /// Set when this process must restart.
     pub(crate) must_restart: gavel_pipeline::RestartRequest,
-    /// To ask the replicator.
+    /// The handle for requests to the replicator.
     pub(crate) control: Arc<control::Replicator>,
-    /// Tells how the connections to the other nodes fare.
+    /// The state of the connections to the other nodes.
     pub(crate) peers: gavel_io::peers::AddressBook,
-    /// Lets the other nodes see at once that this one was killed.
+    /// A helper process that holds this node's memory at exit, so that peers notice a kill at once.
     pub(crate) memory: Option<MemoryHolder>,
 }
 
-/// Recovers the log as far as it is decided, and makes the agents of a member.
+/// Recovers the log up to its commit index, and assembles a member's agents.
 ///
 /// # Errors
 /// [`Failure`] with the exit status and what to tell the operator.
@@ -114,7 +114,7 @@ pub(crate) fn assemble<M: Machine, I: Ingress, E: Egress>(
         vote: &body,
         vote_seq: vote.seq,
         disk: named.unwrap_or_else(|| votes::name_disk(&vote)),
-        // More than four billion starts of one directory do not come.
+        // No data directory sees four billion starts, so saturating is harmless.
         incarnation: Incarnation(u32::try_from(incarnation).unwrap_or(u32::MAX)),
         seed: seed(incarnation),
         roster: &roster,
@@ -137,7 +137,7 @@ pub(crate) fn assemble<M: Machine, I: Ingress, E: Egress>(
     Ok((node, member))
 }
 
-/// Without it the node serves, too.
+/// Starts the process that holds the node's memory at exit. A failure is only logged.
 fn hold_memory() -> Option<MemoryHolder> {
     let held = MemoryHolder::start();
     if let Err(error) = &held {
@@ -201,7 +201,7 @@ fn vouched(data: &Path, vote: &Vote) -> Result<Option<Vouched>, Failure> {
     Ok(Some(vouched))
 }
 
-/// Another one at each start of each node: clocks differ.
+/// A random seed from the clocks and the process id, which differs for each start of each node.
 fn seed(incarnation: u64) -> u64 {
     let now = lease_clocks();
     now.raw.0.rotate_left(17) ^ now.boot.0 ^ u64::from(std::process::id()) << 32 ^ incarnation
@@ -228,7 +228,8 @@ impl Agent for FailStop {
     }
 }
 
-/// A start refuses a log that does not fit the configuration with the same status.
+/// The exit status for a fault. A log that does not fit the configuration gets the same status as
+/// at startup.
 fn status_of(fault: &ReplicatorFault) -> u8 {
     match fault {
         ReplicatorFault::LargerLimits { .. }
@@ -266,20 +267,21 @@ fn words(fault: &ReplicatorFault) -> String {
     }
 }
 
-/// Starts this process anew, under its number: recovery is the only way to another state. Returns
-/// only if the system refuses.
+/// Restarts this process with exec, which keeps its pid: state can be rebuilt only by recovery.
+/// Returns only if exec fails.
 pub(crate) fn begin_anew(memory: Option<MemoryHolder>, cpus: &[usize]) -> Failure {
-    // What begins now needs it.
+    // Stop the memory holder: the new process needs that memory.
     drop(memory);
     signals::ignore_requests();
     let mut args = std::env::args_os();
     let name = args.next().unwrap_or_default();
-    // exec keeps this thread's affinity, and the next start needs the tiles' CPUs too. If that is
-    // refused, it names the CPUs that it lacks.
+    // exec keeps this thread's affinity, and the next start needs the tiles' CPUs too. If this call
+    // fails, the next start reports the missing CPUs.
     let _ = cpu::confine_current(cpus);
     let binary = match std::env::current_exe() {
         Ok(path) if path.exists() => path,
-        // An upgrade has replaced the file. Only a restart may change the version.
+        // An upgrade has replaced the binary. Run the old one: only an operator's restart may
+        // change the version.
         Ok(_) => "/proc/self/exe".into(),
         Err(_) => name.clone().into(),
     };

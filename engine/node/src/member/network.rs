@@ -1,4 +1,4 @@
-//! The peer network while a member runs: its keys, its troubles, and its members' host names.
+//! The peer network of a running member: key reloads, link faults, and host name lookups.
 //!
 //! Invariants: a process has one peer network. A key file that cannot be used changes nothing.
 //! Limits: [`LOOKUP_EVERY`], [`RETRY_EVERY`].
@@ -18,8 +18,8 @@ use std::time::{Duration, Instant};
 
 /// A name that clients are redirected to is looked up this often.
 const LOOKUP_EVERY: Duration = Duration::from_secs(10);
-/// It is looked up this often while that fails, and for [`LOOKUP_EVERY`] after its node connected:
-/// the name service may learn of a new address later than the node's peers do.
+/// The lookup interval while lookups fail, and for [`LOOKUP_EVERY`] after the node connected: DNS
+/// may learn a new address later than the node's peers do.
 const RETRY_EVERY: Duration = Duration::from_millis(500);
 
 static NETWORK: OnceLock<PeerWatch> = OnceLock::new();
@@ -74,7 +74,7 @@ pub(super) struct OrderAddresses {
 
 struct Name {
     lookup: Lookup,
-    /// The count of the node's connections, and when it last changed.
+    /// How many connections to the node there have been, and when that count last changed.
     connections: (u32, Instant),
     told: Option<SocketAddr>,
 }

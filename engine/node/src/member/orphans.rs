@@ -5,7 +5,8 @@
 //! ```
 //!
 //! Inputs -> outputs: records -> a file that is durable before they are cut off.
-//! Invariants: a file has its name only when it is whole and synced; it is never replayed.
+//! Invariants: an archive gets its final name only when it is complete and synced; it is never
+//! replayed.
 //! Limits: one archive at a time; [`RECORDS_MAX`] records each.
 //! Not here: which records (replication), showing them (`gavel journal orphans`).
 
@@ -22,10 +23,11 @@ const FOLDER: &str = "orphans";
 const MAGIC: &[u8; 8] = b"GAVELORP";
 const VERSION: u32 = 1;
 
-/// Most records of one archive: what a leader may have above `commit`.
+/// Most records in one archive: the most uncommitted records that a leader may have.
 pub(crate) const RECORDS_MAX: usize = 65_536;
 
-/// The hot half. The buffer travels to the thread and back.
+/// The hot thread's handle to the archive writer. One buffer is passed to the writer thread and
+/// back.
 #[derive(Debug)]
 pub(crate) struct OrphanFiles {
     buffer: Option<Vec<LogRecord>>,
@@ -135,7 +137,7 @@ mod tests {
     use gavel_types::{Command, Index, Nanos, Stamp, Term};
 
     #[test]
-    fn an_archive_is_whole_under_its_name() {
+    fn an_archive_reads_back_and_a_truncated_one_is_refused() {
         let directory = tempfile::tempdir().unwrap();
         let record = |index| LogRecord {
             stamp: Stamp { index: Index(index), term: Term(3), time: Nanos(index) },

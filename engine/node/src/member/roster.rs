@@ -21,9 +21,9 @@ use std::time::Duration;
 const NAME: &str = "members";
 const MAGIC: &[u8] = b"GAVELMB1";
 
-/// Between two looks for an update.
+/// The interval at which roster updates are polled.
 const POLL: Duration = Duration::from_millis(10);
-/// Between two attempts at an update that failed.
+/// The pause before a failed update is retried.
 const RETRY: Duration = Duration::from_secs(5);
 
 /// The roster that a node starts with. A directory without a vote belongs to no cluster: a file

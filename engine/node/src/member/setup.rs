@@ -1,4 +1,4 @@
-//! Mistakes in a member's set-up that show before it talks to any peer.
+//! Checks for mistakes in a member's configuration that can be found before it contacts any peer.
 
 use super::{VOTE, read_vouched};
 use crate::cli::Start;
@@ -25,9 +25,9 @@ pub(super) fn check_directory(data: &Path, cluster: &ClusterSettings) -> Result<
     ))
 }
 
-/// True if a restored directory, or one that left its cluster, has been started since without
-/// founding or joining another. It has a vote by then, but the configurations in its log are still
-/// those of the cluster that it comes from.
+/// True if a data directory that was restored or left its cluster has been started since, but has
+/// not founded or joined a cluster. It then has a vote file, but the membership records in its log
+/// are still those of its former cluster.
 pub(super) fn is_still_outside(data: &Path, vote: &[u8]) -> bool {
     use gavel_replication::state::{hard_state, membership};
     data.join(crate::alone::VOTE).exists()
@@ -35,8 +35,8 @@ pub(super) fn is_still_outside(data: &Path, vote: &[u8]) -> bool {
         && membership(vote).is_some_and(|membership| membership.config.is_none())
 }
 
-/// Warns if clients would be redirected to where this node does not listen. A proxy or NAT makes
-/// that right, so it is not refused.
+/// Warns if clients would be redirected to an address on which this node does not listen. That is
+/// valid behind a proxy or NAT, so it is not an error.
 pub(crate) fn warn_of_address(start: &Start) {
     let Some(cluster) = &start.settings.cluster else { return };
     let (listen, announced) = (start.settings.listen, cluster.own().orders);
@@ -50,7 +50,8 @@ pub(crate) fn warn_of_address(start: &Start) {
     }
 }
 
-/// For `--check`, which may run on another host or as another user: a warning only.
+/// Warns if the cluster key is unreadable. Not an error, because `--check` may run on another host
+/// or as another user.
 pub(crate) fn warn_of_key(start: &Start) {
     if let Some(Err(why)) = start.settings.cluster.as_ref().map(|it| ClusterKey::read(&it.key)) {
         say::event!(ConfigSuspect, "a start would be refused: {why}");

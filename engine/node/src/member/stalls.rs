@@ -1,12 +1,13 @@
-//! Finds a tile that stands still while others run. Its node would send heartbeats and answer no
-//! order.
+//! Detects a tile that has stalled while others run. Such a node would send heartbeats but answer
+//! no order.
 //!
-//! Not here: a process that stands still as a whole, which the other members notice.
+//! Not here: a stall of the whole process, which the other members notice.
 
-/// Looks in a row, each a tenth of a second.
+/// A tile counts as stalled after this many consecutive checks (0.1 s apart) without progress.
 const STALL_LOOKS: u32 = 6;
 
-/// Each tile's rounds at the last look, and the looks at which only others had run.
+/// For each tile: its round count at the last check, and the number of checks in which only other
+/// tiles had run.
 #[derive(Default)]
 pub(crate) struct Stalls(Vec<(u32, u32)>);
 

@@ -1,8 +1,8 @@
 //! The vote file: a member's durable consensus state, written by its own thread.
 //!
-//! Inputs -> outputs: bodies with rising numbers -> the file `vote` in the data directory, in the
-//! journal's format of a vote; the newest body at the next start.
-//! Invariants: a number is reported durable only after its slot is synced.
+//! Inputs -> outputs: vote bodies with rising sequence numbers -> the file `vote` in the data
+//! directory, in the journal's vote format; at the next start, the newest body.
+//! Invariants: a sequence number is reported durable only after its slot is synced.
 //! Limits: one write in flight; a newer body replaces a waiting one.
 //! Not here: what a body means (replication).
 
@@ -24,10 +24,11 @@ pub(crate) const NAME: &str = "vote";
 
 const _: () = assert!(gavel_replication::state::VOTE_BYTES <= VOTE_BODY_BYTES);
 
-/// Writes that were asked for and not begun: the replicator waits for each before the next matters.
+/// Most queued vote writes. Few ever queue up, because the replicator waits for votes to become
+/// durable.
 const ASKS_MAX: usize = 64;
 
-/// A body of fixed size, so that handing it over takes no memory.
+/// A write request. Its body has a fixed size, so that sending it does not allocate.
 #[derive(Clone, Copy)]
 struct Ask {
     seq: u64,
@@ -39,15 +40,15 @@ struct Ask {
 /// The newest record of a vote file.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Vote {
-    /// Its number; 0 if there is none.
+    /// The record's sequence number; 0 if the file holds no record.
     pub(crate) seq: u64,
-    /// How far it says that the log was durable.
+    /// How far the log was durable when the vote was written.
     pub(crate) mark: DurableMark,
-    /// What was voted.
+    /// The encoded consensus state.
     pub(crate) body: Vec<u8>,
 }
 
-/// The hot half.
+/// The hot thread's handle to the thread that writes votes.
 #[derive(Debug)]
 pub(crate) struct VoteFile {
     asks: SyncSender<Ask>,
@@ -57,14 +58,15 @@ pub(crate) struct VoteFile {
 }
 
 impl VoteFile {
-    /// Each vote says how far the log was durable (SAFETY 3).
+    /// Makes each vote record how far the log was durable (SAFETY 3).
     pub(crate) fn with_marks(self, durable: Watermark, blocks: Watermark) -> Self {
         Self { marks: Some((durable, blocks)), ..self }
     }
 
     fn mark(&self) -> DurableMark {
         let Some((durable, blocks)) = &self.marks else { return DurableMark::default() };
-        // Blocks first: what they hold is durable when the other is read.
+        // Read the block number first, so that the position read after it covers all records of
+        // those blocks.
         let block_seq = blocks.read().index.0;
         DurableMark { position: durable.read(), block_seq }
     }
@@ -75,8 +77,9 @@ fn fault(path: &Path, doing: &str, error: &io::Error) -> StoreFault {
     StoreFault { kind: StoreFaultKind::Io, facts }
 }
 
-/// The name of a storage whose vote does not say it: drawn anew, so that an emptied directory is
-/// not taken for the one that it was (SAFETY 15). Votes of before had all the same.
+/// The disk id for a data directory whose vote does not name one. It is random, so that an emptied
+/// directory is not mistaken for its former self (SAFETY 15). Votes of older builds all imply the
+/// same fixed id.
 pub(crate) fn name_disk(vote: &Vote) -> DiskId {
     if vote.seq > 0 {
         return DiskId(gavel_config::FOUNDING_DISK);
@@ -142,7 +145,8 @@ pub(crate) fn read(path: &Path) -> Result<Vote, StoreFault> {
     }))
 }
 
-/// Under another name until it is whole: half a file would look like a lost vote.
+/// Creates the vote file under a temporary name and renames it: a partial file would look like a
+/// lost vote.
 fn make(path: &Path, directory: &Path, bytes: &[u8]) -> io::Result<()> {
     let half: PathBuf = directory.join("vote.tmp");
     let mut options = OpenOptions::new();
@@ -161,7 +165,7 @@ fn write_all(
 ) {
     let mut slot = vec![0; VOTE_SLOT_BYTES];
     while let Ok(mut ask) = asked.recv() {
-        // Only the newest matters.
+        // Write only the newest queued vote.
         while let Ok(newer) = asked.try_recv() {
             ask = newer;
         }

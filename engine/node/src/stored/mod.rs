@@ -1,7 +1,7 @@
-//! A data directory as tools read it, while its node runs or not.
+//! Read-only access to a data directory for tools, whether or not its node is running.
 //!
 //! Inputs -> outputs: a directory -> its configuration, its records, its state at any record.
-//! Invariants: nothing is locked or changed; recovery's own scan judges the log.
+//! Invariants: nothing is locked or changed; the log is validated by the same scan as in recovery.
 //! Limits: a replay takes the memory of one machine. A running node may recycle segments under a
 //! slow reader, which then fails and can try again.
 //! Not here: damaged logs block by block (`gavel journal verify`).
@@ -27,7 +27,7 @@ use gavel_types::{Index, LogRecord, Report, Stamp};
 pub use records::read_records;
 use std::path::{Path, PathBuf};
 
-/// What to do if a log does not fit the configuration that a tool has.
+/// The hint in errors when a log does not match the configuration that a tool uses.
 const OTHER_CONFIGURATION: &str = "(--config names its file)";
 
 /// The text and the settings that a directory was written under: those of `--config` if given,
@@ -46,7 +46,7 @@ pub fn configuration(directory: &Path, given: Option<&Path>) -> Result<(String, 
     Ok((text, settings))
 }
 
-/// The length that most segments have; of two that are as frequent, the greater.
+/// The most common segment length; on a tie, the greater.
 #[must_use]
 pub fn usual_bytes(segments: &[SegmentInfo]) -> Option<u64> {
     let count = |bytes: u64| segments.iter().filter(|info| info.bytes == bytes).count();
@@ -66,12 +66,12 @@ pub struct StoredLog {
 pub struct Replayed<M = Book> {
     /// Sessions and books.
     pub machine: Sessioned<M>,
-    /// That record.
+    /// The stamp of the last applied record.
     pub last: Stamp,
 }
 
 impl StoredLog {
-    /// Looks at the data directory of a matching node or a directory node.
+    /// Opens the data directory of a matching node or a directory node.
     ///
     /// # Errors
     /// If it cannot be read, or holds no log.
@@ -87,8 +87,8 @@ impl StoredLog {
         Ok(Self { directory: directory.into(), segment_bytes, vote })
     }
 
-    /// Where a replay may begin, newest first: behind each intact snapshot, then at the origin,
-    /// which may be gone.
+    /// The points where a replay may begin, newest first: after each intact snapshot, then the
+    /// log's origin, whose segments may have been recycled.
     ///
     /// # Errors
     /// If the directory cannot be listed.
@@ -100,10 +100,10 @@ impl StoredLog {
         Ok(intact.map(|contents| contents.header.point).chain([LogPoint::ORIGIN]))
     }
 
-    /// The oldest start from which the log reads to its end.
+    /// The oldest starting point from which the log can be read to its end.
     ///
     /// # Errors
-    /// If there is none: what is wrong behind the newest.
+    /// If there is none: the error from the newest starting point.
     pub fn oldest_start(&self) -> Result<LogPoint> {
         let mut refused = None;
         for start in self.starts()?.rev() {
@@ -115,7 +115,7 @@ impl StoredLog {
         Err(refused.expect("the origin is always tried"))
     }
 
-    /// Hands out the records behind a start, and returns where the log ends.
+    /// Visits the records after `from`, and returns where the log ends.
     ///
     /// # Errors
     /// If recovery would refuse the log.
@@ -142,8 +142,8 @@ impl StoredLog {
         self.replay_into(Book::new(&settings.plan.book), &settings.plan, range, visit)
     }
 
-    /// Replays the whole log from a start, with the machine that wrote it. Returns the last record,
-    /// and the digests of all state and of the machine's own.
+    /// Replays the log from `from` to its end, with the kind of machine that wrote it. Returns the
+    /// last record's stamp, the digest of all state, and the digest of the book or directory alone.
     pub(crate) fn digests(
         &self,
         settings: &Settings,

@@ -13,7 +13,7 @@ use std::collections::VecDeque;
 /// node. Also returns how many records at the end are not known to be committed.
 ///
 /// # Errors
-/// As recovery's, and where the log continues behind a snapshot that is not adopted yet.
+/// As for recovery, and if the log continues after a snapshot that is not adopted yet.
 pub fn read_records(
     reader: &mut impl LogReader,
     segment_bytes: u64,

@@ -1,4 +1,4 @@
-//! Nodes that must not start, and how they say so.
+//! Starts that must be refused, with their exit statuses and messages.
 
 use crate::support::node::run;
 use crate::support::{Client, Config, Place, RINGS, say};
@@ -14,7 +14,8 @@ fn a_wrong_configuration_is_named_with_its_line() {
         ("[orders]\nlisten_on = \"x\"\n", ":2: ", "unknown field"),
         ("[orders\n", ":1: ", "gaveld --print-config"),
         ("[journal]\nsegment_mib = 0\n", ":2: ", "between 1 and 4096"),
-        // The gateway reads nothing unless so many frames have room downstream.
+        // The gateway reads only when its rings have room for a batch of frames, so they have a
+        // minimum size.
         ("[rings]\ngateway_to_sequencer = 64\n", ":2: ", "between 128 and"),
         ("[rings]\ngateway_to_egress = 64\n", ":2: ", "between 128 and"),
     ];
@@ -48,7 +49,7 @@ fn the_smallest_rings_that_are_allowed_serve() {
 }
 
 #[test]
-fn a_topology_that_cannot_be_is_refused() {
+fn an_invalid_topology_is_refused_with_its_line() {
     let place = Place::new(&Config::default());
     let file = place.path().join("mine.toml");
     let topology = |agents: &str, cpu: &str| {
@@ -70,7 +71,7 @@ fn a_topology_that_cannot_be_is_refused() {
     place.run(&["--topology", "round"]).assert(2, &["round", "\"shared\" or \"pinned\""]);
 }
 
-/// Everything else on this host may run where it likes; the node may use one CPU.
+/// `taskset` confines the node to one CPU.
 #[test]
 fn a_pinned_topology_on_too_few_cpus_is_refused_with_a_way_out() {
     let place = Place::new(&Config::default());
@@ -82,7 +83,7 @@ fn a_pinned_topology_on_too_few_cpus_is_refused_with_a_way_out() {
     run(command).assert(2, &["topologies/pinned.toml:", "may not use", "\"shared\""]);
 }
 
-/// It takes some 650 MiB with the defaults, and says so before it takes anything.
+/// With the defaults a node needs about 650 MiB, and reports that before it allocates anything.
 #[test]
 fn a_node_that_does_not_fit_its_limits_is_refused_by_their_names() {
     let place = Place::new(&Config::default());
@@ -101,7 +102,7 @@ fn a_node_that_does_not_fit_its_limits_is_refused_by_their_names() {
 }
 
 #[test]
-fn a_node_works_under_the_least_limit_on_addresses_that_it_accepts() {
+fn a_node_works_under_the_lowest_address_space_limit_that_it_accepts() {
     let place = Place::new(&Config::default());
     for flag in ["-v", "-d"] {
         let under = |mib: u64| {
@@ -156,13 +157,13 @@ fn a_second_node_on_the_same_directory_is_refused_and_the_first_serves_on() {
 }
 
 #[test]
-fn a_data_directory_that_cannot_be_one_is_refused() {
+fn an_unusable_data_directory_is_refused() {
     let place = Place::new(&Config::default());
     std::fs::write(place.data(), "a file").unwrap();
     let name = place.data().display().to_string();
     place.run(&[]).assert(3, &[&name, "is a file"]);
     std::fs::remove_file(place.data()).unwrap();
-    // As where the volume is not mounted.
+    // A dangling symlink, as when a volume is not mounted.
     std::os::unix::fs::symlink(place.path().join("volume"), place.data()).unwrap();
     place.run(&[]).assert(3, &[&name, "is a link to", "Mount its volume"]);
     std::fs::remove_file(place.data()).unwrap();
@@ -178,9 +179,9 @@ fn a_data_directory_that_cannot_be_one_is_refused() {
     std::fs::set_permissions(place.data(), Permissions::from_mode(0o700)).unwrap();
 }
 
-/// One byte in the middle of a log whose later blocks say that it was durable.
+/// Corrupts one byte in the middle of a log whose later blocks record that it was durable.
 #[test]
-fn a_byte_that_rotted_within_the_log_is_found_and_the_log_not_served() {
+fn a_corrupt_byte_within_the_log_is_found_and_the_start_refused() {
     let place = Place::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, 1);
@@ -193,7 +194,7 @@ fn a_byte_that_rotted_within_the_log_is_found_and_the_log_not_served() {
     let segment = first_segment(&place);
     let file = File::options().read(true).write(true).open(&segment).unwrap();
     let mut byte = [0];
-    // Within the payload of the eleventh unit: each order was a block of its own.
+    // An offset in the payload of the eleventh 4 KiB block: each order got its own block.
     let at = 10 * 4_096 + 200;
     file.read_exact_at(&mut byte, at).unwrap();
     file.write_all_at(&[byte[0] ^ 0x40], at).unwrap();
@@ -202,7 +203,7 @@ fn a_byte_that_rotted_within_the_log_is_found_and_the_log_not_served() {
     let directory = place.data().display().to_string();
     ended.assert(4, &[&directory, "in segment 1 at byte 40960 is corrupt", "Restore the segment"]);
     assert_eq!(before, std::fs::read(&segment).unwrap(), "a refused log is left as it is");
-    // Put back, it serves.
+    // With the byte restored, the node serves.
     file.write_all_at(&byte, at).unwrap();
     let node = place.start();
     let (client, acked) = Client::resume(node.address, 1, 101);
@@ -225,7 +226,7 @@ fn a_log_of_other_instruments_or_limits_is_not_served() {
     place
         .run(&[])
         .assert(4, &["record 1", "instruments or conventions", "iceberg_keeps_place is true in"]);
-    // As before, it serves.
+    // With the original configuration, the node serves.
     place.configure(&Config::default().text());
     let node = place.start();
     let (client, acked) = Client::resume(node.address, 1, 2);

@@ -51,7 +51,7 @@ fn what_was_acknowledged_survives_kill_9_once_and_without_a_gap() {
 
         node = place.start();
         client = Client::connect(node.address, S);
-        // At first with a number that burns nothing, to learn what the node expects.
+        // Establish with sequence number 1, which skips no numbers, to learn what the node expects.
         let acked = client.establish_with(NO_HURRY_MS, 1, last);
         assert_eq!(acked.next_number, acked.expected_seq, "one report for each order");
         assert!(acked.next_number > last.number.0, "what was acknowledged is there");
@@ -62,7 +62,7 @@ fn what_was_acknowledged_survives_kill_9_once_and_without_a_gap() {
         for (heard, name) in again.iter().zip(1..) {
             assert_eq!(heard.answers(), Some(name), "every order once, in its place");
         }
-        // What was logged and not acknowledged is known now, too.
+        // Orders that were logged but not acknowledged have now been reported too.
         acknowledged = again;
         next_seq = acked.expected_seq;
         client.send(&say::sequence(next_seq));
@@ -108,7 +108,7 @@ fn after_a_crash_the_book_is_as_it_was() {
 }
 
 #[test]
-fn a_node_that_is_asked_to_stop_tells_its_clients_and_goes_on_later() {
+fn a_stopping_node_tells_its_clients_and_sessions_resume_after_a_restart() {
     let place = Place::new(&Config::default());
     let mut node = place.start();
     let mut trader = Client::begin(node.address, 1);
@@ -117,7 +117,7 @@ fn a_node_that_is_asked_to_stop_tells_its_clients_and_goes_on_later() {
     let mut negotiated = Client::connect(node.address, 2);
     negotiated.negotiate();
     let mut silent = Client::connect(node.address, 3);
-    // It was accepted, because later connections were answered.
+    // An answer on a later connection proves that the silent one was accepted.
     let mut after = Client::connect(node.address, 4);
     after.negotiate();
     node.terminate();

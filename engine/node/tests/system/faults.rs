@@ -1,4 +1,4 @@
-//! Disks that refuse: what ends the process, with which status, and what the next start finds.
+//! Disk faults: which ones end the process, with which status, and what the next start finds.
 
 use crate::full_disk::{Disk, TMPFS};
 use crate::support::node::run;
@@ -8,12 +8,12 @@ use std::time::Instant;
 
 const S: u32 = 1;
 
-/// A failed write of the log ends the node at once. It is made to fail by a limit on the length of
-/// files, which the log has reached.
+/// A failed write of the log ends the node at once. The write is made to fail by a file size limit
+/// (RLIMIT_FSIZE).
 #[test]
 fn a_failed_write_ends_the_process_and_what_was_acknowledged_is_there() {
     let place = Place::new(&Config::default());
-    // The signal that comes with the limit would end the process before the write is judged.
+    // Ignore SIGXFSZ, which would kill the process before it sees the failed write.
     let own = place.command();
     let mut command = Command::new("env");
     command.arg("--ignore-signal=XFSZ").arg(own.get_program()).args(own.get_args());
@@ -28,7 +28,7 @@ fn a_failed_write_ends_the_process_and_what_was_acknowledged_is_there() {
         assert!(began.elapsed() < WITHIN, "the node makes no segments");
         rest();
     }
-    // Well behind the log's end, which is reached block by block.
+    // The limit is well past the log's current end, so the log reaches it block by block.
     let limited =
         Command::new("prlimit").args(["--fsize=131072", &format!("--pid={}", node.id())]).status();
     assert!(limited.unwrap().success());
@@ -54,7 +54,7 @@ fn a_failed_write_ends_the_process_and_what_was_acknowledged_is_there() {
 }
 
 #[test]
-fn a_disk_that_lies_in_memory_is_named() {
+fn a_tmpfs_is_reported_as_not_durable() {
     let Some(disk) = Disk::mount(TMPFS) else { return };
     let node = disk.start();
     node.wait_until_said("NOT DURABLE");
@@ -70,7 +70,7 @@ fn a_disk_that_is_read_only_is_named() {
     let keeper = format!("--mount=/proc/{}/ns/mnt", disk.keeper());
     let mut remount = Command::new("nsenter");
     remount.arg(keeper).args(["mount", "-o", "remount,ro"]).arg(at);
-    // A process that has ended lets go of its files when its io_uring does, a little later.
+    // An exited process releases its files only when its io_uring is torn down, a little later.
     let began = Instant::now();
     while !remount.status().unwrap().success() {
         assert!(began.elapsed() < WITHIN, "the disk stays in use");
@@ -81,7 +81,7 @@ fn a_disk_that_is_read_only_is_named() {
 }
 
 #[test]
-fn a_directory_of_somebody_else_is_named() {
+fn a_data_directory_of_another_user_is_refused() {
     let place = Place::new(&Config::default());
     place.start().stop();
     if std::os::unix::fs::chown(place.data(), Some(12_345), None).is_err() {

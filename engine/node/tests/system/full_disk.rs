@@ -1,5 +1,5 @@
-//! Nodes whose disk is full. The disk is a small one of their own, in a mount namespace of its own,
-//! which takes root; without it each test says SKIPPED.
+//! Nodes whose disk is full. Each test mounts a small disk in its own mount namespace, which needs
+//! root; otherwise the test prints SKIPPED.
 
 use crate::support::{Client, Config, Heard, Node, Place, WITHIN, rest, say};
 use gavel_types::{IntakeReason, IntakeState, ReportNo, TerminationCode};
@@ -12,12 +12,12 @@ use std::process::{Child, Command, Stdio};
 use std::time::Instant;
 
 const S: u32 = 1;
-/// Long enough for all orders to be sent and read in one go, as nothing follows them.
+/// Long enough for all orders to be sent and read, since the client sends no heartbeats after them.
 const KEEPALIVE_MS: u32 = 800;
-/// Their records fill more than the two segments that exist before the disk is full.
+/// Enough orders to overflow the two segments that exist before the disk is full.
 const ORDERS: u64 = 30_000;
 
-/// A disk in a namespace that lives as long as this.
+/// A disk in a mount namespace that lasts until this value is dropped.
 pub(crate) struct Disk {
     pub(crate) place: Place,
     keeper: Child,
@@ -74,7 +74,7 @@ impl Disk {
         self.place.start_by(self.command())
     }
 
-    /// Something on the disk, as seen from outside of the namespace.
+    /// The path of a file on the disk, as seen from outside the namespace.
     pub(crate) fn inside(&self, name: &str) -> PathBuf {
         let path = self.place.path().join("disk").join(name);
         let path = path.strip_prefix("/").unwrap();
@@ -85,7 +85,7 @@ impl Disk {
         self.inside("filler")
     }
 
-    /// Takes all room, once the node has the two segments that it wants at first.
+    /// Fills the disk, once the node has created its first two segments.
     pub(crate) fn fill(&self) {
         let began = Instant::now();
         while !self.inside("data/wal-0000000000000002.seg").exists() {
@@ -116,18 +116,18 @@ impl Disk {
 
 impl Drop for Disk {
     fn drop(&mut self) {
-        // Its namespace, and the mount with it, go with the last process in it.
+        // The namespace and its mount disappear with their last process.
         let _ = self.keeper.kill();
         let _ = self.keeper.wait();
     }
 }
 
-/// A memory disk has no device below it; a loop device with ext4 has one, and O_DIRECT.
+/// tmpfs has no block device; ext4 on a loop device has one, and supports O_DIRECT.
 pub(crate) const TMPFS: &str = "mount -t tmpfs -o size=16m tmpfs \"$1\"";
 const EXT4: &str = "truncate -s 24M \"$1.img\" && mkfs.ext4 -q -m 0 \"$1.img\" && \
                     mount -o loop \"$1.img\" \"$1\"";
 
-/// Orders that were all sent before the disk was full, and the reports that came until then.
+/// A client that was told that intake has stopped, and the reports that it has received.
 struct Stopped {
     client: Client,
     heard: Vec<Heard>,
@@ -162,7 +162,7 @@ fn stopped(disk: &Disk, node: &Node) -> Stopped {
     }
 }
 
-/// Hears reports until none came between two heartbeats.
+/// Reads reports until none arrives between two heartbeats.
 fn quiet(stopped: &mut Stopped) {
     let (mut beats, mut seen) = (0, 0);
     while beats < 2 {
@@ -232,7 +232,7 @@ fn killed_while_stopped(mount: &str) {
     let Stopped { client, heard } = stopped;
     node.kill();
     drop(client);
-    // Without room it starts all the same, and says at once that it takes no orders.
+    // The node starts even on a full disk, and reports at once that intake is stopped.
     let mut command = disk.command();
     command.arg("--check");
     crate::support::node::run(command).assert(0, &[]);

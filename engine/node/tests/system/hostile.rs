@@ -1,4 +1,4 @@
-//! Hostile clients, each beside a healthy one: nothing that one connection does is felt by another.
+//! Hostile clients, each beside a healthy one: no connection may affect another.
 
 use crate::support::client::Acked;
 use crate::support::{Client, Config, Healthy, NO_HURRY_MS, Node, Place, WITHIN, rest, say};
@@ -12,8 +12,8 @@ use std::time::{Duration, Instant};
 /// The hostile client's session.
 const S: u32 = 1;
 
-/// Runs `attack` on a node that serves a healthy client before, meanwhile and after, and that stops
-/// in peace.
+/// Runs `attack` on a node that must serve a healthy client before, during and after it, and must
+/// then stop cleanly.
 fn beside_a_healthy_client(config: &Config, attack: impl FnOnce(&Node)) {
     let place = Place::new(config);
     let mut node = place.start();
@@ -32,7 +32,7 @@ fn beside_a_healthy_client_on_one_thread_and_two(config: &Config, attack: impl F
     }
 }
 
-/// Bytes without a pattern (xorshift), the same in each run.
+/// Pseudo-random bytes (xorshift), the same in each run.
 fn noise(seed: u64, count: usize) -> Vec<u8> {
     let mut state = seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) | 1;
     let byte = |_| {
@@ -91,7 +91,7 @@ fn noise_does_nothing_but_end_its_connection() {
             let _ = client.stream.shutdown(Shutdown::Write);
             while client.try_hear().is_some() {}
         }
-        // Behind a good beginning, with lengths that make it look like frames.
+        // Random payloads with valid frame headers, on an established session.
         let mut client = Client::begin(node.address, S);
         for seed in 0..200 {
             let mut bytes = noise(seed, 40 + seed as usize % 90);
@@ -142,7 +142,7 @@ fn messages_out_of_their_state_end_the_connection() {
 }
 
 #[test]
-fn half_a_frame_holds_nothing_up_and_is_waited_for_no_longer_than_anything() {
+fn a_partial_frame_blocks_nobody_and_times_out_as_usual() {
     let config = Config { establish_timeout_ms: 300, ..Config::default() };
     beside_a_healthy_client(&config, |node| {
         let mut client = Client::begin(node.address, S);
@@ -165,7 +165,7 @@ fn half_a_frame_holds_nothing_up_and_is_waited_for_no_longer_than_anything() {
 }
 
 #[test]
-fn a_whole_day_in_one_write_is_answered_in_order() {
+fn a_whole_session_in_one_write_is_answered_in_order() {
     beside_a_healthy_client_on_one_thread_and_two(&Config::default(), |node| {
         let mut client = Client::connect(node.address, S);
         let mut bytes = say::negotiate(S);
@@ -186,7 +186,7 @@ fn a_whole_day_in_one_write_is_answered_in_order() {
 }
 
 #[test]
-fn numbers_far_ahead_are_burnt_once_and_for_all() {
+fn sequence_numbers_skipped_by_a_large_jump_cannot_be_used_later() {
     beside_a_healthy_client(&Config::default(), |node| {
         let mut client = Client::begin(node.address, S);
         client.send(&[say::sequence(1 << 31), say::sequence(3), say::bid(1)].concat());
@@ -198,7 +198,7 @@ fn numbers_far_ahead_are_burnt_once_and_for_all() {
 }
 
 #[test]
-fn a_client_that_half_closes_hears_what_it_is_owed() {
+fn a_client_that_half_closes_receives_its_pending_reports() {
     beside_a_healthy_client_on_one_thread_and_two(&Config::default(), |node| {
         let mut client = Client::begin(node.address, S);
         let orders: Vec<u8> = (1..=500).flat_map(say::bid).collect();
@@ -208,7 +208,7 @@ fn a_client_that_half_closes_hears_what_it_is_owed() {
             client.hear_report(number);
         }
         client.hear_the_end(TerminationCode::Finished);
-        // At other moments of its life.
+        // Half-close at other stages of a connection.
         for bytes in [vec![], say::negotiate(2), say::negotiate(2)[..20].to_vec()] {
             let mut client = Client::connect(node.address, 2);
             client.send(&bytes);
@@ -226,10 +226,10 @@ fn a_client_that_half_closes_hears_what_it_is_owed() {
     });
 }
 
-/// Closes with a reset: the peer's bytes lie unread.
+/// Closes the connection with a TCP reset, by leaving received bytes unread.
 fn reset(client: Client) {
     let mut one = [0];
-    // At least one answer has come, so that bytes are there to be left unread.
+    // Wait until an answer has arrived, so that there are bytes to leave unread.
     client.stream.peek(&mut one).unwrap();
 }
 
@@ -240,7 +240,7 @@ fn a_reset_in_the_middle_of_a_frame_frees_the_session() {
         Client::begin(node.address, S).end();
         for round in 0..50 {
             let (mut client, acked) = established_at_last(node, 1 + round * ORDERS);
-            // The one that was cut in two is not applied: NotApplied takes its number.
+            // The order that was cut in two is not applied: a NotApplied report covers its number.
             assert_eq!(acked.expected_seq, if round == 0 { 1 } else { round * ORDERS });
             // A reset discards what the node has not read: all but the last two are answered first.
             client.send(&(0..ORDERS - 2).flat_map(say::hopeless).collect::<Vec<u8>>());
@@ -257,7 +257,8 @@ fn a_reset_in_the_middle_of_a_frame_frees_the_session() {
     });
 }
 
-/// The session on a new connection, as soon as the node has noticed that the old one is over.
+/// Establishes the session on a new connection, retrying until the node has noticed that the old
+/// one is closed.
 fn established_at_last(node: &Node, next_seq: u64) -> (Client, Acked) {
     let began = Instant::now();
     loop {
@@ -277,7 +278,7 @@ fn established_at_last(node: &Node, next_seq: u64) -> (Client, Acked) {
 }
 
 #[test]
-fn requests_for_retransmission_without_end_harm_only_who_asks() {
+fn a_flood_of_retransmit_requests_harms_only_its_sender() {
     beside_a_healthy_client_on_one_thread_and_two(&Config::default(), |node| {
         let mut client = Client::begin(node.address, S);
         let orders: Vec<u8> = (1..=20_000).flat_map(say::hopeless).collect();
@@ -287,7 +288,7 @@ fn requests_for_retransmission_without_end_harm_only_who_asks() {
         for number in 1..=20_000 {
             client.hear_report(number);
         }
-        // One after the other, whole.
+        // Sequential requests are each answered in full.
         for _ in 0..10 {
             client.hear_again(1, 20_000);
         }
@@ -300,14 +301,13 @@ fn requests_for_retransmission_without_end_harm_only_who_asks() {
     });
 }
 
-/// The node's requests to itself outlive the connection that they are for: they must not bring it
-/// back to life.
+/// The node's queued internal requests can outlive their connection, and must not revive it.
 #[test]
 fn requests_that_are_still_queued_when_the_connection_is_over_are_dropped() {
     beside_a_healthy_client_on_one_thread_and_two(&Config::default(), |node| {
-        // All of it lies in the sockets before the node reads any. Six fill its queue of requests,
-        // the others put one at its end and leave: the log says that they are gone before the node
-        // comes to what they asked for.
+        // Pause the node, so that all requests are in the sockets before it reads any. Six clients
+        // fill its request queue; the others add one request each and leave. Their disconnects are
+        // logged before the node reaches their requests.
         let mut clients: Vec<Client> =
             (1..=28).map(|session| Client::begin(node.address, session)).collect();
         node.signal("STOP");
@@ -318,10 +318,10 @@ fn requests_that_are_still_queued_when_the_connection_is_over_are_dropped() {
         }
         node.signal("CONT");
         for mut client in clients {
-            // It is cut off, or its Terminate is answered; in both cases the end comes.
+            // The client is cut off or its Terminate is answered; either way the stream ends.
             while client.try_hear().is_some() {}
         }
-        // The slots' next users.
+        // New connections that reuse the slots must be unaffected.
         for session in 1..=60 {
             let mut next = Client::connect(node.address, session);
             next.send(&say::terminate(session));
@@ -330,7 +330,7 @@ fn requests_that_are_still_queued_when_the_connection_is_over_are_dropped() {
     });
 }
 
-/// Orders that fill the book, so that [`queries`] are answered by 2 KiB each.
+/// Enough price levels that each of the [`queries`] gets a 2 KiB answer.
 const LEVELS: u64 = 128;
 
 fn fill_the_book(client: &mut Client) {
@@ -353,12 +353,12 @@ fn a_reader_that_never_reads_is_cut_off_and_catches_up() {
     beside_a_healthy_client_on_one_thread_and_two(&config, |node| {
         let mut client = Client::begin(node.address, S);
         fill_the_book(&mut client);
-        // The sockets' buffers and the lag's bound hold less than these 24 MiB.
+        // The answers total 24 MiB, more than the socket buffers and the lag limit allow.
         client.send(&queries(QUERIES));
         // The session is free as soon as the connection is cut off.
         let next = LEVELS + QUERIES + 1;
         let (mut again, acked) = established_at_last(node, next);
-        // What had left before.
+        // Read the reports that were sent before the cut.
         let mut seen = LEVELS;
         while let Some(heard) = before_slow_reader(&mut client) {
             if !heard.is_sequence() {
@@ -380,7 +380,7 @@ fn a_reader_that_never_reads_is_cut_off_and_catches_up() {
 }
 
 #[test]
-fn what_a_small_window_has_lost_is_refused_with_the_oldest_that_is_there() {
+fn a_request_for_evicted_reports_is_rejected_with_the_oldest_available() {
     const ORDERS: u64 = 60_000;
     let config = Config { lag_max_mib: 1, pool_mib: 4, store_mib: 0, ..Config::default() };
     beside_a_healthy_client(&config, |node| {
@@ -403,9 +403,9 @@ fn what_a_small_window_has_lost_is_refused_with_the_oldest_that_is_there() {
     });
 }
 
-/// A connection that still drains is owed what its session said until it ended, and no more.
+/// A closing connection receives only the reports that its session made before it ended.
 #[test]
-fn a_closing_connection_says_nothing_that_its_successor_says() {
+fn a_closing_connection_gets_no_report_of_its_successor() {
     const QUERIES: u64 = 8_000;
     let config = Config { lag_max_mib: 32, pool_mib: 64, ..Config::default() };
     beside_a_healthy_client_on_one_thread_and_two(&config, |node| {
@@ -433,7 +433,7 @@ fn a_closing_connection_says_nothing_that_its_successor_says() {
 
 /// However a connection ends during a retransmission, no partial state is left.
 #[test]
-fn a_retransmission_may_be_left_at_any_moment() {
+fn a_client_may_disconnect_at_any_point_of_a_retransmission() {
     const ORDERS: u64 = 20_000;
     beside_a_healthy_client_on_one_thread_and_two(&Config::default(), |node| {
         let mut client = Client::begin(node.address, S);
@@ -481,7 +481,7 @@ fn before_slow_reader(client: &mut Client) -> Option<crate::support::Heard> {
     None
 }
 
-/// Reports that are being sent again to a client that does not read make way for others' new ones.
+/// New reports of other sessions evict those being retransmitted to a client that does not read.
 #[test]
 fn without_a_store_a_retransmission_that_falls_out_of_the_window_ends_the_connection() {
     const QUERIES: u64 = 14_000;
@@ -499,7 +499,8 @@ fn without_a_store_a_retransmission_that_falls_out_of_the_window_ends_the_connec
                 }
             }
         };
-        // 28 MiB of 32, of which sockets' buffers take some when they are sent again.
+        // The answers fill 28 of the pool's 32 MiB; socket buffers take only a part of their
+        // retransmission.
         query(&mut slow, LEVELS);
         slow.send(&say::retransmit(S, 1, LEVELS + QUERIES));
         let mut other = Client::begin(node.address, 2);
@@ -549,7 +550,7 @@ fn connections_beyond_the_limit_are_told_so_and_those_within_live_on() {
     let config = Config { connections_max: MAX as u32, ..Config::default() };
     beside_a_healthy_client(&config, |node| {
         for _ in 0..3 {
-            // One place is the healthy client's.
+            // The healthy client uses one connection slot.
             let mut within: Vec<Client> =
                 (1..MAX).map(|_| Client::connect(node.address, S)).collect();
             let mut beyond: Vec<Client> =
@@ -570,9 +571,10 @@ fn connections_beyond_the_limit_are_told_so_and_those_within_live_on() {
 }
 
 #[test]
-fn coming_and_going_leaves_no_trace() {
+fn short_lived_connections_leak_no_sockets() {
     const ROUNDS: u32 = 2_000;
-    // A negotiation is let go of when it is durable: on a slow disk all of them wait at one time.
+    // A connection's slot is freed only once its negotiation is durable, so on a slow disk all may
+    // be in use at once.
     let config = Config { connections_max: ROUNDS + 64, ..Config::default() };
     beside_a_healthy_client_on_one_thread_and_two(&config, |node| {
         let before = sockets(node);
@@ -601,7 +603,7 @@ fn coming_and_going_leaves_no_trace() {
 /// Sockets that the node has open.
 fn sockets(node: &Node) -> usize {
     let files = std::fs::read_dir(format!("/proc/{}/fd", node.id())).unwrap();
-    // A file that is closed meanwhile is none.
+    // Skip descriptors that are closed meanwhile.
     let targets = files.filter_map(|file| std::fs::read_link(file.ok()?.path()).ok());
     targets.filter(|target| target.to_string_lossy().starts_with("socket:")).count()
 }

@@ -8,12 +8,12 @@ use gavel_wire::server::SequencedBody;
 
 const S: u32 = 1;
 
-/// The default configuration with another number of orders.
+/// The default configuration with a different `book.orders_max`.
 fn with_orders(orders_max: u32) -> String {
     Config::default().text().replace("orders_max = 65536", &format!("orders_max = {orders_max}"))
 }
 
-/// Sends a bid; true if there was room.
+/// Sends a bid; true if the book had room for it.
 fn finds_room(client: &mut Client, name: u64, number: u64) -> bool {
     client.send(&say::bid(name));
     let heard = client.hear_report(number);
@@ -28,7 +28,7 @@ fn finds_room(client: &mut Client, name: u64, number: u64) -> bool {
 }
 
 #[test]
-fn a_limit_is_raised_on_the_data_that_is_there_and_the_past_stays_as_it_was() {
+fn a_limit_can_be_raised_on_an_existing_log_without_changing_past_results() {
     let place = Place::new(&Config::default());
     place.configure(&with_orders(2));
     let node = place.start();
@@ -40,7 +40,8 @@ fn a_limit_is_raised_on_the_data_that_is_there_and_the_past_stays_as_it_was() {
     assert!(!finds_room(&mut client, 4, 4));
     node.kill();
 
-    // The snapshot is older than the raise, and so is the log behind it; and a crash comes between.
+    // Raise the limit after a crash: the snapshot and the log after it were written under the old
+    // one.
     place.configure(&with_orders(3));
     for (names, took) in [(5..=6, [true, false]), (7..=8, [false, false])] {
         let node = place.start();
@@ -65,9 +66,9 @@ fn a_limit_is_raised_on_the_data_that_is_there_and_the_past_stays_as_it_was() {
     node.stop();
 }
 
-/// Every place is taken: for sessions, connections and orders.
+/// The limits on sessions, connections and orders are all reached.
 #[test]
-fn a_kill_switch_is_heard_in_a_venue_that_is_full() {
+fn a_kill_switch_works_in_a_venue_that_is_full() {
     const MAX: u32 = 3;
     let config = Config { sessions_max: MAX, connections_max: MAX, ..Config::default() };
     let place = Place::new(&config);
@@ -90,7 +91,7 @@ fn a_kill_switch_is_heard_in_a_venue_that_is_full() {
         let heard = client.hear_report(2);
         assert!(matches!(heard.report().body, SequencedBody::Canceled(_)), "{heard:?}");
     }
-    // It can come back, too.
+    // The operator can also reconnect.
     operator.end();
     let mut operator = Client::connect(node.address, OPERATORS);
     let acked = operator.establish_with(NO_HURRY_MS, 2, LastReport::default());

@@ -1,7 +1,7 @@
 //! System tests of the real node: child processes, sockets, files.
 //!
 //! Inputs -> outputs: frames of well-behaved and of hostile clients, signals, full disks -> what
-//! clients hear, exit statuses, what is said on standard error.
+//! clients receive, exit statuses, messages on standard error.
 //! Invariants: an allocation on the hot thread aborts every node here.
 //! Limits: those of `support`.
 //! Not here: schedules that only a simulator can force.

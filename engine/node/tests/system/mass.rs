@@ -7,7 +7,7 @@ use gavel_wire::client::Establish;
 use gavel_wire::server::SequencedBody;
 
 const S: u32 = 1;
-/// Several turns.
+/// Enough orders that a mass cancel takes several steps.
 const ORDERS: u64 = 300;
 
 fn rest(client: &mut Client) {
@@ -15,7 +15,8 @@ fn rest(client: &mut Client) {
     (1..=ORDERS).for_each(|number| drop(client.hear_report(number)));
 }
 
-/// The reports from `from` on are of these orders, cancelled for this reason, in their order.
+/// Asserts that the reports from number `from` on cancel all the orders, in order, for reason
+/// `why`.
 fn hear_all_canceled(client: &mut Client, from: u64, why: CancelReason) {
     for n in 0..ORDERS {
         let heard = client.hear_report(from + n);
@@ -44,7 +45,7 @@ fn a_mass_cancel_of_many_orders_is_followed_and_replayed() {
     let heard = client.hear_report(2 * ORDERS + 3);
     let SequencedBody::Status(status) = heard.report().body else { panic!("{heard:?}") };
     assert_eq!(status.order.ord_status, OrdStatus::Canceled, "how it ended is remembered");
-    // The shadow has come past it when there is a snapshot.
+    // A snapshot proves that the shadow has applied the mass cancel.
     node.signal("USR1");
     wait_for_snapshots(&place, 1);
     node.assert_runs();
@@ -77,7 +78,7 @@ fn many_orders_of_a_lost_session_are_cancelled_followed_and_replayed() {
     client.acked(NO_HURRY_MS);
     rest(&mut client);
     drop(client);
-    // A query is answered only after the orders are gone.
+    // Query the book until the orders are gone.
     let mut observer = Client::begin(node.address, 2);
     for query in 1.. {
         observer.send(&say::market_data(query, 1));

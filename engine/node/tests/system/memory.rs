@@ -1,15 +1,16 @@
-//! All memory is taken at start; what the shadow takes, once it follows.
+//! A node allocates all its memory at startup; the shadow allocates once it begins to follow the
+//! log.
 
 use crate::snapshot::wait_for_snapshots;
 use crate::support::{Client, Config, Place, say};
 
-/// What the resident set may grow by: stacks that are touched deeper, the C library's own, and what
-/// the shadow gathers (the 1 MiB that it may hold, and as much again while it grows).
+/// Allowed growth of the resident set: deeper stacks, the C library's allocations, and the reports
+/// that the shadow buffers (up to 1 MiB, and as much again while the buffer grows).
 const GROWTH_MAX_BYTES: u64 = (2 + 2) << 20;
 
 const SESSIONS: u32 = 4;
 const ORDERS: u64 = 50_000;
-/// Orders that one client has under way.
+/// Orders that one client has in flight.
 const PIPELINE: u64 = 500;
 
 /// Places and cancels, so that the book does not fill; every message is answered by one report.
@@ -34,7 +35,7 @@ fn two_hundred_thousand_orders_take_no_more_memory() {
     let node = place.start();
     let clients: Vec<Client> =
         (1..=SESSIONS).map(|session| Client::begin(node.address, session)).collect();
-    // A snapshot shows that the shadow follows, and has what it needs.
+    // A snapshot proves that the shadow is following the log and has allocated its memory.
     node.signal("USR1");
     wait_for_snapshots(&place, 1);
     let before = node.resident_bytes();

@@ -1,4 +1,4 @@
-//! A node as a process among others: signals, terminals, the ready file, paths, files as saved.
+//! A node as a Unix process: signals, terminals, the ready file, paths, file encodings.
 
 use crate::support::node::run;
 use crate::support::{Client, Config, Place, WITHIN, rest, say};
@@ -25,9 +25,9 @@ fn a_closed_terminal_ends_no_node() {
     node.wait().assert(0, &[]);
 }
 
-/// Like a terminal stopped by Ctrl-S, or a waiting pager.
+/// The node's output is blocked, as by a terminal stopped with Ctrl-S or a waiting pager.
 #[test]
-fn where_nobody_reads_what_it_says_a_node_serves_and_stops() {
+fn a_node_serves_and_stops_while_its_output_is_blocked() {
     let place = Place::new(&Config::default());
     let (mut full, unread) = UnixStream::pair().unwrap();
     full.set_nonblocking(true).unwrap();
@@ -68,10 +68,10 @@ fn a_ready_file_is_there_while_a_node_serves_and_at_no_other_time() {
     let ready = place.path().join("ready");
     let node = place.start();
     let address = node.address.to_string();
-    // A second start on the same directory takes nothing away from the first.
+    // A second start on the same directory leaves the first node's ready file alone.
     place.run(&[]).assert(3, &["in use by process"]);
     assert_eq!(std::fs::read_to_string(&ready).unwrap().trim(), address);
-    // Nor does one with a log of its own.
+    // So does a start on another data directory.
     let mut other = Command::new(env!("CARGO_BIN_EXE_gaveld"));
     place.arguments(&mut other, &place.path().join("other"));
     run(other).assert(2, &["ready", "another node"]);
@@ -88,7 +88,7 @@ fn a_ready_file_is_there_while_a_node_serves_and_at_no_other_time() {
 }
 
 #[test]
-fn what_is_no_ready_file_is_left_as_it_is() {
+fn another_file_at_the_ready_path_is_not_overwritten() {
     let place = Place::new(&Config::default());
     let document = place.path().join("ready");
     for text in ["4711\n", "Dear Sir", "127.0.0.1:9010 and more"] {
@@ -102,7 +102,7 @@ fn what_is_no_ready_file_is_left_as_it_is() {
     assert!(!place.data().exists());
 }
 
-/// A node in a working directory and with a home of its own.
+/// The command line of a node with its own working directory and `$HOME`.
 fn at_home(place: &Place, config: &str) -> Command {
     place.configure(&format!("{config}{}", Config::default().text().replacen("[node]\n", "", 1)));
     for name in ["home", "cwd"] {
@@ -121,7 +121,7 @@ fn at_home(place: &Place, config: &str) -> Command {
 }
 
 #[test]
-fn a_path_means_what_it_means_in_a_shell() {
+fn paths_expand_tilde_and_variables_as_in_a_shell() {
     let place = Place::new(&Config::default());
     for (name, written) in [("a", "~/a"), ("b", "$HOME/b"), ("c", "${HOME}/c")] {
         let node = place.start_by(at_home(&place, &format!("[node]\ndata_dir = \"{written}\"\n")));
@@ -144,9 +144,9 @@ fn a_path_means_what_it_means_in_a_shell() {
     run(flag).assert(2, &["command line: --trace", "another user"]);
 }
 
-/// As it was made where `~` was a name like any other.
+/// A directory literally named `~`, as left by a build that did not expand paths.
 #[test]
-fn a_log_in_a_directory_with_the_very_name_is_served() {
+fn an_existing_directory_with_a_literal_tilde_is_used_unexpanded() {
     let place = Place::new(&Config::default());
     let log = place.path().join("cwd/~/log");
     std::fs::create_dir_all(&log).unwrap();
@@ -157,7 +157,7 @@ fn a_log_in_a_directory_with_the_very_name_is_served() {
 }
 
 #[test]
-fn a_configuration_is_read_as_it_was_saved() {
+fn a_configuration_in_utf_16_is_read_and_an_unreadable_one_is_explained() {
     let place = Place::new(&Config::default());
     let text = "# Börse\r\n[node]\r\ntopology = \"shared\"\r\n";
     let utf_16: Vec<u8> =

@@ -1,4 +1,4 @@
-//! The rules of sessions that need time, keys or an end, against a running node.
+//! Session rules that involve time, keys or the end of a flow, tested against a running node.
 
 use crate::support::{Client, Config, Heard, NO_HURRY_MS, Place, WITHIN, say, uuid};
 use ed25519_dalek::{Signer, SigningKey};
@@ -44,7 +44,7 @@ fn a_flow_that_is_finished_stays_so_over_a_restart() {
     client.hear_report(1);
     client.send(&say::finished(S, 3));
     let heard = client.hear_next();
-    // The answer to a session message may overtake the report of what was burnt.
+    // FinishedReceiving may overtake the NotApplied report for the skipped numbers.
     let (burnt, end) = match heard.message() {
         ServerMessage::Sequenced(_) => (heard, client.hear_next()),
         _ => (client.hear_next(), heard),
@@ -93,8 +93,8 @@ fn both_sides_keep_alive_and_a_silent_client_is_told_why_it_ends() {
     client.negotiate();
     let began = Instant::now();
     client.establish_with(200, 1, LastReport::default());
-    // The node says Sequence once an interval, and waits two for a word of the client: the second
-    // Sequence and the end are due at one time.
+    // The node sends Sequence once per interval, and times out a silent client after two intervals,
+    // so the second Sequence and the Terminate are due at the same time.
     assert!(client.hear().is_sequence());
     client.hear_the_end(TerminationCode::KeepaliveTimeout);
     let took = began.elapsed();
@@ -110,7 +110,7 @@ fn both_sides_keep_alive_and_a_silent_client_is_told_why_it_ends() {
     node.stop();
 }
 
-/// A session with one bid, whose client then goes as `go` says.
+/// Opens a session with one bid, and then lets `go` end its connection.
 fn leaves(node: &crate::support::Node, cod_type: u8, cod_window_ms: u64, go: impl FnOnce(Client)) {
     let mut client = Client::connect(node.address, S);
     client.negotiate();
@@ -121,7 +121,7 @@ fn leaves(node: &crate::support::Node, cod_type: u8, cod_window_ms: u64, go: imp
     go(client);
 }
 
-/// The book's best bid, as another session sees it.
+/// True if the book has a bid, as another session sees it.
 fn has_bid(observer: &mut Client, query: u64) -> bool {
     observer.send(&say::market_data(query, 1));
     let heard = observer.hear_next();
@@ -155,7 +155,8 @@ fn orders_of_a_lost_session_are_cancelled_when_its_window_is_over() {
     node.stop();
 }
 
-/// SAFETY 21: what a session had asked for holds over a crash, and its window begins at the start.
+/// SAFETY 21: cancel-on-disconnect survives a crash of the node, and its window begins at the
+/// restart.
 #[test]
 fn a_crash_of_the_node_is_a_loss_of_every_connection() {
     let place = Place::new(&Config::default());
@@ -181,7 +182,7 @@ fn a_session_that_is_away_too_long_is_forgotten() {
     let until = Instant::now() + Duration::from_secs(30);
     let mut client = Client::connect(node.address, S);
     loop {
-        // Asking for its name is no way to keep a session.
+        // Negotiating the session's UUID again does not keep it from expiring.
         client.send(&say::negotiate(S));
         if matches!(client.hear().message(), ServerMessage::NegotiationResponse { .. }) {
             break;
@@ -214,7 +215,8 @@ fn a_session_that_sends_too_fast_is_refused_and_may_still_cancel() {
     let heard = client.hear_report(4);
     assert!(matches!(heard.report().body, SequencedBody::Canceled(_)), "{heard:?}");
     drop(client);
-    // A new connection has the same bucket, and the refused number stays taken.
+    // A new connection shares the session's token bucket, and the rejected message's number stays
+    // used.
     let mut client = Client::connect(node.address, S);
     client.send(&say::establish(S, NO_HURRY_MS, 3, LastReport::default()));
     client.hear();
@@ -233,7 +235,7 @@ fn sign(key: &SigningKey, nonce: &[u8; 32], message: Signed) -> Credentials {
     Credentials { public_key, signature: key.sign(&bytes).to_bytes() }
 }
 
-/// A connection to a node that asks for keys, and its challenge.
+/// Connects to a node that requires keys, and returns the client and its challenge.
 fn challenged(node: &crate::support::Node) -> (Client, [u8; 32]) {
     let mut client = Client::connect(node.address, S);
     let heard = client.hear();
@@ -250,7 +252,7 @@ fn negotiated(client: &mut Client, credentials: Credentials) -> Option<Negotiati
     }
 }
 
-/// An entry of a file of keys.
+/// An entry for the clients' key file.
 fn entry(id: u32, role: &str, key: &SigningKey) -> String {
     let public_key = key.verifying_key().to_bytes();
     let digits: String = public_key.iter().map(|byte| format!("{byte:02x}")).collect();
@@ -267,7 +269,7 @@ fn a_file_of_keys_is_read_again_when_the_node_is_told_to() {
     place.configure(&with(&format!("keys = {:?}", keys.display().to_string())).text());
     let mut node = place.start();
 
-    // A file that is wrong changes nothing.
+    // An invalid key file changes nothing.
     std::fs::write(&keys, "[[key]]\nid = 1\n").unwrap();
     node.signal("HUP");
     node.wait_until_said("stay in force");
@@ -280,7 +282,7 @@ fn a_file_of_keys_is_read_again_when_the_node_is_told_to() {
         let (mut client, nonce) = challenged(&node);
         negotiated(&mut client, sign(key, &nonce, Signed::Negotiate))
     };
-    // The session is there, so a key that is known is told so.
+    // The session already exists, so a valid key gets DuplicateId.
     let began = Instant::now();
     while negotiates(&new) != Some(NegotiationRejectCode::DuplicateId) {
         assert!(began.elapsed() < WITHIN, "{}", node.said());
@@ -318,7 +320,7 @@ fn a_key_that_is_lowered_or_removed_ends_its_open_connection() {
 }
 
 #[test]
-fn where_keys_are_asked_for_only_their_holders_get_in() {
+fn with_authentication_on_only_key_holders_open_sessions() {
     let place = Place::new(&Config::default());
     let (trader, reader) = (SigningKey::from_bytes(&[5; 32]), SigningKey::from_bytes(&[6; 32]));
     let keys = place.path().join("keys.toml");
@@ -357,7 +359,7 @@ fn where_keys_are_asked_for_only_their_holders_get_in() {
     client.end();
     node.stop();
 
-    // A restart has another secret: what was signed for the last process is worth nothing.
+    // After a restart challenges differ, so a signature made for the previous process is refused.
     let node = place.start();
     let (mut client, _) = challenged(&node);
     client.send(&ask(&reader, &nonce));
@@ -373,7 +375,7 @@ fn where_keys_are_asked_for_only_their_holders_get_in() {
 }
 
 #[test]
-fn an_answer_names_the_number_of_the_next_report() {
+fn finished_receiving_names_the_number_of_the_next_report() {
     let place = Place::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, S);

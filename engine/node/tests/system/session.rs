@@ -1,4 +1,4 @@
-//! One good client alone: the protocol as the node speaks it.
+//! The session protocol, tested with one well-behaved client.
 
 use crate::support::{Client, Config, Heard, NO_HURRY_MS, Place, say, uuid};
 use gavel_types::{
@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 const S: u32 = 1;
 
 #[test]
-fn a_session_from_negotiate_to_terminate_and_on() {
+fn a_session_negotiates_trades_terminates_and_resumes() {
     let place = Place::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, S);
@@ -45,7 +45,7 @@ fn a_message_that_the_node_does_not_know_is_answered_and_counted() {
     let place = Place::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, S);
-    // Not a template; one that only servers send; an order without a side.
+    // An unknown template; a template that only servers send; an order without a side.
     let mut sideless = say::bid(7);
     sideless[14 + 12] = 0;
     let cases = [
@@ -69,7 +69,7 @@ fn a_message_that_the_node_does_not_know_is_answered_and_counted() {
 }
 
 #[test]
-fn what_is_refused_before_a_session_leaves_the_connection() {
+fn a_rejected_negotiate_or_establish_keeps_the_connection_open() {
     let place = Place::new(&Config { sessions_max: 2, ..Config::default() });
     let node = place.start();
     let mut client = Client::connect(node.address, S);
@@ -89,7 +89,7 @@ fn what_is_refused_before_a_session_leaves_the_connection() {
     client.negotiate();
     client.send(&say::establish(S, 99, 1, LastReport::default()));
     assert_eq!(refused_establish(client.hear()), EstablishmentRejectCode::KeepaliveInterval);
-    // Three refusals are all that one connection gets.
+    // A connection is closed at its next attempt after three refusals.
     client.send(&say::establish(S, NO_HURRY_MS, 1, LastReport::default()));
     client.hear_the_end(TerminationCode::InvalidState);
 
@@ -142,7 +142,7 @@ fn heartbeats_keep_a_session_and_silence_ends_it() {
 }
 
 #[test]
-fn numbers_that_are_skipped_are_burnt_and_those_that_come_again_are_ignored() {
+fn skipped_numbers_are_reported_not_applied_and_duplicates_are_ignored() {
     let place = Place::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, S);
@@ -156,7 +156,7 @@ fn numbers_that_are_skipped_are_burnt_and_those_that_come_again_are_ignored() {
     assert_eq!(not_applied(&client.hear_report(2)), (2, 3));
     client.send(&say::bid(5));
     assert_eq!(client.hear_report(3).answers(), Some(5));
-    // 2, 3 and 4 are burnt, 5 was taken: only 6 is new.
+    // Numbers 2, 3 and 4 were skipped and 5 was used: only 6 is new.
     client.send(&say::sequence(2));
     for name in 2..=6 {
         client.send(&say::bid(100 + name));
@@ -169,7 +169,7 @@ fn numbers_that_are_skipped_are_burnt_and_those_that_come_again_are_ignored() {
     client.send(&say::bid(110));
     assert_eq!(client.hear_report(6).answers(), Some(110));
     client.end();
-    // One that begins below what is expected repeats itself.
+    // A client that resumes below the expected number sends duplicates, which are ignored.
     let (mut client, acked) = Client::resume(node.address, S, 9);
     assert_eq!(acked.expected_seq, 11);
     for name in 9..=11 {
@@ -208,8 +208,8 @@ fn reports_are_sent_again_when_asked_for() {
         };
         assert_eq!(heard.message(), expected, "{count} from {from}");
     }
-    // Two requests and an order in one write: the second request meets the first under way, and
-    // what is new waits for the end of what is old.
+    // Two retransmit requests and an order in one write: the second request is rejected because the
+    // first is under way, and the new report waits until the retransmission ends.
     let pair = [say::retransmit(S, 1, 50), say::retransmit(S, 1, 1), say::bid(51)].concat();
     client.send(&pair);
     let heard = client.hear_next();
@@ -222,7 +222,7 @@ fn reports_are_sent_again_when_asked_for() {
     assert_eq!(client.hear().message(), ServerMessage::Sequence { next: ReportNo(51) });
     assert_eq!(client.hear_report(51).answers(), Some(51));
     client.end();
-    // On another connection, too.
+    // Retransmission also works on a new connection.
     let (mut client, acked) = Client::resume(node.address, S, 52);
     assert_eq!(acked.next_number, 52);
     assert_eq!(identities(&client.hear_again(1, 50)), identities(&live));
@@ -251,7 +251,7 @@ fn a_client_that_knows_more_than_the_log_is_told_that_it_was_rolled_back() {
             panic!("{heard:?}")
         };
         assert_eq!(reject.code, EstablishmentRejectCode::RolledBack, "{last:?}");
-        // SAFETY 18: where both flows stand, and what the log is.
+        // SAFETY 18: the reject carries both flows' next numbers and the log's position and terms.
         assert_eq!((reject.next_number, reject.expected_seq), (ReportNo(2), SeqNo(2)));
         assert!(reject.log_index > stamp.index);
         assert_eq!(reject.runs.iter().len(), 1);
@@ -262,10 +262,10 @@ fn a_client_that_knows_more_than_the_log_is_told_that_it_was_rolled_back() {
     node.stop();
 }
 
-/// The answer was late, and the client asked again, more than once: its connection goes on, and no
-/// order is cancelled, though it had asked for that on disconnect.
+/// A client repeats Negotiate and Establish because the answer is late. Its connection stays open,
+/// and no order is cancelled although it asked for cancel-on-disconnect.
 #[test]
-fn asking_again_on_a_connection_costs_no_order() {
+fn repeating_establish_on_a_connection_cancels_no_order() {
     const TIMES: usize = 40;
     let place = Place::new(&Config::default());
     let node = place.start();
@@ -305,7 +305,7 @@ fn a_field_that_an_order_of_its_kind_does_not_have_is_named() {
     let place = Place::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, S);
-    // StopPx of a limit order: 0 is a price, null is none.
+    // A limit order must have a null StopPx; 0 is a price.
     let mut frame = say::bid(1);
     frame[14 + 32..14 + 40].fill(0);
     client.send(&frame);

@@ -1,4 +1,4 @@
-//! Nodes that start from snapshots, and clients that come back for reports of long ago.
+//! Nodes that start from snapshots, and clients that return for old reports.
 
 use crate::support::{Client, Config, Heard, Node, Place, WITHIN, rest, say};
 use gavel_types::{ReportNo, Side};
@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 const S: u32 = 1;
-/// Orders that one client has under way.
+/// Orders that one client has in flight.
 const PIPELINE: u64 = 250;
 
 /// Records between two snapshots.
@@ -51,7 +51,7 @@ fn is_first(segment: &std::path::Path) -> bool {
     segment.ends_with("wal-0000000000000001.seg")
 }
 
-/// Until there are so many, the newest of them for good.
+/// Waits until at least `count` complete snapshots exist.
 pub(crate) fn wait_for_snapshots(place: &Place, count: usize) {
     let began = Instant::now();
     while snapshots(place).len() < count {
@@ -60,7 +60,7 @@ pub(crate) fn wait_for_snapshots(place: &Place, count: usize) {
     }
 }
 
-/// Until there is a newer one than `newest`, for good.
+/// Waits until a complete snapshot newer than `newest` exists.
 fn wait_for_newer_snapshot(place: &Place, newest: Option<&PathBuf>) {
     let began = Instant::now();
     while snapshots(place).last() <= newest {
@@ -86,7 +86,7 @@ fn trade(client: &mut Client, first: u64, count: u64) -> Vec<Heard> {
     heard
 }
 
-/// The book, as a client sees it; takes one number of either flow.
+/// Queries the book's levels; this uses one sequence number and one report number.
 fn book(client: &mut Client, number: u64) -> Vec<(i64, u64)> {
     client.send(&say::market_data(number, 64));
     let heard = client.hear_report(number);
@@ -97,7 +97,7 @@ fn book(client: &mut Client, number: u64) -> Vec<(i64, u64)> {
 /// A node that has traded over several snapshots and segments, and was killed.
 struct Killed {
     place: Place,
-    /// All that client [`S`] heard.
+    /// Every report that client [`S`] received.
     heard: Vec<Heard>,
     book: Vec<(i64, u64)>,
 }
@@ -107,7 +107,7 @@ fn traded(config: &Config) -> Killed {
     let node = place.start();
     let mut client = Client::begin(node.address, S);
     let mut heard = Vec::new();
-    // Until there are two snapshots and, with them, the first segment was given up.
+    // Trade until there are two snapshots and the first segment has been recycled.
     while snapshots(&place).len() < 2 || segments(&place).iter().any(|path| is_first(path)) {
         let first = heard.len() as u64 + 1;
         assert!(first < 20 * SNAPSHOT_EVERY, "the log is not given up: {}", node.said());
@@ -122,7 +122,7 @@ fn traded(config: &Config) -> Killed {
 }
 
 impl Killed {
-    /// The node serves as if nothing had been: book, numbers, and every report since the first.
+    /// Asserts that the restarted node has the same book, sequence numbers and reports as before.
     fn assert_unharmed(&self, node: &Node) {
         let next = self.heard.len() as u64 + 2;
         let last = self.heard.last().unwrap().report();
@@ -141,11 +141,10 @@ impl Killed {
 }
 
 #[test]
-fn a_start_goes_on_from_a_snapshot_over_segments_that_were_used_again() {
+fn a_node_restarts_from_a_snapshot_after_segments_were_recycled() {
     let killed = traded(&config());
     let node = killed.place.start();
     killed.assert_unharmed(&node);
-    // The same once more, from a later one: what was said since is there too.
     node.stop();
 }
 
@@ -165,7 +164,7 @@ fn a_damaged_snapshot_is_named_and_an_older_one_serves() {
 }
 
 #[test]
-fn without_a_good_snapshot_a_log_that_was_given_up_is_refused() {
+fn without_a_good_snapshot_a_log_with_recycled_segments_is_refused() {
     let killed = traded(&config());
     for snapshot in snapshots(&killed.place) {
         let bytes = std::fs::read(&snapshot).unwrap();
@@ -181,7 +180,7 @@ fn without_a_good_snapshot_a_log_that_was_given_up_is_refused() {
 
 #[test]
 fn without_a_good_snapshot_a_whole_log_serves() {
-    // One snapshot only: the log is whole.
+    // With only one snapshot, no segment is recycled.
     let place = Place::new(&Config { snapshot_every: 0, ..config() });
     let node = place.start();
     let mut client = Client::begin(node.address, S);
@@ -219,7 +218,7 @@ fn a_snapshot_of_other_instruments_is_not_loaded() {
 }
 
 #[test]
-fn who_was_long_away_catches_up_while_others_trade() {
+fn a_long_absent_client_catches_up_while_others_trade() {
     let place = Place::new(&Config { snapshot_every: 20_000, ..config() });
     let node = place.start();
     let mut away = Client::begin(node.address, S);
@@ -227,7 +226,7 @@ fn who_was_long_away_catches_up_while_others_trade() {
     let heard = trade(&mut away, 1, count);
     away.end();
     let mut other = Client::begin(node.address, 2);
-    // The windows of both together hold far less.
+    // The retransmission windows hold far fewer reports than the two sessions have made.
     trade(&mut other, 1, 8_000);
     let (mut away, acked) = Client::resume(node.address, S, count + 1);
     assert_eq!(acked.next_number, count + 1);
@@ -240,7 +239,7 @@ fn who_was_long_away_catches_up_while_others_trade() {
     for (before, after) in heard.iter().zip(&again) {
         assert_eq!(before.identity(), after.identity());
     }
-    // And goes on.
+    // The session continues normally.
     away.send(&say::bid(count + 1));
     away.hear_report(count + 1);
     away.end();
@@ -249,8 +248,8 @@ fn who_was_long_away_catches_up_while_others_trade() {
 }
 
 #[test]
-fn what_is_not_kept_is_refused_with_the_oldest_there_is() {
-    // More than the windows hold.
+fn without_a_report_store_old_reports_are_rejected_with_the_oldest_available() {
+    // More reports than the retransmission windows hold.
     const COUNT: u64 = 24_000;
     let place = Place::new(&Config { snapshot_every: 0, store_mib: 0, ..config() });
     let node = place.start();

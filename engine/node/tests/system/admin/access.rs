@@ -20,7 +20,8 @@ fn write_token(place: &Place, text: &str, mode: u32) {
     fs::set_permissions(path, fs::Permissions::from_mode(mode)).unwrap();
 }
 
-/// Makes FILE.pem and FILE.key: an authority's, or issued by one.
+/// Creates FILE.pem and FILE.key: a certificate signed by `issuer`, or a self-signed CA without
+/// one.
 fn certify(place: &Place, file: &str, name: &str, issuer: Option<&str>) -> Identity {
     let mut line = format!(
         "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 \
@@ -130,7 +131,7 @@ fn revoke(place: &Place, file: &str) -> String {
 }
 
 #[test]
-fn a_withdrawn_certificate_or_authority_opens_nothing_on_an_open_connection() {
+fn a_withdrawn_certificate_or_authority_is_refused_on_an_open_connection() {
     let place = Place::new(&Config::default());
     let [ca, other] = ["ca", "other"].map(|name| certify(&place, name, name, None).chain_pem);
     certify(&place, "node", "node", Some("ca"));

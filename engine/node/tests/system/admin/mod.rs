@@ -65,7 +65,7 @@ fn url(place: &Place) -> String {
     std::fs::read_to_string(place.data().join(gavel_admin::URL_FILE)).unwrap().trim().into()
 }
 
-/// Appends `more` to the default configuration; `DIR` in it stands for the place.
+/// Appends `more` to the default configuration; `DIR` in it stands for the test directory.
 fn configure(place: &Place, more: &str) {
     let more = more.replace("DIR", place.path().to_str().unwrap());
     place.configure(&format!("{}{more}\n", Config::default().text()));

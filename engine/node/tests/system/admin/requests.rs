@@ -81,7 +81,7 @@ fn idle_connections_are_bounded_and_do_not_lock_out_an_operator() {
     api.ok("POST /admin/stop_accepting_orders", "");
     idle[0].set_read_timeout(Some(crate::support::WITHIN)).unwrap();
     assert_eq!((&idle[0]).read(&mut [0]).unwrap(), 0, "the oldest was closed");
-    // As HAProxy asks: HTTP/1.0 without a Host.
+    // HAProxy's health check uses HTTP/1.0 without a Host header.
     let mut check = connect();
     check.write_all(b"GET /version HTTP/1.0\r\n\r\n").unwrap();
     assert!(std::io::read_to_string(check).unwrap().starts_with("HTTP/1.0 200"));

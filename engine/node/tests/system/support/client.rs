@@ -1,4 +1,4 @@
-//! A client that says exactly what it is told to say, and hears frames.
+//! A raw test client that sends exactly the bytes it is given, and reads frames.
 
 use super::{WITHIN, say, uuid};
 use gavel_types::{ReportNo, TerminationCode};
@@ -8,7 +8,7 @@ use gavel_wire::server::{self, Sequenced, SequencedBody, ServerMessage};
 use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 
-/// One frame of the node.
+/// One frame received from the node.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Heard(Vec<u8>);
 
@@ -18,7 +18,7 @@ impl Heard {
         server::decode(&frame).unwrap()
     }
 
-    /// The report that it is.
+    /// Decodes the frame as a report; panics if it is another message.
     pub(crate) fn report(&self) -> Sequenced<'_> {
         match self.message() {
             ServerMessage::Sequenced(report) => report,
@@ -30,7 +30,7 @@ impl Heard {
         matches!(self.message(), ServerMessage::Sequence { .. })
     }
 
-    /// The report without what was stamped when it was sent: equal for the same report.
+    /// The report without its send-time envelope, so that a retransmitted copy compares equal.
     pub(crate) fn identity(&self) -> String {
         let Sequenced { number, stamp, body, .. } = self.report();
         format!("{number} {stamp:?} {body:?}")
@@ -52,7 +52,7 @@ impl std::fmt::Debug for Heard {
     }
 }
 
-/// What an EstablishmentAck said.
+/// The sequence numbers in an EstablishmentAck.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Acked {
     /// Number of the next report.
@@ -70,7 +70,7 @@ pub(crate) struct Client {
 }
 
 impl Client {
-    /// A connection on which nothing was said yet.
+    /// Connects without sending anything.
     pub(crate) fn connect(address: SocketAddr, session: u32) -> Self {
         let stream = TcpStream::connect_timeout(&address, WITHIN).unwrap();
         stream.set_nodelay(true).unwrap();
@@ -79,7 +79,7 @@ impl Client {
         Self { stream, session, inbox: Vec::new(), at: 0 }
     }
 
-    /// A new session, established, and its connection.
+    /// Connects, and negotiates and establishes a new session.
     pub(crate) fn begin(address: SocketAddr, session: u32) -> Self {
         let mut client = Self::connect(address, session);
         client.negotiate();
@@ -88,7 +88,7 @@ impl Client {
         client
     }
 
-    /// The session on a new connection.
+    /// Establishes an existing session on a new connection.
     pub(crate) fn resume(address: SocketAddr, session: u32, next_seq: u64) -> (Self, Acked) {
         let mut client = Self::connect(address, session);
         let acked = client.establish(next_seq);
@@ -119,7 +119,7 @@ impl Client {
         self.acked(keepalive_ms)
     }
 
-    /// Hears the EstablishmentAck that answers.
+    /// Reads the next frame, which must be an EstablishmentAck.
     pub(crate) fn acked(&mut self, keepalive_ms: u32) -> Acked {
         let heard = self.hear();
         let ServerMessage::EstablishmentAck(ack) = heard.message() else {
@@ -131,12 +131,12 @@ impl Client {
     }
 
     /// # Panics
-    /// If the node does not take it: use [`Client::try_send`] where it may not.
+    /// If the write fails: use [`Client::try_send`] if the node may have closed the connection.
     pub(crate) fn send(&mut self, bytes: &[u8]) {
         self.stream.write_all(bytes).unwrap();
     }
 
-    /// Says it to a node that may have closed the connection.
+    /// Sends bytes; false if the node has closed the connection.
     pub(crate) fn try_send(&mut self, bytes: &[u8]) -> bool {
         self.stream.write_all(bytes).is_ok()
     }
@@ -187,7 +187,7 @@ impl Client {
         heard
     }
 
-    /// Terminate with this code, then the end of the stream.
+    /// Expects Terminate with this code, then the end of the stream.
     pub(crate) fn hear_the_end(&mut self, code: TerminationCode) {
         let heard = self.hear_next();
         let ServerMessage::Terminate { code: said, .. } = heard.message() else {
@@ -197,13 +197,13 @@ impl Client {
         assert_eq!(self.try_hear(), None, "nothing follows Terminate");
     }
 
-    /// Ends the session's connection as the protocol wants it.
+    /// Sends Terminate and expects the node's Terminate in reply.
     pub(crate) fn end(mut self) {
         self.send(&say::terminate(self.session));
         self.hear_the_end(TerminationCode::Finished);
     }
 
-    /// Asks for reports again and hears them: Retransmission, the reports, Sequence.
+    /// Requests a retransmission and reads it: Retransmission, the reports, Sequence.
     pub(crate) fn hear_again(&mut self, from: u64, count: u64) -> Vec<Heard> {
         self.send(&say::retransmit(self.session, from, count));
         self.hear_retransmission(from, count)

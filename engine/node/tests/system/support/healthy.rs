@@ -1,4 +1,4 @@
-//! A client that does nothing wrong, beside those that do.
+//! A well-behaved client that trades alongside hostile ones.
 
 use super::{Client, Node, WITHIN, say};
 use gavel_wire::server::SequencedBody;
@@ -10,11 +10,11 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-/// The slowest answer that it puts up with of an unoptimised node. What other processes take of the
-/// machine meanwhile does not count: see [`waited_for_cpu`].
+/// The slowest acceptable answer from an unoptimised node. Time spent waiting for a CPU does not
+/// count: see [`waited_for_cpu`].
 pub(crate) const ANSWER_WITHIN: Duration = Duration::from_secs(1);
 
-/// Its session.
+/// The healthy client's session.
 const SESSION: u32 = 1_000_000;
 
 /// Trades without a pause until it is told to stop.
@@ -35,7 +35,7 @@ impl Healthy {
         healthy
     }
 
-    /// Waits for answers to orders that it sends from now on.
+    /// Waits until the client gets answers to orders sent after this call.
     pub(crate) fn is_served(&self) {
         for _ in self.answers.try_iter() {}
         for _ in 0..20 {
@@ -44,7 +44,7 @@ impl Healthy {
     }
 
     /// # Panics
-    /// If it ever had to wait for long, or its reports had a gap.
+    /// If any answer was too slow, or the reports had a gap.
     pub(crate) fn stop(mut self) {
         self.stop.store(true, Ordering::Relaxed);
         let thread = self.thread.take().unwrap();
@@ -81,8 +81,8 @@ fn trade(node: u32, address: SocketAddr, answered: &Sender<Duration>, stop: &Ato
     client.end();
 }
 
-/// How long this thread, and those of a node that an order passes, have been ready to run and were
-/// not running.
+/// Total time that this thread and the node's threads on the order path were runnable but not
+/// running.
 fn waited_for_cpu(node: u32) -> Duration {
     let others = ["gaveld", "gavel-shadow"];
     let threads = std::fs::read_dir(format!("/proc/{node}/task")).into_iter().flatten();
@@ -91,7 +91,7 @@ fn waited_for_cpu(node: u32) -> Duration {
         name.is_ok_and(|name| !others.contains(&name.trim()))
     });
     let waited_ns = threads.chain([PathBuf::from("/proc/thread-self")]).filter_map(|thread| {
-        // A thread that ends meanwhile has none; nor has one of a kernel that does not count.
+        // `schedstat` is missing if the thread has exited or the kernel does not keep it.
         let counted = std::fs::read_to_string(thread.join("schedstat")).ok()?;
         counted.split_whitespace().nth(1)?.parse::<u64>().ok()
     });

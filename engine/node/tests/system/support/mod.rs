@@ -1,10 +1,10 @@
-//! What system tests are made of: a place with a configuration, a node as a child process, clients
-//! that speak raw frames, and one well-behaved client beside the others.
+//! Support for system tests: a directory with a configuration, a node as a child process, clients
+//! that send raw frames, and one well-behaved background client.
 //!
-//! Inputs -> outputs: a [`Config`] in; running nodes and what they said out.
-//! Invariants: nothing waits longer than [`WITHIN`]; nothing is given a time to happen in; ports
-//! are the system's choice.
-//! Limits: one directory for each [`Place`], gone with it.
+//! Inputs -> outputs: a [`Config`] -> running nodes and their output.
+//! Invariants: no wait is longer than [`WITHIN`]; tests wait for conditions, not for fixed times;
+//! the system chooses the ports.
+//! Limits: one directory for each [`Place`], removed when it is dropped.
 //! Not here: the client library, whose bugs these tests must not share.
 
 pub(crate) mod client;
@@ -30,10 +30,10 @@ pub(crate) fn rest() {
 /// A keep-alive interval (ms) so long that a test needs no heartbeat.
 pub(crate) const NO_HURRY_MS: u32 = 60_000;
 
-/// Sessions from this number on say that their clients steer the venue.
+/// Sessions from this number on get a UUID that marks their client as an operator.
 pub(crate) const OPERATORS: u32 = 1 << 31;
 
-/// A session's name; each node has its own sessions.
+/// The UUID of the session with this number.
 pub(crate) const fn uuid(number: u32) -> SessionUuid {
     let [a, b, c, d] = number.to_be_bytes();
     if number >= OPERATORS {

@@ -8,8 +8,8 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Instant;
 use tempfile::TempDir;
 
-/// What a test may change of the configuration. The rest is small, and an allocation on the hot
-/// thread aborts the node.
+/// The configuration keys that a test may change. All other limits are small, and an allocation on
+/// a hot thread aborts the node.
 #[derive(Clone, Debug)]
 pub(crate) struct Config {
     pub(crate) connections_max: u32,
@@ -28,7 +28,7 @@ pub(crate) struct Config {
     pub(crate) split: bool,
 }
 
-/// Two tiles, so that the gateway and egress meet only through their rings.
+/// Two tiles, so that the gateway and egress communicate only through their rings.
 const SPLIT: &str = r#"
 name = "split"
 [[tile]]
@@ -43,8 +43,8 @@ cpu = "any"
 idle = "park"
 "#;
 
-/// What one client floods a node with is ahead of another's order for as long as an unoptimised
-/// node needs for so many commands and reports.
+/// Small rings: they bound how many of a flooding client's commands and reports an unoptimised node
+/// must process before another client's order.
 pub(crate) const RINGS: &str = "\
 [rings]
 gateway_to_sequencer = 256
@@ -131,19 +131,19 @@ impl Place {
         std::fs::write(self.config(), text).unwrap();
     }
 
-    /// Where the log lies.
+    /// The data directory.
     pub(crate) fn data(&self) -> PathBuf {
         self.path().join("data")
     }
 
-    /// The command line of a node here.
+    /// The command line of a node in this directory.
     pub(crate) fn command(&self) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_gaveld"));
         self.arguments(&mut command, &self.data());
         command
     }
 
-    /// What a node is told.
+    /// Adds the standard arguments of a test node to `command`.
     pub(crate) fn arguments(&self, command: &mut Command, data: &Path) {
         command
             .args(["--quiet", "--admin=127.0.0.2:0", "--listen", "127.0.0.1:0", "--data"])
@@ -201,7 +201,8 @@ pub(crate) fn run(mut command: Command) -> Ended {
     node.wait()
 }
 
-/// Runs a node until it says `part`, then kills it: None. If it ends before: how.
+/// Runs a node until its standard error contains `part`, then kills it and returns `None`. If the
+/// node exits first, returns how it ended.
 pub(crate) fn run_until_said(mut command: Command, place: &Place, part: &str) -> Option<Ended> {
     let stderr = place.path().join("stderr");
     let child = command
@@ -231,7 +232,7 @@ pub(crate) struct Ended {
 }
 
 impl Ended {
-    /// The exit status is `code`, and every part is in what was said.
+    /// Asserts that the exit status is `code` and that standard error contains every part.
     pub(crate) fn assert(&self, code: i32, parts: &[&str]) {
         assert_eq!(self.status.code(), Some(code), "{self:?}");
         for part in parts {
@@ -252,12 +253,12 @@ impl Node {
         self.child.id()
     }
 
-    /// What it has said on standard error so far.
+    /// The node's standard error so far.
     pub(crate) fn said(&self) -> String {
         std::fs::read_to_string(&self.stderr).unwrap()
     }
 
-    /// Waits until it has said this: what it says goes through a thread of its own.
+    /// Waits until standard error contains `part`; the node writes it asynchronously.
     pub(crate) fn wait_until_said(&self, part: &str) {
         let began = Instant::now();
         while !self.said().contains(part) {
@@ -278,7 +279,7 @@ impl Node {
         self.child.wait().unwrap();
     }
 
-    /// Asks it to stop, as an operator does.
+    /// Sends SIGTERM, as an operator does.
     pub(crate) fn terminate(&self) {
         self.signal("TERM");
     }
@@ -289,7 +290,7 @@ impl Node {
         assert!(sent.unwrap().success());
     }
 
-    /// Waits for its end.
+    /// Waits for the node to exit.
     pub(crate) fn wait(&mut self) -> Ended {
         let began = Instant::now();
         loop {
@@ -301,13 +302,14 @@ impl Node {
         }
     }
 
-    /// Asks it to stop, and expects that it does so without a complaint.
+    /// Stops the node, and asserts a clean exit without warnings.
     pub(crate) fn stop(mut self) {
         self.assert_runs();
         self.terminate();
         let ended = self.wait();
         ended.assert(0, &[]);
-        // Where tests run, and some have a small disk in memory, is no matter of theirs.
+        // Tolerate warnings about the test host's disk, which may be a small tmpfs, and about slow
+        // readers.
         let is_of_disk = |line: &str| line.contains("NOT DURABLE") || line.contains("MiB left");
         let is_of_client = |line: &str| line.contains("read too slowly");
         let said = ended.stderr.lines().find(|line| !is_of_disk(line) && !is_of_client(line));
@@ -325,7 +327,7 @@ impl Node {
 
 impl Drop for Node {
     fn drop(&mut self) {
-        // It may have ended already.
+        // The node may have exited already.
         let _ = self.child.kill();
         let _ = self.child.wait();
         if std::thread::panicking() {

@@ -1,4 +1,4 @@
-//! What clients say, as frames.
+//! Builders for the frames that clients send.
 
 use super::uuid;
 use gavel_types::{
@@ -10,7 +10,7 @@ use gavel_types::{
 use gavel_wire::client::{self, Credentials, Establish, LastReport, Negotiate, RetransmitRequest};
 use gavel_wire::frame::MAX_CLIENT_FRAME_BYTES;
 
-/// Echoed by the node; of no meaning.
+/// An arbitrary timestamp, which the node echoes.
 pub(crate) const TIMESTAMP: Nanos = Nanos(7);
 
 /// The instrument that tests trade.
@@ -44,7 +44,7 @@ pub(crate) fn establish(
     establish_as(&Establish { keepalive_ms, last, ..ask })
 }
 
-/// An Establish that asks for nothing in particular.
+/// An Establish with default options.
 pub(crate) fn ask(session: u32, next_seq: u64) -> Establish {
     Establish {
         uuid: uuid(session),
@@ -121,7 +121,7 @@ pub(crate) fn bid(cl_ord_id: u64) -> Vec<u8> {
     order(cl_ord_id, Side::Buy, ticks(1), 1)
 }
 
-/// An order that leaves nothing behind but its reports: it is rejected, for its quantity.
+/// An order that is rejected for its zero quantity, so it leaves nothing in the book.
 pub(crate) fn hopeless(cl_ord_id: u64) -> Vec<u8> {
     order(cl_ord_id, Side::Buy, ticks(1), 0)
 }
@@ -155,7 +155,7 @@ pub(crate) fn replace(cl_ord_id: u64, orig_cl_ord_id: u64, price: Price, qty: u6
     frame(|out| client::encode_replace(&request, out))
 }
 
-/// Cancels all that the session has.
+/// Cancels all orders of the session.
 pub(crate) fn cancel_all(cl_ord_id: u64) -> Vec<u8> {
     let request = MassAction {
         cl_ord_id: ClOrdId(cl_ord_id),
@@ -169,14 +169,14 @@ pub(crate) fn cancel_all(cl_ord_id: u64) -> Vec<u8> {
     frame(|out| client::encode_mass_action(&request, out))
 }
 
-/// A kill switch for the whole venue: all orders end, and no others are taken.
+/// A kill switch for the whole venue: cancels all orders and rejects new ones.
 pub(crate) fn suspend_all(request_id: u64) -> Vec<u8> {
     let (scope, action) = (KillScope::Venue, KillAction::Suspend);
     let request = Kill { request_id, target: 0, scope, action, reserved: [0; 2] };
     frame(|out| client::encode_kill(&request, out))
 }
 
-/// How a bid is.
+/// An order status query for a bid.
 pub(crate) fn status_of(cl_ord_id: u64) -> Vec<u8> {
     let query = OrderStatusQuery {
         cl_ord_id: ClOrdId(cl_ord_id),
