@@ -49,7 +49,7 @@ impl Role {
 pub struct User {
     pub(crate) name: String,
     role: Role,
-    /// Digests are compared, so the time of a comparison says nothing about the token.
+    /// The token's SHA-256. Comparing digests keeps the comparison's timing from leaking the token.
     token_digest: Option<String>,
 }
 
@@ -75,14 +75,14 @@ impl User {
 #[derive(Clone, Debug)]
 pub(crate) struct Remote {
     pub(crate) address: SocketAddr,
-    /// The certificates that it presented, its own first.
+    /// The certificate chain that the client presented, its own certificate first.
     pub(crate) chain: Vec<CertificateDer<'static>>,
 }
 
 /// The access rules of a node.
 #[derive(Debug, Default)]
 pub struct Access {
-    /// Empty: every caller on loopback is an admin.
+    /// If empty, every caller on loopback is an admin.
     pub users: Vec<User>,
     /// Health probes give their bare status without credentials.
     pub open_probes: bool,
@@ -116,7 +116,8 @@ impl Access {
         })
     }
 
-    /// The user with this token, or else without a token and with this certified name.
+    /// Finds the user with this token digest or, without a token, the user named by the client
+    /// certificate.
     fn user(&self, digest: Option<&String>, certified: Option<&String>) -> Option<&User> {
         self.users.iter().find(|user| {
             user.token_digest.as_ref() == digest
@@ -125,7 +126,7 @@ impl Access {
     }
 }
 
-/// Refuses what a page of another origin makes a browser send. A link to the node still opens.
+/// Refuses cross-origin browser requests. Following a link to the node is still allowed.
 pub(crate) fn check_origin(headers: &HeaderMap, is_get: bool) -> Result<(), Problem> {
     let is_own_origin = header(headers, "origin").is_none_or(|origin| {
         origin.split_once("://").is_some_and(|(_, host)| Some(host) == header(headers, "host"))

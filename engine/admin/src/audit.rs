@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::time::SystemTime;
 
-/// About 60,000 records.
+/// The size at which the file is rotated: about 60,000 records.
 const FILE_BYTES_MAX: u64 = 32 << 20;
 /// Most records in one answer.
 const PAGE_RECORDS_MAX: usize = 1_000;

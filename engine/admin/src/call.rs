@@ -12,7 +12,7 @@ use std::net::SocketAddr;
 pub(crate) const JSON: &str = "application/json";
 pub(crate) const PROBLEM_JSON: &str = "application/problem+json";
 
-/// Most values of a body. Each takes far more memory than its text.
+/// Most JSON values in a body. Each takes far more memory than its text.
 const VALUES_MAX: usize = 1_024;
 
 pub(crate) struct Call {
@@ -29,7 +29,8 @@ pub(crate) struct Call {
 }
 
 impl Call {
-    /// The body; none reads as `{}`. Content-Type is ignored, so that `curl -d` works.
+    /// Parses the body; an empty one reads as `{}`. Content-Type is ignored, so that `curl -d`
+    /// works.
     pub(crate) fn json<T: DeserializeOwned>(&self) -> Result<T, Problem> {
         let text = gavel_text::decode(&self.body)
             .map_err(|why| Problem::malformed(format!("The body cannot be read: {why}.")))?;
@@ -76,7 +77,8 @@ fn count_values(text: &[u8]) -> usize {
     count
 }
 
-/// In JSON Schema 5.0 is an integer, as far as a double is exact. Requests have no nested numbers.
+/// Converts whole floats below 2^53 to integers, because JSON Schema counts 5.0 as an integer.
+/// Requests have no nested numbers.
 fn with_integers(mut object: Map<String, Value>) -> Value {
     let is_whole =
         |number: &f64| number.fract() == 0.0 && (0.0..(1_u64 << 53) as f64).contains(number);

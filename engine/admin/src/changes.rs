@@ -130,7 +130,8 @@ impl Api {
         Ok(change)
     }
 
-    /// Checks a long operation and runs it on a thread of its own. One of a kind runs at a time.
+    /// Checks a long operation and runs it on its own thread. Only one operation of each kind runs
+    /// at a time.
     fn start(self: &Arc<Self>, change: Change, record: &AuditRecord) -> Result<Reply, Problem> {
         self.node.apply(&change, true)?;
         let mut operations = lock(&self.changes.operations);
@@ -171,8 +172,8 @@ impl Api {
         }
     }
 
-    /// Returns the record's number. A full disk must not disable the kill switch, so a record that
-    /// cannot be stored is only reported.
+    /// Appends an audit record and returns its number. A full disk must not disable the kill
+    /// switch, so a record that cannot be stored is only reported.
     fn audit(&self, record: &AuditRecord, status: u16, result: &str) -> u64 {
         let mut record = AuditRecord { status, result: result.into(), ..record.clone() };
         let stored = self.changes.audit.append(&mut record);

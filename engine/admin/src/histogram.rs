@@ -1,6 +1,6 @@
 //! Histograms with fixed buckets: cheap enough for a hot thread, and shaped for Prometheus.
 
-/// Upper bounds of a histogram.
+/// The number of buckets in a histogram.
 pub const BOUNDS: usize = 19;
 
 /// Upper bounds for durations (ns).

@@ -17,7 +17,7 @@ use sha2::{Digest, Sha256};
 const PAGE: &str = include_str!("status.html");
 const DEFAULT_DEPTH: u8 = 10;
 
-/// Objects with one field, so that more fields can be added later.
+/// Defines response objects with one field each, so that more fields can be added later.
 macro_rules! envelopes {
     ($($name:ident { $field:ident: $type:ty })+) => {
         $(#[derive(Serialize, JsonSchema)]
@@ -52,7 +52,7 @@ pub(crate) fn probe(api: &Api, call: &Call, kind: ProbeKind) -> Reply {
     Reply::json(if ok { 200 } else { 503 }, &Probe { ok, reasons })
 }
 
-/// The page may run its own script and no other.
+/// Serves the status page, with a content security policy that allows only the page's own script.
 pub(crate) fn page(_: &Api, _: &Call) -> Result<Reply, Problem> {
     let script = PAGE.split_once("<script>").and_then(|(_, rest)| rest.split_once("</script>"));
     let digest = Sha256::digest(script.expect("the page has a script").0);

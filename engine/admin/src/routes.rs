@@ -182,7 +182,7 @@ fn set_limits(call: &Call) -> Result<Change, Problem> {
     Ok(Change::SetLimits(call.parameter.clone(), call.json()?))
 }
 
-/// Refuses fields instead of ignoring them.
+/// Returns `change` for a request without parameters, refusing any field in the body.
 fn bare(call: &Call, change: Change) -> Result<Change, Problem> {
     call.json().map(|Empty {}| change)
 }

@@ -34,7 +34,8 @@ const CONNECTIONS_MAX: usize = 128;
 const HEAD_BYTES_MAX: usize = 64 << 10;
 /// Most bytes of a body.
 const BODY_BYTES_MAX: usize = 64 << 10;
-/// The same for a configuration or a page of a symbol's orders. One such body is held at a time.
+/// Most bytes of a body with a configuration or a page of a symbol's orders. One such body is held
+/// at a time.
 const LARGE_BODY_BYTES_MAX: usize = 4 << 20;
 /// Longest wait for a handshake, a request or a body.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
@@ -105,7 +106,7 @@ async fn accept(listener: TcpListener, api: Arc<Api>) {
         };
         open.retain(|(task, _)| !task.is_finished());
         if open.len() == CONNECTIONS_MAX {
-            // Half of the places stay available to connections that have not sent a request yet.
+            // Half of the slots stay available to connections that have not sent a request yet.
             let unused = open.iter().filter(|(_, used)| lock(used).is_none()).count();
             let spare_unused = unused < CONNECTIONS_MAX / 2;
             let ranked = open.iter().map(|(_, used)| *lock(used)).zip(0..);
@@ -210,7 +211,7 @@ async fn handle(
     task.await.map_err(|error| Problem::new(500, "internal", error.to_string()))?
 }
 
-/// The caller; `None` for a stranger at an open probe.
+/// Authenticates the caller; `None` for an unauthenticated caller of an open health probe.
 fn identify(
     access: &Access,
     route: &Route,
@@ -223,7 +224,7 @@ fn identify(
     }
 }
 
-/// The call, and the permit that a large body needs.
+/// Authenticates and reads a request. Also returns the permit that a large body holds.
 async fn read(
     api: &Api,
     access: &Access,

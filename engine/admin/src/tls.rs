@@ -18,13 +18,13 @@ pub use tokio_rustls::TlsConnector as Connector;
 
 /// A certificate chain and its private key.
 pub struct Identity {
-    /// The own certificate first.
+    /// The certificate chain in PEM, leaf certificate first.
     pub chain_pem: String,
-    /// Not encrypted.
+    /// The unencrypted private key in PEM.
     pub key_pem: String,
 }
 
-/// The server's side.
+/// The server's TLS configuration.
 #[derive(Debug)]
 pub struct ServerTls {
     pub(crate) config: Arc<ServerConfig>,
@@ -82,7 +82,7 @@ impl ServerTls {
     }
 }
 
-/// A client's side: it trusts the authorities in `ca_pem`.
+/// A TLS client configuration that trusts the authorities in `ca_pem`.
 ///
 /// # Errors
 /// As [`ServerTls::new`].

@@ -4,7 +4,7 @@ use super::{Findings, name_nodes};
 use crate::model::Severity::{Critical, Warning};
 use crate::model::{Link, Replication};
 
-/// A standby that lacks more records than this is not ready, however young they are.
+/// A standby that lacks more records than this is not ready, however recent those records are.
 const LAG_ENTRIES_MAX: u64 = 100_000;
 
 pub(super) fn check(found: &mut Findings, view: &Replication, lag_max_seconds: f64) {

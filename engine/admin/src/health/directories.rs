@@ -19,7 +19,7 @@ pub(super) fn check(found: &mut Findings, view: &Replication) {
     limits(found, view);
 }
 
-/// Critical for the nodes that it is about, and wherever it leaves the cluster without a primary.
+/// Critical if this node is one of `nodes` or the cluster has no leader; otherwise a warning.
 fn severity(view: &Replication, nodes: &[u8]) -> Severity {
     if nodes.contains(&view.node) || !view.has_leader() { Critical } else { Warning }
 }

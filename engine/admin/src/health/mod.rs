@@ -98,13 +98,13 @@ impl Findings {
         self
     }
 
-    /// The finding that was added last concerns this member.
+    /// Marks the last added finding as concerning this member.
     fn about(&mut self, node: u8) -> &mut Self {
         self.all.last_mut().expect("a finding was added").node = Some(node);
         self
     }
 
-    /// The finding that was added last is the cause of a general one, such as `no_leader`, or
+    /// Marks the last added finding as the cause of a general one, such as `no_leader`, or
     /// `peer_down` of the same member. The general one keeps its code, for alerts, and points to
     /// the cause in place of its own advice.
     fn explains(&mut self, general: &'static str) -> &mut Self {

@@ -34,7 +34,7 @@ impl Text {
         self.value(u8::from(value));
     }
 
-    /// An unknown value has no sample.
+    /// Writes a sample if the value is known.
     pub(super) fn optional(&mut self, value: Option<impl Display>) {
         if let Some(value) = value {
             self.value(value);
@@ -45,7 +45,7 @@ impl Text {
         self.line("", labels, &value);
     }
 
-    /// Bounds and sum are divided by `per_unit`.
+    /// Writes a histogram's samples, with bounds and sum divided by `per_unit`.
     pub(super) fn buckets(&mut self, labels: Labels<'_>, histogram: &Histogram, per_unit: f64) {
         let mut below = 0;
         for (bound, count) in histogram.bounds.iter().zip(histogram.counts) {

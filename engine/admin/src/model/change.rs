@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 pub enum Change {
     /// Reject new orders and replaces.
     StopOrders(Scope),
-    /// Accept them again.
+    /// Accept new orders and replaces again.
     StartOrders(Scope),
     /// Activate a kill switch.
     Kill(Scope),
-    /// Release it.
+    /// Release a kill switch.
     Release(Scope),
     /// Cancel live orders.
     MassCancel(Scope),
@@ -63,7 +63,7 @@ documents! {
     /// A node that joins the cluster.
     #[serde(deny_unknown_fields)]
     pub struct Join {
-        /// Its id.
+        /// The new node's id.
         pub node: u8,
         /// Where the other nodes reach it (IP:PORT).
         pub address: String,
@@ -77,7 +77,7 @@ documents! {
     /// A node that leaves the cluster.
     #[serde(deny_unknown_fields)]
     pub struct Leave {
-        /// Its id.
+        /// The leaving node's id.
         pub node: u8,
     }
 
@@ -128,7 +128,7 @@ documents! {
         pub id: u64,
         /// Method and path.
         pub request: String,
-        /// Its state.
+        /// The operation's state.
         pub state: OperationState,
         /// The result, once it has succeeded.
         pub result: Option<Applied>,

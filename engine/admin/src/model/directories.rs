@@ -2,32 +2,32 @@
 
 documents! {
     /// What is known of the data directories of this node and the nodes connected to it. Each list
-    /// has node ids, and may have this node's.
+    /// holds node ids, and may include this node's.
     #[derive(Default)]
     pub struct Directories {
-        /// Those that belong to a cluster.
+        /// Nodes that belong to a cluster.
         pub members: Vec<u8>,
-        /// Those that hold the newest history among them.
+        /// The members that hold the newest history.
         pub newest: Vec<u8>,
         /// Members of an older history, which is not served again.
         pub superseded: Vec<u8>,
-        /// Those with a log that belong to no cluster: restored, alone, or a single node's.
+        /// Nodes with a log that belong to no cluster: restored, alone, or a single node's.
         pub outside: Vec<u8>,
-        /// Those of another cluster with the same name.
+        /// Nodes of another cluster with the same name.
         pub foreign: Vec<u8>,
-        /// Old copies that have not been added again.
+        /// Nodes whose data directory is an old copy, and that have not been added again.
         pub stale: Vec<u8>,
         /// This node was found to be an old copy in the last 30 seconds.
         pub was_stale: bool,
-        /// Those without a log and without a cluster.
+        /// Nodes without a log and without a cluster.
         pub empty: Vec<u8>,
-        /// Those that are to vote, and do not.
+        /// Nodes that should be voters but have no vote.
         pub without_vote: Vec<u8>,
         /// Voters that cannot lead.
         pub unfit: Vec<u8>,
-        /// Those whose `cluster.peers` lists other nodes than this node's, before a cluster exists.
+        /// Nodes whose `cluster.peers` differs from this node's, before a cluster exists.
         pub other_peers: Vec<u8>,
-        /// Those that are to vote, and are not connected.
+        /// Nodes that should be voters and are not connected.
         pub absent: Vec<u8>,
     }
 

@@ -50,18 +50,18 @@ documents! {
         pub cum_qty: u64,
     }
 
-    /// The sessions. Each is read at one moment, and the list over several.
+    /// The sessions. Each session is read atomically, but the list as a whole is not.
     pub struct Sessions {
-        /// By slot.
+        /// Ordered by slot.
         pub sessions: Vec<Session>,
     }
 }
 
-/// What a read promises.
+/// The consistency level of a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Consistency {
-    /// It shows everything that was acknowledged before it, and only what is committed.
+    /// The read shows everything that was acknowledged before it, and only committed state.
     Linearizable,
-    /// It shows what this node has executed, and needs no other node.
+    /// The read shows what this node has executed, and needs no other node.
     Stale,
 }

@@ -19,9 +19,9 @@ documents! {
         pub maintenance: bool,
         /// The node is shutting down.
         pub stopping: bool,
-        /// Its place in the cluster.
+        /// The node's view of its cluster.
         pub replication: Replication,
-        /// Sessions, books and blocks.
+        /// Sessions, books, stops and kill switches.
         pub venue: VenueSummary,
         /// Rates over the last second.
         pub rates: Rates,
@@ -69,7 +69,7 @@ documents! {
     pub struct Probe {
         /// True with status 200, false with 503.
         pub ok: bool,
-        /// Why not. Empty for a caller without credentials.
+        /// Why the probe fails. Empty for a caller without credentials.
         pub reasons: Vec<Finding>,
     }
 
@@ -106,13 +106,13 @@ documents! {
         pub commit_index: u64,
         /// The last record applied to the books.
         pub applied_index: u64,
-        /// Records that the slowest peer lacks; at a standby, that it lacks.
+        /// Records that the slowest peer lacks; on a standby, records that the standby lacks.
         pub queue_entries: u64,
         /// Records kept in memory for peers; older ones come from the disk.
         pub queue_capacity: u64,
         /// Age of the oldest of the records in `queue_entries`.
         pub lag_seconds: f64,
-        /// The newest message from another node (Unix seconds).
+        /// When the newest message from another node arrived (Unix seconds).
         pub last_heartbeat_time: Option<f64>,
         /// Since its start, this standby has not yet applied what the primary had committed.
         #[serde(default)]
@@ -148,31 +148,31 @@ documents! {
     /// A fault between this node and another, with a known cause.
     #[serde(rename_all = "snake_case", tag = "kind")]
     pub enum LinkTrouble {
-        /// Their handshakes fail.
+        /// Handshakes between the two nodes fail.
         Refused {
             /// The node that was dialled, or that the other end claims to be.
             node: u8,
             /// The IP address of the other end.
             address: String,
-            /// Why.
+            /// Why the handshakes fail.
             cause: String,
             /// What to do.
             cure: String,
         },
         /// The node does not answer, and its host name cannot be looked up.
         Unresolved {
-            /// Its id.
+            /// The other node's id.
             node: u8,
-            /// Its name and port.
+            /// The other node's host name and port.
             address: String,
-            /// What the system said.
+            /// The resolver's error message.
             error: String,
         },
         /// TCP works, and UDP does not.
         UdpDropped {
-            /// Its id.
+            /// The other node's id.
             node: u8,
-            /// Its datagrams do not arrive here.
+            /// The other node's datagrams do not arrive here.
             inbound: bool,
             /// This node's datagrams do not arrive there.
             outbound: bool,
@@ -181,7 +181,7 @@ documents! {
 
     /// A member, and this node's connection to it.
     pub struct ClusterMember {
-        /// Its id.
+        /// The member's node id.
         pub node: u8,
         /// joining, active, leaving or removed.
         pub state: String,
@@ -218,11 +218,11 @@ documents! {
     /// A member as the leader sees it.
     #[derive(Default)]
     pub struct Peer {
-        /// Its id.
+        /// The peer's node id.
         pub node: u8,
-        /// Its vote counts.
+        /// The peer is a voter.
         pub voter: bool,
-        /// It was heard within the last second or election timeout.
+        /// The peer sent a message within the last second or election timeout.
         pub reachable: bool,
         /// The last record in its memory.
         pub received_index: u64,
@@ -230,9 +230,9 @@ documents! {
         pub match_index: u64,
         /// Records that are not on its disk yet.
         pub lag_entries: u64,
-        /// Age of the oldest of them.
+        /// Age of the oldest of the records in `lag_entries`.
         pub lag_seconds: f64,
-        /// Its newest message (Unix seconds).
+        /// When the peer's newest message arrived (Unix seconds).
         pub last_heartbeat_time: Option<f64>,
         /// Appends that it acknowledged.
         pub appends_ok: u64,
@@ -311,7 +311,7 @@ documents! {
         pub ack_fallbacks: u64,
         /// Comparisons in which members' states differed.
         pub state_hash_mismatches: u64,
-        /// Log events that found no room.
+        /// Log events that were dropped because a queue was full or a write failed.
         pub events_dropped: u64,
     }
 
@@ -319,7 +319,7 @@ documents! {
     /// 20 seconds and are 0 without requests.
     #[derive(Default)]
     pub struct StageLatency {
-        /// total, gateway, sequencer, match, journal, commit or egress.
+        /// total, gateway, sequencer, match, submit, journal, commit, release or egress.
         pub stage: String,
         /// Requests that the recent samples stand for.
         pub requests: u64,
@@ -351,9 +351,9 @@ documents! {
 
     /// A hot agent.
     pub struct AgentLoad {
-        /// Its name.
+        /// The agent's name.
         pub agent: String,
-        /// Its tile.
+        /// The name of the agent's tile.
         pub thread: String,
         /// The share of the last second spent in rounds in which it had work.
         pub busy_ratio: f64,
@@ -366,7 +366,7 @@ documents! {
     pub struct Storage {
         /// The disk is full and clients wait.
         pub intake_stopped: bool,
-        /// What the system said when it was full.
+        /// The system's error message while the disk is full.
         #[serde(default)]
         pub intake_error: Option<String>,
         /// Room left for the data directory.
@@ -419,7 +419,7 @@ documents! {
         /// A time daemon keeps the clock.
         #[serde(default)]
         pub clock_synchronized: bool,
-        /// The kernel's estimate; null if it has none.
+        /// The kernel's estimate of the clock's offset from its time source; null if it has none.
         pub clock_offset_seconds: Option<f64>,
         /// How far the clock is behind the log's time; null if it is not.
         #[serde(default)]
@@ -475,7 +475,7 @@ impl Replication {
 }
 
 impl Severity {
-    /// Its name in JSON and in labels.
+    /// The severity's name in JSON and in labels.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {

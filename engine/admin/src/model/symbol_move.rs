@@ -29,12 +29,12 @@ documents! {
         /// The symbol's id.
         #[schemars(range(max = u32::MAX))]
         pub symbol: u32,
-        /// Names the move: above the last number of the symbol in both clusters.
+        /// The move's number, which must exceed the symbol's last move number in both clusters.
         #[schemars(range(max = u32::MAX))]
         pub number: u32,
-        /// What is done. A step that is out of turn changes nothing.
+        /// The step to take. A step that is out of order changes nothing.
         pub step: MoveAction,
-        /// For freeze: the source thaws by itself after so long.
+        /// For freeze: the source unfreezes the symbol by itself after this time.
         #[serde(default)]
         #[schemars(range(max = u32::MAX))]
         pub timeout_ms: u32,

@@ -62,7 +62,7 @@ documents! {
         /// Orders and replaces a second.
         #[schemars(range(max = u32::MAX))]
         pub rate_per_s: u32,
-        /// Orders and replaces at once; at least 1 with a rate.
+        /// Largest burst of orders and replaces; at least 1 if a rate is set.
         #[schemars(range(max = u32::MAX))]
         pub rate_burst: u32,
         /// The same order again within this time is rejected.
