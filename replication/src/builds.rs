@@ -33,7 +33,7 @@ pub(crate) const READS_NAMES: u64 = 4;
 /// A build that also sends and reads summaries.
 pub(crate) const READS_SUMMARIES: u64 = 5;
 
-/// This build.
+/// The support level of this build.
 pub(crate) const READS: u64 = READS_SUMMARIES;
 
 /// Heartbeats after which an unchanged advert is repeated.
@@ -44,14 +44,15 @@ const REPEAT_HEARTBEATS: u64 = 16;
 pub(crate) struct Builds {
     connected: NodeSet,
     adverts: [Option<Advert>; NODES_MAX],
-    /// This node's last advert, since when, and who was sent it.
+    /// This node's last advert, when it was sent, and the peers that it was sent to.
     sent: Option<Advert>,
     sent_at: Nanos,
     sent_to: NodeSet,
 }
 
 impl Builds {
-    /// The node's advert may have come first: each direction has its own connection.
+    /// Records a new connection to a node. Its advert is kept, because it may have arrived first:
+    /// each direction has its own connection.
     pub(crate) fn is_up(&mut self, node: NodeId) {
         self.connected.insert(node);
         self.sent_to = self.sent_to.without(NodeSet::one(node));
@@ -71,32 +72,32 @@ impl Builds {
         NodeSet::from_word(all.fold(0, |word, (id, _)| word | 1 << id))
     }
 
-    /// The nodes that said they read this much.
+    /// The nodes that advertised at least this support level.
     pub(crate) fn reading(&self, reads: u64) -> NodeSet {
         self.nodes(|advert| advert.reads >= reads)
     }
 
-    /// The nodes that said they read less than this.
+    /// The nodes that advertised a lower support level.
     pub(crate) fn older_than(&self, reads: u64) -> NodeSet {
         self.nodes(|advert| advert.reads < reads)
     }
 
-    /// The nodes to which a stream stands.
+    /// The nodes with an open stream.
     pub(crate) fn connected(&self) -> NodeSet {
         self.connected
     }
 
-    /// One of these that is connected and has not said that it reads this much.
+    /// Returns a connected member that has not advertised this support level, if there is one.
     pub(crate) fn reading_less(&self, members: NodeSet, reads: u64) -> Option<NodeId> {
         members.and(self.connected).without(self.reading(reads)).iter().next()
     }
 
-    /// The nodes that said they would lead.
+    /// The nodes that advertised that they are willing to lead.
     pub(crate) fn willing(&self) -> NodeSet {
         self.nodes(|advert| !advert.declines_lead)
     }
 
-    /// The nodes that said they would rather not.
+    /// The nodes that advertised that they decline to lead.
     pub(crate) fn declining(&self) -> NodeSet {
         self.nodes(|advert| advert.declines_lead)
     }

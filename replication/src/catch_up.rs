@@ -1,21 +1,21 @@
 //! Snapshots for members that need records which a log no longer has.
 //!
 //! ```text
-//! core: fetch -> how much is here? -> Ask -> Part -> written -> Ask -> ... -> whole, checked
-//!   -> what clients were told of is in an archive, the members are in the vote
-//!   -> the log is truncated behind the snapshot -> that is durable -> the process begins anew
+//! core: fetch -> resume offset -> Ask -> Part -> written -> Ask -> ... -> complete, verified
+//!   -> acknowledged, uncommitted records are archived; the members are in the vote file
+//!   -> the log is truncated to the snapshot -> that is durable -> the process restarts
 //! ```
 //!
 //! A member builds its state by recovery only, so installing a snapshot takes a restart. The member
 //! does not acknowledge the snapshot before its log is truncated to it.
 //!
-//! Inputs -> outputs: what the core wants, notes of peers, news of the files -> notes, parts, and
-//! the log's truncation.
+//! Inputs -> outputs: the core's fetch requests, peers' notes, results of file operations -> notes,
+//! snapshot parts, and the log's truncation.
 //! Invariants: the log is truncated only to a fully checked snapshot that is beyond the local
 //! commit index and that the log contradicts or does not reach. After that the process sends
 //! nothing, because its consensus core does not know of the truncation.
-//! Limits: one part on its way to others and one from them, [`PART_EVERY_NS`] apart at least, so at
-//! most 64 MB/s; a part that does not come is asked for again.
+//! Limits: one outgoing and one incoming part at a time, at least [`PART_EVERY_NS`] apart, so at
+//! most 64 MB/s; a part that does not arrive is requested again.
 //! Not here: file access (the pipeline's supplier); deciding that a peer needs a snapshot (the
 //! core).
 
@@ -35,13 +35,13 @@ use gavel_types::{Index, Nanos, NodeId, Stamp};
 /// offered it before it heard where that log ends, and send records instead.
 const LOG_HEARTBEATS: u64 = 10;
 
-/// Between a part that came and the next that is asked for, at least.
+/// Minimum time between two requests for parts.
 const PART_EVERY_NS: u64 = 1_000_000;
 
 /// How long a part may take before it is asked for again.
 const ASK_AGAIN_NS: u64 = 200_000_000;
 
-/// How long nothing is fetched after a snapshot came to nothing.
+/// Pause before the next fetch after a failed transfer.
 const REST_NS: u64 = 1_000_000_000;
 
 /// A snapshot that is being fetched.
@@ -49,9 +49,9 @@ const REST_NS: u64 = 1_000_000_000;
 struct Fetch {
     from: NodeId,
     mark: LogId,
-    /// What is needed next; none while that is not known, or is being written.
+    /// The next file offset to request. None while it is unknown, or a part is being written.
     next_bytes: Option<u64>,
-    /// Of the whole file, once that is known.
+    /// The size of the snapshot file, once known.
     file_bytes: u64,
     asked_at: Nanos,
     is_asked: bool,
@@ -62,7 +62,7 @@ struct Fetch {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fetching {
     pub from: NodeId,
-    /// The last record that it holds.
+    /// The last record in the snapshot.
     pub index: Index,
     /// How many transfers in a row ended with a file that was damaged or could not be written.
     pub failures: u32,
@@ -73,17 +73,17 @@ pub(crate) struct CatchUp {
     pub(crate) holds: Holds,
     /// The newest transfer, until records flow again.
     fetching: Option<Fetching>,
-    /// For others.
+    /// The buffer for parts sent to peers.
     serves: Option<Box<Part>>,
-    /// For this node.
+    /// The buffer for parts received from a peer.
     takes: Option<Box<Part>>,
     fetch: Option<Fetch>,
-    /// It is here.
+    /// A completely received snapshot that waits to be installed.
     whole: Option<(Stamp, ConfigAt)>,
-    /// What this node could hand out, if the core does not know it yet.
+    /// This node's newest snapshot and log base, until the core is told of them.
     kept: Option<(LogId, LogId)>,
     rests_until: Nanos,
-    /// The log's generation behind the snapshot, once it is truncated.
+    /// The log's new generation, once the log is truncated to the snapshot.
     truncates_to: Option<u32>,
 }
 
@@ -106,7 +106,7 @@ impl CatchUp {
         self.fetching
     }
 
-    /// True once the log is truncated: this process has nothing more to say.
+    /// True once the log is truncated to a snapshot. The process sends nothing after that.
     #[inline]
     pub(crate) fn is_over(&self) -> bool {
         self.truncates_to.is_some()
@@ -114,7 +114,7 @@ impl CatchUp {
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// The core wants a snapshot. It says so again as long as that has not come.
+    /// Handles the core's request for a snapshot, which is repeated until one is installed.
     pub(crate) fn fetch(&mut self, from: NodeId, mark: LogId) {
         let is_sound = !self.has_diverged() && !self.raft.is_unsure();
         if self.catch_up.fetching.is_none() && self.raft.commit() > Index(0) && is_sound {
@@ -127,7 +127,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             let head = Note::SnapshotWanted(mark.index).head(self.raft.id(), from);
             self.peers.send(from, Lane::Stream, head.bytes(), &[]);
         } else if let Some(fetch) = &mut self.catch_up.fetch {
-            // An older one does as well, as long as the leader has it.
+            // Keep fetching the older snapshot as long as the leader has it.
             fetch.from = from;
         } else if !is_resting
             && self.catch_up.whole.is_none()
@@ -160,7 +160,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// Goes on with whatever is under way.
+    /// Advances snapshot transfers in both directions.
     #[inline]
     pub(crate) fn take_snapshots(&mut self) -> usize {
         let mut taken = 0;
@@ -192,7 +192,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             }
             SnapshotNews::Written(part, bytes) => {
                 if let Some(fetch) = fetch.as_mut().filter(|fetch| fetch.mark == part.mark) {
-                    // The last part is followed by a verdict.
+                    // After the last part, the supplier reports whether the file is valid.
                     fetch.next_bytes = Some(bytes).filter(|bytes| *bytes < fetch.file_bytes);
                 }
                 self.catch_up.takes = Some(part);
@@ -212,7 +212,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// The core learns from where on this node has records, and what stands for those before.
+    /// Tells the core of this node's newest snapshot and of where its log begins.
     fn tell_kept(&mut self) {
         let Some((snapshot, base)) = self.catch_up.kept else { return };
         if snapshot.index > self.raft.commit().min(self.raft.durable().index) {
@@ -239,10 +239,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.peers.send(to, Lane::Stream, note.head(own, to).bytes(), &[]);
     }
 
-    /// Another node wants a part.
+    /// Handles a peer's request for a snapshot part.
     pub(crate) fn on_ask(&mut self, from: NodeId, mark: LogId, offset_bytes: u64) {
         self.hold_for(from, mark.index);
-        // What is lost is asked for again.
+        // If the buffer is busy the request is dropped; the peer repeats it.
         if self.links.snapshots.asks.has_room(1)
             && let Some(mut part) = self.catch_up.serves.take()
         {
@@ -267,7 +267,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.catch_up.serves = Some(part);
     }
 
-    /// A part came.
+    /// Handles a received snapshot part.
     pub(crate) fn on_part(
         &mut self,
         mark: LogId,
@@ -280,7 +280,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             return;
         }
         if file_bytes == 0 {
-            // The leader has given it up. It will name another.
+            // The leader no longer has this snapshot and will offer another.
             self.catch_up.fetch = None;
             return;
         }
@@ -297,7 +297,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// A snapshot is here, and checked: the log is truncated behind it, as soon as it may.
+    /// Truncates the log to a received and verified snapshot, as soon as that is safe.
     #[cold]
     fn install(&mut self) {
         let Some((last, config)) = self.catch_up.whole else { return };
@@ -308,7 +308,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             return;
         }
         if self.raft.log().term_at(last.index) == Some(last.term) {
-            // The log has all of it: it is enough to know that it is committed.
+            // The log already has the snapshot's records; only the commit index must advance.
             (self.catch_up.whole, self.catch_up.fetching) = (None, None);
             self.step(Input::Install(mark, &config));
             return;
@@ -332,7 +332,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// True if what clients may have been told of, and is not committed, is in an archive.
+    /// True if all uncommitted records that may have been acknowledged to clients are archived.
     fn is_archived(&mut self) -> bool {
         let first = Index(self.raft.commit().0 + 1);
         if first > self.window.last() || planted!(self, TailNotArchived) {
@@ -341,14 +341,14 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.first_told(first).is_none_or(|first| self.tail.has(&self.window, first))
     }
 
-    /// The log is truncated. Once that is durable, the process may begin anew.
+    /// Requests a restart once the truncation of the log is durable.
     #[cold]
     pub(crate) fn wait_for_truncation(&mut self) -> usize {
         let Some(generation) = self.catch_up.truncates_to else { return 0 };
         let is_durable = self.links.durable.read().generation >= generation;
         if (is_durable || planted!(self, TruncationNotAwaited)) && self.links.inputs.has_room(1) {
             self.links.inputs.push(FromReplicator::StartAnew);
-            // Said once.
+            // No generation reaches this value, so the restart is requested only once.
             self.catch_up.truncates_to = Some(u32::MAX);
         }
         0

@@ -22,7 +22,7 @@ use gavel_types::{Index, NodeId, RulesVersion, Term};
 /// Most requests that wait for their answers.
 const REQUESTS_MAX: usize = 4;
 
-/// Rounds of heartbeats that a member may owe and still be let lead without being named.
+/// Most unanswered heartbeat rounds of a member that is chosen automatically as successor.
 pub const ROUNDS_OWED_MAX: u64 = 3;
 
 /// A status names a leader that has been silent for less than this, or two election timeouts.
@@ -31,12 +31,12 @@ const LEADER_SILENCE_NS_MIN: u64 = 1_000_000_000;
 /// An operator's request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ControlRequest {
-    /// How the member is.
+    /// Report the member's status.
     Status,
-    /// Let another node lead: this one, or the voter with the longest durable log. Nothing that was
-    /// acknowledged is lost.
+    /// Transfer leadership to the given node, or to the voter with the longest durable log. Nothing
+    /// that was acknowledged is lost.
     Transfer(Option<NodeId>),
-    /// Orders count as acknowledged by another rule from here on.
+    /// Change the acknowledgement rule.
     Rule(CopyRule),
     /// Change the members.
     Members(MemberChange),
@@ -50,7 +50,7 @@ pub enum ControlRequest {
     Verify,
     /// Raise the matching rules to the newest version, if every member supports it.
     UpgradeRules,
-    /// Another hot thread of this node does not run.
+    /// Report that another hot thread of this node has stalled.
     TileStalled,
     /// The process is about to end: give up the lease, and do not lead again.
     Resign,
@@ -59,7 +59,7 @@ pub enum ControlRequest {
 /// Why a member does not hand over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TransferRefusal {
-    /// It does not lead; this node does, if one is known.
+    /// This node is not the leader. Holds the leader, if known.
     NotLeader(Option<NodeId>),
     /// A handover to this node is under way.
     UnderWay(NodeId),
@@ -70,7 +70,7 @@ pub enum TransferRefusal {
 /// Why a member does not change the rule of acknowledgement, or the matching rules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RuleRefusal {
-    /// It does not lead; this node does, if one is known.
+    /// This node is not the leader. Holds the leader, if known.
     NotLeader(Option<NodeId>),
     /// The rule could never be met.
     Bad(BadCopyRule),
@@ -86,7 +86,6 @@ pub enum RuleRefusal {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[expect(clippy::large_enum_variant, reason = "a hot thread answers: nothing is put on the heap")]
 pub enum ControlAnswer {
-    /// How the member is.
     Status(MemberStatus),
     /// The handover to this node has begun.
     Transferring(NodeId),
@@ -108,7 +107,7 @@ pub struct PeerStatus {
     pub is_voter: bool,
     /// How records are sent to it.
     pub state: PeerState,
-    /// The last record that its present life has received.
+    /// The last record that the peer's current process has received.
     pub received: Index,
     /// The last record on its disk.
     pub durable: Index,
@@ -116,81 +115,75 @@ pub struct PeerStatus {
     pub unanswered: u64,
 }
 
-/// How a member is.
+/// The status of a cluster member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MemberStatus {
     pub node: NodeId,
-    /// What it is now.
     pub role: Role,
     pub term: Term,
     /// The leader, if known.
     pub leader: Option<NodeId>,
-    /// When an order counts as acknowledged, and the record that says so; 0 if the configuration
-    /// does.
+    /// The acknowledgement rule and the record that set it; index 0 if it comes from the
+    /// configuration.
     pub rule: CopyRuleAt,
-    /// Which of the three promises that keeps.
+    /// The guarantee that `rule` gives: `local`, `held` or `quorum`.
     pub promise: AckRule,
-    /// What may be at stake where that is the weakest.
+    /// Bounds on the acknowledged records that can be lost under `local`.
     pub bounds: AckBounds,
-    /// How many vote, or will once the cluster is whole.
+    /// The number of voters that hold a copy of the log, including those still to join.
     pub voters: usize,
-    /// The last record of its log.
+    /// The last record of the member's log.
     pub last: Index,
-    /// The last one on its disk.
+    /// The last record on the member's disk.
     pub durable: Index,
-    /// The last one that is committed, as far as it knows.
+    /// The commit index, as far as the member knows.
     pub commit: Index,
-    /// False if it cannot write, and therefore does not lead.
+    /// False if the member's disk is full, so that it does not lead.
     pub is_fit: bool,
-    /// Some of its log was damaged, and a leader has not sent it again yet.
+    /// True if part of the log was damaged and a leader has not sent it again yet.
     pub is_unsure: bool,
-    /// It leads, and may answer clients now.
+    /// True if the member leads and may answer clients now.
     pub is_open: bool,
-    /// It leads only if no other node can.
+    /// True if the member leads only when no other node can.
     pub in_maintenance: bool,
-    /// Why it avoids leading although it could.
+    /// Why the member avoids leading although it could.
     pub impairment: Option<Impairment>,
-    /// The version of the matching rules in its log.
+    /// The version of the matching rules in the member's log.
     pub matching_rules: RulesVersion,
-    /// The newest version that it supports.
+    /// The newest version of the matching rules that the member supports.
     pub matching_rules_max: RulesVersion,
-    /// A connected member whose build reads fewer kinds of records than this one.
+    /// A connected member whose build does not support operators' commands and rosters.
     pub old_build: Option<NodeId>,
-    /// A connected member whose build reads less than this one.
+    /// A connected member whose build has a lower support level than this build.
     pub earlier_build: Option<NodeId>,
-    /// The members.
     pub roster: Roster,
-    /// What is wrong with their data directories.
+    /// Problems with the members' data directories.
     pub directories: crate::Directories,
     /// The limits in force, and those that wait for other members.
     pub limits: crate::LimitsStatus,
     /// The snapshot that this node is fetching.
     pub fetching: Option<crate::Fetching>,
-    /// What the comparison of their states has found.
+    /// The result of comparing the members' states.
     pub verification: VerifyStatus,
-    /// The others, if it leads. No memory is taken for them: a hot thread answers.
+    /// The other members, if this node leads. An array, because a hot thread must not allocate.
     pub peers: [Option<PeerStatus>; MEMBERS_MAX],
 }
 
-/// The replicator's ends.
+/// The replicator's ends of the control links.
 #[derive(Debug)]
 pub struct ControlLinks {
-    /// What is asked.
     pub requests: Reader<ControlRequest>,
-    /// What is answered.
     pub answers: Writer<ControlAnswer>,
 }
 
 /// The requester's ends of the control links.
 #[derive(Debug)]
 pub struct ControlEnds {
-    /// What is asked.
     pub requests: Writer<ControlRequest>,
-    /// What is answered.
     pub answers: Reader<ControlAnswer>,
 }
 
-/// Makes the links.
+/// Creates the rings for control requests and answers.
 #[must_use]
 pub fn control_links() -> (ControlEnds, ControlLinks) {
     let ((requests_in, requests), (answers_in, answers)) = (ring(REQUESTS_MAX), ring(REQUESTS_MAX));
@@ -266,7 +259,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         ControlAnswer::Proposed
     }
 
-    /// To whom this node would hand over.
+    /// Validates or chooses the successor for a leadership transfer.
     pub(crate) fn heir_for(&self, to: Option<NodeId>) -> Result<NodeId, TransferRefusal> {
         let raft = self.raft();
         if raft.role() != Role::Leader {
@@ -305,7 +298,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         })
     }
 
-    /// How this member is.
+    /// Returns this member's status.
     #[must_use]
     pub fn status(&self) -> MemberStatus {
         let raft = self.raft();

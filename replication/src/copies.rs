@@ -13,9 +13,9 @@ use gavel_raft::limits::MEMBERS_MAX;
 use gavel_raft::{LogPosition, NodeSet};
 use gavel_types::{Index, NodeId};
 
-/// The greatest value that so many nodes have reached; 0 if there are not as many.
+/// The highest index that `count` of the nodes have reached; 0 if there are fewer nodes.
 fn reached(nodes: NodeSet, count: usize, value: impl Fn(NodeId) -> Index) -> Index {
-    // The greatest first, by insertion: there are three or five of them.
+    // Insertion sort, descending: there are usually three or five nodes.
     let mut values = [Index(0); MEMBERS_MAX];
     for (len, node) in nodes.iter().enumerate() {
         let (value, mut place) = (value(node), len);
@@ -29,8 +29,8 @@ fn reached(nodes: NodeSet, count: usize, value: impl Fn(NodeId) -> Index) -> Ind
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// How far as many members as a rule names have the log, on disk and in memory. `majority` is
-    /// how far a majority has it: a rule that asks for no more members is met there.
+    /// The last record that has the rule's number of copies, on disk and in memory. `majority` is
+    /// the progress of a majority, which satisfies any count up to a majority.
     pub(crate) fn counted(&self, rule: CopyRule, majority: gavel_raft::Released) -> Index {
         let (raft, config) = (&self.raft, self.raft.config());
         let (own, last) = (raft.id(), raft.log().last().index);
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn so_many_have_come_so_far() {
+    fn reached_is_the_highest_index_that_enough_nodes_have() {
         let nodes = NodeSet::of(&[1, 2, 3]);
         let value = |node: NodeId| Index([0, 7, 9, 4][usize::from(node.0)]);
         let by_count = [0, 1, 2, 3, 4, 40].map(|count| reached(nodes, count, value).0);

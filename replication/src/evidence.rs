@@ -1,9 +1,9 @@
 //! Proof that a peer's process has ended: a refused connection to its port.
 //!
 //! ```text
-//! a stream broke             -> a sign: whoever follows that node asks for votes at once
-//! a probe was refused        -> proof that the life that was known when it was sent is over
-//! another life of it speaks  -> the same
+//! a stream broke            -> suspicion: that node's followers ask for votes at once
+//! a probe was refused       -> proof that the incarnation known when it was sent has ended
+//! a newer incarnation sends -> proof that the previous one has ended
 //! ```
 //!
 //! A process binds its port before it sends anything and holds it until it ends, and two processes
@@ -15,7 +15,7 @@
 //! address, a proxy), or if the port is shared or closed early. Set `trusts_refusal` to false
 //! there; a new leader then waits a whole lease.
 //!
-//! Inputs -> outputs: events of the port -> what the core is told.
+//! Inputs -> outputs: connection events -> `Suspect` and `Death` inputs for the core.
 //! Invariants: the port reports a refusal only of the newest probe.
 //! Not here: using the proof. The core checks that the lease holder had finished its own hold-back
 //! and that no voter knows a later one (SAFETY 12).
@@ -44,7 +44,7 @@ impl RestartWait {
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// The newest life of a node that was heard of.
+    /// The newest known incarnation of a node.
     pub(crate) fn life_of(&self, node: NodeId) -> Incarnation {
         let seen = &self.raft.hard_state().seen;
         seen.get(usize::from(node.0)).copied().unwrap_or_default()
@@ -80,7 +80,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// A process holds its port until the kernel has freed its memory: one probe may come too soon.
+    /// Probes disconnected nodes again. A dead process holds its port until the kernel has freed
+    /// its memory, so the first probe may come too soon.
     pub(crate) fn probe_dead(&mut self) {
         if self.down.is_empty() || self.mono.since(self.probed_at) < self.heartbeat_ns {
             return;
@@ -94,14 +95,15 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             return;
         }
         self.down = self.down.without(NodeSet::one(node));
-        // Another life has spoken since: nothing is known of that one.
+        // The refusal proves nothing about an incarnation that was seen after the probe.
         let life = self.life_of(node);
         if life == self.probed[usize::from(node.0)] {
             self.step(Input::Death(node, life));
         }
     }
 
-    /// A node spoke, of which another life was known before. A leader is not suspected for it.
+    /// Handles a message's proof that its sender runs. A new incarnation proves that `before` has
+    /// ended; the core is told so unless the sender is a leader.
     pub(crate) fn is_alive(&mut self, msg: &Message, before: Incarnation) {
         if msg.body.is_of_leader() && !self.down.has(msg.from) {
             self.restart_wait.until = Nanos(0);

@@ -25,8 +25,8 @@ const RELUCTANT_TIMEOUTS: u64 = 4;
 
 /// Heartbeats for which a node stays reluctant after an impairment has passed.
 const HOLD_HEARTBEATS: u64 = 128;
-/// The same for a node that was hard to reach. Leading may have been the cause, so the time
-/// doubles with each such spell, this many times at most.
+/// The hold time for a node that was hard to reach. Leading may have been the cause, so the time
+/// doubles with each episode, at most `REACH_DOUBLINGS_MAX` times.
 const REACH_HOLD_HEARTBEATS: u64 = 6_000;
 const REACH_DOUBLINGS_MAX: u32 = 6;
 /// Heartbeats for which an impaired leader waits for its rings to drain.
@@ -35,13 +35,13 @@ const DRAIN_HEARTBEATS: u64 = 10;
 /// Why a node that runs should not lead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Impairment {
-    /// Its disk has lacked a committed record for the longest election timeout.
+    /// The disk has lacked a committed record for the longest election timeout.
     DiskStalled,
-    /// Its clock is beyond the bound from the voters' median.
+    /// The clock differs from the voters' median by more than the bound.
     ClockOff,
-    /// Its answers are lost or late, and the others' are not.
+    /// The node's answers to pings are lost or late, and those of other nodes are not.
     HardToReach,
-    /// One of its hot threads does not run.
+    /// A hot thread has stalled.
     TileStalled,
 }
 
@@ -55,11 +55,11 @@ pub(crate) struct Fitness {
     pub(crate) led_at: Option<Nanos>,
     /// Heartbeat intervals in which this process ran. Its own pauses do not count.
     beats: u64,
-    /// Why it is reluctant, and until which of them.
+    /// Why the node is reluctant, and until which value of `beats`.
     impaired: Option<(Impairment, u64)>,
     reach_spells: u32,
     is_clock_off: bool,
-    /// Until then it can answer no order.
+    /// The value of `beats` until which the node counts as stalled: unable to answer orders.
     stalled_until: u64,
     /// A committed record that the disk lacks, and since when.
     awaited: (Index, u64),
@@ -85,7 +85,7 @@ impl Fitness {
         let mut hold = HOLD_HEARTBEATS;
         match why {
             Impairment::DiskStalled => self.stalled_until = self.stalled_until.max(self.beats + 1),
-            // The host looks less often.
+            // The host checks its tiles less often than once per heartbeat.
             Impairment::TileStalled => self.stalled_until = self.beats + hold,
             Impairment::ClockOff | Impairment::HardToReach => {}
         }
@@ -120,7 +120,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.mono.since(led_at) >= RELUCTANT_TIMEOUTS * self.raft.election_timeout_ns()
     }
 
-    /// Called once per heartbeat interval.
+    /// Checks for a stalled disk, a wrong clock and poor reachability, once per heartbeat interval.
     pub(crate) fn look_at_impairment(&mut self) {
         let (config, durable) = (self.raft.config(), self.raft.durable().index);
         let is_clock_off = self.pings.is_clock_off(config) && !planted!(self, ClockTrusted);
@@ -161,7 +161,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             return;
         }
         self.fitness.led_at = Some(self.mono);
-        // A ring before a stalled or full disk never drains.
+        // A ring that feeds a stalled or full disk never drains.
         let is_hindered = self.is_unfit() || self.fitness.impairment().is_some();
         let is_draining = is_hindered && self.heir.is_some() && !self.is_drained;
         self.fitness.draining_for = if is_draining { self.fitness.draining_for + 1 } else { 0 };
@@ -175,7 +175,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         {
             self.transfer(heir);
         } else if self.heir.is_none() && (self.fitness.is_stalled() || self.fitness.is_clock_off) {
-            // Even a reluctant node does better.
+            // Even a reluctant node is a better leader than this one.
             self.step_down();
         }
     }

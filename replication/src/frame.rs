@@ -29,15 +29,15 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
 /// The version that is written, and the only one that is read.
 pub const FRAME_VERSION: u8 = 1;
 
-/// Most words behind the fixed part: an append's four and its runs.
+/// Most 64-bit words after the fixed header: an append's four fields, its run count and its runs.
 const WORDS_MAX: usize = 5 + 2 * RUNS_PER_MESSAGE;
 
-/// Longest head.
+/// The maximum size of a frame header.
 pub const HEAD_BYTES_MAX: usize = size_of::<Fixed>() + 8 * WORDS_MAX;
 
 const RECORD_BYTES: usize = size_of::<LogRecord>();
 
-/// Where a record says what it is, and how long its body.
+/// Offsets of the command's kind, length and body within a record.
 const KIND_AT: usize = offset_of!(LogRecord, command) + offset_of!(Command, kind);
 const LEN_AT: usize = offset_of!(LogRecord, command) + offset_of!(Command, len);
 const BODY_AT: usize = offset_of!(LogRecord, command) + offset_of!(Command, body);
@@ -79,19 +79,19 @@ const TERM_OVER: u8 = 15;
 /// Why a frame is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BadFrame {
-    /// It ends too early, or goes on too long.
+    /// The frame is too short or too long.
     Length,
-    /// Of another version.
+    /// The frame has an unsupported version.
     Version(u8),
-    /// Of no known kind.
+    /// The message kind is unknown.
     Kind(u8),
-    /// A word has a value that it cannot have.
+    /// A field has an invalid value.
     Value,
-    /// The records are not those that the head names.
+    /// The records do not match the header.
     Records,
 }
 
-/// A head that is being written.
+/// An encoded frame header.
 #[derive(Debug)]
 pub(crate) struct Head {
     bytes: [u8; HEAD_BYTES_MAX],
@@ -99,7 +99,7 @@ pub(crate) struct Head {
 }
 
 impl Head {
-    /// The head of a message's frame.
+    /// Encodes a message's frame header.
     #[inline]
     pub(crate) fn of(msg: &Message) -> Self {
         let mut head = Self { bytes: [0; HEAD_BYTES_MAX], len: size_of::<Fixed>() };
@@ -195,7 +195,7 @@ impl Head {
     }
 }
 
-/// Words that are being read.
+/// A reader of the 64-bit fields of a frame header.
 struct Words<'a>(&'a [u8]);
 
 impl Words<'_> {
@@ -214,7 +214,7 @@ impl Words<'_> {
         }
     }
 
-    /// An index, low enough for arithmetic.
+    /// Reads an index. Refuses values so high that arithmetic could overflow.
     #[inline]
     fn index(&mut self) -> Result<Index, BadFrame> {
         let index = self.next()?;
@@ -307,14 +307,14 @@ impl Words<'_> {
     }
 }
 
-/// A frame that was understood.
+/// A decoded frame.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Frame<'a> {
     pub(crate) msg: Message,
     records: &'a [u8],
     /// There is a configuration among the records.
     pub(crate) has_config: bool,
-    /// There is a rule of acknowledgement among them.
+    /// There is an acknowledgement rule among the records.
     pub(crate) has_rule: bool,
 }
 
@@ -347,8 +347,8 @@ impl<'a> Frame<'a> {
         Ok(frame)
     }
 
-    /// The records must be those that the append names: they go into the log as they are. Says
-    /// whether there are a configuration and a rule among them.
+    /// Checks that the records match the append's header, because they enter the log unchanged.
+    /// Returns whether they include a configuration, and an acknowledgement rule.
     fn check_records(&self, append: &Append) -> Result<(bool, bool), BadFrame> {
         let Append { prev, last, runs, .. } = append;
         let is_sound = prev.index <= *last
@@ -385,7 +385,7 @@ impl<'a> Frame<'a> {
         Ok((has_config, has_rule))
     }
 
-    /// The records of an append behind its first `skip`, at most so many.
+    /// Returns up to `count` records of an append, after the first `skip`.
     pub(crate) fn records(
         &self,
         skip: usize,

@@ -9,8 +9,8 @@ use gavel_raft::{Input, Role};
 use gavel_types::NodeId;
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// Lets another node lead, once it has all that this one has. Nothing happens if this node does
-    /// not lead.
+    /// Starts a leadership transfer, which completes once `to` has the whole log. Does nothing if
+    /// this node does not lead.
     pub fn transfer(&mut self, to: NodeId) {
         if self.raft.role() == Role::Leader && self.heir.is_none() {
             (self.heir, self.is_drained) = (Some(to), false);

@@ -1,5 +1,5 @@
-//! Histories: what a restore, `gavel cluster alone` or a new cluster begins, and what happens where
-//! two of them meet.
+//! Detects peers whose log belongs to another history. A restore, `gavel cluster alone` and a new
+//! cluster each begin a history.
 //!
 //! A history's generation is the second in which it began. One that goes on from an older log takes
 //! the microsecond as its first term. No history has an election each microsecond, so no other has
@@ -8,10 +8,10 @@
 //!
 //! | a peer's log is of | then |
 //! |---|---|
-//! | a newer history | this member stops for good, and so does every member that hears it |
-//! | an older history, or none | it is not added, and nothing that it says counts |
+//! | a newer history | this member stops permanently, and so does every member that it informs |
+//! | an older history, or none | the peer is not added, and its messages do not count |
 //!
-//! Inputs -> outputs: peers' summaries and handshakes -> who is listened to; [`Directories`].
+//! Inputs -> outputs: peers' summaries and handshakes -> which peers are ignored; [`Directories`].
 //! Invariants: a node with a log of its own takes nothing from a cluster that it does not belong
 //! to.
 //! Not here: old copies within one history (lives.rs), founding (members.rs).
@@ -24,12 +24,13 @@ use gavel_raft::limits::TERMS_PER_GENERATION;
 use gavel_raft::{ClusterGeneration, DiskId, Input, NodeSet};
 use gavel_types::{Index, Nanos, NodeId, Term};
 
-/// How long the operator is shown that this directory was an old copy. Joining again may take less
-/// time than lies between two looks.
+/// How long the status shows that this directory was an old copy. Rejoining may take less time than
+/// passes between two status requests.
 const RENAMED_NS: u64 = 30_000_000_000;
 
-/// Older builds counted generations from 1, so below this two clusters may share one. From here on
-/// it is a time, and a member whose peers were all replaced is still of this cluster.
+/// Older builds counted generations from 1, so two clusters may share a generation below this
+/// value. Higher generations are timestamps, so a member whose peers were all replaced still
+/// belongs to its cluster.
 const COUNTED_GENERATIONS: u32 = 1 << 20;
 
 /// The first term of a history that begins now, after one that is known to have reached `known`.
@@ -43,16 +44,18 @@ pub fn first_term(known: Term, utc: Nanos) -> Term {
     }
 }
 
-/// Where a directory comes from that is no member's.
+/// The history of a data directory that belongs to no cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Origin {
-    /// Its history; if it has not served since it was restored or left its cluster, the one before.
+    /// The directory's history, or the previous one if it has not served since it was restored or
+    /// left its cluster.
     generation: ClusterGeneration,
     has_served: bool,
 }
 
 impl Origin {
-    /// Of a directory that left this history at the term `left`, and whose log ends in `last`.
+    /// The origin of a directory that left the history `former` in term `left`, and whose log ends
+    /// in term `last`.
     #[must_use]
     pub fn new(former: ClusterGeneration, left: Term, last: Term) -> Self {
         let has_served = last > left;
@@ -66,28 +69,28 @@ impl Origin {
 /// this node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Directories {
-    /// Those that belong to a cluster.
+    /// Nodes that belong to a cluster.
     pub members: NodeSet,
-    /// Those that hold the newest history among them.
+    /// Nodes that hold the newest history.
     pub newest: NodeSet,
     /// Members of an older history, which is not served again.
     pub superseded: NodeSet,
-    /// Those with a log that belong to no cluster: restored, alone, or a single node's.
+    /// Nodes with a log but no cluster: restored, made to run alone, or formerly a single node.
     pub outside: NodeSet,
-    /// Those of another cluster with the same name and generation.
+    /// Nodes of another cluster with the same name and generation.
     pub foreign: NodeSet,
     /// Old copies that have not been added again.
     pub stale: NodeSet,
-    /// This node was found to be one a short while ago.
+    /// True if this node's directory was recently found to be an old copy.
     pub was_stale: bool,
     pub empty: NodeSet,
-    /// Those that are to vote, and do not.
+    /// Intended voters that do not vote.
     pub without_vote: NodeSet,
     /// Voters that cannot lead.
     pub unfit: NodeSet,
-    /// Those that would found a cluster of other members than this node would.
+    /// Nodes that would found a cluster with other members than this node would.
     pub other_peers: NodeSet,
-    /// Those that are to vote, and are not connected.
+    /// Intended voters that are not connected.
     pub absent: NodeSet,
 }
 
@@ -120,7 +123,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.raft.hard_state().generation.0 == 0 && self.raft.config().members().is_empty()
     }
 
-    /// True if its log is not that of the cluster around it.
+    /// True if this node's log does not belong to its peers' cluster.
     #[inline]
     pub(crate) fn stands_apart(&self) -> bool {
         self.history.is_foreign || (self.is_outside() && self.raft.log().last().index > Index(0))
@@ -161,7 +164,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         is_same
     }
 
-    /// The same for nodes that do not list this one, and so send it no summary.
+    /// Compares histories by handshake, for nodes that do not list this one and so send it no
+    /// summary.
     pub(crate) fn compare_handshakes(&mut self) {
         let own = self.history_generation().0;
         self.peers.set_history(own);
@@ -187,7 +191,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         config.disk_of(self.raft.id()) == disk && !disowning.is_empty() && known.is_empty()
     }
 
-    /// The nodes that count on their vote, though a newer configuration has another disk for them.
+    /// The nodes that believe they vote, although a newer configuration has another disk for them.
     fn replaced_disks(&self) -> NodeSet {
         let (config, id) = (self.raft.config(), self.raft.id());
         let (own, own_disk) = (self.raft.config_at().index.0, self.raft.disk().0);
@@ -248,7 +252,7 @@ mod tests {
 
     const NOW: Nanos = Nanos(1_800_000_000_000_000_000);
 
-    // SAFETY 16: two histories that go on from one log share no term.
+    // SAFETY 16: two histories that continue one log share no term.
     #[test]
     fn two_restores_of_one_backup_begin_with_different_terms() {
         let backup = Term(TERMS_PER_GENERATION + 3);

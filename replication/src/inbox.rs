@@ -1,8 +1,8 @@
 //! Receives frames from peers.
 //!
 //! ```text
-//! frame -> understood? -> an append: may it be taken now? -> core -> records to the sequencer
-//!                         no: it is held, and nothing is read for a while
+//! frame -> valid? -> an append: can it be applied now? -> core -> records to the sequencer
+//!                    no: it is held, and reading pauses briefly
 //! ```
 //!
 //! Invariants: an append goes to the core only when it can be carried out at once: its records fit,
@@ -26,15 +26,15 @@ use gavel_contract::{PEER_FRAME_BYTES_MAX, PeerEvent, Peers, TailArchive, VoteSt
 use gavel_raft::{Accept, Append, Body, Dropped, Input, Message, NodeSet, Runs, TermRun};
 use gavel_types::{Index, Nanos, NodeId};
 
-/// How long a held append keeps others waiting: less than any heartbeat's interval.
+/// How long a held append delays other frames: less than any heartbeat interval.
 pub const HOLD_NS: u64 = 1_000_000;
 
-/// Frames on their way in.
+/// Buffers for incoming frames.
 #[derive(Debug)]
 pub(crate) struct Inbox {
     frame: Vec<u8>,
     held: Vec<u8>,
-    /// From whom the held one is, how long, and since when it waits.
+    /// The held frame's sender, length and arrival time.
     holds: Option<(NodeId, usize, Nanos)>,
 }
 
@@ -46,7 +46,7 @@ impl Inbox {
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// Takes what peers say, and what happened to them.
+    /// Handles peers' frames and connection events.
     pub(crate) fn take_events(&mut self) -> usize {
         let mut taken = usize::from(self.take_held());
         if self.inbox.holds.is_some_and(|(_, _, since)| self.mono.since(since) < HOLD_NS) {
@@ -70,7 +70,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         taken
     }
 
-    /// Takes the append that is held, if that can be done now.
+    /// Retries the held append. True if it was handled.
     fn take_held(&mut self) -> bool {
         let Some((from, bytes, _)) = self.inbox.holds else { return false };
         let frame = core::mem::take(&mut self.inbox.held);
@@ -82,7 +82,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         is_taken
     }
 
-    /// Takes the frame that was read; false if it is held from now on.
+    /// Handles the frame that was just read. False if it is now held.
     fn take_frame(&mut self, from: NodeId, bytes: usize) -> bool {
         let frame = core::mem::take(&mut self.inbox.frame);
         let is_taken = self.on_frame(from, &frame[..bytes]);
@@ -95,7 +95,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         false
     }
 
-    /// False if the frame must wait.
+    /// Handles one frame. False if the frame must wait.
     fn on_frame(&mut self, from: NodeId, bytes: &[u8]) -> bool {
         if Note::is_one(bytes) {
             self.on_note(from, bytes);
@@ -194,10 +194,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.on_digest(from, advert);
     }
 
-    /// True if all that follows from an append can be done at once.
+    /// True if an append can be applied in full right now.
     fn can_take(&mut self, msg: &Message, append: &Append) -> bool {
         if self.leads.is_some() || self.ends_due > 0 || self.has_late {
-            // Its term alone deposes this node; then the sequencer comes to an end.
+            // Pass on only the higher term: it deposes this node, and the sequencer stops.
             if msg.term > self.raft.term() {
                 self.step(Input::Message(&Message { body: Body::TermOver, ..*msg }, &[]));
             }
@@ -213,7 +213,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// The first record that taking an append would cut off, if it would.
+    /// The first record that accepting an append would truncate, if any.
     fn first_cut(&self, append: &Append) -> Option<Index> {
         let (log, prev) = (self.raft.log(), append.prev);
         if log.term_at(prev.index) != Some(prev.term) && prev.index >= self.raft.commit() {
@@ -234,7 +234,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         log.conflict(runs.as_slice(), append.last)
     }
 
-    /// The first record from `first` on that clients may have been told of.
+    /// The first record from `first` on that may have been acknowledged to clients before its
+    /// commit.
     pub(crate) fn first_told(&self, first: Index) -> Option<Index> {
         let (runs, last) = (self.raft.log().runs(), self.raft.log().last().index);
         let ends =

@@ -8,7 +8,7 @@
 //! Inputs -> outputs: records, frames of peers, what is durable -> frames, the log's next records,
 //! how far it is committed, how far reports may leave and until when.
 //! Invariants: the consensus core decides; a record is opaque here.
-//! Limits: named where they are met.
+//! Limits: listed in each module's header.
 //! Not here: sockets, files, clocks (ports of gavel-contract); what a command means.
 #![cfg_attr(not(test), no_std)]
 #![forbid(unsafe_code)]

@@ -6,9 +6,9 @@ use gavel_link::{Flag, LeaseWriter, Reader, Watermark, WatermarkWriter, Writer};
 use gavel_types::limits::COMMAND_BODY_BYTES;
 use gavel_types::{Command, Index, LogRecord, Nanos, NodeId, SeqNo, SessionSlot, Stamp, Term};
 
-/// What the sequencer puts into `records` when it takes [`FromReplicator::Follow`], behind all that
-/// it had stamped as leader: only then are the next leader's records taken, so that both know the
-/// same log. It is no record, and its index is 0.
+/// The marker that the sequencer puts into `records` on [`FromReplicator::Follow`], after the last
+/// record that it stamped as leader. The next leader's records are accepted only after it, so that
+/// sequencer and replicator agree on the log. It is not a log record; its index is 0.
 pub const END_OF_TERM: LogRecord = LogRecord {
     stamp: Stamp { index: Index(0), term: Term(0), time: Nanos(0) },
     command: Command {
@@ -21,8 +21,7 @@ pub const END_OF_TERM: LogRecord = LogRecord {
     },
 };
 
-/// Fewest slots of the ring to the sequencer: an append goes in whole, and changes of role beside
-/// it.
+/// Minimum capacity of the ring to the sequencer: it must hold a whole append plus role changes.
 pub const INPUTS_SLOTS_MIN: usize = 2 * RECORDS_PER_APPEND;
 
 /// What a replicator puts into the log or changes about it, in log order (SAFETY 5: a role change
@@ -39,27 +38,27 @@ pub enum FromReplicator {
     /// This node follows from here on: clients' commands that are not stamped yet are discarded,
     /// and [`END_OF_TERM`] follows those that are.
     Follow,
-    /// A record of the leader's log, as it stands there; it follows the last one.
+    /// The next record of the leader's log, unchanged.
     Append(LogRecord),
-    /// The log is cut behind this index. If something behind it was executed here, the process has
-    /// to start anew instead: recovery finds the tail, and it is cut then.
+    /// Truncate the log after `keep`. If a later record was already executed here, the process must
+    /// restart instead; the tail is then truncated after recovery.
     Cut {
         /// The last record that stays.
         keep: Index,
         /// The log's generation from here on (SAFETY 1).
         generation: u32,
     },
-    /// A snapshot that is durable stands for the log up to here: it goes on behind that. Nothing
-    /// follows but [`FromReplicator::StartAnew`].
+    /// A durable snapshot replaces the log up to `last`, and the log continues after it. Only
+    /// [`FromReplicator::StartAnew`] follows.
     Restore {
         /// The last record that the snapshot holds.
         last: Stamp,
         /// The log's generation from here on.
         generation: u32,
     },
-    /// That is durable: the process has to start anew, for recovery is the only way to a state.
+    /// The `Restore` is durable. The process must restart, because only recovery builds a state.
     StartAnew,
-    /// The state in memory is wrong: the process has to start anew.
+    /// The state in memory is wrong: the process must restart.
     Rebuild,
 }
 
@@ -79,37 +78,37 @@ pub struct SequencerEnds {
 pub struct Standing {
     /// The newest term.
     pub term: Term,
-    /// Its leader, if that is known.
+    /// The leader of that term, if known.
     pub leader: Option<NodeId>,
     /// Where that leader takes orders.
     pub leader_orders: Option<SocketAddr>,
-    /// First record of that term, if this node leads: what it stamped before is history.
+    /// The first record of that term, if this node leads. Earlier records are of past terms.
     pub leads_from: Option<Index>,
 }
 
 /// Records that are asked for from the log on disk, for a peer that is far behind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Supply {
-    /// The first.
+    /// The index of the first record.
     pub from: Index,
-    /// How many, at most.
+    /// The maximum number of records.
     pub count: u32,
 }
 
-/// The replicator's links to the agent that reads the log on disk. That agent answers one request
-/// after the other; a record whose index is not the one that was to come next ends an answer.
+/// The replicator's links to the agent that reads the log on disk. That agent answers requests in
+/// order, and ends an answer early with a record whose index is out of sequence.
 #[derive(Debug)]
 pub struct SupplyLinks {
-    /// What is wanted.
+    /// Requests for records.
     pub asks: Writer<Supply>,
-    /// It, in order.
+    /// The requested records, in order.
     pub records: Reader<LogRecord>,
 }
 
-/// The replicator's ends. What is said on several of them has an order:
+/// The replicator's ends of its links. Updates on different links are ordered:
 ///
 /// - `commit` covers a record only once the record, and any cut before it, is in `inputs`;
-/// - `release` passes a record only once `commit` and `held` say what that meets;
+/// - `release` passes a record only once `commit` and `held` show which rule the record meets;
 /// - `release` passes a record of a new term only once that term's [`Standing`] is in `to_egress`.
 #[derive(Debug)]
 pub struct ReplicatorLinks {
@@ -122,16 +121,16 @@ pub struct ReplicatorLinks {
     pub durable: Watermark,
     /// Set while the disk is full (SAFETY 14).
     pub intake: Flag,
-    /// How far the log is committed. Its generation stays as it is. It does not pass a cut before
-    /// `durable` is in the generation of that cut: until then the records there are others.
+    /// The commit index. Its generation never changes. It does not pass a truncation point before
+    /// `durable` is in that truncation's generation: until then the disk holds the old records.
     pub commit: WatermarkWriter,
-    /// Up to where reports may leave; on a follower, up to where they go into the windows. What was
-    /// released ahead of `commit` is void when this node leads no more: the index falls, in a new
-    /// generation.
+    /// The last record whose reports may be sent; on a follower, may enter the retransmission
+    /// windows. When this node stops leading, releases ahead of `commit` are void: the index falls,
+    /// in a new generation.
     pub release: WatermarkWriter,
     /// How far the log is on one disk and in a majority's memories; it falls as `release` does.
     pub held: WatermarkWriter,
-    /// Until when this node may speak.
+    /// Until when this node may answer clients.
     pub lease: LeaseWriter,
     pub to_gateway: Writer<Standing>,
     pub to_egress: Writer<Standing>,

@@ -4,7 +4,7 @@
 //! keeps, in its own vote file, the newest start and token that it has seen of that node, and how
 //! far that node's log was committed and durable. An old copy shows in one of three ways:
 //!
-//! | the node says | the copy is from |
+//! | the node reports | the copy is from |
 //! |---|---|
 //! | a lower count of starts | before several starts that the peer saw |
 //! | another token for the start that the peer saw | before that start, even after restarts |
@@ -32,7 +32,7 @@ use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout};
 /// Starts whose tokens a node keeps.
 const LIVES_KEPT: usize = 16;
 
-/// Between two writes of the vote for nothing but the progress of peers.
+/// Minimum time between two vote file writes that only record peers' progress.
 const WRITE_EVERY_NS: u64 = 1_000_000_000;
 
 /// The token of a start by a build without tokens.
@@ -40,13 +40,13 @@ const UNKNOWN: u16 = 0;
 /// The token of a start that ended before it wrote a vote, so that no peer has seen it.
 const SILENT: u16 = 1;
 
-/// Lowest name of a disk that is drawn: those below are given.
+/// The lowest random disk id. Lower ids are assigned explicitly.
 const FIRST_DRAWN: u32 = 1_024;
 
-/// By incarnation, modulo the length.
+/// The tokens of a node's recent starts, indexed by incarnation modulo the length.
 pub(crate) type Tokens = [u16; LIVES_KEPT];
 
-/// The name that a random word gives a disk.
+/// Derives a disk id from a random number.
 #[must_use]
 pub fn drawn_disk(random: u64) -> DiskId {
     DiskId(FIRST_DRAWN + random as u32 % (u32::MAX - FIRST_DRAWN))
@@ -62,7 +62,7 @@ struct Known {
     kept: Index,
 }
 
-/// The part of a vote behind the membership. Older builds neither read nor keep it.
+/// The part of the vote file after the membership. Older builds neither read nor keep it.
 #[derive(Clone, Copy, FromBytes, IntoBytes, Immutable, KnownLayout)]
 #[repr(C)]
 pub(crate) struct StoredLives {
@@ -78,7 +78,7 @@ pub(crate) struct StoredLives {
 pub(crate) struct StoredPeer {
     life: U16,
     token: U16,
-    /// The low 48 bits: all that an index has.
+    /// The peer's committed and durable index; an index has only 48 bits.
     kept: [u8; 6],
 }
 
@@ -88,12 +88,13 @@ pub(crate) struct Lives {
     incarnation: u32,
     tokens: Tokens,
     known: [Known; NODES_MAX],
-    /// For the next name of this node's disk.
+    /// The random state from which this node's next disk id is drawn.
     random: u64,
 }
 
 impl Lives {
-    /// Begins a life. `stored` is what the last one wrote under this configuration, if anything.
+    /// Draws the token for a new start. `stored` is what the previous process wrote under this
+    /// configuration, if anything.
     pub(crate) fn begin(stored: &[u8], config: &Config, life: Incarnation, seed: u64) -> Self {
         let random = mix(seed);
         let known = [Known::default(); NODES_MAX];
@@ -114,7 +115,7 @@ impl Lives {
         lives
     }
 
-    /// What a vote with this configuration keeps.
+    /// Encodes the tokens and peer data for a vote file with this configuration.
     pub(crate) fn stored(&self, config: &Config) -> StoredLives {
         let mut stored = StoredLives::new_zeroed();
         (stored.incarnation, stored.tokens) = (self.incarnation.into(), self.tokens.map(U16::new));
@@ -152,7 +153,7 @@ impl Lives {
         starts_since < 0 || is_other_life || summary.held < known.kept.0
     }
 
-    /// Notes a summary that is no old copy's. True if it is of a life that was not known.
+    /// Records a summary that passed the check for old copies. True if its incarnation is new.
     fn note(&mut self, node: NodeId, summary: &Summary) -> bool {
         let (disk, life) = (DiskId(summary.disk), summary.incarnation as u16);
         let before = self.of(node, disk).copied();
@@ -214,10 +215,11 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// Called once per heartbeat interval.
+    /// Renames this node's disk if it is barred, and stores peers' progress. Called once per
+    /// heartbeat interval.
     pub(crate) fn look_at_lives(&mut self) {
         let own = self.raft.id();
-        // A leader of an older build says so in its heartbeats only.
+        // A leader of an older build reports barred nodes only in its heartbeats.
         let is_barred = self.raft.hard_state().barred.has(own);
         if is_barred && self.raft.config().disk_of(own) == self.raft.disk() {
             self.rename_disk();
@@ -227,8 +229,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// Writes the vote if more is known of the peers than it says. A vote that cannot be written
-    /// ends the process, so a full disk is not asked.
+    /// Writes the vote file if its data on peers is out of date. Skipped on a full disk, because a
+    /// failed write of the vote file ends the process.
     pub(crate) fn store_lives(&mut self) {
         self.lives_stored_at = self.mono;
         if self.votes.has_news_of_lives() && !self.fitness.is_disk_full {
@@ -259,7 +261,7 @@ mod tests {
         Config::of_voters(NodeSet::of(&[1, 2, 31]), DiskId(7))
     }
 
-    /// The next life of a directory, so many starts later.
+    /// The state of the same directory `starts` starts later.
     fn restarted(lives: &Lives, starts: u32, seed: u64) -> Lives {
         let life = Incarnation(lives.incarnation + starts);
         Lives::begin(lives.stored(&config()).as_bytes(), &config(), life, seed)
@@ -272,7 +274,8 @@ mod tests {
         summary
     }
 
-    /// A directory's image, its next life, and a peer that has seen that and was restarted since.
+    /// Returns a directory's backup image, its state one start later, and a peer that has seen that
+    /// start and was restarted since.
     fn image_and_witness() -> (Lives, Lives, Lives) {
         let image = Lives::begin(&[], &config(), Incarnation(65_535), 1);
         let later = restarted(&image, 1, 2);
@@ -281,7 +284,7 @@ mod tests {
         (image, later, restarted(&witness, 1, 4))
     }
 
-    // SAFETY 15: a copy is known by its starts, however often it is started.
+    // SAFETY 15: an old copy is recognised by its tokens, however often it is started.
     #[test]
     fn an_old_image_is_recognised_after_both_nodes_restarted() {
         let (image, _, witness) = image_and_witness();
@@ -295,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_true_directory_is_no_old_copy_unless_its_log_is_shorter() {
+    fn a_current_directory_is_not_an_old_copy_unless_its_log_is_shorter() {
         let (_, mut later, witness) = image_and_witness();
         for start in 0..3 * LIVES_KEPT as u64 {
             assert!(!witness.is_old_copy(PEER, &summary(&later, 1 << 40)), "start {start}");

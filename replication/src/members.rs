@@ -1,9 +1,9 @@
 //! Cluster bootstrap, and adding members.
 //!
 //! ```text
-//! no node knows of a cluster  -> all are there, and say so -> one of them founds it, alone
-//! a leader hears of a node that the roster lists, with a disk that is no member's
-//!   -> a learner with that disk -> it has what is committed -> a voter
+//! no node knows of a cluster -> all nodes declare that -> one of them founds it, alone
+//! a leader learns of a node that the roster lists, with a disk that is not a member's
+//!   -> a learner with that disk -> it has the committed records -> a voter
 //! ```
 //!
 //! Two clusters cannot form: a node founds one only after *every* other configured node has
@@ -43,14 +43,14 @@ use gavel_raft::{Config, ConfigAt, NodeSet, Role, Want};
 use gavel_types::{Index, Nanos, NodeId, Term};
 use sync::RosterSync;
 
-/// Heartbeats between two words of a node that is no member.
+/// Heartbeats between two announcements of a non-member.
 const HELLO_HEARTBEATS: u64 = 4;
 
-/// How long a new cluster that could serve waits for those of its voters that are missing: without
-/// them it would not outlive the loss of one.
+/// How long a new cluster that could already serve waits for its missing voters. Without them it
+/// would not survive the loss of a node.
 const FOUNDING_NS: u64 = 5_000_000_000;
 
-/// Configurations of one append that are looked at.
+/// Most configurations of one append that are passed to the core.
 const CONFIGS_PER_APPEND: usize = 8;
 
 #[derive(Debug)]
@@ -59,28 +59,28 @@ pub(crate) struct Members {
     sync: RosterSync,
     /// The members that found the cluster.
     plan: Vec<MemberPlan>,
-    /// It, as nodes compare it.
+    /// A digest of `plan`, which nodes compare.
     plan_word: u64,
-    /// What nodes say that are no members, and when they said it.
+    /// The newest announcement of each non-member, and when it arrived.
     hellos: [Option<(Hello, Nanos)>; NODES_MAX],
-    /// What the core wants to be appended, and in which term.
+    /// The configuration that the core wants appended, and in which term.
     wanted: Option<(Term, Config)>,
     looked_at: Nanos,
-    /// The newest configuration that is in the vote, or on its way there.
+    /// The index of the newest configuration that is in the vote file, or being written to it.
     decided: Index,
-    /// It is on its way.
+    /// True while that configuration is being written.
     is_unwritten: bool,
-    /// A majority of the plan's voters have had a voice.
+    /// True once enough of the planned voters have joined for the cluster to serve.
     is_complete: bool,
-    /// This life founded the cluster. It waits for the other voters until then.
+    /// If this process founded the cluster: until when it waits for the other voters.
     founds_until: Option<Nanos>,
-    /// What the cluster began with, if that was given to it.
+    /// The initial configuration, if it was given instead of founded.
     pub(crate) founding: ConfigAt,
-    /// Those of the append that is being taken.
+    /// The configurations in the append that is being handled.
     pub(crate) heard: Vec<ConfigAt>,
 }
 
-/// Puts the newest of an append's configurations there.
+/// Collects the newest configurations of an append into `into`.
 pub(crate) fn hear(configs: impl Iterator<Item = ConfigAt>, into: &mut Vec<ConfigAt>) {
     for config in configs {
         if into.len() == CONFIGS_PER_APPEND {
@@ -148,7 +148,7 @@ impl Members {
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// How many vote and hold a copy, or will once the cluster is whole.
+    /// The number of voters that hold a copy of the log, including those still to join.
     pub(crate) fn copies_max(&self) -> usize {
         let config = self.raft.config();
         let (roster, copies) = (&self.members.roster, config.voters.without(config.witnesses));
@@ -162,15 +162,15 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// What the core wants to be appended. The sequencer may not be told yet that this node leads.
+    /// Queues the core's request for an entry: the sequencer may not know yet that this node leads.
     pub(crate) fn want(&mut self, want: Want) {
-        // The opening of a term is what says nothing.
+        // A no-op needs no handling: the term's opening record serves as one.
         if let Want::Config(config) = want {
             self.members.wanted = Some((self.raft.term(), config));
         }
     }
 
-    /// Once in a while: a heartbeat's interval.
+    /// Proposes a queued configuration, and runs the periodic tasks once per heartbeat interval.
     #[inline]
     pub(crate) fn look_at_members(&mut self) {
         if self.members.wanted.is_some() {
@@ -217,7 +217,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// True if this node's disk is no member's, by its own configuration or by the leader's.
+    /// True if this node's disk is not a member, by its own configuration or by the leader's.
     fn is_uncounted(&self) -> bool {
         let disk = self.raft.disk();
         // A leader that does not list this node sends it no heartbeat, so the core knows none.
@@ -233,7 +233,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         own.is_some_and(|own| own.stage == Stage::Joining) && self.raft.config().members().len() > 1
     }
 
-    /// It never heard of a cluster.
+    /// True if this node has never known of a cluster.
     fn is_unfounded(&self) -> bool {
         self.is_outside() && !self.members.roster.is_edited()
     }
@@ -284,11 +284,11 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// SAFETY 16: a new cluster, of which this node is the only voter. What it has is decided.
+    /// SAFETY 16: founds a cluster with this node as the only voter. Its log counts as committed.
     fn found(&mut self) {
         self.step(self.founding_input());
         if self.out.refused.is_none() {
-            // Written with the vote for itself, before anything is said.
+            // The configuration is written with this node's own vote, before any message is sent.
             let config = *self.raft.config_at();
             self.votes.decide(config);
             self.members.decided = config.index;
@@ -297,7 +297,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// A configuration that is decided goes into the vote.
+    /// Writes a newly committed configuration to the vote file.
     #[inline]
     pub(crate) fn keep_config(&mut self) {
         let index = self.raft.config_at().index;
@@ -312,7 +312,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// Up to where the rest of the node may hear that the log is decided.
+    /// The highest commit index that may be published: not that of a configuration that is still
+    /// being written to the vote file.
     #[inline]
     pub(crate) fn config_bound(&self) -> Index {
         match self.members.is_unwritten {
@@ -321,9 +322,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// A cluster that was founded by one node waits for others before it answers clients: under no
-    /// rule is one copy what they were promised. Once a configuration with a majority of the plan's
-    /// voters is committed, that majority has all that was committed before.
+    /// True once a new cluster has enough voters to answer clients: the founder's single copy does
+    /// not give them what the rule promises. Once a configuration with a majority of the planned
+    /// voters is committed, that majority has all earlier committed records.
     #[inline]
     pub(crate) fn is_complete(&mut self) -> bool {
         if !self.members.is_complete {
@@ -344,7 +345,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let joining = count(|member| member.role == MemberRole::Voter);
         let (at, commit) = (self.raft.config_at(), self.raft.commit());
         let voters = at.config.voters.len();
-        // A majority of three is two disks, and five nodes promise three.
+        // Three voters commit on two disks, but a planned cluster of five promises three.
         let is_too_few = match planted!(self, MajorityOfFew) {
             true => voters * 2 <= planned,
             false => voters * 2 <= planned || voters / 2 < planned / 2,
@@ -355,7 +356,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let Some(until) = self.members.founds_until.filter(|_| voters < joining) else {
             return true;
         };
-        // All were there a moment ago. Two voters of three are one death from none that leads.
+        // All nodes were up a moment ago, so wait for them: with two voters of three, one crash
+        // would leave no leader.
         let until = until.min(Nanos(self.mono.0 + FOUNDING_NS));
         self.members.founds_until = Some(until);
         self.mono >= until || planted!(self, ServesTooFew)

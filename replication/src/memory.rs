@@ -1,8 +1,8 @@
-//! Time, clocks and the wires between the members of a simulated cluster: frames are late, lost,
-//! doubled; streams break; clocks drift, and stand still.
+//! The network and clocks of a simulated cluster: frames are delayed, lost or duplicated; streams
+//! break; clocks drift or stop.
 //!
 //! Inputs -> outputs: frames of one node -> events of another; two clocks for each node.
-//! Invariants: a refused probe is of the process that was probed, and dead.
+//! Invariants: a probe is refused only if the probed process is dead.
 //! Limits: nodes 1 to 7.
 //! Not here: what members do.
 
@@ -20,10 +20,7 @@ use gavel_types::{Index, LogRecord, Nanos, NodeId};
 
 /// SplitMix64.
 #[derive(Clone, Debug)]
-pub struct Random(
-    /// The state.
-    pub u64,
-);
+pub struct Random(pub u64);
 
 impl Random {
     /// A number below the bound.
@@ -53,9 +50,9 @@ pub fn roster_entry(id: u8) -> RosterEntry {
     RosterEntry::voter(NodeId(id), at(9020), at(9010))
 }
 
-/// For checkers.
+/// Accessors for the simulator's checkers.
 impl<P, V, A> Replicator<P, V, A> {
-    /// A record of its log, if that is still in memory.
+    /// Returns a record of the log, if it is still in memory.
     #[must_use]
     pub fn record(&self, index: Index) -> Option<&LogRecord> {
         self.window.between(index, index)?[0].first()
@@ -78,12 +75,12 @@ enum Cargo {
     Refused { node: usize, count: u64 },
 }
 
-/// The wires, and true time.
+/// The simulated network and true time.
 #[derive(Debug)]
 pub struct Net {
     /// True time (ns).
     pub now: Cell<u64>,
-    /// The first rule that a frame broke.
+    /// The first violated invariant.
     pub broken: RefCell<Option<String>>,
     state: RefCell<State>,
 }
@@ -91,7 +88,7 @@ pub struct Net {
 #[derive(Debug)]
 struct State {
     random: Random,
-    /// By receiver, then by time of arrival.
+    /// Frames and events in flight, by receiver and then by arrival time.
     flying: [BTreeMap<(u64, u64), Cargo>; NODES],
     /// Probes on their way: when each arrives, from whom, to whom, and its number.
     probing: VecDeque<(u64, usize, usize, u64)>,
@@ -99,7 +96,7 @@ struct State {
     blocked: [[u64; NODES]; NODES],
     /// The node's link loses packets until then.
     lossy: [u64; NODES],
-    /// Of so many frames one has a byte changed; 0 for none.
+    /// One frame in this many has a byte changed; 0 for none.
     garbles_one_in: u64,
     /// The nodes whose addresses each node has.
     dialled: [NodeSet; NODES],
@@ -113,12 +110,12 @@ struct State {
     /// was suspended.
     drift_ppm: [u64; NODES],
     suspended_ns: [u64; NODES],
-    /// How long both of its clocks stood still.
+    /// How long both clocks of each node were stopped.
     frozen_ns: [u64; NODES],
 }
 
 impl Net {
-    /// Nodes that do not run yet.
+    /// Creates a network on which no node runs yet.
     #[must_use]
     pub fn new(seed: u64) -> Rc<Self> {
         let mut random = Random(seed);
@@ -146,7 +143,7 @@ impl Net {
         })
     }
 
-    /// A rule does not hold.
+    /// Records a violated invariant. Only the first is kept.
     pub fn breaks(&self, what: String) {
         self.broken.borrow_mut().get_or_insert(what);
     }
@@ -160,12 +157,12 @@ impl Net {
         LeaseClocks { boot: Nanos(boot), raw: Nanos(boot.saturating_sub(state.suspended_ns[id])) }
     }
 
-    /// One of a node's clocks stood still for so long.
+    /// Simulates a suspended host: the node's raw clock misses `ns`.
     pub fn suspend(&self, id: usize, ns: u64) {
         self.state.borrow_mut().suspended_ns[id] += ns;
     }
 
-    /// Both of a node's clocks stood still for so long, as in a virtual machine that was paused.
+    /// Simulates a paused virtual machine: both of the node's clocks miss `ns`.
     pub fn freeze(&self, id: usize, ns: u64) {
         self.state.borrow_mut().frozen_ns[id] += ns;
     }
@@ -174,7 +171,7 @@ impl Net {
     pub fn set_life(&self, id: usize, lives: bool) {
         let mut state = self.state.borrow_mut();
         state.lives[id] = lives;
-        // What was on its way to an earlier process is not for this one.
+        // Frames in flight to an earlier process are not delivered to this one.
         state.flying[id].clear();
         for other in 1..NODES {
             if other != id && !state.is_cut[id][other] && state.lives[other] {
@@ -183,7 +180,7 @@ impl Net {
         }
     }
 
-    /// The wires between two nodes break, or are mended.
+    /// Cuts or restores the link between two nodes.
     pub fn set_cut(&self, one: usize, other: usize, is_cut: bool) {
         let mut state = self.state.borrow_mut();
         if state.is_cut[one][other] == is_cut {
@@ -212,7 +209,7 @@ impl Net {
         self.state.borrow_mut().garbles_one_in = one_in;
     }
 
-    /// A node can send only to these.
+    /// Restricts the nodes to which a node can send.
     pub fn set_dialled(&self, id: usize, nodes: NodeSet) {
         self.state.borrow_mut().dialled[id] = nodes;
     }
@@ -249,7 +246,7 @@ impl State {
         self.lives[to] && !self.is_cut[from][to] && self.dialled[from].has(NodeId(to as u8))
     }
 
-    /// The streams between two nodes are others now, or none.
+    /// Replaces or closes the streams between two nodes, and notifies both.
     fn turn(&mut self, now: u64, one: usize, other: usize, is_up: bool) {
         for (from, to) in [(one, other), (other, one)] {
             self.streams[from][to].0 += 1;
@@ -261,16 +258,14 @@ impl State {
     }
 }
 
-/// One process' end of it.
+/// One process's endpoint on the simulated network.
 #[derive(Debug)]
 pub struct Wire {
-    /// Which node.
     pub id: usize,
-    /// The wires.
     pub net: Rc<Net>,
-    /// Until when the node may speak.
+    /// Until when the node may answer clients.
     pub lease: Lease,
-    /// The clocks as they were when this process was stopped, for the next look at them.
+    /// The clock values from when this process was stopped, which the next read returns.
     pub stale: Rc<Cell<Option<LeaseClocks>>>,
     /// The term that is on this node's disk.
     pub kept_term: Rc<Cell<u64>>,

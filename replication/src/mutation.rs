@@ -3,16 +3,16 @@
 //! Inputs -> outputs: none; [`crate::Replicator::plant`] plants one.
 //! Not here: the checkers; bugs of the core (gavel-raft's own).
 
-/// A bug.
+/// A bug that can be planted in the replicator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Mutation {
-    /// Messages do not wait for the vote.
+    /// Messages are sent before the vote file is durable.
     SaysBeforeVote,
-    /// Others are told that a lease was given up before it is void here.
+    /// Peers are told that a lease was given up before it is revoked locally.
     SaysBeforeVoid,
-    /// What clients were told of is cut off without an archive.
+    /// Acknowledged records are truncated without an archive.
     TailNotArchived,
-    /// A process begins anew before its log has been truncated behind the snapshot.
+    /// A process restarts before its log has been truncated to the snapshot.
     TruncationNotAwaited,
     /// A node founds a cluster without asking the others.
     FoundsAlone,
@@ -24,7 +24,8 @@ pub enum Mutation {
     MembersNotKept,
     /// A rule of acknowledgement counts before it is committed.
     RuleBeforeCommit,
-    /// Under a rule that became weak while it led, a leader tells clients more than its vote says.
+    /// After a change to a weak rule, a leader releases uncommitted records without first recording
+    /// that in its vote file.
     ToldUnwritten,
     /// A rule of counts is met by one member less than it asks for.
     OneCopyLess,
@@ -36,9 +37,9 @@ pub enum Mutation {
     PromotedEmpty,
     /// After a snapshot, a member's new disk is held against the old disk's count of starts.
     StartsInherited,
-    /// An executor that differs from its shadow goes on.
+    /// An executor that differs from its shadow keeps running.
     ExecutorTrusted,
-    /// A member that a majority contradicts goes on.
+    /// A member that a majority contradicts keeps running.
     MinorityTrusted,
     /// A member that is rebuilt keeps taking records, so no snapshot reaches beyond its log.
     RebuiltUnfenced,
@@ -46,7 +47,7 @@ pub enum Mutation {
     ReadsLocally,
     /// A read index ignores reports that left ahead of the commit index.
     ReadsMissReleased,
-    /// A read is answered by a question that began before it.
+    /// A read uses a read index request that began before the read.
     ReadsJoinLate,
     /// A new leader takes its build's newest matching rules.
     OpensWithNewest,
@@ -54,7 +55,7 @@ pub enum Mutation {
     RulesForgotten,
     /// A member that does not answer counts as supporting new matching rules.
     SilenceSupports,
-    /// Under `local`, a session trades before its beginning is committed.
+    /// Under `local`, a session trades before its first record is committed.
     SessionExposed,
     /// A new cluster of five serves with a majority of its first three voters.
     MajorityOfFew,
@@ -74,16 +75,16 @@ pub enum Mutation {
     OldCopyStaysBarred,
     /// A cluster that is founded from a log takes the next generation's terms, not the clock's.
     TermsReused,
-    /// Members of an older history go on beside a newer one.
+    /// Members of an older history keep serving beside a newer one.
     OlderServes,
     /// A new leader logs the limits of its own configuration.
     OpensWithOwnLimits,
-    /// A new leader waits for its own length of a lease only.
+    /// A new leader waits only for its own lease duration, not the longest of any member.
     OwnLeaseWaited,
     /// A snapshot that is being fetched, and the log behind it, are not kept.
     TransferUnheld,
-    /// A member that has installed a snapshot does not say how far that brought it.
+    /// A member that has installed a snapshot does not report its new commit index.
     CommitUntold,
-    /// Files are not read again while the node runs. Whoever plants it also sets the pace to 0.
+    /// Files are never scrubbed. The caller must also set the scrubbing pace to 0.
     NeverScrubs,
 }

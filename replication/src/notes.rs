@@ -5,13 +5,13 @@
 //! | version | kind | from | to | words, 8 each | configuration, | bytes |
 //! |         |      |      |    | (five)        | of a part      |       |
 //! +---------+------+------+----+---------------+----------------+-------+
-//! 0         1      2      3    4 (24 with what a message has there: 0)
+//! 0         1      2      3    24 (bytes 4 to 23 are zero)
 //! ```
 //!
 //! Inputs -> outputs: a [`Note`] <-> a frame.
 //! Invariants: notes and consensus messages use different kind codes; every field is validated.
 //! Limits: a part has at most [`PART_BYTES`].
-//! Not here: messages (frame.rs), what a note brings about (catch_up.rs, members.rs).
+//! Not here: consensus messages (frame.rs), handling of notes (catch_up.rs, members.rs).
 
 use crate::frame::FRAME_VERSION;
 use crate::snapshots::PART_BYTES;
@@ -23,7 +23,7 @@ use gavel_raft::{ConfigAt, DiskId, LogId, NodeSet};
 use gavel_types::{Index, Nanos, NodeId, RulesVersion, Term};
 use zerocopy::FromBytes;
 
-/// Where the words begin: a message's term stands in the bytes before, and is 0 here.
+/// The offset of the 64-bit fields. A consensus message has its term just before; a note has 0.
 const WORDS_AT: usize = 24;
 const WORDS: usize = 5;
 const HEAD_BYTES: usize = WORDS_AT + 8 * WORDS;
@@ -45,13 +45,13 @@ const SUMMARY: u8 = 76;
 /// What a node says about itself (builds.rs).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Advert {
-    /// Which kinds of records its build reads.
+    /// The kinds of records that the sender's build reads.
     pub(crate) reads: u64,
-    /// Another node should lead rather than it.
+    /// The sender would rather not lead.
     pub(crate) declines_lead: bool,
-    /// It knows that its state is wrong.
+    /// The sender knows that its state is wrong.
     pub(crate) has_diverged: bool,
-    /// Its newest digest, and the record that it was taken at.
+    /// The sender's newest state digest, and the record that it was taken at.
     pub(crate) digest: (Index, u64),
 }
 
@@ -63,7 +63,7 @@ pub(crate) struct Pong {
     /// The voters that the sender reaches poorly, and well.
     pub(crate) poor: NodeSet,
     pub(crate) clean: NodeSet,
-    /// The newest matching rules that it supports, and those that it would lead under.
+    /// The newest matching rules that the sender supports, and those that it would lead under.
     pub(crate) rules_max: RulesVersion,
     pub(crate) rules_next: RulesVersion,
 }
@@ -71,24 +71,22 @@ pub(crate) struct Pong {
 /// The announcement of a node that is not yet a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Hello {
-    /// The name of its storage.
     pub(crate) disk: DiskId,
-    /// Where its log ends.
+    /// The last record of the sender's log.
     pub(crate) last: Index,
-    /// It never heard of a cluster.
+    /// The sender has never known of a cluster.
     pub(crate) is_unfounded: bool,
-    /// Of the members that its plan lists.
+    /// A digest of the members in the sender's plan.
     pub(crate) plan: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Note<'a> {
-    /// Send the part of this snapshot that begins there.
+    /// Requests the part of a snapshot that begins at this offset.
     Ask(LogId, u64),
-    /// It: of a file of so many bytes. The configuration is a decided one, and no older than the
-    /// snapshot.
+    /// A part of a snapshot file. The configuration is committed, and no older than the snapshot.
     Part { mark: LogId, offset_bytes: u64, file_bytes: u64, config: ConfigAt, bytes: &'a [u8] },
-    /// Here I am.
+    /// A non-member announces itself.
     Hello(Hello),
     /// The sender's build and condition.
     Advert(Advert),
@@ -102,9 +100,9 @@ pub(crate) enum Note<'a> {
     SnapshotWanted(Index),
     /// The leader's newest snapshot; the cluster can commit without the receiver.
     SnapshotOffer(LogId),
-    /// To be answered at once. The sender's log is committed and durable up to this record.
+    /// Requests an immediate `Pong`. The sender's log is committed and durable up to `durable`.
     Ping { number: u64, durable: Index },
-    /// The answer.
+    /// The answer to a `Ping`.
     Pong(Pong),
     /// A slice of the state of a sender that was outvoted.
     Slice(SliceSums),
@@ -126,7 +124,7 @@ impl NoteHead {
 }
 
 impl<'a> Note<'a> {
-    /// True if a frame is one.
+    /// True if a frame is a note and not a consensus message.
     pub(crate) fn is_one(frame: &[u8]) -> bool {
         frame.get(1).is_some_and(|kind| *kind >= ASK)
     }
@@ -176,7 +174,7 @@ impl<'a> Note<'a> {
         head
     }
 
-    /// Reads a note that `from` sent to `to`. None if it makes no sense.
+    /// Decodes a note that `from` sent to `to`. None if it is malformed.
     pub(crate) fn read(frame: &'a [u8], from: NodeId, to: NodeId) -> Option<Self> {
         let (head, rest) = frame.split_at_checked(HEAD_BYTES)?;
         let (&kind, ids) = (head.get(1)?, [head[2], head[3]]);
@@ -249,7 +247,7 @@ mod tests {
     const TO: NodeId = NodeId(3);
 
     #[test]
-    fn what_is_noted_comes_back_as_it_was() {
+    fn every_note_round_trips_through_a_frame() {
         let mark = LogId { term: Term(7), index: Index(900) };
         let mut config = Config::of_voters(NodeSet::of(&[1, 2]), DiskId(5));
         config.auto_leave = true;

@@ -7,8 +7,8 @@
 //! ```
 //!
 //! Invariants: appends to one node leave in the order in which they were made.
-//! Limits: [`WAITING_MAX`], [`PARKED_MAX`]; what is beyond them is dropped, as on any wire, and the
-//! core sends it again after a heartbeat. One part of the log is read from disk at one time.
+//! Limits: [`WAITING_MAX`], [`PARKED_MAX`]; further messages are dropped, and the core sends them
+//! again after a heartbeat. One range of the log is read from disk at a time.
 //! Not here: when a message is made.
 
 use crate::RECORDS_PER_APPEND;
@@ -32,14 +32,14 @@ const SHELF_RECORDS: usize = 8 * RECORDS_PER_APPEND;
 #[derive(Debug)]
 pub(crate) struct Outbox {
     waiting: VecDeque<Send>,
-    /// By id: any node may become a member.
+    /// Parked appends by node id: any node may become a member.
     parked: Vec<VecDeque<Message>>,
     pub(crate) shelf: Shelf,
     /// The nodes that have messages in `parked`.
     parked_for: NodeSet,
-    /// For which append the log on disk is read now.
+    /// The append whose records are being read from disk.
     reads_for: Option<Message>,
-    /// Records that lie in several places, in one.
+    /// A buffer for joining an append's records when they are not contiguous in memory.
     pub(crate) joined: Vec<LogRecord>,
     /// The term and the durable index of the last acknowledgement that was sent.
     pub(crate) acknowledged: (Term, Index),
@@ -47,7 +47,7 @@ pub(crate) struct Outbox {
     pub(crate) announced: [Index; NODES_MAX],
     /// Standbys are told of every commit at once.
     pub(crate) announces_all: bool,
-    /// If so, the last append, whose sender and term an announcement takes over.
+    /// With `announces_all`: the last append, from which announcements copy sender and term.
     pub(crate) last_append: Option<Message>,
     pub(crate) dropped: u64,
 }
@@ -70,7 +70,7 @@ impl Outbox {
         }
     }
 
-    /// A message that the hard state holds back.
+    /// Queues a message until the hard state that it depends on is durable.
     pub(crate) fn wait(&mut self, send: Send) {
         if self.waiting.len() < WAITING_MAX {
             self.waiting.push_back(send);
@@ -79,16 +79,16 @@ impl Outbox {
         }
     }
 
-    /// The next message that waits for no more than this. The core's later messages wait for at
-    /// least as much as its earlier ones, or for nothing.
+    /// Returns the next message whose hard state is durable. The core's later messages wait for at
+    /// least as new a hard state as its earlier ones, or for none.
     pub(crate) fn ready(&mut self, durable: Option<DurablePoint>) -> Option<Message> {
         let is_ready = |send: &Send| Some(send.after) <= durable;
         let place = self.waiting.iter().position(is_ready)?;
         self.waiting.remove(place).map(|send| send.msg)
     }
 
-    /// An append that cannot leave now. The core repeats what it believes lost, which may still
-    /// wait here: each copy would make the disk's reader go back.
+    /// Queues an append that cannot be sent now, and drops queued appends that it repeats: each
+    /// duplicate would make the disk reader seek back.
     pub(crate) fn park(&mut self, msg: Message) {
         let queue = &mut self.parked[usize::from(msg.to.0)];
         while queue.pop_back_if(|older| span(older).1 > span(&msg).0).is_some() {}
@@ -100,7 +100,7 @@ impl Outbox {
         }
     }
 
-    /// For whom appends wait.
+    /// The nodes that have parked appends.
     #[inline]
     pub(crate) fn parked_for(&self) -> NodeSet {
         self.parked_for
@@ -118,13 +118,14 @@ impl Outbox {
         }
     }
 
-    /// The stream to a node is another one.
+    /// Drops a node's parked appends, because its stream was closed or replaced.
     pub(crate) fn forget(&mut self, node: NodeId) {
         self.parked[usize::from(node.0)].clear();
         self.parked_for = self.parked_for.without(NodeSet::one(node));
     }
 
-    /// Asks for the records of an append and those behind it, unless others are on their way.
+    /// Requests the records of an append and the following ones from disk, unless a read is
+    /// pending.
     pub(crate) fn ask(&mut self, links: &mut SupplyLinks, msg: &Message, append: &Append) {
         if !self.shelf.is_busy() && links.asks.has_room(1) {
             let most = Index(append.prev.index.0 + SHELF_RECORDS as u64);
@@ -135,7 +136,7 @@ impl Outbox {
         }
     }
 
-    /// Takes what was read. An append whose records are not there any more is given up.
+    /// Collects records read from disk. Drops an append whose records no longer exist.
     pub(crate) fn take_supply(&mut self, links: &mut SupplyLinks, window: &Window) -> usize {
         if !self.shelf.take(links) {
             return 0;
@@ -161,15 +162,15 @@ fn span(msg: &Message) -> (Index, Index) {
 #[derive(Debug)]
 pub(crate) struct Shelf {
     records: Vec<LogRecord>,
-    /// What comes next.
+    /// The index of the next record expected from the disk.
     next: Index,
-    /// The last record of what is being read now.
+    /// The last record of the pending read.
     ends: Option<Index>,
 }
 
 impl Shelf {
-    /// These records in pieces, if the window and the shelf have them between them. The disk gives
-    /// only what is committed.
+    /// Returns the records `from..=last` in up to three slices, if shelf and window together have
+    /// them. Only committed records are read from disk.
     #[inline]
     pub(crate) fn with<'a>(
         &'a self,
@@ -188,12 +189,12 @@ impl Shelf {
         }
     }
 
-    /// True while an answer is on its way.
+    /// True while a read is pending.
     fn is_busy(&self) -> bool {
         self.ends.is_some()
     }
 
-    /// Asks for these; there is no other question on its way.
+    /// Requests the records `from..=last`. No other read may be pending.
     fn ask(&mut self, links: &mut SupplyLinks, from: Index, last: Index) {
         assert!(!self.is_busy(), "one question at a time");
         links.asks.push(Supply { from, count: (last.0 - from.0 + 1) as u32 });
@@ -201,7 +202,7 @@ impl Shelf {
         (self.next, self.ends) = (from, Some(last));
     }
 
-    /// Takes what was read. Says whether an answer is complete, or came to its end.
+    /// Collects records read from disk. True if the read has just completed or ended early.
     fn take(&mut self, links: &mut SupplyLinks) -> bool {
         while let Some(last) = self.ends {
             let Some(record) = links.records.pop() else { return false };

@@ -3,8 +3,9 @@
 //! Heartbeats cannot tell: they pass only between the leader and a standby, and either end may be
 //! at fault. A node takes the blame only if a majority of the voters agrees against it.
 //!
-//! Inputs -> outputs: answers, and their absence -> verdicts on this node; how far each log is.
-//! Invariants: delay never counts as a clock's error; a peer that is silent has no say.
+//! Inputs -> outputs: answers, and their absence -> verdicts on this node; each peer's durable
+//! index.
+//! Invariants: network delay never counts as a clock error; a silent peer does not count.
 //! Limits: the constants below.
 //! Not here: what follows from a verdict (fitness.rs).
 //! Source: SAFETY 14, 21.
@@ -22,8 +23,8 @@ use gavel_types::{Index, Nanos, NodeId};
 const PING_HEARTBEATS: u64 = 4;
 /// Pings of one period. The last sixteen periods count.
 const PERIOD_PINGS: u64 = 16;
-/// A peer is poor if it missed some pings in this many periods, and clean if in at most that many.
-/// One long pause spoils two.
+/// A peer is poor if it missed some pings in at least `POOR_PERIODS` periods, and clean if in at
+/// most `CLEAN_PERIODS`. One long pause affects two periods.
 const POOR_PERIODS: u32 = 10;
 const CLEAN_PERIODS: u32 = 2;
 /// Answers in a row that must agree about the clocks.
@@ -32,15 +33,16 @@ const CLOCK_SAMPLES: u32 = 3;
 /// What is known of one peer since it connected.
 #[derive(Clone, Copy, Debug, Default)]
 struct Link {
-    /// The newest ping that it answered in time.
+    /// The newest ping that the peer answered in time.
     timely: u64,
-    /// Its newest answer, however late: a learner may be far away.
+    /// The peer's newest answer, however late: a learner may be far away.
     latest: Option<Pong>,
     /// Answers in this period.
     answered: u64,
     /// A bit for each period in which it answered some pings and missed others.
     spoiled: u16,
-    /// Its clock against this node's, and in how many answers in a row.
+    /// Whether the peer's clock is ahead, behind or within the bound, and for how many answers in a
+    /// row.
     clock: Option<(Ordering, u32)>,
 }
 
@@ -91,7 +93,7 @@ impl Pings {
         if pong.number != self.number || link.timely == pong.number {
             return;
         }
-        // A right clock was read between the ping and now.
+        // A correct peer clock shows a time between the sending of the ping and now.
         let side = match self.offset_max_ns {
             0 => Ordering::Equal,
             most if pong.utc.0 > utc.0.saturating_add(most) => Ordering::Greater,
@@ -103,7 +105,7 @@ impl Pings {
         link.answered += 1;
     }
 
-    /// Those of these peers that answer, and match.
+    /// The peers in `among` that answer pings and satisfy `matches`.
     fn matching(&self, among: NodeSet, matches: impl Fn(&Link, Pong) -> bool) -> NodeSet {
         let link = |node: NodeId| &self.links[usize::from(node.0)];
         let is_one = |node: &NodeId| self.pong(*node).is_some_and(|it| matches(link(*node), it));
@@ -124,7 +126,7 @@ impl Pings {
         })
     }
 
-    /// True if enough voters answer to show that it is not. Silence acquits no clock.
+    /// True if enough voters answer to show that this node's clock is within the bound.
     pub(crate) fn is_clock_right(&self, own: NodeId, config: &Config) -> bool {
         [Ordering::Less, Ordering::Greater].into_iter().all(|side| {
             let differs = |link: &Link, _| link.clock.is_some_and(|clock| clock.0 != side);
@@ -144,7 +146,7 @@ impl Pings {
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// Called once per heartbeat interval.
+    /// Pings all peers every `PING_HEARTBEATS` calls. Called once per heartbeat interval.
     pub(crate) fn ping(&mut self) {
         self.pings.heartbeats += 1;
         if !self.pings.heartbeats.is_multiple_of(PING_HEARTBEATS) {
@@ -175,7 +177,8 @@ mod tests {
 
     const SECOND: u64 = 1_000_000_000;
 
-    /// Three nodes ping each other. Returns which ever blame their clock, and their reach.
+    /// Three nodes ping each other. Returns which of them ever find their own clock wrong, and
+    /// which ever find themselves hard to reach.
     fn verdicts(
         clocks_s: [u64; 3],
         delay_s: u64,
@@ -206,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn a_late_answer_tells_the_build_and_one_dissenting_clock_acquits_none() {
+    fn a_late_pong_is_kept_and_a_disagreeing_peer_does_not_confirm_the_clock() {
         let (mut pings, peer) = (Pings::new(SECOND), NodeId(2));
         let config = Config::of_voters(NodeSet::of(&[1, 2, 3]), DiskId(1));
         for (number, utc_s, is_right) in [(0, 0, false), (2, 9, false), (3, 0, true)] {

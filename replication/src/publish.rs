@@ -35,7 +35,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             self.links.commit.raise(LogPosition { index: commit, ..at });
         }
         self.publish_standing();
-        // Egress knows whose records it is about to let go.
+        // Egress must know the current term and leader before records are released.
         if self.to_egress != self.standing() {
             return;
         }
@@ -44,14 +44,14 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         set(&mut self.links.release, release);
     }
 
-    /// How far the log is on one disk and in the memories of a majority: what is committed is.
+    /// The last record that is on one disk and in a majority's memory; at least the commit index.
     #[inline]
     fn held(&self) -> Index {
         self.raft.released().held.max(self.raft.commit())
     }
 
-    /// Up to where the rest of the node has the log that the core has: a cut may still be on its
-    /// way to the journal. What lies behind it there is not what is committed.
+    /// The last record on which the core and the rest of the node agree. While a truncation has not
+    /// reached the journal, the records after it there are stale.
     fn known(&self) -> Index {
         let generation = self.links.durable.read().generation;
         match generation == self.generation() {
@@ -60,14 +60,14 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// The log was cut behind `keep`.
+    /// Records that the log was truncated after `keep`.
     pub(crate) fn note_cut(&mut self, keep: Index, generation: u32) {
         let is_pending = self.links.durable.read().generation + 1 < generation;
         self.cut_to = if is_pending { self.cut_to.min(keep) } else { keep };
     }
 
-    /// The core's deadline is a pair of clocks, the lease's is monotone time. `mono` was read
-    /// before the clocks were: what is left by them is added to a moment that has passed.
+    /// Converts the core's two-clock deadline to monotone time and publishes it. `mono` was read
+    /// before those clocks, so adding the remaining time to it errs on the early side.
     fn publish_lease(&mut self) {
         let until = self.raft.speaks_until();
         let until = until.filter(|_| self.is_complete());
@@ -91,9 +91,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.links.release.at().index
     }
 
-    /// How far reports may go now. Before an entry of its own term is committed a leader releases
-    /// what a follower does: what is committed. What it let go once it does not call back, though a
-    /// member that had it may have ended since.
+    /// The last record whose reports may be sent now. Until an entry of its own term is committed,
+    /// a leader releases only committed records, like a follower. A leader never takes a release
+    /// back, even if a member that held the record has died since.
     fn release(&mut self) -> Index {
         let (may, commit) = (self.raft.released(), self.raft.commit());
         if may == Released::default() {
@@ -106,7 +106,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             _ => self.counted(rule, may),
         };
         let local = match promise {
-            // A session that is lost with a tail could not be told what else was (SAFETY 18).
+            // If a session's first record were lost with a tail, its client could not be told of
+            // the other losses (SAFETY 18).
             AckRule::Local if self.negotiated <= commit || planted!(self, SessionExposed) => {
                 let durable = may.local.min(counted);
                 self.exposure.local(self.now, durable, commit, self.bounds)

@@ -5,11 +5,11 @@
 //!         poll(ticket) -> index  committed here; read once it is applied
 //! ```
 //!
-//! Inputs -> outputs: tickets of any number of threads -> one question at a time -> an index.
-//! Invariants: a ticket is answered by a question that began after it. No clock is trusted: that of
+//! Inputs -> outputs: tickets of any number of threads -> one request at a time -> an index.
+//! Invariants: a ticket is answered by a request that began after it. No clock is trusted: that of
 //! a paused virtual machine does not count the pause. The index covers every report that had left
 //! by then, also under `local` and `held`. A diverged node answers nothing.
-//! Limits: a refused or lost question is repeated until it is answered; readers set deadlines.
+//! Limits: a refused or lost request is repeated until it is answered; readers set deadlines.
 //! Not here: the read itself.
 //! Source: Raft thesis 6.4; SAFETY 9.
 
@@ -21,7 +21,7 @@ use gavel_contract::{AckRule, Peers, TailArchive, VoteStore};
 use gavel_raft::{Input, NodeSet, ReadKind, Role};
 use gavel_types::{Index, Nanos, Term};
 
-/// Between a refused question and the next.
+/// The delay before a refused read index request is repeated.
 const RETRY_NS: u64 = 1_000_000;
 /// More heartbeat intervals than a member may be silent and still count as answering.
 const INTERVALS_KEPT: usize = 32;
@@ -74,7 +74,7 @@ pub(crate) struct Reads {
     handle: ReadIndex,
     answered: u64,
     question: Option<Question>,
-    /// Questions so far; the core knows the newest by this number.
+    /// The number of read index requests so far; the core identifies the newest by it.
     count: u64,
     retry_at: Nanos,
     /// The newest round of heartbeats at each of the last intervals, the latest first.
@@ -94,15 +94,15 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.reads.rounds[0] = self.raft.heartbeat_round();
     }
 
-    /// For how many heartbeat intervals a member has been silent whose newest answer was to this
-    /// round. Reads begin rounds of their own, so the difference of two rounds overstates that.
+    /// The number of heartbeat intervals for which a member has been silent, given the last round
+    /// that it answered. Reads begin extra rounds, so counting rounds would overstate it.
     pub(crate) fn heartbeats_owed(&self, answered: u64) -> u64 {
         let intervals = self.reads.rounds.iter().position(|round| *round <= answered);
         let rounds = self.raft.heartbeat_round().saturating_sub(answered);
         intervals.map_or(rounds, |intervals| rounds.min(intervals as u64 + 1))
     }
 
-    /// Asks for the tickets that wait.
+    /// Requests a read index from the core if tickets are waiting.
     #[inline]
     pub(crate) fn take_reads(&mut self) -> usize {
         let ticket = self.reads.handle.0.asked.load(SeqCst);
@@ -110,7 +110,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if is_idle || self.mono < self.reads.retry_at || self.has_diverged() {
             return 0;
         }
-        // An older leader's index leaves out what it released ahead of `commit`.
+        // A leader of an older build omits records released ahead of `commit` from its index.
         let current = self.builds.reading(READS_PINGS).or(NodeSet::one(self.raft.id()));
         if self.promise() < AckRule::Quorum && !self.raft.leader().is_some_and(|it| current.has(it))
         {

@@ -9,7 +9,7 @@
 //! Invariants: nothing is released under any rule before an entry of the leader's own term is
 //! committed; under [`AckRule::Local`], at the instant of each release, no more records than the
 //! bound are not committed, and none of them is older than that.
-//! Limits: [`APPENDS_TIMED`] appends of which the time is remembered.
+//! Limits: the times of [`APPENDS_TIMED`] appends are kept.
 //! Not here: the lease, without which nothing leaves.
 //! Source: SAFETY 6, 7.
 //!
@@ -24,8 +24,8 @@ pub use gavel_raft::Released;
 use gavel_raft::{Now, Timing};
 use gavel_types::Index;
 
-/// Appends of which it is remembered when they were made. Of more, the newest counts as old as the
-/// last of these: the bound is reached sooner, never later.
+/// The number of appends whose times are kept. Further appends count as being as old as the last of
+/// these, so the age bound is reached sooner, never later.
 pub const APPENDS_TIMED: usize = 4_096;
 
 /// How long the standbys must have kept up before `local` is the rule again (ns).
@@ -33,19 +33,19 @@ const CALM_NS: u64 = 10_000_000;
 
 const _: () = assert!(APPENDS_TIMED.is_power_of_two());
 
-/// The bound of `local`, at one leader in one term.
+/// Enforces the bounds on uncommitted records under `local`, for one leader in one term.
 #[derive(Clone, Debug)]
 pub struct Exposure {
-    /// The last records of appends that are not committed, and when those were made: a ring.
+    /// A ring with the last index and the time of each uncommitted append.
     appended: Vec<(Index, Now)>,
     first: usize,
     len: usize,
     /// How far the log is committed, or was when this term's records began.
     committed: Index,
-    /// `local` is not the rule now, and since when all has been well again.
+    /// True while `local` is suspended; `calm_since` is since when the standbys have kept up.
     is_fallen: bool,
     calm_since: Option<Now>,
-    /// How far it went before it fell.
+    /// The last record released under `local`.
     local: Index,
     falls: u64,
 }
@@ -66,7 +66,7 @@ impl Default for Exposure {
 }
 
 impl Exposure {
-    /// Another term begins: the records behind `last` will be its own.
+    /// Resets for a new term, whose records begin after `last`.
     pub fn begin(&mut self, last: Index) {
         (self.first, self.len, self.committed) = (0, 0, last);
         (self.is_fallen, self.calm_since, self.local) = (false, None, Index(0));
@@ -83,7 +83,7 @@ impl Exposure {
         }
     }
 
-    /// How often it fell.
+    /// How often `local` was suspended.
     #[must_use]
     pub fn falls(&self) -> u64 {
         self.falls
@@ -93,7 +93,7 @@ impl Exposure {
         (self.len > 0).then(|| self.appended[self.first])
     }
 
-    /// So far the log is committed. To be said under every rule: it may become `local`.
+    /// Records the commit index. Call it under every rule, because the rule may change to `local`.
     #[inline]
     pub fn settle(&mut self, commit: Index) {
         self.committed = self.committed.max(commit);
@@ -103,15 +103,15 @@ impl Exposure {
         }
     }
 
-    /// How far `local` goes now. SAFETY 7: past the bound it stays where it is, at once, until the
-    /// standbys have kept up for a while.
+    /// The last record that `local` releases now. SAFETY 7: past a bound, release ahead of the
+    /// commit index stops at once, until the standbys have kept up for a while.
     pub fn local(&mut self, now: Now, durable: Index, commit: Index, bounds: AckBounds) -> Index {
         self.settle(commit);
         let newest = (self.first + self.len).wrapping_sub(1) % APPENDS_TIMED;
         let last = if self.len > 0 { self.appended[newest].0 } else { self.committed };
         let records = last.0.saturating_sub(self.committed.0);
         let age_ns = self.oldest().map_or(0, |(_, then)| now.most_since(then));
-        // By a clock that may be slow.
+        // Shorten the age limit, because the clock may be slow.
         let slow_ns = (u128::from(bounds.age_ns) * 2 * u128::from(Timing::default().drift_ppm)
             / 1_000_000) as u64;
         let limit_ns = bounds.age_ns - slow_ns;
@@ -143,7 +143,7 @@ mod tests {
         Now::same(Nanos(ms * 1_000_000))
     }
 
-    // SAFETY 7: the bound is held at the instant of each release; it comes back after a while.
+    // SAFETY 7: the bound holds at each release; `local` resumes after a while.
     #[test]
     fn past_the_bound_local_waits_for_the_standbys() {
         let mut exposure = Exposure::default();
@@ -169,7 +169,7 @@ mod tests {
         assert_eq!(exposure.local(ms(20), Index(2), Index(0), BOUNDS), Index(1), "too old");
     }
 
-    // An append holds many records; all of them count, and all are as old as it.
+    // Each record of an append counts towards the bound, and has the append's age.
     #[test]
     fn records_count_one_by_one_and_age_by_append() {
         let mut exposure = Exposure::default();

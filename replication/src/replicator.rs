@@ -1,7 +1,7 @@
 //! The agent: a host of the consensus core, without a thread, a socket or a disk of its own.
 //!
 //! ```text
-//! each cycle: what the sequencer stamped, what is durable, what peers say  -> core
+//! each cycle: stamped records, the durable index, peers' messages -> core
 //!             core -> hard state to its file, role and records to the sequencer,
 //!                     lease, commit, release, and only then messages to peers
 //! ```
@@ -9,7 +9,7 @@
 //! Invariants: the clocks are read after any input that may win an election, so a hold-back never
 //! begins too early (SAFETY 11); a lease is revoked locally before peers are told (SAFETY 12).
 //! Limits: [`EVENTS_PER_CYCLE`], [`STAMPED_PER_CYCLE`].
-//! Not here: the parts of it (the modules beside this one).
+//! Not here: the individual steps of a cycle (the sibling modules).
 
 use crate::builds::Builds;
 use crate::catch_up::CatchUp;
@@ -56,8 +56,8 @@ pub const STAMPED_PER_CYCLE: usize = 4 * RECORDS_PER_APPEND;
 pub enum ReplicatorFault {
     /// The vote could not be written.
     Vote(StoreFault),
-    /// What a node said cannot be if all keep to the protocol: it would cut off what is committed,
-    /// or there are two leaders of one term.
+    /// A node's message violates the protocol: it would truncate committed records, or there are
+    /// two leaders in one term.
     Contradiction(NodeId),
     /// The log has a version of the matching rules that this node does not support.
     NewerRules(RulesVersion),
@@ -72,7 +72,7 @@ pub enum ReplicatorFault {
 /// The replicator's counters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ReplicatorCounts {
-    /// Frames that made no sense.
+    /// Malformed frames.
     pub malformed: u64,
     /// Messages that the core dropped.
     pub dropped: u64,
@@ -86,7 +86,7 @@ pub struct ReplicatorCounts {
     pub falls: u64,
     /// Snapshots that took the place of this node's log.
     pub snapshots_taken: u64,
-    /// Snapshots that came and were none, or could not be written.
+    /// Received snapshots that were invalid or could not be written.
     pub snapshots_failed: u64,
     /// Times that this node's directory was found to be an old copy, and joined again.
     pub disks_renamed: u64,
@@ -99,7 +99,7 @@ pub struct Replicator<P, V, A> {
     pub(crate) peers: P,
     pub(crate) raft: Raft,
     pub(crate) out: Output,
-    /// Both clocks: read after what is stepped came in, and after `mono`.
+    /// Both lease clocks, read after the current input arrived and after `mono`.
     pub(crate) now: gavel_raft::Now,
     pub(crate) mono: Nanos,
     pub(crate) utc: Nanos,
@@ -114,7 +114,7 @@ pub struct Replicator<P, V, A> {
     pub(crate) builds: Builds,
     pub(crate) summaries: Summaries,
     pub(crate) history: History,
-    /// When the vote was last checked for news of the peers' lives.
+    /// When the vote file's data on peers was last checked for changes.
     pub(crate) lives_stored_at: Nanos,
     pub(crate) fitness: Fitness,
     pub(crate) pings: Pings,
@@ -127,30 +127,30 @@ pub struct Replicator<P, V, A> {
     pub(crate) versions: Versions,
     /// The term in which the sequencer was told to lead.
     pub(crate) leads: Option<Term>,
-    /// The first record that it stamped in that term.
+    /// The first record that the sequencer stamped in that term.
     pub(crate) leads_from: Option<Index>,
-    /// Ends of terms that the sequencer has not come to yet.
+    /// The number of `END_OF_TERM` markers still expected from the sequencer.
     pub(crate) ends_due: usize,
     /// The sequencer stamped records after the term was over.
     pub(crate) has_late: bool,
-    /// Cuts for that reason, of which the core does not know.
+    /// The number of truncations of such late records. The core does not know of them.
     pub(crate) cuts_late: u32,
-    /// To whom this node hands over: the sequencer stamps nothing more in this term.
+    /// The successor in a leadership transfer. The sequencer stamps nothing more in this term.
     pub(crate) heir: Option<NodeId>,
-    /// The core was told so: nothing is left in the rings.
+    /// True once the rings have drained and the core was told to transfer.
     pub(crate) is_drained: bool,
 
     pub(crate) rules: Rules,
     pub(crate) bounds: AckBounds,
     pub(crate) exposure: Exposure,
-    /// How far reports may have gone in this reign.
+    /// The last record whose reports may have been sent under the current leadership.
     pub(crate) released: Index,
     /// The newest record of this term that begins a session.
     pub(crate) negotiated: Index,
     pub(crate) lease_until: Option<Deadline>,
     pub(crate) to_gateway: Standing,
     pub(crate) to_egress: Standing,
-    /// Where the log was cut, as long as the journal has not come to that.
+    /// The truncation point, while the truncation has not reached the journal.
     pub(crate) cut_to: Index,
     durable_said: LogPosition,
     pub(crate) is_fit: bool,
@@ -159,7 +159,7 @@ pub struct Replicator<P, V, A> {
 
     pub(crate) heartbeat_ns: u64,
     pub(crate) trusts_refusal: bool,
-    /// Nodes whose streams broke, and which life of each was known when it was last probed.
+    /// Nodes whose streams broke; `probed` has each one's known incarnation at its last probe.
     pub(crate) down: NodeSet,
     pub(crate) probed: [Incarnation; NODES_MAX],
     pub(crate) probed_at: Nanos,
@@ -183,8 +183,8 @@ macro_rules! planted {
 }
 pub(crate) use planted;
 
-/// Nothing is planted. A call, and no constant: what stands beside it must not read differently (to
-/// a lint either) where no bug can be planted.
+/// Always false. A function and not a constant, so that lints treat the surrounding condition alike
+/// with and without the `mutate` feature.
 #[cfg(not(feature = "mutate"))]
 #[inline]
 pub(crate) const fn never() -> bool {
@@ -196,7 +196,7 @@ fn both(clocks: LeaseClocks) -> gavel_raft::Now {
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// A member at its start: it follows.
+    /// Creates a replicator, which starts as a follower.
     ///
     /// # Panics
     /// If plan, start and links contradict each other, or the vote is not one that was written.
@@ -313,7 +313,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// Why it has stopped, if it has: the process must end.
+    /// Why the replicator has stopped, if it has. The process must then end.
     #[must_use]
     pub fn fault(&self) -> Option<&ReplicatorFault> {
         self.fault.as_ref()
@@ -330,18 +330,18 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// The core, to look at.
+    /// The consensus core, for inspection.
     #[must_use]
     pub fn raft(&self) -> &Raft {
         &self.raft
     }
 
-    /// How often the log was cut, as the rest of the node counts.
+    /// The log's truncation count as the rest of the node sees it, including late records' cuts.
     pub(crate) fn generation(&self) -> u32 {
         self.raft.log().generation() + self.cuts_late
     }
 
-    /// Reads the clocks anew.
+    /// Reads the lease clocks again.
     #[inline]
     pub(crate) fn look_at_clocks(&mut self) {
         self.now = both(self.peers.clocks());
@@ -355,7 +355,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.raft.step(self.now, input, &mut self.out);
     }
 
-    /// Does what came of the steps so far. The order matters: above.
+    /// Carries out the core's accumulated output, in the order given in the module header.
     pub(crate) fn settle(&mut self) {
         if let Some((point, hard)) = self.out.hard_state {
             if self.promise() < AckRule::Quorum && hard.vote == Some(self.raft.id()) {
@@ -407,7 +407,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     fn take_durable(&mut self) -> usize {
         let at = self.links.durable.read();
         let log = self.raft.log();
-        // The journal may have a record before it came here.
+        // The journal may write a record before the replicator has taken it.
         let index = at.index.min(log.last().index);
         let is_old = at.generation != self.generation();
         let at = LogPosition { generation: log.generation(), index };
@@ -460,7 +460,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
         if self.fault.is_none() {
             self.settle();
         }
-        // Heartbeats alone are no work: an idle cluster's tiles sleep between them.
+        // Heartbeats alone do not count as work, so an idle cluster's tiles sleep between them.
         let after = (self.raft.term(), self.raft.log().last(), self.raft.commit());
         if before != after || heard == EVENTS_PER_CYCLE {
             work += heard;

@@ -23,17 +23,17 @@ const STALLED_NS: u64 = 300_000_000_000;
 #[derive(Clone, Copy, Debug)]
 struct Hold {
     snapshot: Index,
-    /// How far its log was durable at its last progress, and when that was.
+    /// The member's durable index at its last progress, and when that was.
     durable: Index,
     progressed_at: Nanos,
 }
 
-/// By id.
+/// The holds, by node id.
 #[derive(Debug, Default)]
 pub(crate) struct Holds([Option<Hold>; NODES_MAX]);
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// A member asks for a part of this snapshot.
+    /// Keeps a snapshot, and the log after it, for a member that requested a part of it.
     pub(crate) fn hold_for(&mut self, node: NodeId, snapshot: Index) {
         if !planted!(self, TransferUnheld) {
             let hold = Hold { snapshot, durable: Index(0), progressed_at: self.mono };
@@ -46,7 +46,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     pub(crate) fn publish_needed(&mut self) {
         let (raft, needed) = (&self.raft, &self.links.snapshots.needed);
         let others = raft.config().replicas().without(NodeSet::one(raft.id()));
-        // A full disk needs the room more.
+        // On a full disk, freeing space has priority over lagging members.
         let others = if self.fitness.is_disk_full { NodeSet::EMPTY } else { others };
         let acknowledged = |node| raft.peer(node).map(|peer| peer.durable);
         let reached = |node| self.pings.durable(node).max(acknowledged(node).unwrap_or_default());

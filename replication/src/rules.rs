@@ -2,8 +2,8 @@
 //!
 //! ```text
 //! operator -> leader: Propose(SetAck) -> a record R of the log
-//!   before R is committed: reports leave by the rule of before, and none of R or behind it
-//!   from then on:          by R's rule, at every member
+//!   before R is committed: the old rule applies, and no report of R or later is sent
+//!   from then on:          R's rule applies, at every member
 //! ```
 //!
 //! Under a rule weaker than a majority, acknowledged records can be lost. Such records are archived
@@ -31,11 +31,11 @@ use gavel_types::{Command, CommandKind, Index, LogRecord, SetAck, Term};
 #[derive(Debug)]
 pub(crate) struct Rules {
     now: CopyRuleAt,
-    /// It is in the log, and not known to be committed.
+    /// A rule that is in the log but not known to be committed.
     next: Option<CopyRuleAt>,
-    /// This node proposed one in that term, and the sequencer has not stamped it yet.
+    /// The term in which this node proposed a rule that the sequencer has not stamped yet.
     proposed: Option<Term>,
-    /// The vote does not say yet that clients may be told of what is not committed.
+    /// True until the vote file records that uncommitted records may be acknowledged in this term.
     is_untold: bool,
 }
 
@@ -46,7 +46,7 @@ pub(crate) fn is_rule(record: &LogRecord) -> bool {
     record.command.kind == CommandKind::SetAck.code()
 }
 
-/// The rule that a record brings, if it brings one.
+/// The acknowledgement rule that a record sets, if any.
 #[must_use]
 pub fn rule_of(record: &LogRecord) -> Option<CopyRuleAt> {
     let body = is_rule(record).then(|| record.command.parse());
@@ -59,8 +59,8 @@ pub fn rule_of(record: &LogRecord) -> Option<CopyRuleAt> {
 }
 
 impl Rules {
-    /// Those of a start: of the configuration, of what is committed if the log says one, and of the
-    /// records behind that.
+    /// The rules at startup: `given` by the configuration, `logged` by the committed log if it has
+    /// one, and those in the uncommitted records `behind`.
     pub(crate) fn new(given: CopyRule, logged: Option<CopyRuleAt>, behind: &[LogRecord]) -> Self {
         let now = logged.unwrap_or(CopyRuleAt { index: Index(0), rule: given });
         let mut rules = Self { now, next: None, proposed: None, is_untold: false };
@@ -74,7 +74,7 @@ impl Rules {
         self.now
     }
 
-    /// The log has another one.
+    /// Records a rule that was appended to the log.
     pub(crate) fn hear(&mut self, at: CopyRuleAt) {
         // A rule is proposed only after the previous one is committed.
         if let Some(last) = self.next.replace(at) {
@@ -83,12 +83,12 @@ impl Rules {
         self.proposed = None;
     }
 
-    /// The log ends behind `keep`.
+    /// Forgets a pending rule that is truncated, being after `keep`.
     pub(crate) fn cut(&mut self, keep: Index) {
         self.next = self.next.filter(|next| next.index <= keep);
     }
 
-    /// So far the log is committed.
+    /// Puts the pending rule into force if it is committed.
     #[inline]
     pub(crate) fn settle(&mut self, commit: Index) {
         if let Some(next) = self.next.filter(|next| next.index <= commit) {
@@ -96,7 +96,7 @@ impl Rules {
         }
     }
 
-    /// How far reports may leave of those that the rule in force lets go.
+    /// Limits a release index to the record before a pending rule.
     #[inline]
     pub(crate) fn bound(&self, reach: Index) -> Index {
         self.next.map_or(reach, |next| reach.min(Index(next.index.0 - 1)))
@@ -115,13 +115,14 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// The promise that may be acted on now.
+    /// The guarantee to release by now: `quorum` until the vote file allows a weaker one.
     #[inline]
     pub(crate) fn promise_now(&self) -> AckRule {
         if self.rules.is_untold { AckRule::Quorum } else { self.promise() }
     }
 
-    /// Sees to it that the vote says what clients may be told, before they are.
+    /// Puts a committed rule into force. Under a weak rule, records the term in the vote file
+    /// before uncommitted records are acknowledged.
     #[inline]
     pub(crate) fn keep_told(&mut self) {
         if self.rules.next.is_some() {
@@ -150,8 +151,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.rules.is_untold = true;
     }
 
-    /// The terms in which clients may have been told of what is not committed, once this one is
-    /// among them.
+    /// The terms in which uncommitted records may have been acknowledged, extended to `term`.
     pub(crate) fn told_in(&self, term: Term) -> ExposedTerms {
         let (mut last, commit) = (self.raft.log().last().index, self.raft.commit());
         for run in self.raft.log().runs().iter().rev() {
@@ -213,7 +213,7 @@ mod tests {
         assert_eq!((rules.now().rule, rules.bound(Index(9))), (CopyRule::LOCAL, Index(9)));
     }
 
-    // A follower may hear of the next rule before it hears that the one before is committed.
+    // A follower may receive the next rule before it learns that the previous one is committed.
     #[test]
     fn of_two_rules_in_a_log_the_first_is_committed() {
         let behind = [record(5, CopyRule::LOCAL), record(8, CopyRule::HELD)];

@@ -3,13 +3,13 @@
 //! | lane | messages |
 //! |---|---|
 //! | stream | appends, read indexes |
-//! | datagram | acknowledgements of appends: the next one says all that a lost one said |
+//! | datagram | acknowledgements of appends: the next one replaces a lost one |
 //! | both | all others: a full stream must not delay them, and a lost datagram must not lose them |
 //!
 //! Inputs -> outputs: the core's messages -> frames.
 //! Invariants: no message leaves before the hard state that it depends on is durable; an append has
 //! the records of this leader's log, or does not leave.
-//! Not here: what waits (outbox.rs).
+//! Not here: queues of waiting messages (outbox.rs).
 
 use crate::frame::Head;
 use crate::replicator::{Replicator, planted};
@@ -28,7 +28,7 @@ enum Shipped {
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// Sends what may leave.
+    /// Sends all messages that no longer have to wait.
     pub(crate) fn send_all(&mut self) {
         let durable = self.votes.durable();
         while let Some(msg) = self.outbox.ready(durable) {
@@ -119,8 +119,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// True of what this node says as it is now: an older term's appends name records that may have
-    /// given way to others.
+    /// True if this node still leads in the message's term. An older term's appends name records
+    /// that may have been replaced.
     fn is_current(&self, msg: &Message) -> bool {
         self.raft.role() == Role::Leader && msg.term == self.raft.term()
     }
@@ -143,7 +143,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// Sends an append with its records, where they lie.
+    /// Sends an append with its records, without copying them if they are contiguous.
     fn ship(&mut self, msg: &Message, append: &Append) -> Shipped {
         let (from, last) = (append.prev.index.next(), append.last);
         let records: &[LogRecord] = match self.outbox.shelf.with(&self.window, from, last) {
@@ -170,7 +170,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// Sends what waits for a node, as far as there are room and records.
+    /// Sends a node's parked appends, as far as buffer space and records are available.
     fn ship_parked(&mut self, node: NodeId) {
         while let Some(msg) = self.outbox.next_parked(node) {
             let Body::Append(append) = msg.body else { unreachable!("only appends are parked") };

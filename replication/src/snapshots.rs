@@ -22,7 +22,7 @@ use gavel_types::{Index, NodeId, Stamp};
 /// Most bytes of a part.
 pub const PART_BYTES: usize = 64 << 10;
 
-/// Slots of each ring: more is never under way.
+/// The capacity of each ring; no more items are ever in flight.
 const SLOTS: usize = 8;
 
 /// A piece of a snapshot's file.
@@ -30,11 +30,11 @@ const SLOTS: usize = 8;
 pub struct Part {
     /// The last record that the snapshot holds.
     pub mark: LogId,
-    /// Where in the file it lies.
+    /// The part's offset in the file.
     pub offset_bytes: u64,
     /// How long the file is; 0 if there is no such snapshot.
     pub file_bytes: u64,
-    /// It, with room for [`PART_BYTES`].
+    /// The part's data, with a capacity of [`PART_BYTES`].
     pub bytes: Vec<u8>,
 }
 
@@ -52,25 +52,25 @@ impl Part {
 pub enum SnapshotAsk {
     /// Fill this part from the snapshot that it names, for this node.
     Read(NodeId, Box<Part>),
-    /// How much of this snapshot came already?
+    /// Report how many bytes of this snapshot were already received.
     Resume(LogId),
-    /// Write this part behind what came before it.
+    /// Append this part to the file that is being received.
     Write(Box<Part>),
 }
 
-/// From there. Each ask has its answer; the others come unasked.
+/// A message from the supplier: the answer to a [`SnapshotAsk`], or an unsolicited event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SnapshotNews {
     /// The part that was asked for.
     Read(NodeId, Box<Part>),
-    /// So many bytes of it are here.
+    /// The number of bytes of this snapshot that were already received.
     Resumed(LogId, u64),
-    /// The part is written, or was not the next one; so many bytes of it are here.
+    /// The part was written, or ignored as out of order. Holds the number of bytes received so far.
     Written(Box<Part>, u64),
-    /// A snapshot is here, whole, durable, checked, and one of this node's configuration. This is
-    /// the last record that it holds.
+    /// A received snapshot is complete, durable, verified, and matches this node's configuration.
+    /// Holds its last record.
     Whole(Stamp),
-    /// What came is no such snapshot, or cannot be written. It is gone.
+    /// The received file is not that snapshot, or cannot be written. It was discarded.
     Failed(LogId),
     /// This node's log cannot be read for a peer, or a peer has begun one of its snapshots twice.
     /// The files may be damaged.
@@ -80,12 +80,12 @@ pub enum SnapshotNews {
     Kept {
         /// The last record that the snapshot holds.
         snapshot: LogId,
-        /// The last record that is gone.
+        /// The last record that was removed from the log.
         base: LogId,
     },
 }
 
-/// What other members still need from this node's disk. The records fall when a member joins.
+/// What other members still need from this node's disk. The indexes fall when a member joins.
 #[derive(Clone, Debug, Default)]
 pub struct Needed(Arc<Needs>);
 
@@ -93,7 +93,7 @@ pub struct Needed(Arc<Needs>);
 struct Needs {
     after: AtomicU64,
     held_after: AtomicU64,
-    /// By id: the snapshot that it fetches; 0 if none.
+    /// By node id: the snapshot that the node is fetching; 0 if none.
     fetched: [AtomicU64; NODES_MAX],
 }
 
@@ -133,12 +133,10 @@ impl Needed {
     }
 }
 
-/// The replicator's ends.
+/// The replicator's ends of the snapshot links.
 #[derive(Debug)]
 pub struct SnapshotLinks {
-    /// What is wanted.
     pub asks: Writer<SnapshotAsk>,
-    /// What came of it.
     pub news: Reader<SnapshotNews>,
     pub(crate) needed: Needed,
 }
@@ -146,15 +144,13 @@ pub struct SnapshotLinks {
 /// The supplier's ends of the snapshot links.
 #[derive(Debug)]
 pub struct SnapshotEnds {
-    /// What is wanted.
     pub asks: Reader<SnapshotAsk>,
-    /// What came of it.
     pub news: Writer<SnapshotNews>,
     /// What compaction should wait for.
     pub needed: Needed,
 }
 
-/// Makes the links.
+/// Creates the rings between the replicator and the supplier.
 #[must_use]
 pub fn snapshot_links() -> (SnapshotEnds, SnapshotLinks) {
     let ((asks_in, asks), (news_in, news)) = (ring(SLOTS), ring(SLOTS));

@@ -28,7 +28,7 @@ use gavel_types::{CommandKind, Index};
 pub(crate) const ROLE_SLOTS: usize = 3;
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// Tells the sequencer what this node is, as far as there is room.
+    /// Tells the sequencer of role changes, if its ring has space.
     pub(crate) fn tell_sequencer(&mut self) {
         // A planned transfer drains first (SAFETY 4): nothing more is stamped.
         let leads = self.raft.role() == Role::Leader && self.heir.is_none();
@@ -52,14 +52,14 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             (self.leads_from, self.negotiated) = (None, Index(0));
             self.tail.changed();
             self.links.inputs.push(FromReplicator::Lead { term });
-            // Raft 8: an entry of its own term tells what is committed.
+            // Raft 8: a leader learns the commit index by committing an entry of its own term.
             let opening = self.opening();
             self.links.inputs.push(FromReplicator::Propose(opening));
             self.leads = leads;
         }
     }
 
-    /// Cuts the log that the rest of the node has.
+    /// Truncates the log after `keep` in the rest of the node.
     pub(crate) fn cut(&mut self, keep: Index, generation: u32) {
         self.links.inputs.push(FromReplicator::Cut { keep, generation });
         self.note_cut(keep, generation);
@@ -80,7 +80,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 if let Some(at) = rule_of(&record) {
                     self.rules.hear(at);
                 } else if is_config(&record) {
-                    // A configuration ends what the core is told at one time.
+                    // A configuration must be the last record of a batch given to the core.
                     self.appended(config_of(&record).as_ref());
                 } else if record.command.kind == CommandKind::Negotiate.code() {
                     self.negotiated = stamp.index;

@@ -11,18 +11,17 @@ use gavel_raft::{
 };
 use gavel_types::{Index, LogRecord, Nanos, Regime, Term};
 
-/// What recovery found, and what this life begins with.
+/// What recovery found: the replicator's state at process start.
 #[derive(Clone, Copy, Debug)]
 pub struct ReplicatorStart<'a> {
-    /// The newest body of the vote file; empty if there is none. A node that has none knows the
-    /// newest term of its log, and 1 at least, which is a single node's: every reign of a cluster
-    /// has a higher term than that.
+    /// The newest body of the vote file; empty if there is none. Without one, a node takes the
+    /// newest term of its log, and at least 1, a single node's term. Every cluster leader has a
+    /// higher term.
     pub vote: &'a [u8],
     /// The number of that body; 0 if there is none.
     pub vote_seq: u64,
-    /// The name of this node's storage.
     pub disk: DiskId,
-    /// Of this life: higher than any before.
+    /// This process's incarnation, higher than any before.
     pub incarnation: Incarnation,
     /// The generation that [`crate::ReplicatorLinks::durable`] begins in.
     pub log_generation: u32,
@@ -43,15 +42,14 @@ pub struct ReplicatorStart<'a> {
     pub configs: &'a [ConfigAt],
     /// The stored roster, or that of the configuration file.
     pub roster: &'a Roster,
-    /// It never belonged to a cluster, as far as its directory says: it votes in none before a
-    /// leader has made it a member, or all nodes of the plan have found one (`members.rs`).
+    /// True if the directory never belonged to a cluster. The node does not vote until a leader has
+    /// added it, or the planned nodes have founded a cluster (`members.rs`).
     pub is_newcomer: bool,
     /// How far the log reached before some of it was damaged; the default if nothing was.
     pub unsure: LogId,
     /// The newest records of the log, up to `last`: as many as the window takes, or all.
     pub newest: &'a [LogRecord],
-    /// The rule of acknowledgement that is committed, as far as the log, or a state that stands for
-    /// it, says one: else the plan's counts.
+    /// The committed acknowledgement rule from the log or a snapshot. If None, the plan's applies.
     pub rule: Option<CopyRuleAt>,
     /// Makes what this node logs first whenever it begins to lead (SAFETY 21).
     pub openings: &'a Arc<dyn Openings>,
@@ -59,7 +57,7 @@ pub struct ReplicatorStart<'a> {
     pub regime: Regime,
     /// Where the directory comes from, if it was restored or left a cluster.
     pub origin: Origin,
-    /// Draws the timeouts of elections: another one at each node.
+    /// The seed for election timeouts; different at each node.
     pub seed: u64,
 }
 
@@ -80,7 +78,7 @@ pub(crate) fn founding(plan: &ClusterPlan) -> ConfigAt {
     ConfigAt { index: Index(0), config }
 }
 
-/// What the vote and the log say together about the members.
+/// The consensus state recovered from the vote file and the log.
 pub(crate) struct Recalled {
     pub(crate) hard: HardState,
     pub(crate) told: ExposedTerms,

@@ -11,23 +11,23 @@ use gavel_raft::{ClusterGeneration, Config, ConfigAt, DiskId, HardState, Incarna
 use gavel_types::limits::COMMAND_BODY_BYTES;
 use gavel_types::{Command, CommandKind, Index, LogRecord, NodeId, SeqNo, Term};
 
-/// Bytes of a hard state: term, vote, generation, barred nodes, lives, whether it is superseded.
+/// Bytes of a hard state: term, vote, generation, barred nodes, incarnations, superseded flag.
 pub const HARD_BYTES: usize = 8 + 1 + 4 + 4 + 4 * NODES_MAX + 1;
 
-/// Bytes of all that a member writes: a hard state, and the terms of [`ExposedTerms`].
+/// Bytes of a hard state followed by its [`ExposedTerms`].
 pub const MEMBER_BYTES: usize = HARD_BYTES + 16;
 
 /// Bytes of a configuration before its disk ids: five node sets, and the set of nodes with a disk.
 const CONFIG_HEAD_BYTES: usize = 24;
 
-/// Bytes of a configuration with its place in the log: index, whether it ends itself, body.
+/// Bytes of a configuration with its place in the log: index, `auto_leave` flag, body.
 pub const CONFIG_AT_BYTES: usize = 8 + 1 + COMMAND_BODY_BYTES;
 
 /// Bytes of a [`Membership`].
 pub const MEMBERSHIP_BYTES: usize = 4 + 1 + CONFIG_AT_BYTES;
 
-/// Where a vote has the starts of this node and its peers: behind [`member_bytes`] and a
-/// [`Membership`].
+/// The offset of the start tokens of this node and its peers in a vote: after [`member_bytes`] and
+/// a [`Membership`].
 pub(crate) const LIVES_AT: usize = MEMBER_BYTES + MEMBERSHIP_BYTES;
 
 /// Bytes of a vote.
@@ -38,10 +38,8 @@ const _: () = assert!(CONFIG_HEAD_BYTES + 4 * MEMBERS_MAX <= COMMAND_BODY_BYTES)
 /// This node's storage id and its cluster's configuration.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Membership {
-    /// The name of its storage.
     pub disk: DiskId,
-    /// The newest configuration that is decided, as far as it was written. None if it knows of no
-    /// cluster.
+    /// The newest committed configuration that was written. None if the node knows of no cluster.
     pub config: Option<ConfigAt>,
 }
 
@@ -54,7 +52,7 @@ pub struct ExposedTerms {
 }
 
 impl ExposedTerms {
-    /// True if a record of that term may be one of them.
+    /// True if records of this term may have been acknowledged before their commit.
     #[must_use]
     pub fn has(&self, term: Term) -> bool {
         self.last > Term(0) && (self.first..=self.last).contains(&term)
@@ -84,7 +82,7 @@ pub fn hard_bytes(hard: &HardState) -> [u8; HARD_BYTES] {
     bytes
 }
 
-/// And back; nothing if there are too few bytes.
+/// Decodes the hard state. None if there are too few bytes.
 #[must_use]
 pub fn hard_state(bytes: &[u8]) -> Option<HardState> {
     let bytes = bytes.get(..HARD_BYTES)?;
@@ -102,7 +100,7 @@ pub fn hard_state(bytes: &[u8]) -> Option<HardState> {
     })
 }
 
-/// All that a member writes.
+/// Encodes the hard state and the exposed terms.
 #[must_use]
 pub fn member_bytes(hard: &HardState, told: ExposedTerms) -> [u8; MEMBER_BYTES] {
     let mut bytes = [0; MEMBER_BYTES];
@@ -112,8 +110,7 @@ pub fn member_bytes(hard: &HardState, told: ExposedTerms) -> [u8; MEMBER_BYTES] 
     bytes
 }
 
-/// And back; of a member that never wrote anything, the default. Nothing if there are too few
-/// bytes.
+/// Decodes [`member_bytes`]. Empty input gives the defaults; None if there are too few bytes.
 #[must_use]
 pub fn member_state(bytes: &[u8]) -> Option<(HardState, ExposedTerms)> {
     if bytes.is_empty() {
@@ -139,7 +136,7 @@ pub fn membership_bytes(membership: &Membership) -> [u8; MEMBERSHIP_BYTES] {
     bytes
 }
 
-/// And back, from a whole vote. None if that was written before members knew their disks.
+/// Decodes the membership from a whole vote. None if the vote predates stored memberships.
 #[must_use]
 pub fn membership(vote: &[u8]) -> Option<Membership> {
     let bytes = vote.get(MEMBER_BYTES..LIVES_AT)?;
@@ -158,7 +155,7 @@ pub fn config_at_bytes(at: &ConfigAt) -> [u8; CONFIG_AT_BYTES] {
     bytes
 }
 
-/// And back. None if there are too few bytes.
+/// Decodes [`config_at_bytes`]. None if there are too few bytes.
 #[must_use]
 pub fn config_at(bytes: &[u8]) -> Option<ConfigAt> {
     let body = bytes.get(9..CONFIG_AT_BYTES)?.first_chunk()?;
@@ -182,7 +179,7 @@ pub fn is_config(record: &LogRecord) -> bool {
     record.command.kind == CommandKind::Tick.code() && record.command.len > 0
 }
 
-/// The configuration that a record is, if it is one.
+/// Decodes the configuration in a record, if it has one.
 #[must_use]
 pub fn config_of(record: &LogRecord) -> Option<ConfigAt> {
     let Command { client_seq, ref body, .. } = record.command;
@@ -200,7 +197,7 @@ pub(crate) fn is_sound(config: &Config) -> bool {
         && (0..NODES_MAX).all(|id| has_disk(id) == members.has(NodeId(id as u8)))
 }
 
-/// A configuration, but for whether it ends itself, as the body of a command. Returns its length.
+/// Encodes a configuration, except `auto_leave`, as a command body. Returns the length.
 #[must_use]
 pub fn put_config(config: &Config, body: &mut [u8; COMMAND_BODY_BYTES]) -> usize {
     let Config { voters, outgoing, learners, learners_next, witnesses, disks, .. } = config;
@@ -216,7 +213,7 @@ pub fn put_config(config: &Config, body: &mut [u8; COMMAND_BODY_BYTES]) -> usize
     len
 }
 
-/// And back.
+/// Decodes a configuration that [`put_config`] encoded.
 #[must_use]
 pub fn config(body: &[u8; COMMAND_BODY_BYTES], auto_leave: bool) -> Config {
     let set = |place: usize| NodeSet::from_word(word(body, 4 * place));
@@ -246,7 +243,7 @@ mod tests {
     use gavel_types::Stamp;
 
     #[test]
-    fn what_a_member_writes_comes_back_as_it_was() {
+    fn hard_state_and_exposed_terms_round_trip() {
         let mut hard = HardState {
             term: Term(u64::MAX - 3),
             vote: Some(NodeId(31)),
@@ -293,7 +290,7 @@ mod tests {
         let mut body = [0; COMMAND_BODY_BYTES];
         assert_eq!(put_config(&one, &mut body), CONFIG_HEAD_BYTES + 4 * 4);
         assert_eq!(config(&body, false), one);
-        // Bytes that no configuration makes are taken for some configuration, without a panic.
+        // Invalid bytes decode to some configuration, without a panic.
         let _ = config(&[255; COMMAND_BODY_BYTES], true);
     }
 }

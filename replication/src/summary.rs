@@ -23,65 +23,67 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
 /// Heartbeats between two summaries.
 const SUMMARY_HEARTBEATS: u64 = 4;
 
-/// Heartbeats for which the summary of a node that is not dialled counts: no event tells its end.
+/// Heartbeats after which the summary of an undialled node expires, since no event reports its
+/// disconnection.
 const UNLISTED_HEARTBEATS: u64 = 64;
 
 /// One fact about the sender: a bit of [`Summary::facts`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fact {
-    /// It belongs to no cluster yet.
+    /// The sender belongs to no cluster yet.
     IsOutside,
-    /// It votes, by its own configuration.
+    /// The sender votes, by its own configuration.
     Votes,
     Leads,
-    /// It has met a newer history.
+    /// The sender has seen a newer history.
     IsSuperseded,
-    /// Its directory is of another cluster with the same generation.
+    /// The sender's directory is of another cluster with the same generation.
     IsForeign,
-    /// Its directory is an old copy, and it has not been added again.
+    /// The sender's directory is an old copy that has not been added again.
     IsStale,
-    /// It takes the receiver's directory for an old copy.
+    /// The sender considers the receiver's directory an old copy.
     BarsYou,
-    /// It cannot lead: its log is damaged, or it is unfit.
+    /// The sender cannot lead: its log is damaged, or it is unfit.
     CannotLead,
-    /// Its log is damaged to an unknown extent. Only a record of a newer term ends that doubt.
+    /// The sender's log is damaged to an unknown extent. Only a record of a newer term resolves
+    /// that.
     NeedsNewTerm,
-    /// A term that it began now would have larger limits than the log has.
+    /// A term that the sender began now would have larger limits than the log has.
     RaisesLimits,
-    /// It has found damage on its disk since it started.
+    /// The sender has found damage on its disk since it started.
     FoundDamage,
-    /// That damage is not repaired yet.
+    /// The sender has damage on its disk that is not repaired yet.
     IsDamaged,
 }
 
-/// The body of the note. A later build may append fields.
+/// The body of a summary note, which describes its sender. A later build may append fields.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout,
 )]
 #[repr(C)]
 pub(crate) struct Summary {
-    /// Where its log ends, or ended before some of it was damaged.
+    /// Where the sender's log ends, or ended before part of it was damaged.
     pub(crate) held: u64,
-    /// How far its log is committed and durable.
+    /// How far the sender's log is committed and durable.
     pub(crate) kept: u64,
-    /// The record of its configuration.
+    /// The index of the sender's configuration.
     pub(crate) config: u64,
-    /// How long its own lease has to be waited for.
+    /// How long a new leader must wait for the sender's lease to expire.
     lease_ns: u64,
-    /// The longest such time that other nodes have told it.
+    /// The longest `lease_ns` that other nodes have reported to the sender.
     longest_lease_ns: u64,
-    /// The history that its log belongs to; 0 if none.
+    /// The history that the sender's log belongs to; 0 if none.
     pub(crate) generation: u32,
     pub(crate) disk: u32,
     pub(crate) incarnation: u32,
-    /// The receiver's disk in its configuration.
+    /// The receiver's disk in the sender's configuration.
     pub(crate) your_disk: u32,
     facts: u32,
-    /// The limits that it has memory for, in the order of `VenueLimits::named`.
+    /// The limits that the sender has memory for, in the order of `VenueLimits::named`.
     pub(crate) limits: [u32; 7],
-    /// How often it has asked all members to scrub their disks.
+    /// How often the sender has asked all members to scrub their disks.
     pub(crate) scrubs_wanted: u32,
-    /// The receiver's last such request that it has carried out.
+    /// The receiver's last scrub request that the sender has carried out.
     pub(crate) scrubs_done: u32,
     pub(crate) tokens: Tokens,
 }
@@ -100,10 +102,11 @@ pub(crate) struct Summaries {
     heard: [Option<Summary>; NODES_MAX],
     /// By id: `heartbeats` when that summary came.
     heard_at: [u64; NODES_MAX],
-    /// By id: the longest lease that it has told of. A lease outlives its holder's connection.
+    /// By node id: the reported `lease_ns` and `longest_lease_ns`. Kept after a disconnection,
+    /// because a lease outlives its holder's connection.
     leases_ns: [(u64, u64); NODES_MAX],
     own_lease_ns: u64,
-    /// The peers that are to be sent one.
+    /// The peers that are due a summary.
     due: NodeSet,
     heartbeats: u64,
 }
@@ -138,7 +141,7 @@ impl Summaries {
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// Called once per heartbeat interval.
+    /// Resends summaries and expires old ones. Called once per heartbeat interval.
     pub(crate) fn repeat_summaries(&mut self) {
         if self.summaries.heartbeats.is_multiple_of(SUMMARY_HEARTBEATS) {
             self.summaries.due = self.dialled();
@@ -152,7 +155,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.send_summaries();
     }
 
-    /// Sends those that are due, once this start and this disk's name are durable.
+    /// Sends the due summaries, once this start's token and the disk id are durable.
     #[inline]
     pub(crate) fn send_summaries(&mut self) {
         if self.summaries.due.is_empty() || !self.votes.is_identity_durable() {
@@ -206,7 +209,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// How far this node's log is committed and durable. It never ends before that again.
+    /// How far this node's log is committed and durable. The log never becomes shorter than that.
     pub(crate) fn kept(&self) -> Index {
         self.raft.durable().index.min(self.raft.commit())
     }

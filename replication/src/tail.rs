@@ -1,11 +1,11 @@
 //! Archives the tail that a deposed primary must truncate.
 //!
 //! ```text
-//! an append that would cut off what this node may have told clients of
-//!   -> write an archive; hold the append back until it is durable; then take it
+//! an append would truncate records that this node may have acknowledged to clients
+//!   -> write an archive; hold the append until the archive is durable; then accept it
 //! ```
 //!
-//! Inputs -> outputs: the part of the log that is at stake -> archives.
+//! Inputs -> outputs: the records to be truncated -> archives.
 //! Invariants: an archive is durable before what it holds is cut off; it is never
 //! replayed.
 //! Limits: the records in the window. Older ones are committed, because a leader stops at half a
@@ -19,15 +19,15 @@ use crate::window::Window;
 use gavel_contract::TailArchive;
 use gavel_types::Index;
 
-/// How far an archive is.
+/// The progress of archiving.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum State {
-    /// There is none of the log's end.
+    /// The log's current tail is not archived.
     #[default]
     None,
-    /// These are being written, `next` behind them; all up to `last` are to be.
+    /// The records `first..=last` are being archived; `next` is the first not yet submitted.
     Writing { first: Index, next: Index, last: Index },
-    /// These are durable.
+    /// The records `first..=last` are durably archived.
     Kept { first: Index, last: Index },
 }
 
@@ -44,8 +44,7 @@ impl<A: TailArchive> Tail<A> {
         Self { archive, state: State::None, records: 0, failures: 0 }
     }
 
-    /// True if the log from `first` to its end is in an archive; else one is being written from now
-    /// on.
+    /// True if the log from `first` to its end is archived. Otherwise starts archiving it.
     pub(crate) fn has(&mut self, window: &Window, first: Index) -> bool {
         let first = first.max(window.first());
         if first > window.last() {
@@ -62,7 +61,7 @@ impl<A: TailArchive> Tail<A> {
         }
     }
 
-    /// Writes from `next` on: up to `last`, or to where the window begins again.
+    /// Submits the records from `next` up to `last`, or up to where the window's ring wraps.
     fn write(&mut self, window: &Window, first: Index, next: Index, last: Index) {
         let Some([part, _]) = window.between(next, last) else {
             self.failures += 1;
@@ -73,7 +72,7 @@ impl<A: TailArchive> Tail<A> {
         self.state = State::Writing { first, next: Index(next.0 + part.len() as u64), last };
     }
 
-    /// Goes on; true if something happened.
+    /// Advances a pending write. True if anything happened.
     pub(crate) fn poll(&mut self, window: &Window) -> bool {
         let State::Writing { first, next, last } = self.state else { return false };
         match self.archive.poll() {
@@ -83,7 +82,7 @@ impl<A: TailArchive> Tail<A> {
                 self.records += last.0 - first.0 + 1;
                 self.state = State::Kept { first, last };
             }
-            // Nothing is cut off; the next append that would do so tries again.
+            // Nothing is truncated; the next conflicting append tries again.
             Err(_) => {
                 self.failures += 1;
                 self.state = State::None;
@@ -92,10 +91,10 @@ impl<A: TailArchive> Tail<A> {
         true
     }
 
-    /// The log's end is another one now.
+    /// Invalidates the archive, because the log's tail has changed.
     pub(crate) fn changed(&mut self) {
         self.state = match self.state {
-            // What is being written is written; it stands for nothing.
+            // Let the pending write finish, but count it as covering no record.
             State::Writing { next, .. } => {
                 State::Writing { first: next, next, last: Index(next.0 - 1) }
             }
@@ -126,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tail_that_reaches_beyond_the_window_is_kept_as_far_as_that_goes() {
+    fn a_tail_longer_than_the_window_is_archived_from_the_start_of_the_window() {
         let mut window = Window::new(4, Index(0));
         for index in 1..=10 {
             let mut record = END_OF_TERM;

@@ -16,7 +16,7 @@ pub struct PeerTraffic {
     pub appends_ok: u64,
     /// Rejections of appends.
     pub appends_failed: u64,
-    /// When its last message came (monotone); 0 if none did.
+    /// When the peer's last message arrived (monotone); 0 if none did.
     pub heard_at: Nanos,
 }
 

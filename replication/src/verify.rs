@@ -30,7 +30,7 @@ use gavel_raft::NodeSet;
 use gavel_types::{Command, CommandKind, Index, Nanos, NodeId, SeqNo, Term};
 use rounds::Rounds;
 
-/// Between two markers of a round, at least.
+/// Minimum time between two markers of a round.
 const SLICE_PAUSE_NS: u64 = 1_000_000;
 /// Election timeouts after which a round whose marker was not executed is begun again.
 const SLICE_TIMEOUTS: u64 = 16;
@@ -39,7 +39,7 @@ const MARKER: u64 = u32::from_be_bytes(*b"VRFY") as u64;
 /// Slots of each ring.
 const SLOTS: usize = 64;
 
-/// The slice that a command is the marker of, if it is one.
+/// If a command is a verification marker, returns the number of its slice.
 #[must_use]
 #[inline]
 pub fn marker_slice(command: &Command) -> Option<u32> {
@@ -51,7 +51,7 @@ pub fn marker_slice(command: &Command) -> Option<u32> {
 /// The executor has read a slice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SliceDone {
-    /// The marker.
+    /// The index of the slice's marker.
     pub index: Index,
     /// No further slice holds state.
     pub is_last: bool,
@@ -64,10 +64,10 @@ pub enum Verdict {
     Digest {
         /// The round's last marker.
         index: Index,
-        /// Of all state there.
+        /// The digest of the whole state at that marker.
         digest: u64,
     },
-    /// They differ.
+    /// The executor's state differs from the shadow's.
     ExecutorDiffers,
     /// The executor has a copy of the shadow's state after this record.
     Repaired(Index),
@@ -81,11 +81,11 @@ pub enum Verdict {
 pub struct SliceSums {
     /// The slice's marker.
     pub index: Index,
-    /// Opaque here.
+    /// Digests that the replicator forwards without interpreting them.
     pub sums: [u64; 4],
 }
 
-/// The replicator's ends.
+/// The replicator's ends of the verification links.
 #[derive(Debug)]
 pub struct VerifyLinks {
     slices: Reader<SliceDone>,
@@ -98,12 +98,12 @@ pub struct VerifyLinks {
     scrub: scrub::ScrubLinks,
 }
 
-/// The ends of executor and shadow.
+/// The executor's and the shadow's ends of the verification links.
 #[derive(Debug)]
 pub struct VerifyEnds {
-    /// The executor's.
+    /// Written by the executor.
     pub slices: Writer<SliceDone>,
-    /// The shadow's.
+    /// Written by the shadow.
     pub verdicts: Writer<Verdict>,
     /// How often the shadow was asked for a snapshot.
     pub snapshots_asked: Counter<u64>,
@@ -113,12 +113,12 @@ pub struct VerifyEnds {
     pub repairs_asked: Counter<u64>,
     /// The slices of this node, once it is outvoted.
     pub own_slices: Writer<SliceSums>,
-    /// The slices of other nodes that are.
+    /// The slices of other nodes that were outvoted.
     pub peer_slices: Reader<(NodeId, SliceSums)>,
     pub scrub: ScrubEnds,
 }
 
-/// Makes the links.
+/// Creates the links between the replicator, the executor and the shadow.
 #[must_use]
 pub fn verify_links() -> (VerifyEnds, VerifyLinks) {
     let (slices, verdicts, asked, outvoted) = (ring(SLOTS), ring(SLOTS), counter(), ring(1));
@@ -171,7 +171,7 @@ pub(crate) struct Verify {
     pub(crate) own: (Index, u64),
     /// Nodes that were wrong and have not matched a majority since.
     pub(crate) suspects: NodeSet,
-    /// Nodes that say so now.
+    /// Nodes that currently advertise that their state is wrong.
     diverged: NodeSet,
     mismatches: u64,
     pub(crate) repair: repair::Repair,
@@ -190,7 +190,7 @@ impl Verify {
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// Called in every duty cycle.
+    /// Proposes the next marker of a running round. Called in every duty cycle.
     #[inline]
     pub(crate) fn log_markers(&mut self) {
         if let Some(logging) = self.verify.logging {
@@ -230,7 +230,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         Some(done)
     }
 
-    /// Called once per heartbeat interval.
+    /// Handles the shadow's verdicts, and starts a round if due. Called once per heartbeat
+    /// interval.
     pub(crate) fn look_at_digests(&mut self) {
         while let Some(verdict) = self.links.verify.verdicts.pop() {
             match verdict {
@@ -292,7 +293,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             verify.diverged.insert(from);
             verify.suspect(one);
         } else if verify.diverged.has(from) {
-            // It was rebuilt: verify it now.
+            // The peer was rebuilt: verify it now.
             (verify.diverged, verify.is_asked) = (verify.diverged.without(one), true);
         }
         if index > Index(0) && self.raft.config().replicas().has(from) {

@@ -43,7 +43,7 @@ pub fn regime_of(record: &LogRecord) -> Option<Regime> {
     }
 }
 
-/// Makes and judges the first records of terms. It must not allocate: a hot thread calls it.
+/// Creates and checks the first records of terms. Must not allocate: a hot thread calls it.
 pub trait Openings: core::fmt::Debug + Send + Sync {
     /// The newest rules and the largest limits that this node supports.
     fn supported(&self) -> Regime;
@@ -58,11 +58,11 @@ pub trait Openings: core::fmt::Debug + Send + Sync {
 /// The limits, as one member sees them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LimitsStatus {
-    /// Those of the log; all 0 while it is empty.
+    /// The limits in the log; all 0 while it is empty.
     pub in_force: VenueLimits,
-    /// Those of this node's configuration.
+    /// The limits in this node's configuration.
     pub own: VenueLimits,
-    /// Members with a copy of the log that are not known to have as much.
+    /// Members with a copy of the log that are not known to support the limits in `own`.
     pub lacking: NodeSet,
 }
 

@@ -19,9 +19,9 @@ pub(crate) fn replaced_disks(older: &Config, newer: &Config) -> NodeSet {
     replaced.fold(NodeSet::EMPTY, |nodes, node| nodes.or(NodeSet::one(node)))
 }
 
-/// The hard state without what it knows of these nodes' disks. A new disk counts its starts from
-/// one: held against the old disk's count, its messages would be dropped for ever. The core forgets
-/// by itself only when it takes the configuration from an append.
+/// Returns the hard state without the incarnations and bars of these nodes. A new disk counts its
+/// starts from one, so compared with the old disk's count its messages would be dropped for ever.
+/// The core resets them itself only when it takes the configuration from an append.
 pub(crate) fn forgetting(mut hard: HardState, nodes: NodeSet) -> HardState {
     nodes.iter().for_each(|node| hard.seen[usize::from(node.0)] = Incarnation(0));
     HardState { barred: hard.barred.without(nodes), ..hard }
@@ -30,7 +30,7 @@ pub(crate) fn forgetting(mut hard: HardState, nodes: NodeSet) -> HardState {
 #[derive(Debug)]
 pub(crate) struct Votes<V> {
     store: V,
-    /// Of the newest write.
+    /// The sequence number of the newest write.
     seq: u64,
     writing: Option<DurablePoint>,
     next: Option<(DurablePoint, [u8; VOTE_BYTES])>,
@@ -41,14 +41,14 @@ pub(crate) struct Votes<V> {
     /// Nodes whose disks a snapshot's configuration replaces, unknown to the core.
     pub(crate) replaced: NodeSet,
     pub(crate) lives: Lives,
-    /// What the newest version says of them.
+    /// The encoding of `lives` in the newest version.
     written_lives: [u8; VOTE_BYTES - LIVES_AT],
     /// The first write that has this start's token and the disk's present name.
     identity_seq: u64,
 }
 
 impl<V: VoteStore> Votes<V> {
-    /// Begins by writing what was found.
+    /// Creates the writer, and starts rewriting the state found at startup.
     pub(crate) fn new(
         store: V,
         seq: u64,
@@ -78,7 +78,7 @@ impl<V: VoteStore> Votes<V> {
         self.membership.config.as_ref()
     }
 
-    /// This configuration is decided. It is written with the next version.
+    /// Sets the committed configuration, which is written with the next version.
     pub(crate) fn decide(&mut self, config: ConfigAt) {
         self.membership.config = Some(config);
     }
@@ -117,7 +117,7 @@ impl<V: VoteStore> Votes<V> {
         self.durable
     }
 
-    /// Writes the newest version once more: what stands beside it has changed.
+    /// Rewrites the newest hard state, because other data in the vote file has changed.
     pub(crate) fn write_again(&mut self, hard: &HardState, told: ExposedTerms) {
         self.write(self.newest, hard, told);
     }
@@ -145,7 +145,7 @@ impl<V: VoteStore> Votes<V> {
         }
     }
 
-    /// A version that has become durable.
+    /// Returns the version that has just become durable, if any.
     pub(crate) fn poll(&mut self) -> Result<Option<DurablePoint>, StoreFault> {
         if self.writing.is_none() {
             return Ok(None);

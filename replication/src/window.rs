@@ -12,23 +12,23 @@ use gavel_types::{Index, LogRecord, Nanos};
 #[derive(Debug)]
 pub(crate) struct Window {
     slots: Vec<LogRecord>,
-    /// The oldest record that is here.
+    /// The index of the oldest record in the window.
     first: u64,
-    /// The one that comes next.
+    /// The index of the next record to be pushed.
     next: u64,
-    /// No record of the log is older: the time of the one that the start began behind.
+    /// The time of the record that the window began after. No later record is older.
     began: Nanos,
 }
 
 impl Window {
-    /// Empty; the log goes on behind `last`.
+    /// Creates an empty window whose first record will follow `last`.
     pub(crate) fn new(records: usize, last: Index) -> Self {
         assert!(records.is_power_of_two(), "a window's length is a power of two");
         let next = last.next().0;
         Self { slots: alloc::vec![END_OF_TERM; records], first: next, next, began: Nanos(0) }
     }
 
-    /// The same, where the record that it begins behind has this time.
+    /// Sets the time of the record that the window begins after.
     pub(crate) fn since(self, began: Nanos) -> Self {
         Self { began, ..self }
     }
@@ -47,7 +47,7 @@ impl Window {
         index as usize & (self.slots.len() - 1)
     }
 
-    /// The oldest record that is here, if there is one.
+    /// The index of the oldest record in the window, if it is not empty.
     #[inline]
     pub(crate) fn first(&self) -> Index {
         Index(self.first)
@@ -59,7 +59,7 @@ impl Window {
         Index(self.next - 1)
     }
 
-    /// The log goes on. One copy of two cache lines.
+    /// Appends a record. Costs one copy of two cache lines.
     #[inline]
     pub(crate) fn push(&mut self, record: &LogRecord) {
         assert!(record.stamp.index.0 == self.next, "a log has no gap");
@@ -69,14 +69,14 @@ impl Window {
         self.first = self.first.max(self.next.saturating_sub(self.slots.len() as u64));
     }
 
-    /// The log ends behind `keep`.
+    /// Drops the records after `keep`.
     pub(crate) fn cut(&mut self, keep: Index) {
         self.next = self.next.min(keep.next().0);
         self.first = self.first.min(self.next);
     }
 
-    /// The records from `from` to `last`: in two slices where the ring begins again. None if some
-    /// of them are not here.
+    /// The records `from..=last`, in two slices if the ring wraps. None if any is not in the
+    /// window.
     #[inline]
     pub(crate) fn between(&self, from: Index, last: Index) -> Option<[&[LogRecord]; 2]> {
         if from.0 < self.first || last.0 >= self.next || from > last {
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn it_holds_the_newest_records_and_no_others() {
+    fn the_window_holds_only_the_newest_records() {
         let mut window = Window::new(4, Index(10));
         assert_eq!((window.last(), indexes(&window, 10, 10)), (Index(10), None));
         (11..=17).for_each(|index| window.push(&record(index)));

@@ -1,5 +1,5 @@
-//! Replicators on three nodes, with ends that stand in for the rest of each: whatever breaks, they
-//! keep one log.
+//! Runs replicators on three nodes, with stubs for the rest of each node, and checks that they keep
+//! one log under faults.
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
 mod world;
@@ -10,7 +10,7 @@ use world::{Begins, Seen, World};
 
 const SEEDS: u64 = 12;
 
-/// The planted bugs that show here; the simulator's venues find the others.
+/// The planted bugs that these tests find; the simulator finds the others.
 const BUGS: [Mutation; 11] = [
     Mutation::SaysBeforeVote,
     Mutation::SaysBeforeVoid,
@@ -25,7 +25,7 @@ const BUGS: [Mutation; 11] = [
     Mutation::OneCopyLess,
 ];
 
-/// Runs a world; an assertion that does not hold is a finding like any other.
+/// Runs one simulation. A panic is returned as an error.
 fn run(
     seed: u64,
     rule: AckRule,
@@ -53,20 +53,20 @@ fn total(seen: &[Seen], of: impl Fn(&Seen) -> usize) -> usize {
     seen.iter().map(of).sum()
 }
 
-// Raft 5.4; SAFETY 11: one log, nothing committed is lost, one speaker at a time.
+// Raft 5.4; SAFETY 11: one log, nothing committed is lost, one lease holder at a time.
 #[test]
-fn under_quorum_nothing_that_was_told_is_lost() {
+fn under_quorum_no_acknowledged_record_is_lost() {
     let seen = weather(AckRule::Quorum, Begins::Given);
     assert!(total(&seen, |seen| seen.told) > 10_000, "clients were answered: {seen:?}");
     assert!(total(&seen, |seen| seen.leaders) > 2 * SEEDS as usize, "leaders changed: {seen:?}");
     assert_eq!(total(&seen, |seen| seen.orphans), 0);
-    // SAFETY 15: nor with a disk that is lost now and then, and logs that are given up.
+    // SAFETY 15: nothing is lost with wiped disks and snapshot installs either.
     assert!(total(&seen, |seen| seen.wiped) > 0, "disks were lost: {seen:?}");
     assert!(total(&seen, |seen| seen.restored as usize) > 0, "snapshots were sent: {seen:?}");
 }
 
 #[test]
-fn nodes_without_a_log_find_one_cluster() {
+fn nodes_without_a_log_found_one_cluster() {
     let seen = weather(AckRule::Quorum, Begins::Founding(None));
     assert!(total(&seen, |seen| seen.told) > 10_000, "clients were answered: {seen:?}");
 }
@@ -84,7 +84,7 @@ fn a_new_cluster_outlives_its_founder() {
 
 // SAFETY 16: what a single node acknowledged is the beginning of the cluster's log.
 #[test]
-fn a_single_nodes_log_is_the_clusters() {
+fn a_single_nodes_log_becomes_the_start_of_the_clusters_log() {
     let seen = weather(AckRule::Quorum, Begins::Founding(Some(2)));
     assert!(total(&seen, |seen| seen.told) > 10_000, "clients were answered: {seen:?}");
 }
@@ -95,7 +95,7 @@ fn under_held_one_log_is_kept() {
     assert!(total(&seen, |seen| seen.told) > 10_000, "clients were answered: {seen:?}");
 }
 
-// SAFETY 7: what may be lost is bounded; it is archived before it is cut off.
+// SAFETY 7: the loss is bounded, and lost records are archived before truncation.
 #[test]
 fn under_local_what_is_lost_is_in_an_archive() {
     let seen = weather(AckRule::Local, Begins::Given);
@@ -106,7 +106,7 @@ fn under_local_what_is_lost_is_in_an_archive() {
 // SAFETY 6, 7: each report is released under the rule in force at its index, across leader changes
 // and crashes.
 #[test]
-fn a_rule_that_is_changed_holds_from_its_place_on() {
+fn a_changed_rule_applies_from_its_record_on() {
     for rule in [AckRule::Quorum, AckRule::Local] {
         let seen = weather(rule, Begins::Changing);
         assert!(total(&seen, |seen| seen.told) > 10_000, "clients were answered: {seen:?}");
@@ -115,7 +115,7 @@ fn a_rule_that_is_changed_holds_from_its_place_on() {
     }
 }
 
-/// A rule that does not hold, in worlds where it does without the bug. An assertion does not count.
+/// True if a planted bug makes some simulation violate an invariant. A panic does not count.
 fn is_found(mutation: Mutation) -> bool {
     let find = |seed: u64| {
         if mutation == Mutation::ServesTooFew {

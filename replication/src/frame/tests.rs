@@ -65,7 +65,7 @@ fn bytes(body: Body) -> Vec<u8> {
 }
 
 #[test]
-fn what_is_written_is_read_as_it_was() {
+fn every_message_round_trips_through_a_frame() {
     for body in bodies() {
         let bytes = bytes(body);
         let frame = Frame::read(&bytes).expect("it was written so");
@@ -80,7 +80,7 @@ fn what_is_written_is_read_as_it_was() {
     assert_eq!(frame.records(1, 2).collect::<Vec<_>>(), append().1[1..]);
 }
 
-// Records go into the log as they are: they must be the ones that the head names.
+// Records enter the log unchanged, so they must match the header.
 #[test]
 fn records_of_another_place_or_term_are_refused() {
     let good = bytes(Body::Append(append().0));
@@ -103,7 +103,7 @@ struct Spoilt {
     cut: Option<u16>,
 }
 
-// No panic; what is understood is written back as it came.
+// Decoding never panics, and a decoded frame encodes to the same bytes.
 #[test]
 fn any_bytes_are_understood_or_refused() {
     let samples: Vec<Vec<u8>> = bodies().into_iter().map(bytes).collect();

@@ -25,7 +25,7 @@ const SILENT_ROUNDS: u64 = 8;
 /// Most committed records that a learner may lack when it becomes a voter.
 const BEHIND_MAX: u64 = 4_096;
 
-/// A step for one node. The first in this order is taken first.
+/// A membership step for one node. Earlier variants have priority.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Step {
     AddLearner(DiskId),
@@ -120,7 +120,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// The disk that a node said hello with, if the configuration has none or a silent one for it.
+    /// The disk that a node announced, if the configuration has none for it or that one is silent.
     fn new_disk(&self, node: NodeId) -> Option<DiskId> {
         let (hello, _) = self.members.hellos[usize::from(node.0)]?;
         // A log of another history could never follow this one.

@@ -18,8 +18,8 @@ use gavel_types::{NodeId, Term};
 pub(super) const VERSION_BYTES: usize = 16;
 /// An address is a name with its length, or 16 bytes of IP address; then a port.
 const ENTRY_BYTES_MAX: usize = 4 + 2 * (1 + HOST_BYTES_MAX + 2);
-/// Set beside an entry's role if its first, or its second, address is a name. Builds from before
-/// host names read every roster that has none.
+/// Flags in an entry's role byte: the first, or the second, address is a host name. Builds that
+/// predate host names can read every roster without these flags.
 const NAMED: [u8; 2] = [0x40, 0x80];
 
 /// Longest encoded roster.
@@ -32,7 +32,7 @@ const STAGES: [Stage; 4] = [Stage::Joining, Stage::Active, Stage::Leaving, Stage
 /// Orders rosters. The default is the version of a roster taken from the configuration file.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RosterVersion {
-    /// The term of the leader that wrote it.
+    /// The term of the leader that wrote the roster.
     pub term: Term,
     /// Counts the edits.
     pub edit: u64,
@@ -41,30 +41,28 @@ pub struct RosterVersion {
 /// How far a member's change has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stage {
-    /// It does not have its role yet.
+    /// The member does not have its role yet.
     Joining,
-    /// It has its role.
+    /// The member has its role.
     Active,
-    /// It is to be removed.
+    /// The member is to be removed.
     Leaving,
-    /// A configuration without it is committed.
+    /// A configuration without the member is committed.
     Removed,
 }
 
 /// One node of a roster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RosterEntry {
-    /// Its id.
     pub node: NodeId,
-    /// The role it has, or is to get.
+    /// The role that the node has, or is to get.
     pub role: MemberRole,
-    /// How far its change has come.
     pub stage: Stage,
     /// The member that leaves once this one is active.
     pub replaces: Option<NodeId>,
-    /// Where other nodes reach it.
+    /// The address for other nodes.
     pub address: Address,
-    /// Where clients reach it.
+    /// The address for clients.
     pub orders: Address,
 }
 
@@ -76,7 +74,7 @@ impl RosterEntry {
         Self { node, role, stage, replaces: None, address, orders }
     }
 
-    /// True unless it is leaving or removed.
+    /// True unless the node is leaving or removed.
     #[must_use]
     pub fn stays(&self) -> bool {
         matches!(self.stage, Stage::Joining | Stage::Active)
@@ -139,7 +137,7 @@ impl Roster {
         self.entries[usize::from(entry.node.0)] = Some(entry);
     }
 
-    /// Encodes it into `buffer` and returns the part that was used.
+    /// Encodes the roster into `buffer` and returns the part that was used.
     pub fn encode<'a>(&self, buffer: &'a mut [u8; ROSTER_BYTES_MAX]) -> &'a [u8] {
         let mut len = 0;
         let mut put = |bytes: &[u8]| {

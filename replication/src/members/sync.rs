@@ -40,7 +40,7 @@ pub struct RosterUpdate {
     pub dialled: NodeSet,
 }
 
-/// The replicator's ends.
+/// The replicator's ends of the roster links.
 #[derive(Debug)]
 pub struct RosterLinks {
     updates: Writer<RosterUpdate>,
@@ -48,7 +48,7 @@ pub struct RosterLinks {
     resolved: Reader<(NodeId, SocketAddr)>,
 }
 
-/// The host's ends.
+/// The host's ends of the roster links.
 #[derive(Debug)]
 pub struct RosterEnds {
     /// What to store and to dial.
@@ -59,7 +59,7 @@ pub struct RosterEnds {
     pub resolved: Writer<(NodeId, SocketAddr)>,
 }
 
-/// Makes the links.
+/// Creates the rings between the replicator and the host that stores the roster.
 #[must_use]
 pub fn roster_links() -> (RosterEnds, RosterLinks) {
     let ((updates_in, updates), (stored_in, stored)) = (ring(2), ring(2));
@@ -83,11 +83,11 @@ pub(super) struct RosterSync {
     handed: Option<(RosterVersion, NodeSet)>,
     reports: [Option<Report>; NODES_MAX],
     resolved: [Option<SocketAddr>; NODES_MAX],
-    /// This node's last report, since when, and who was sent it.
+    /// This node's last report, when it was sent, and the peers that it was sent to.
     sent: Option<Report>,
     sent_at: Nanos,
     sent_to: NodeSet,
-    /// The term in which this node, as leader, heard a majority.
+    /// The term in which this node, as leader, received reports from a majority.
     read_in: Term,
     lingering: NodeSet,
     lingers_until: Nanos,
@@ -121,7 +121,7 @@ impl RosterSync {
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// Called once per heartbeat interval.
+    /// Exchanges roster updates with the host and the peers. Called once per heartbeat interval.
     pub(super) fn sync_roster(&mut self) {
         while let Some(version) = self.links.roster.stored.pop() {
             self.members.sync.stored = version;
@@ -238,7 +238,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             && self.members.roster.version.term <= term
     }
 
-    /// Makes this the newest roster.
+    /// Adopts an edited roster under the next version.
     pub(super) fn edit_roster(&mut self, mut roster: Roster) {
         assert!(self.may_edit_roster(), "only a leader that heard a majority edits the roster");
         let edit = self.members.roster.version.edit + 1;

@@ -26,7 +26,7 @@ use gavel_types::{Index, Nanos, NodeId};
 
 /// Heartbeats for which one offer keeps a member from taking records.
 const FENCE_HEARTBEATS: u64 = 16;
-/// Between two snapshots that a leader asks its shadow for.
+/// Minimum time between two snapshot requests of a leader to its shadow.
 const SNAPSHOT_AGAIN_NS: u64 = 1_000_000_000;
 /// Heartbeats after which a repair in place is given up for a restart.
 const IN_PLACE_HEARTBEATS: u64 = 3_000;
@@ -41,7 +41,7 @@ enum Executor {
     /// A majority has to confirm the shadow after this record.
     Differs(Index),
     Copying,
-    /// A round after this record has to find nothing.
+    /// The shadow was copied; a round after this record must find no difference.
     Copied(Index),
     DiffersAgain,
 }
@@ -69,7 +69,7 @@ impl Repair {
         };
     }
 
-    /// Only a restart helps.
+    /// Escalates to a restart, the only repair for an unreadable log.
     pub(super) fn on_unreadable_log(&mut self) {
         self.executor = Executor::DiffersAgain;
     }
@@ -87,9 +87,12 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         repair.executor != Executor::Sound || !repair.outvoted_by.is_empty()
     }
 
-    /// True of records while this node waits for a snapshot, and of the candidacy of a node that
-    /// was wrong and has not matched since, unless no other node wins. Also true of what another
-    /// history says, and of votes from a directory that may be an old copy.
+    /// True if a message must be ignored:
+    /// - all messages while this node's log belongs to another history;
+    /// - appends while this node waits for a snapshot;
+    /// - vote requests of a node that was wrong and has not matched since, unless no other node
+    ///   wins;
+    /// - election messages from a directory that may be an old copy.
     #[inline]
     pub(crate) fn ignores(&self, msg: &Message) -> bool {
         match msg.body {
@@ -106,7 +109,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// Called once per heartbeat interval.
+    /// Takes the next repair step. Called once per heartbeat interval.
     pub(super) fn repair(&mut self) {
         if !self.has_diverged() {
             self.verify.repair.waited = 0;
@@ -164,8 +167,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// Sends this node's slices to one of the majority, which locates the difference. False if
-    /// none waited.
+    /// Sends this node's slice digests to a node of the majority, which locates the difference.
+    /// False if none were queued.
     fn send_slices(&mut self, leader: NodeId) -> bool {
         let right = self.verify.repair.outvoted_by.and(self.builds.reading(READS_PINGS));
         let Some(to) = right.iter().max_by_key(|node| *node == leader) else { return false };
@@ -195,7 +198,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let (mark, asked_at) = (self.raft.snapshot(), &mut self.verify.repair.snapshot_asked_at);
         let may_ask = asked_at.is_none_or(|at| self.mono.since(at) >= SNAPSHOT_AGAIN_NS);
         if self.window.last() <= beyond {
-            // The log is idle: a round's marker is the record that is needed.
+            // The log is idle: a verification marker supplies a record beyond `beyond`.
             self.on_round_wanted();
         } else if mark.index <= beyond && self.raft.commit() > beyond && may_ask {
             *asked_at = Some(self.mono);
@@ -207,7 +210,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// The leader can spare this node, and this is its newest snapshot.
+    /// Handles the leader's offer of its newest snapshot, made if it can commit without this node.
     pub(crate) fn on_snapshot_offer(&mut self, from: NodeId, mark: LogId) {
         if !self.verify.repair.outvoted_by.is_empty() && self.raft.leader() == Some(from) {
             let until = Nanos(self.mono.0 + FENCE_HEARTBEATS * self.heartbeat_ns);

@@ -14,7 +14,7 @@ const ROUNDS_KEPT: usize = 4;
 /// The digests at one record.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Round {
-    /// The record; 0 before the first round.
+    /// The index of the round's last marker; 0 before the first round.
     pub index: Index,
     reporters: NodeSet,
     digests: [u64; NODES_MAX],

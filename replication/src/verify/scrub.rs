@@ -13,7 +13,7 @@ use gavel_raft::NodeSet;
 use gavel_raft::limits::NODES_MAX;
 use gavel_types::NodeId;
 
-/// The shadow's ends.
+/// The shadow's ends of the scrubbing counters.
 #[derive(Debug)]
 pub struct ScrubEnds {
     /// How often a pass at full speed was asked for.
@@ -26,7 +26,7 @@ pub struct ScrubEnds {
     pub repaired: CounterWriter<u64>,
 }
 
-/// The replicator's ends.
+/// The replicator's ends of the scrubbing counters.
 #[derive(Debug)]
 pub(super) struct ScrubLinks {
     asked: CounterWriter<u64>,
@@ -50,7 +50,7 @@ pub struct ScrubStatus {
     pub reading: NodeSet,
     /// Members that have found damage since they started.
     pub found_damage: NodeSet,
-    /// Those of them that have not repaired it yet.
+    /// Members with damage that is not repaired yet.
     pub damaged: NodeSet,
 }
 
@@ -84,7 +84,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.links.verify.scrub.asked.add(u64::from(!planted!(self, NeverScrubs)));
     }
 
-    /// This node's newest request, and that node's newest one if it is carried out here, else 0.
+    /// Returns the number of this node's newest scrub request, and that of `node`'s newest request
+    /// if this node has completed it, else 0.
     pub(crate) fn scrubs_for(&self, node: NodeId) -> (u32, u32) {
         let request = |node: NodeId| self.verify.scrubs.0[usize::from(node.0)];
         let (number, local) = request(node);

@@ -1,4 +1,4 @@
-//! Snapshots of a small world: a file is the log itself, up to a record.
+//! Simulated snapshot files. A snapshot is a copy of the log up to a record.
 
 use gavel_raft::LogId;
 use gavel_replication::memory::Random;
@@ -9,17 +9,17 @@ use zerocopy::{FromBytes, IntoBytes};
 /// Records between two snapshots.
 const EVERY: u64 = 700;
 
-/// What a crash leaves of them.
+/// A node's snapshot files, which survive a crash.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Files {
-    /// The last records of those that are kept, oldest first.
+    /// The last index of each kept snapshot, oldest first.
     kept: Vec<u64>,
     /// Records up to here are gone from the log.
     base: u64,
     told: (u64, u64),
-    /// The last that was handed out in this life.
+    /// The last snapshot that this process served to a peer.
     handed: u64,
-    /// What came of another node's.
+    /// The bytes received so far of another node's snapshot.
     coming: Option<(LogId, Vec<u8>)>,
 }
 
@@ -37,7 +37,7 @@ impl Files {
         mark(log, self.base)
     }
 
-    /// The snapshot that came is this node's newest, and all that it has.
+    /// Makes the received snapshot this node's only one, and returns its records.
     pub(super) fn take_over(&mut self, last: Stamp) -> Vec<LogRecord> {
         let (_, bytes) = self.coming.take().expect("a log turns behind what is here");
         let records = bytes.chunks_exact(size_of::<LogRecord>());
@@ -59,7 +59,7 @@ impl Files {
             self.kept.push(log.len() as u64);
             if self.kept.len() > 2 {
                 self.kept.remove(0);
-                // The log is needed from the oldest on.
+                // The log is needed from the oldest snapshot on.
                 self.base = self.kept[0];
             }
         }
@@ -78,7 +78,7 @@ impl Files {
                 part.bytes.clear();
                 part.file_bytes = 0;
                 let index = part.mark.index.0;
-                // A file that is open can be read to its end, whatever became of its name.
+                // An open file can be read to its end, even after it is deleted.
                 let is_there = self.kept.contains(&index) || self.handed == index;
                 if is_there && index <= log.len() as u64 {
                     self.handed = index;
@@ -107,7 +107,7 @@ impl Files {
                 if here == file_bytes {
                     let last = bytes.len() - size_of::<LogRecord>();
                     let last = LogRecord::read_from_bytes(&bytes[last..]).unwrap().stamp;
-                    // Some are damaged on their way to the disk.
+                    // Some snapshots are damaged before they reach the disk.
                     let is_bad = random.one_in(8) || last.index != mark.index;
                     if is_bad {
                         self.coming = None;
@@ -121,7 +121,7 @@ impl Files {
         }
     }
 
-    /// The process ended: what it had told is forgotten.
+    /// Resets the state that does not survive a restart.
     pub(super) fn forget_told(&mut self) {
         (self.told, self.handed) = ((0, 0), 0);
     }

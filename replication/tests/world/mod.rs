@@ -14,39 +14,39 @@ use std::rc::Rc;
 
 const MS: u64 = 1_000_000;
 
-/// What a fault lasts, and how often one comes (ns).
+/// The longest duration of a fault, and the typical interval between faults (ns).
 const FAULT_NS: u64 = 40 * MS;
 const FAULT_EVERY_NS: u64 = 70 * MS;
 
-/// Time with faults, and time to be whole again without them (ns).
+/// The duration of the fault phase, and the time allowed for recovery after it (ns).
 const WEATHER_NS: u64 = 600 * MS;
 const CALM_NS: u64 = 4_000 * MS;
 
-/// How many turns pass between two wishes of an operator, on average.
+/// The average number of turns between two rule changes.
 const RULE_EVERY_TURNS: u64 = 2_000;
 
-/// What came of a world.
+/// Statistics of one simulation.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Seen {
     pub(crate) leaders: usize,
     pub(crate) told: usize,
     pub(crate) cuts: u64,
     pub(crate) orphans: usize,
-    /// Logs whose place a snapshot took.
+    /// Installed snapshots.
     pub(crate) restored: u64,
     pub(crate) wiped: usize,
     /// Rules that were put into the log.
     pub(crate) rules: usize,
 }
 
-/// How a world begins.
+/// The initial state of a simulation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Begins {
-    /// All are voters of a cluster that is there.
+    /// All nodes are voters of an existing cluster.
     Given,
-    /// The same, and operators change the rule of acknowledgement again and again.
+    /// Like `Given`, and operators change the acknowledgement rule repeatedly.
     Changing,
-    /// They have to find one; this one has the log of a single node, if there is such.
+    /// The nodes must found a cluster. The given node, if any, has a single node's log.
     Founding(Option<usize>),
 }
 
@@ -60,7 +60,7 @@ pub(crate) struct World {
     looked_at: [usize; 4],
     leaders: BTreeMap<Term, usize>,
     told: Vec<Acknowledged>,
-    /// What ends when.
+    /// When each active fault ends.
     mends: Vec<(u64, Mend)>,
     /// For each node, the time until which it is paused.
     stands: [u64; 4],
@@ -117,7 +117,7 @@ impl World {
         }
     }
 
-    /// Runs it to its end.
+    /// Runs the simulation to its end.
     pub(crate) fn run(mut self) -> Result<Seen, String> {
         let begins = self.net.now.get();
         let mut next_fault = begins + FAULT_EVERY_NS;
@@ -126,7 +126,7 @@ impl World {
                 self.change_rule();
             }
             if self.net.now.get() > next_fault {
-                // Some come together.
+                // Some faults follow each other closely.
                 let next_ns = if self.random.one_in(2) { 6 * MS } else { 2 * FAULT_EVERY_NS };
                 next_fault = self.net.now.get() + self.random.below(next_ns);
                 self.fault();
@@ -186,7 +186,7 @@ impl World {
         Ok(())
     }
 
-    /// Runs until one more client is answered; says by whom.
+    /// Runs until one more client is answered. Returns the node that holds the lease.
     fn until_told(&mut self) -> Result<usize, String> {
         let (begins, told) = (self.net.now.get(), self.told.len());
         while self.told.len() == told {
@@ -238,7 +238,7 @@ impl World {
                 }
             }
             4 => {
-                // Stopped in the midst of a cycle, behind its first look at the clocks.
+                // Stop the node in mid-cycle, after its first clock read.
                 let clocks = self.net.clocks(id);
                 self.nodes[id - 1].stale.set(Some(clocks));
                 self.nodes[id - 1].stopped_at = Some(clocks.boot);
@@ -258,7 +258,7 @@ impl World {
         }
     }
 
-    /// True if a leader counts each of them, with the disk that it has: one more may be lost.
+    /// True if a leader has all nodes as voters with their current disks, so one disk may be wiped.
     fn are_all_voters(&self) -> bool {
         let leads = |node: &Node| {
             let raft = node.process.as_ref().map(|process| process.replicator.raft());
@@ -327,8 +327,8 @@ impl World {
             self.cuts += 1;
             self.crash(id, now + MS);
         }
-        // SAFETY 6: on as many disks as the rule asks for when it is told. A disk may be lost right
-        // behind that.
+        // SAFETY 6: an acknowledged record is on as many disks as the rule asks for. Not checked
+        // after a wipe, which may directly follow the write.
         if self.wiped == 0 {
             let copies = |told: &Acknowledged| {
                 self.nodes.iter().filter(|node| node.keeps(&told.record)).count()
@@ -341,7 +341,7 @@ impl World {
         self.look(id)
     }
 
-    /// What must hold at every moment.
+    /// Checks the invariants that must hold at every moment.
     fn look(&mut self, id: usize) -> Verdict {
         let node = &self.nodes[id - 1];
         if let Some(broken) = self.net.broken.borrow_mut().take() {
@@ -387,7 +387,7 @@ impl World {
         self.nodes[0].log.get(record.stamp.index.0 as usize - 1) == Some(record)
     }
 
-    /// What must hold in the end.
+    /// Checks the invariants that must hold at the end.
     fn judge(&self) -> Verdict {
         if self.nodes.iter().any(|node| node.log != self.nodes[0].log) {
             return Err("logs differ in the end".to_owned());
@@ -404,7 +404,7 @@ impl World {
             if met < promise {
                 return Err(format!("record {index} was told under {promise:?}, and met {met:?}"));
             }
-            // Of what is held, a majority that fails together keeps nothing.
+            // A record that was only held in memory may be lost if a majority crashes together.
             let is_kept = || match met {
                 AckRule::Quorum => false,
                 AckRule::Held => true,

@@ -1,5 +1,5 @@
-//! A member without its replicator: what stands in for sequencer, journal, executor and egress, and
-//! what a disk keeps.
+//! Stubs for the parts of a member around its replicator: sequencer, journal, executor, egress and
+//! disk.
 
 use super::files::Files;
 use gavel_contract::{
@@ -37,7 +37,7 @@ pub(super) const TIMING: ClusterTiming = ClusterTiming {
 
 pub(super) const BOUNDS: AckBounds = AckBounds { records: 200, age_ns: 5 * MS };
 
-/// The term that a vote begins with.
+/// Reads the term at the start of a vote file body.
 fn term(vote: &[u8]) -> u64 {
     vote.first_chunk().map_or(0, |term| u64::from_le_bytes(*term))
 }
@@ -105,16 +105,16 @@ impl gavel_replication::Openings for Ticks {
     }
 }
 
-/// What a crash leaves.
+/// The state that survives a crash.
 #[derive(Debug, Default)]
 struct Disk {
     votes: Rc<RefCell<VoteFile>>,
     archived: Rc<RefCell<Vec<LogRecord>>>,
     generation: u32,
-    /// As blocks say it.
+    /// The commit index stored in the log's blocks.
     commit: Index,
     lives: u32,
-    /// Its name; 1 for all members of a cluster that is given.
+    /// The disk id; 1 for all members of a preconfigured cluster.
     name: u32,
     files: Files,
 }
@@ -131,14 +131,14 @@ pub(super) struct Process {
     asks: Reader<Supply>,
     supply: Writer<LogRecord>,
     wanted: Option<Supply>,
-    /// The term in which it stamps.
+    /// The term in which the sequencer stamps records.
     pub(super) leads: Option<Term>,
     executed: u64,
     files: gavel_replication::SnapshotEnds,
     pub(super) operator: ControlEnds,
-    /// The log goes on behind a snapshot, once that is written.
+    /// A pending truncation to a snapshot: its last record and the log's new generation.
     turns: Option<(Stamp, u32)>,
-    /// Up to here clients were told, of what it stamped in its term.
+    /// The last record of this term that was acknowledged to clients.
     told: u64,
 }
 
@@ -146,35 +146,35 @@ pub(super) struct Process {
 pub(super) struct Node {
     pub(super) id: usize,
     pub(super) log: Vec<LogRecord>,
-    /// Records of it that are on disk.
+    /// The number of records of `log` that are on disk.
     durable: u64,
     disk: Disk,
     pub(super) process: Option<Process>,
     pub(super) stale: Rc<Cell<Option<gavel_contract::LeaseClocks>>>,
-    /// Monotone time when it was stopped.
+    /// The monotone time at which the process was stopped.
     pub(super) stopped_at: Option<Nanos>,
     random: Random,
     rule: AckRule,
-    /// Operators change it.
+    /// True if operators change `rule`.
     pub(super) rule_changes: bool,
     pub(super) mutation: Option<Mutation>,
-    /// The cluster is still to be founded, or was.
+    /// True if the node starts without a preconfigured membership.
     is_founding: bool,
-    /// What it did that no node may do.
+    /// An invariant that this node violated.
     pub(super) broken: Option<String>,
 }
 
-/// What clients were told.
+/// A record that was acknowledged to a client.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Acknowledged {
     pub(super) record: LogRecord,
-    /// How many records up to it were neither committed nor held then.
+    /// How far the record was ahead of the commit index then; 0 if a majority held it.
     pub(super) exposed: u64,
-    /// The strongest rule that it met then.
+    /// The strongest rule that the record met then.
     pub(super) met: AckRule,
-    /// What the rule promised that was in force at its place in the log.
+    /// The guarantee of the rule in force at the record's index.
     pub(super) promise: AckRule,
-    /// On how many disks it had to be.
+    /// The number of disks that the record had to be on.
     pub(super) disks: usize,
 }
 
@@ -227,7 +227,7 @@ impl Node {
         }
     }
 
-    /// Of no cluster yet; with the log of a single node, of so many records.
+    /// Makes this a node without a cluster, with a single node's log of `records` records.
     pub(super) fn newcomer(mut self, records: u64) -> Self {
         self.is_founding = true;
         self.disk.name = 100 + self.id as u32;
@@ -239,7 +239,7 @@ impl Node {
         self
     }
 
-    /// All that was on its disk is gone, the process with it.
+    /// Ends the process and replaces the disk with an empty one.
     pub(super) fn wipe(&mut self) {
         self.process = None;
         self.log.clear();
@@ -252,7 +252,7 @@ impl Node {
         DiskId(self.disk.name.max(1))
     }
 
-    /// Snapshots that took the place of its log, in this life.
+    /// The number of snapshots that the current process has installed.
     pub(super) fn restored(&self) -> u64 {
         self.process.as_ref().map_or(0, |process| process.replicator.counts().snapshots_taken)
     }
@@ -366,7 +366,7 @@ impl Node {
         self.stopped_at = None;
     }
 
-    /// The process ends. What was being written is there, or is not.
+    /// Ends the process. Pending writes may or may not survive.
     pub(super) fn crash(&mut self) {
         let beyond = self.log.len() as u64 - self.durable;
         let kept = self.durable + if beyond > 0 { self.random.below(beyond) } else { 0 };
@@ -381,7 +381,7 @@ impl Node {
         self.process = None;
     }
 
-    /// True if its own clock says that it may speak.
+    /// True if the node's lease is valid by its own clock.
     pub(super) fn holds_lease(&self, net: &Net) -> bool {
         let until = self.process.as_ref().map_or(Nanos(0), |process| process.lease.until());
         until > net.clocks(self.id).boot
@@ -396,7 +396,7 @@ impl Node {
         self.disk.archived.borrow().contains(record)
     }
 
-    /// One cycle of all its agents. False if the process has to start anew.
+    /// Runs one cycle of all agents. False if the process must restart.
     pub(super) fn cycle(&mut self, net: &Net, rate: u64, told: &mut Vec<Acknowledged>) -> bool {
         let mono = self.stopped_at.take().unwrap_or_else(|| net.clocks(self.id).boot);
         let Some(process) = &mut self.process else { return true };
@@ -412,7 +412,7 @@ impl Node {
         true
     }
 
-    /// The sequencer: what the replicator says, then what clients want.
+    /// Runs the simulated sequencer: the replicator's inputs first, then clients' commands.
     fn sequence(&mut self, rate: u64) -> bool {
         let Some(process) = &mut self.process else { return true };
         let wanted = if rate > 0 { self.random.below(rate) } else { 0 };
@@ -478,11 +478,11 @@ impl Node {
         true
     }
 
-    /// The journal.
+    /// Runs the simulated journal.
     fn write(&mut self) {
         let Some(process) = &mut self.process else { return };
         if let Some((last, generation)) = process.turns.filter(|_| self.random.one_in(4)) {
-            // The snapshot stands for the log.
+            // The snapshot replaces the log.
             self.log = self.disk.files.take_over(last);
             self.durable = self.log.len() as u64;
             (self.disk.generation, self.disk.commit) = (generation, last.index);
@@ -544,7 +544,7 @@ impl Node {
         }
     }
 
-    /// Egress.
+    /// Runs the simulated egress, which acknowledges released records.
     fn speak(&mut self, net: &Net, told: &mut Vec<Acknowledged>) {
         let may_speak = self.holds_lease(net);
         let Some(process) = &mut self.process else { return };
@@ -556,8 +556,8 @@ impl Node {
         let until = process.release.read().index.0.min(process.executed);
         // What a majority received meets a stronger rule.
         let held = process.replicator.raft().held().index.0;
-        // A rule counts from its record on; what was in the log before is on a majority's disks by
-        // then, and may leave though the rule of before asked for more.
+        // A rule applies from its record on. Earlier records are on a majority's disks by then, and
+        // may be released even if the previous rule asked for more copies.
         let mut rules = vec![CopyRuleAt { index: Index(0), rule: self.rule.into() }];
         if process.told < until && self.rule_changes {
             rules.extend(self.log.iter().filter_map(rule_of));
