@@ -44,7 +44,7 @@ pub struct AdminSettings {
     pub open_probes: bool,
     pub backup_dir: Option<PathBuf>,
     pub lag_ms_max: u32,
-    /// 0 if it is not known.
+    /// The tested capacity in messages a second; 0 if it is not known.
     pub capacity_per_s: u32,
 }
 

@@ -3,7 +3,7 @@
 //! Inputs -> outputs: the log's configuration and the current one -> one sentence for each
 //! instrument or convention that differs.
 //! Not here: whether the log may be served (the pipeline decides by a digest); limits, which may
-//! grow, and which the log itself names.
+//! grow, and which are recorded in the log itself.
 
 use gavel_contract::{BookPlan, Conventions, SymbolSpec};
 use gavel_types::Price;
@@ -84,7 +84,7 @@ fn switches(conventions: &Conventions) -> Vec<Key> {
     named.into_iter().map(|(key, is_set)| (key, is_set.to_string())).collect()
 }
 
-/// As a person writes it.
+/// Formats a price as a decimal number without trailing zeros.
 fn decimal(price: Price) -> String {
     const UNITS: i64 = 1_000_000_000;
     let text = format!("{}.{:09}", price.0 / UNITS, price.0 % UNITS);

@@ -21,31 +21,31 @@ use std::path::PathBuf;
 /// Most nodes of a cluster; also the highest id.
 pub const PEERS_MAX: usize = 31;
 
-/// The name of the storage that a founding member begins with. What is added later gets others.
+/// The disk id of a founding member's data directory. Members added later get other ids.
 pub const FOUNDING_DISK: u32 = 1;
 
 /// One node of the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PeerSettings {
     pub id: NodeId,
-    /// Where the other nodes reach it.
+    /// The address at which the other nodes reach this peer.
     pub address: Address,
-    /// Where clients reach it.
+    /// The address at which clients reach this peer.
     pub orders: Address,
 }
 
-/// A cluster's member, checked.
+/// The validated `[cluster]` section of one member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterSettings {
     /// The cluster's name: nodes of another one are refused.
     pub name: String,
-    /// The file that holds the key which all members know.
+    /// The file that holds the cluster's shared secret key.
     pub key: PathBuf,
-    /// Where this node listens for its peers, if its entry in `peers` does not say.
+    /// The address on which this node listens for peers, overriding its entry in `peers`.
     pub listen: Option<SocketAddr>,
     /// All nodes, this one included.
     pub peers: Vec<PeerSettings>,
-    /// Every limit.
+    /// The members, timings, acknowledgement rule and limits.
     pub plan: ClusterPlan,
 }
 
@@ -269,7 +269,7 @@ mod tests {
         { id = 3, address = '10.0.0.3:9020', orders = '10.0.0.3:9010' },\n]\n";
 
     #[test]
-    fn without_a_name_a_node_is_a_single_one() {
+    fn without_a_cluster_name_a_node_runs_alone() {
         assert_eq!(Settings::embedded().cluster, None);
     }
 
@@ -305,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_named_with_its_line_and_a_way_out() {
+    fn an_invalid_cluster_section_is_refused_with_its_line_and_advice() {
         let head = "[cluster]\nname = 'venue'\nnode = 1\n";
         let cases = [
             (format!("[cluster]\n{PEERS}"), "same cluster name"),

@@ -8,7 +8,7 @@ const DECIMALS_MAX: usize = 9;
 /// Parses `"12.5"`, or the same number in another usual spelling, to 12_500_000_000.
 ///
 /// # Errors
-/// What is wrong with it, as a clause that begins with the text.
+/// The reason for the refusal, as a clause that begins with the quoted text.
 pub fn parse_decimal(text: &str) -> Result<Price, String> {
     let plain = plain(text, Marks::Typed).map_err(|error| format!("{error:#}"))?;
     let (whole, fraction) = plain.split_once('.').unwrap_or((&plain, ""));

@@ -9,10 +9,10 @@ use std::path::PathBuf;
 /// The checked section. default.toml explains the keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DirectorySettings {
-    /// HOST:PORT each; at least one.
+    /// The directory's nodes, each as HOST:PORT; at least one.
     pub endpoints: Vec<String>,
     pub cluster: String,
-    /// `None` for the address that the node listens on.
+    /// The order address to register; `None` for the address that the node listens on.
     pub orders: Option<Address>,
     pub admin_url: Option<String>,
     pub ttl_s: u32,
@@ -22,7 +22,7 @@ pub struct DirectorySettings {
 /// What the node trusts and presents when it registers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DirectoryLogin {
-    /// `None` for plain HTTP.
+    /// The CA file for the directory's certificates; `None` for plain HTTP.
     pub ca: Option<PathBuf>,
     /// A client certificate and its key.
     pub identity: Option<(PathBuf, PathBuf)>,

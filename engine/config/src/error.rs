@@ -8,7 +8,7 @@ use std::fmt;
 pub struct ConfigError {
     /// File, or the name of a built-in text.
     pub file: String,
-    /// Line from 1, if one is to blame.
+    /// The line number (from 1), if the error belongs to one line.
     pub line: Option<usize>,
     /// What is wrong.
     pub what: String,
@@ -35,7 +35,8 @@ pub(crate) fn line_at(text: &str, offset: usize) -> usize {
     text.as_bytes()[..offset.min(text.len())].iter().filter(|byte| **byte == b'\n').count() + 1
 }
 
-/// Turns a parser's complaint into ours, with the line. `manual` says where the keys are explained.
+/// Converts a TOML parser error into a [`ConfigError`] with its line. `manual` says where the keys
+/// are explained.
 pub(crate) fn from_toml(
     file: &str,
     text: &str,
@@ -52,7 +53,7 @@ pub(crate) fn from_toml(
     ConfigError { file: file.into(), line, what, fix }
 }
 
-/// What the parser calls each type of number, and its range.
+/// The parser's wording for each integer type, and advice that states the type's range.
 const RANGES: [(&str, &str); 4] = [
     ("expected u8", "The least is 0, and the largest at most 255. "),
     ("expected u16", "The least is 0, and the largest at most 65535. "),
@@ -89,8 +90,8 @@ fn hint(line: &str, said: &str) -> &'static str {
     }
 }
 
-/// Line of `key` in `[section]` (or of the `nth` `[[section]]`), to point at a value that parsed
-/// but cannot be.
+/// Line of `key` in `[section]` (or in the `nth` `[[section]]`), for errors about a value that
+/// parses but is invalid.
 #[must_use]
 pub fn line_of(text: &str, section: &str, nth: usize, key: &str) -> Option<usize> {
     let (mut seen, mut inside) = (0, false);

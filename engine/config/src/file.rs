@@ -176,7 +176,7 @@ pub struct DirectoryRole {
     pub name: String,
     #[serde(default)]
     pub read: Vec<String>,
-    /// These may be read too.
+    /// Key prefixes that may be written, and also read.
     #[serde(default)]
     pub write: Vec<String>,
 }
@@ -187,7 +187,7 @@ pub struct DirectoryRole {
 pub struct AdminUser {
     pub name: String,
     pub role: String,
-    /// Left out: the user has a client certificate.
+    /// `None` if the user authenticates with a client certificate.
     pub token_file: Option<std::path::PathBuf>,
 }
 
@@ -204,10 +204,11 @@ pub(crate) struct Peer {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Hours {
-    /// None named: every [[symbol]] that no other hours name.
+    /// Symbol ids. If empty, the hours apply to every [[symbol]] that no other [[hours]] section
+    /// names.
     #[serde(default)]
     pub(crate) symbols: Vec<u32>,
-    /// Left out: the time at which they end.
+    /// The opening time; by default the same as `ends`.
     pub(crate) begins: Option<String>,
     pub(crate) ends: String,
     #[serde(default = "utc")]
@@ -261,8 +262,8 @@ mod tests {
         let manual: File = toml::from_str(DEFAULT_TOML).unwrap();
         let defaults = File { symbol: manual.symbol.clone(), ..File::default() };
         assert_eq!(manual, defaults);
-        // Every key is written out, not merely defaulted: a file with one key taken away must
-        // parse to the same, so compare the keys instead.
+        // Equal values do not show that default.toml writes out every key, because a missing key
+        // gets its default. So also compare the numbers of keys.
         let table: toml::Table = toml::from_str(DEFAULT_TOML).unwrap();
         let keys: usize =
             table.values().filter_map(toml::Value::as_table).map(toml::Table::len).sum();

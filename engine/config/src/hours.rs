@@ -9,10 +9,10 @@ use gavel_contract::TradingHours;
 use gavel_types::SymbolId;
 use std::collections::BTreeMap;
 
-/// Names of the days of the week, as bits of [`TradingHours::weekdays`] count them.
+/// Names of the days of the week, in the bit order of [`TradingHours::weekdays`].
 const WEEKDAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 
-/// Furthest that local time is from UTC (s).
+/// The largest offset from UTC (s).
 const UTC_OFFSET_MAX_S: i32 = 14 * 3_600;
 
 /// What is wrong with one of the [[hours]].
@@ -24,7 +24,7 @@ pub(crate) struct BadHours {
     pub(crate) fix: &'static str,
 }
 
-/// Hours of each symbol that has any, ascending.
+/// Validates the sections, and returns the hours of each symbol that has any, ordered by symbol id.
 pub(crate) fn check(raw: &[Hours], symbols: &[Symbol]) -> Result<Vec<TradingHours>, BadHours> {
     let mut hours: BTreeMap<SymbolId, TradingHours> = BTreeMap::new();
     let mut others = None;
@@ -51,7 +51,7 @@ pub(crate) fn check(raw: &[Hours], symbols: &[Symbol]) -> Result<Vec<TradingHour
     Ok(hours.into_values().collect())
 }
 
-/// The hours, of no symbol yet.
+/// Parses one [[hours]] section. The result's symbol is a placeholder.
 fn parse(nth: usize, raw: &Hours) -> Result<TradingHours, BadHours> {
     let bad = |key, text: &str, fix| BadHours { nth, key, what: format!("is {text:?}"), fix };
     let time = |key, text: &str| {
@@ -77,7 +77,7 @@ fn parse(nth: usize, raw: &Hours) -> Result<TradingHours, BadHours> {
     Ok(TradingHours { symbol: SymbolId(0), begins_s, ends_s, utc_offset_s, weekdays })
 }
 
-/// Seconds after midnight.
+/// Parses HH:MM into seconds after midnight.
 fn time_of_day(text: &str) -> Option<u32> {
     let (hours, minutes) = text.split_once(':')?;
     let is_written = |part: &str| part.len() == 2 && part.bytes().all(|byte| byte.is_ascii_digit());
@@ -88,7 +88,7 @@ fn time_of_day(text: &str) -> Option<u32> {
     (hours < 24 && minutes < 60).then_some(hours * 3_600 + minutes * 60)
 }
 
-/// Local time less UTC (s).
+/// Parses +HH:MM or -HH:MM into the offset of local time from UTC (s).
 fn offset(text: &str) -> Option<i32> {
     let (sign, rest) = match text.split_at_checked(1)? {
         ("+", rest) => (1, rest),

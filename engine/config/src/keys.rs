@@ -69,7 +69,7 @@ pub fn parse_keys(
     Ok(keys)
 }
 
-/// The entry of a new key, to be pasted into a file of keys: TOML, whatever the name is.
+/// The TOML entry of a new key, to be pasted into the key file. Any name is quoted correctly.
 #[must_use]
 pub fn key_entry(name: &str, public_key: &[u8; 32]) -> String {
     let name = if name.trim().is_empty() { "client" } else { name };
@@ -120,7 +120,7 @@ fn one(
     Ok(SessionKey { name: entry.name.clone(), identity, public_key, sessions })
 }
 
-/// Hex digits, exactly so many bytes of them.
+/// Decodes exactly `N` bytes from hex digits.
 fn hex<const N: usize>(text: &str) -> Option<[u8; N]> {
     if text.len() != 2 * N || !text.bytes().all(|digit| digit.is_ascii_hexdigit()) {
         return None;
@@ -141,7 +141,7 @@ mod tests {
         format!("[[key]]\nid = {id}\nname = {name:?}\npublic_key = {public_key:?}\n{more}\n")
     }
 
-    /// Keys that begin with a zero digit are none.
+    /// A stand-in for key validation, which rejects keys whose first hex digit is 0.
     fn is_key(bytes: &[u8; 32]) -> bool {
         bytes[0] >= 0x10
     }
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_named_with_its_line_and_a_way_out() {
+    fn an_invalid_key_file_entry_is_refused_with_its_line_and_advice() {
         let good = entry(1, "a", 'a', "");
         let cases = [
             (format!("{good}{}", entry(1, "b", 'b', "")), Some(7), "1 is \"a\"'s already"),

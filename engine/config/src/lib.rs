@@ -4,7 +4,7 @@
 //! that says what, where (file, line, key), why, and what to do.
 //! Invariants: `default.toml` shows every key at its default (a test checks it); other crates get
 //! validated values only.
-//! Limits: each key's bounds stand beside its check.
+//! Limits: each key's bounds are stated where the key is checked.
 //! Not here: reading the host (gavel-io does), opening anything.
 #![forbid(unsafe_code)]
 

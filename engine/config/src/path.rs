@@ -7,15 +7,15 @@
 
 use std::path::PathBuf;
 
-/// Why something written is no path: what is wrong with it, and what to do.
+/// Why a path cannot be expanded: the problem, and advice.
 pub type NoPath = (String, &'static str);
 
 const WRITE_IT_OUT: &str = "Write the whole path out";
 
-/// The path that is meant. `variable` looks into the environment.
+/// Expands `~` and variables in a path. `variable` looks up an environment variable.
 ///
 /// # Errors
-/// If nothing is written, or something that cannot be replaced.
+/// If the path is empty, has a control character, or cannot be expanded.
 pub fn expand(written: &str, variable: impl Fn(&str) -> Option<String>) -> Result<PathBuf, NoPath> {
     if written.trim().is_empty() {
         return Err(("names no path".into(), "Write one, such as ./gavel-data"));
@@ -52,7 +52,7 @@ pub fn expand(written: &str, variable: impl Fn(&str) -> Option<String>) -> Resul
             None => behind.split_at(name_bytes(behind)),
         };
         if name.is_empty() || name_bytes(name) != name.len() {
-            // A name may have a dollar sign in it.
+            // No variable name follows, so the dollar sign is a literal part of the file name.
             path.push('$');
             rest = behind;
             continue;
@@ -64,7 +64,7 @@ pub fn expand(written: &str, variable: impl Fn(&str) -> Option<String>) -> Resul
     Ok(path.into())
 }
 
-/// Bytes at the front that can be a variable's name.
+/// The length in bytes of the variable name at the start of `text`; 0 if there is none.
 fn name_bytes(text: &str) -> usize {
     let is_first_a_digit = text.starts_with(|first: char| first.is_ascii_digit());
     let end = text.find(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn a_path_means_what_it_means_in_a_shell() {
+    fn tilde_and_variables_are_expanded_as_in_a_shell() {
         for (written, meant) in [
             ("./gavel-data", "./gavel-data"),
             ("~", "/users/ada"),
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_replaced_is_refused_with_a_way_out() {
+    fn a_path_that_cannot_be_expanded_is_refused_with_advice() {
         for (written, part) in [
             ("", "names no path"),
             (" ", "names no path"),

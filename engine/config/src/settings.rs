@@ -22,7 +22,7 @@ pub enum DurableMode {
     UringFdatasync,
     /// pwritev2 with RWF_DSYNC on a thread of its own.
     Thread,
-    /// The node's own choice.
+    /// The node chooses the mode.
     Auto,
 }
 
@@ -42,13 +42,13 @@ impl DurableMode {
 /// What an allocation on a hot thread does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HotAlloc {
-    /// Is counted.
+    /// The allocation is counted.
     Count,
-    /// Ends the process.
+    /// The allocation aborts the process.
     Abort,
 }
 
-/// Everything that a node is told, checked.
+/// A node's validated configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// Where the log lives.
@@ -63,28 +63,28 @@ pub struct Settings {
     pub admin: crate::AdminSettings,
     /// Where the node registers, if it does.
     pub directory: Option<crate::DirectorySettings>,
-    /// Only a directory node uses it.
+    /// Used only by a directory node.
     pub directory_server: crate::DirectoryServerSettings,
     /// How blocks are made durable.
     pub durable_mode: DurableMode,
-    /// Most bytes a second written of snapshots and stored reports; 0 for no bound.
+    /// Write rate limit for snapshots and stored reports (bytes a second); 0 for none.
     pub files_bytes_per_s_max: u64,
     /// The file of keys that may open sessions; None turns authentication off.
     pub keys: Option<PathBuf>,
     /// The cluster that this node belongs to, if it does.
     pub cluster: Option<ClusterSettings>,
-    /// Every limit.
+    /// The limits and sizes of the pipeline and the book.
     pub plan: Plan,
 }
 
 const MIB: usize = 1 << 20;
 /// Unit in which sessions take retransmission memory.
 const CHUNK_BYTES: usize = 64 << 10;
-/// Ten years.
+/// The longest allowed `idle_expiry_s`: ten years.
 const IDLE_EXPIRY_S_MAX: u64 = 10 * 365 * 86_400;
 /// Most decimals of a quantity.
 const QTY_SCALE_MAX: u8 = 18;
-/// Names of what self-trade prevention can be for a symbol.
+/// The self-trade prevention modes of a symbol, by their names in the configuration.
 pub const STP_NAMES: [(&str, StpInstruction); 5] = [
     ("allow", StpInstruction::Allow),
     ("cancel-aggressor", StpInstruction::CancelAggressor),
@@ -121,7 +121,7 @@ impl Settings {
     }
 }
 
-/// Points at the line of whatever it refuses.
+/// Validates a configuration's values, and makes errors that name the offending line.
 pub(crate) struct Check<'a> {
     file: &'a str,
     text: &'a str,
@@ -388,8 +388,8 @@ impl Check<'_> {
                 rings.gateway_to_egress,
                 GATEWAY_RING_MIN,
             )?,
-            // Egress never waits for the gateway: a connection has at most one answer under way,
-            // one complaint and one release.
+            // Sized so that egress never waits for the gateway: each connection has at most one
+            // answer, one error notice and one slot release in this ring.
             egress_to_gateway: (4 * session.connections() as usize).next_power_of_two(),
         })
     }
@@ -573,7 +573,7 @@ mod tests {
     ];
 
     #[test]
-    fn what_the_machine_is_told_comes_from_the_file() {
+    fn book_limits_conventions_and_symbols_come_from_the_file() {
         let settings = Settings::parse(
             "my.toml",
             "[book]\nsymbols_max=5\npages_max=70\naccounts_max=0\npositions_max=9\n\
@@ -592,7 +592,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_out_is_what_logs_without_it_were_written_under() {
+    fn defaults_match_logs_written_before_the_keys_existed() {
         let book = Settings::embedded().plan.book;
         assert_eq!(book.symbols_max, BookPlan::SYMBOLS_MAX);
         assert_eq!(book.pages_max, BookPlan::PAGES_MAX);
@@ -606,7 +606,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_named_with_its_line_and_a_way_out() {
+    fn an_invalid_setting_is_refused_with_its_line_and_advice() {
         for (text, line, part) in WRONG {
             let error = Settings::parse("my.toml", text).unwrap_err();
             assert_eq!(error.line, line, "{error}");

@@ -5,7 +5,7 @@ use crate::{ConfigError, TOPOLOGIES};
 use serde::Deserialize;
 use toml::Spanned;
 
-/// Every agent that a topology places, in the order of an order's walk.
+/// The agents that every topology must place, in the order in which an order passes them.
 pub const AGENTS: [&str; 5] = ["gateway", "sequencer", "journal", "executor", "egress"];
 
 /// The agent that only a cluster's member has. A topology need not place it.
@@ -25,7 +25,7 @@ pub struct Host {
 /// Where a tile runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TileCpu {
-    /// Wherever the system likes.
+    /// On any CPU that the scheduler chooses.
     Any,
     /// On this CPU only.
     Cpu(usize),
@@ -35,11 +35,11 @@ pub enum TileCpu {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Idle {
-    /// Ask again.
+    /// Poll again at once.
     Spin,
-    /// Let others run, then ask again.
+    /// Yield the CPU, then poll again.
     Yield,
-    /// Ask a few times, then sleep a little.
+    /// Poll for a while, then sleep briefly.
     Park,
 }
 
@@ -48,11 +48,11 @@ pub enum Idle {
 pub struct Tile {
     /// Name of the thread.
     pub name: String,
-    /// Its agents, in the order in which they are called.
+    /// The tile's agents, in the order in which they are called.
     pub agents: Vec<&'static str>,
-    /// Where it runs.
+    /// The CPU that the tile runs on.
     pub cpu: TileCpu,
-    /// What it does without work.
+    /// What the tile does when it has no work.
     pub idle: Idle,
 }
 
@@ -60,7 +60,7 @@ pub struct Tile {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topology {
     pub name: String,
-    /// Its threads.
+    /// The hot threads.
     pub tiles: Vec<Tile>,
     /// CPUs for threads that may block; empty = any.
     pub housekeeping: Vec<usize>,
@@ -116,10 +116,10 @@ impl Topology {
         TOPOLOGIES.iter().find(|(known, _)| *known == name).map(|(_, text)| *text)
     }
 
-    /// Reads a topology and holds it against the host.
+    /// Parses a topology and validates it against the host's CPUs.
     ///
     /// # Errors
-    /// The first thing that is wrong: it names the tile, the line and the fix.
+    /// The first error, which names the tile, the line and the fix.
     pub fn parse(file: &str, text: &str, host: &Host) -> Result<Self, ConfigError> {
         let manual = "`gaveld --print-topology` prints topologies to begin with";
         let raw: RawTopology =
@@ -222,7 +222,8 @@ impl Check<'_> {
         Ok(TileCpu::Cpu(cpu))
     }
 
-    /// Five spinning tiles on two CPUs ran a thousand times slower than one.
+    /// Refuses more spinning tiles than CPUs: five on two CPUs ran a thousand times slower than
+    /// one.
     fn spinning(&self, raw: &RawTopology, tiles: &[Tile]) -> Result<(), ConfigError> {
         let spins = |tile: &&Tile| tile.idle == Idle::Spin;
         let (spinning, cpus) = (tiles.iter().filter(spins).count(), self.host.allowed_cpus.len());

@@ -1,6 +1,7 @@
 //! Characters that only look like TOML syntax.
 
-/// Letters that word processors, chats and web pages put in the place of plain ones.
+/// Characters that word processors, chats and web pages substitute for ASCII ones, each group with
+/// its name and a fix.
 const DRESSED: [(&[char], &str, &str); 5] = [
     (&['“', '”', '„', '‟', '«', '»', '″'], "a typographic quotation mark", "Type a plain \""),
     (&['‘', '’', '‚', '‛', '′'], "a typographic quotation mark", "Type a plain '"),
@@ -35,7 +36,7 @@ pub(crate) fn dressed(line: &str) -> Option<(String, &'static str)> {
             (None, _) => {}
         }
     }
-    // A string that never ends was to end at a mark that only looks like its quote.
+    // In an unterminated string, the look-alike character was probably meant as the closing quote.
     quote.and(within)
 }
 

@@ -1,5 +1,5 @@
-//! Whatever an operator's file holds, the answer is a configuration or an error that points into
-//! it.
+//! Fuzz tests: any input yields either a configuration or an error whose line lies within the
+//! input.
 
 use gavel_config::{DEFAULT_TOML, Host, Settings, Topology, parse_decimal};
 
@@ -7,7 +7,7 @@ fn host() -> Host {
     Host { allowed_cpus: (0..8).collect(), numa_nodes: vec![0; 8], fifo: false }
 }
 
-/// Puts `bytes` over the text from a place that the first two bytes choose.
+/// Overwrites part of `text` with `bytes`, at an offset that the first two bytes choose.
 fn spoil(text: &str, bytes: &[u8]) -> String {
     let Some((place, patch)) = bytes.split_first_chunk::<2>() else { return text.into() };
     let at = usize::from(u16::from_le_bytes(*place)) % text.len();
