@@ -1,4 +1,4 @@
-//! Sends one far-away order after another, cancels each, and says how long the engine took.
+//! Sends orders priced far from the market, one at a time, cancels each, and prints the latencies.
 //!
 //! `cargo run --release -p gavel-client --example ping -- 127.0.0.1:9010`
 
@@ -15,7 +15,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let addr = std::env::args().nth(1).unwrap_or_else(|| "127.0.0.1:9010".into()).parse()?;
     let nanos = SystemTime::now().duration_since(UNIX_EPOCH)?.as_nanos();
     let config = ClientConfig::new(addr, SessionUuid(nanos.to_le_bytes()));
-    // Any node of a cluster says which one leads.
+    // Any node of a cluster redirects the client to the leader.
     let mut client = Client::connect_following(config, Follow::Any)?;
     let ready = client.poll_until(PATIENCE, &mut show, |client| client.is_established())?;
     if !ready {
@@ -34,7 +34,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             println!("  after {:?}", since.elapsed());
         }
     }
-    // The session is of no more use: a finished one does not keep its place.
+    // Finish the session, so that the engine can free its slot.
     client.finish();
     client.poll_until(PATIENCE, &mut show, Client::is_finished)?;
     client.close();

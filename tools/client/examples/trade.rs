@@ -1,4 +1,4 @@
-//! A buy and a sell that fill each other, told in plain words.
+//! Sends a buy and a sell that fill each other, and prints the reports in plain words.
 //!
 //! `cargo run -p gavel-client --example trade -- 127.0.0.1:9010`
 //!
@@ -20,22 +20,22 @@ const SYMBOL: SymbolId = SymbolId(1);
 const BUY: ClOrdId = ClOrdId(1);
 const SELL: ClOrdId = ClOrdId(2);
 const QTY: Qty = Qty(10);
-/// 0.01, a price step that the instrument takes.
+/// 0.01, a valid price step for the instrument.
 const TICK: i64 = 10_000_000;
 /// 100.00, the price used if the book allows it.
 const USUAL: i64 = 100_000_000_000;
 const PATIENCE: Duration = Duration::from_secs(10);
-/// How long to look for a node (ms).
+/// How long to keep trying to connect (ms).
 const LOOK_FOR_MS: u32 = 2_000;
 
 type Outcome<T> = Result<T, String>;
 
-/// What the reports have said so far.
+/// The state gathered from the reports so far.
 #[derive(Default)]
 struct Seen {
     /// The best bid and the best ask.
     best: (Option<Price>, Option<Price>),
-    /// What was bought and what was sold.
+    /// The filled quantities of the buy and the sell.
     filled: [u64; 2],
     refused: bool,
 }
@@ -63,7 +63,7 @@ fn run(address: &str) -> Outcome<()> {
     if seen.filled[0] < QTY.0 && !seen.refused {
         send(&mut client, &mut seen, &[MassCancel::all(ClOrdId(4)).into()], address)?;
     }
-    // The engine may forget the session: it has nothing more to say.
+    // Finish the session, so that the engine may forget it.
     client.finish();
     let is_finished = client.poll_until(PATIENCE, &mut |_| {}, Client::is_finished);
     is_finished.map_err(|error| explain(&error, address))?;
@@ -90,7 +90,7 @@ fn connect(addr: SocketAddr, address: &str) -> Outcome<Client> {
         give_up_after_ms: LOOK_FOR_MS,
         ..ClientConfig::new(addr, SessionUuid(name.to_le_bytes()))
     };
-    // Any node of a cluster says which one leads.
+    // Any node of a cluster redirects the client to the leader.
     let mut client = Client::connect_following(config, Follow::Any)
         .map_err(|error| format!("cannot create a client: {error}"))?;
     let ready = client.poll_until(PATIENCE, &mut |_| {}, Client::is_established);
@@ -101,8 +101,8 @@ fn connect(addr: SocketAddr, address: &str) -> Outcome<Client> {
     }
 }
 
-/// Sends messages, and tells what becomes of them. The last one asks for the book: reports come in
-/// order, so its answer says that nothing about the others is still on its way.
+/// Sends messages and prints their reports. A book query is sent last: reports come in order, so
+/// its answer shows that all reports of the other messages have arrived.
 fn send(
     client: &mut Client,
     seen: &mut Seen,

@@ -2,9 +2,9 @@
 //!
 //! Inputs -> outputs: answers as they are delivered; on a rollback, those that the log lost.
 //! Invariants: sorted by record, so the lost ones are a suffix (SAFETY 19).
-//! Limits: `acknowledged_max`, the newest; older ones are forgotten, and a rollback that reaches
-//! beyond them says that it is not complete.
-//! Not here: what is done about it.
+//! Limits: only the newest `acknowledged_max` are kept; a rollback that reaches further back is
+//! reported as incomplete.
+//! Not here: handling a rollback (initiator/handshake.rs).
 
 use gavel_types::SeqNo;
 use gavel_wire::client::LastReport;
@@ -14,11 +14,11 @@ use std::collections::VecDeque;
 /// A message that the engine has answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Acknowledged {
-    /// The number that [`Client::submit`](crate::Client::submit) gave it.
+    /// The sequence number that [`Client::submit`](crate::Client::submit) gave the message.
     pub seq: SeqNo,
-    /// Its ClOrdID, OrderID or MDReqID.
+    /// The message's ClOrdID, OrderID or MDReqID.
     pub name: u64,
-    /// The report that answered it, with its record's term and index.
+    /// The report that answered the message, with its record's term and index.
     pub report: LastReport,
 }
 
@@ -26,20 +26,20 @@ pub struct Acknowledged {
 pub(crate) struct History {
     answers: VecDeque<Acknowledged>,
     answers_max: usize,
-    /// Some were forgotten for want of room, or happened before this process.
+    /// True if older answers were evicted, or were delivered to an earlier process.
     has_forgotten: bool,
 }
 
-/// What a rollback comes to.
+/// The effect of a rollback on this client.
 pub(crate) struct Rollback<'a> {
     /// The newest answer that the log still has; all 0 if none is known.
     pub(crate) surviving: LastReport,
     pub(crate) lost: &'a [Acknowledged],
-    /// Nothing else was lost that this client was told.
+    /// True if `lost` lists every acknowledgement that was lost.
     pub(crate) is_complete: bool,
 }
 
-/// True if the log behind this refusal has the report.
+/// True if the log that `reject` describes still contains the report.
 pub(crate) fn survives(report: &LastReport, reject: &EstablishmentReject<'_>) -> bool {
     report.number < reject.next_number
         && reject.runs.hold(report.term, report.index, reject.log_index)
@@ -52,7 +52,7 @@ impl History {
         Self { answers, answers_max, has_forgotten: false }
     }
 
-    /// There were answers that this process has not seen.
+    /// Notes that the session has earlier answers, which this process has not seen.
     pub(crate) fn forget_earlier(&mut self) {
         self.has_forgotten = true;
     }
@@ -65,7 +65,7 @@ impl History {
         self.answers.push_back(answer);
     }
 
-    /// What the log behind this refusal lost.
+    /// Finds the acknowledged messages that are missing from the log that `reject` describes.
     pub(crate) fn rollback(&mut self, reject: &EstablishmentReject<'_>) -> Rollback<'_> {
         let answers = &*self.answers.make_contiguous();
         let kept = answers.partition_point(|answer| survives(&answer.report, reject));
@@ -78,7 +78,7 @@ impl History {
         }
     }
 
-    /// Forgets what comes after a report.
+    /// Drops the answers after report `last`.
     pub(crate) fn forget_after(&mut self, last: &LastReport) {
         while self.answers.back().is_some_and(|answer| answer.report.number > last.number) {
             self.answers.pop_back();

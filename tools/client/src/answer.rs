@@ -1,7 +1,7 @@
-//! Which report answers which message.
+//! Matches reports to the messages that they answer.
 //!
-//! The machine applies a session's messages in the order of their numbers, and answers each by
-//! exactly one report that is of a kind with no other cause:
+//! The machine applies a session's messages in sequence order, and answers each with exactly one
+//! report, of a kind that is never unsolicited:
 //!
 //! | message | answered by exactly one of |
 //! |---|---|
@@ -19,8 +19,8 @@
 //! answer therefore belongs to the n-th message and must carry its id. If it does not, the client
 //! ends the session with a protocol error.
 //!
-//! Inputs -> outputs: a message or a report in, what identifies it out.
-//! Not here: the queue of what waits (pending.rs).
+//! Inputs -> outputs: a message or a report -> the kind and id that identify it.
+//! Not here: the queue of unanswered messages (pending.rs).
 
 use gavel_types::{CancelReason, ClOrdId, ExecReplaced, OrderId, SeqNo};
 use gavel_wire::client::Application;
@@ -33,23 +33,23 @@ pub(crate) enum RequestKind {
     Cancel,
     Replace,
     MassAction,
-    /// An order, by ClOrdID.
+    /// A status query that names the order by ClOrdID.
     StatusOfName,
-    /// An order, by OrderID.
+    /// A status query that names the order by OrderID.
     StatusOfId,
     MarketData,
-    /// Of an order, by its ClOrdID.
+    /// A reduce request that names the order by ClOrdID.
     ReduceOfName(ClOrdId),
-    /// Of an order, by its OrderID.
+    /// A reduce request that names the order by OrderID.
     ReduceOfId(OrderId),
     Steering,
 }
 
-/// What an answer repeats of its message.
+/// The kind and id of a message, which its answer must match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Request {
     pub(crate) kind: RequestKind,
-    /// ClOrdID, OrderID, MDReqID or the name of a steering request.
+    /// ClOrdID, OrderID, MDReqID or the id of a steering request.
     pub(crate) name: u64,
 }
 
@@ -84,25 +84,25 @@ impl Request {
     }
 }
 
-/// What a report answers.
+/// What a report requires of the oldest unanswered message, in order to be its answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Answer {
-    /// The oldest message, which must be this one.
+    /// The message must be this request.
     To(Request),
-    /// The oldest message, which must ask for the status of this order by one of its names.
+    /// The message must be a status query for this ClOrdID or OrderID.
     ToStatus(ClOrdId, OrderId),
-    /// The oldest message, which must be this one, or a reduce of this name: a reduce is answered
-    /// as a cancel is, or refused as one or as a replace.
+    /// The message must be this request, or a reduce with the same id: a reduce can be answered
+    /// like a cancel, or rejected like a cancel or a replace.
     ToOrReduce(Request),
-    /// The oldest message, which must have changed this order: a replace that gave it its name, or
-    /// a reduce, after which it has the name that it had.
+    /// The message must have changed this order: a replace that gave it this ClOrdID, or a reduce,
+    /// which leaves the ClOrdID unchanged.
     ToChange { cl_ord_id: ClOrdId, orig_cl_ord_id: ClOrdId, order_id: OrderId },
-    /// The oldest message, which must have this number.
+    /// The message must have this sequence number.
     ToNumber(SeqNo),
 }
 
 impl Answer {
-    /// True if it answers this message, which has this number.
+    /// True if this answers `request`, whose sequence number is `seq`.
     pub(crate) fn fits(self, request: Request, seq: SeqNo) -> bool {
         match self {
             Self::To(asked) => asked == request,
@@ -128,7 +128,7 @@ impl Answer {
     }
 }
 
-/// True if the report answers a message: the session's oldest that had no answer yet.
+/// True if the report answers a message, which is then the session's oldest unanswered one.
 #[must_use]
 pub fn is_answer(body: &SequencedBody<'_>) -> bool {
     answer_of(body).is_some()
@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn what_answers_a_reduce_still_answers_what_it_did() {
+    fn answers_shared_with_a_reduce_still_tell_cancels_from_replaces() {
         let request = |kind| Request { kind, name: 9 };
         let (cancel, replace) = (request(RequestKind::Cancel), request(RequestKind::Replace));
         assert!(fits(&replaced(9, 1), replace) && !fits(&replaced(9, 1), cancel));
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn ends_that_nobody_asked_for_answer_nothing() {
+    fn unsolicited_cancels_answer_no_message() {
         for &reason in CancelReason::ALL {
             let answers = [CancelReason::Requested, CancelReason::ReplacedToFilled];
             let answer = answer_of(&canceled(reason, 9));
@@ -290,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn steering_is_answered_by_its_name() {
+    fn a_steering_report_is_matched_by_its_request_id() {
         let request = Request::of(&Steer(5).kill(KillParty::Venue, KillAction::Suspend));
         let body = |request_id| {
             SequencedBody::Steering(SteeringReport {

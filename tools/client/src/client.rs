@@ -2,11 +2,11 @@
 //!
 //! Inputs -> outputs: a non-blocking socket and the process's clocks on one side, the application's
 //! calls on the other.
-//! Invariants: no call blocks but [`Client::wait`] and [`Client::poll_until`]; no memory is taken
-//! after [`Client::connect`], the system's for a new connection aside.
+//! Invariants: only [`Client::wait`], [`Client::poll_until`] and [`Client::close`] block; nothing
+//! is allocated after [`Client::connect`], except by the system for a new connection.
 //! Limits: [`READS_MAX`] reads of [`IN_BYTES`] in one poll.
-//! Not here: the session's rules (initiator.rs), where to connect to and when (route.rs), what is
-//! done while a node is silent (client/elsewhere.rs).
+//! Not here: the session's rules (initiator.rs), where and when to connect (route.rs), probing
+//! other nodes while one is silent (client/elsewhere.rs).
 
 mod elsewhere;
 
@@ -28,17 +28,17 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 /// Bytes read at once.
 pub(crate) const IN_BYTES: usize = 256 << 10;
 
-/// Most reads in one poll: what comes faster is read by the next.
+/// Most socket reads in one poll; the next poll reads the rest.
 pub(crate) const READS_MAX: usize = 16;
 
 enum Link {
-    /// Connect at that time.
+    /// The next connection attempt is at `until`.
     Waiting { until: Instant },
-    /// The system is connecting.
+    /// A TCP connect is in progress.
     Connecting { stream: TcpStream, since: Instant },
-    /// Connected.
+    /// The TCP connection is open.
     Open { stream: TcpStream },
-    /// Nothing will happen any more, or not until a rollback is confirmed.
+    /// No more connections: the session is over, or a rollback awaits confirmation.
     Halted,
 }
 
@@ -51,29 +51,29 @@ pub struct Client {
     elsewhere: Elsewhere,
     attempts: u32,
     last: DisconnectReason,
-    /// Since when there is no session.
+    /// When the session was last lost, or else when the client was created.
     lost: Instant,
-    /// Since when there is one, if there is.
+    /// When the session was established on the current connection, if it is.
     served_since: Option<Instant>,
     origin: Instant,
     poll: Poll,
     events: Events,
     input: Box<[u8]>,
     input_used: usize,
-    /// The last poll left something unread.
+    /// True if the last poll may have left bytes unread.
     more: bool,
 }
 
 impl Client {
-    /// Takes all memory, and begins to connect: [`Client::poll`] goes on from there.
+    /// Allocates all memory and begins to connect. Call [`Client::poll`] to make progress.
     ///
     /// # Errors
-    /// If there is no address, a limit is 0, or the system gives no readiness queue.
+    /// If there is no address, a limit is 0, or the system's event queue cannot be created.
     pub fn connect(config: ClientConfig) -> io::Result<Self> {
         Self::connect_following(config, Follow::default())
     }
 
-    /// [`Client::connect`], for a client of a cluster that says whom it lets nodes send it to.
+    /// Like [`Client::connect`], with `follow` choosing which redirects of a cluster are followed.
     ///
     /// ```no_run
     /// # use gavel_client::{Client, ClientConfig, Follow};
@@ -116,7 +116,7 @@ impl Client {
     /// Asks that this session's reports wait for `rule` where the cluster's own rule is weaker.
     ///
     /// # Panics
-    /// If there is a connection already: call it before the first [`Client::poll`].
+    /// If the client is already connected: call this before the first [`Client::poll`].
     pub fn require_ack(&mut self, rule: AckRule) {
         self.session.require_ack(rule);
     }
@@ -127,7 +127,7 @@ impl Client {
         self.session.is_established()
     }
 
-    /// The address that it is connected to, or tried last; none before the first attempt.
+    /// The address that the client is connected to, or tried last; `None` before the first attempt.
     #[must_use]
     pub fn address(&self) -> Option<SocketAddr> {
         self.route.address()
@@ -138,31 +138,31 @@ impl Client {
         self.route.add(addr);
     }
 
-    /// What was heard of the cluster that the engine is, if it is one.
+    /// What the client has learned about the cluster, if the engine is one.
     #[must_use]
     pub fn cluster(&self) -> Cluster {
         self.session.cluster()
     }
 
-    /// Messages that wait for their answer.
+    /// The number of messages that wait for their answer.
     #[must_use]
     pub fn in_flight(&self) -> usize {
         self.session.in_flight()
     }
 
-    /// Messages that [`Client::submit`] would take now.
+    /// The number of messages that [`Client::submit`] would accept now.
     #[must_use]
     pub fn room(&self) -> usize {
         self.session.room()
     }
 
-    /// Where the client stands: what to keep for [`ClientConfig::resume`].
+    /// The session's current position, to be saved for [`ClientConfig::resume`].
     #[must_use]
     pub fn checkpoint(&self) -> Checkpoint {
         self.session.checkpoint()
     }
 
-    /// What was counted so far.
+    /// The client's statistics so far.
     #[must_use]
     pub fn counters(&self) -> Counters {
         self.session.counters()
@@ -174,23 +174,23 @@ impl Client {
         self.origin.elapsed()
     }
 
-    /// Takes a message, and says its number. It leaves with the next [`Client::flush`] or
-    /// [`Client::poll`].
+    /// Queues a message and returns its sequence number. The next [`Client::flush`] or
+    /// [`Client::poll`] sends it.
     ///
     /// # Errors
-    /// [`SubmitError`]: nothing was taken.
+    /// [`SubmitError`]: the message was not queued.
     pub fn submit(&mut self, message: &Application) -> Result<SeqNo, SubmitError> {
         self.session.submit(message, utc())
     }
 
-    /// No message follows: FinishedSending is said after the last one. Poll until
-    /// [`Client::is_finished`], then [`Client::close`].
+    /// Ends the client's flow: FinishedSending is sent after the last message. Poll until
+    /// [`Client::is_finished`], then call [`Client::close`].
     pub fn finish(&mut self) {
         self.session.finish();
     }
 
-    /// True once the engine knows that no message follows, and every report that was made before
-    /// that has been delivered.
+    /// True once the engine has confirmed the end of the client's flow, and every earlier report
+    /// has been delivered.
     #[must_use]
     pub fn is_finished(&self) -> bool {
         self.session.is_finished()
@@ -203,7 +203,8 @@ impl Client {
         let _ = self.write();
     }
 
-    /// Connects, reads, delivers, sends, keeps alive; returns how many events there were.
+    /// Connects, reads, delivers events to `sink`, and sends messages and heartbeats. Returns the
+    /// number of events.
     ///
     /// # Errors
     /// [`ClientError`]: the client has no session any more, and never will.
@@ -252,7 +253,7 @@ impl Client {
                 return Ok(());
             }
             _ if self.more => return Ok(()),
-            // A connection that fails may not show as ready on every system.
+            // A failed connect does not signal readiness on every system.
             Link::Connecting { .. } => timeout = timeout.min(Duration::from_millis(10)),
             _ => timeout = timeout.min(self.until_elsewhere()),
         }
@@ -262,7 +263,7 @@ impl Client {
         }
     }
 
-    /// Polls and waits in turn until `done` says so; false if that was not before `timeout`.
+    /// Polls and waits in turn until `done` returns true. Returns false on timeout.
     ///
     /// # Errors
     /// As for [`Client::poll`].
@@ -283,7 +284,7 @@ impl Client {
                 return Ok(false);
             }
             if events == 0 && self.wait(until - now).is_err() {
-                // Without a readiness queue it still works, at the cost of a core.
+                // If waiting fails, fall back to busy polling.
                 std::thread::yield_now();
             }
         }
@@ -302,8 +303,8 @@ impl Client {
         self.link = Link::Waiting { until: self.lost };
     }
 
-    /// Ends the session's connection in good order. What was submitted and not answered may or may
-    /// not be applied: poll until [`Client::in_flight`] is 0 before, to know.
+    /// Closes the connection cleanly. Unanswered messages may or may not be applied; to be sure,
+    /// first poll until [`Client::in_flight`] is 0.
     pub fn close(mut self) {
         let now = self.now();
         if matches!(self.link, Link::Open { .. }) {
@@ -381,7 +382,7 @@ impl Client {
         if let Link::Open { stream } = &mut self.link {
             let mut frame = [0; MAX_CLIENT_FRAME_BYTES];
             if let Some(bytes) = self.session.farewell(reason, &mut frame) {
-                // Whether it arrives changes nothing: the connection ends here.
+                // Best effort: the connection is closed whether or not Terminate arrives.
                 let _ = stream.write(&frame[..bytes]);
             }
         }
@@ -405,7 +406,7 @@ impl Client {
         }
     }
 
-    /// One turn on an open connection.
+    /// Reads, runs timers and writes once on the open connection.
     fn drive(&mut self, sink: &mut impl FnMut(Event<'_>)) -> Result<(), DisconnectReason> {
         let read = self.read(sink);
         if self.served_since.is_none() && self.session.is_established() {
@@ -414,7 +415,7 @@ impl Client {
         if read.is_ok() {
             self.session.on_timer(self.now())?;
         }
-        // What the engine said last is read before a broken pipe is noticed.
+        // Read before writing, so that the engine's last messages are seen before a broken pipe.
         read.and_then(|()| self.write())
     }
 
@@ -441,7 +442,7 @@ impl Client {
         Ok(())
     }
 
-    /// Reads the frames that have come.
+    /// Processes the complete frames in the input buffer.
     fn take_in(
         &mut self,
         now: Now,
@@ -471,7 +472,7 @@ impl Client {
     }
 }
 
-/// Whether a connection has been made by now.
+/// True once a non-blocking connect has completed.
 fn is_made(stream: &TcpStream) -> Result<bool, ErrorKind> {
     match (stream.take_error(), stream.peer_addr()) {
         (Ok(Some(error)) | Err(error), _) => Err(error.kind()),

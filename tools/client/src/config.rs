@@ -5,7 +5,7 @@ use gavel_types::{Index, ReportNo, SeqNo, SessionUuid, Term};
 use gavel_wire::client::LastReport;
 use std::net::SocketAddr;
 
-/// Everything that a client needs to know.
+/// A client's configuration.
 ///
 /// ```
 /// use gavel_client::ClientConfig;
@@ -19,20 +19,20 @@ pub struct ClientConfig {
     /// The engine's addresses, one for each node of a cluster. Tried in order unless a node
     /// redirects.
     pub addrs: Vec<SocketAddr>,
-    /// The session's name, of the client's own making and never used by another client.
+    /// The session's UUID, chosen by the client and never used by another client.
     pub session: SessionUuid,
     /// Keep-alive interval to ask for (ms).
     pub keepalive_ms: u32,
-    /// Where an earlier process of this client stopped; None for a client without memory.
+    /// The checkpoint at which an earlier process of this client stopped, if there is one.
     pub resume: Option<Checkpoint>,
     /// The client's key, if the engine requires one.
     pub key: Option<Key>,
     /// When the engine cancels the session's live orders: 0 never, 1 when the connection is lost, 2
     /// when the client closes it, 3 either.
     pub cod_type: u8,
-    /// How long after that (ms); a session that is back by then keeps them.
+    /// The delay before that cancellation (ms); a session that reconnects in time keeps its orders.
     pub cod_window_ms: u64,
-    /// Most answers that are remembered, to be named if the engine loses them.
+    /// Most acknowledgements that are remembered, so that a rollback can list the lost ones.
     pub acknowledged_max: usize,
     /// Most messages that may wait for their answer; one more is refused with
     /// [`SubmitError::Full`](crate::SubmitError::Full).
@@ -42,15 +42,15 @@ pub struct ClientConfig {
     /// Memory for live reports that arrive during a retransmission (bytes). What does not fit is
     /// asked for again.
     pub early_bytes: usize,
-    /// An engine that does not answer Negotiate, Establish or RetransmitRequest for so long is
-    /// given up, and connected to again (ms).
+    /// If the engine does not answer Negotiate, Establish or RetransmitRequest within this time,
+    /// the client reconnects (ms).
     pub answer_timeout_ms: u32,
-    /// First pause once every address was tried in vain (ms); each pause is twice the one before.
-    /// With several addresses it is shorter, a part of the time without a session.
+    /// The first backoff after every address has failed (ms); it doubles each time. With several
+    /// addresses it is also capped at a fraction of the time without a session.
     pub backoff_min_ms: u32,
-    /// Longest pause (ms).
+    /// The longest backoff (ms).
     pub backoff_max_ms: u32,
-    /// Without an established session for so long, [`Client::poll`](crate::Client::poll) fails
+    /// [`Client::poll`](crate::Client::poll) fails after this long without an established session
     /// (ms).
     pub give_up_after_ms: u32,
 }
@@ -80,8 +80,8 @@ impl ClientConfig {
     }
 }
 
-/// Where a client stands: what an application keeps, if it wants to go on after a crash of its own
-/// without seeing every report again.
+/// A session's position. An application saves it to resume after its own crash without receiving
+/// every report again.
 ///
 /// A client that resumes from a checkpoint is sent every report after `last`, and is told in a
 /// NotApplied report which numbers below `next_seq` never reached the engine.
@@ -97,7 +97,7 @@ impl Checkpoint {
     /// Length of [`Checkpoint::to_bytes`].
     pub const BYTES: usize = 32;
 
-    /// A form to keep in a file: four u64, little endian.
+    /// Serializes the checkpoint as four little-endian u64.
     #[must_use]
     pub fn to_bytes(&self) -> [u8; Self::BYTES] {
         let LastReport { term, index, number } = self.last;
@@ -109,7 +109,7 @@ impl Checkpoint {
         bytes
     }
 
-    /// What [`Checkpoint::to_bytes`] made. None if no client can have stood there.
+    /// Parses the output of [`Checkpoint::to_bytes`]; `None` if the values are inconsistent.
     #[must_use]
     pub fn from_bytes(bytes: &[u8; Self::BYTES]) -> Option<Self> {
         let mut fields = [0; 4];
@@ -128,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_checkpoint_survives_its_bytes() {
+    fn a_checkpoint_round_trips_through_bytes() {
         let last = LastReport { term: Term(2), index: Index(900), number: ReportNo(41) };
         for checkpoint in [
             Checkpoint { next_seq: SeqNo(17), last },

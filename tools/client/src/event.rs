@@ -10,7 +10,7 @@ use gavel_wire::server::Sequenced;
 use std::io;
 use std::net::SocketAddr;
 
-/// One thing that happened. What it borrows is gone when the application's function returns.
+/// An event delivered to the application. Borrowed data is valid only during the callback.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event<'a> {
     /// The session is established. `submit` works from the first time on, whether connected or not.
@@ -19,17 +19,18 @@ pub enum Event<'a> {
     /// [`Event::HistoryLost`]). A NotApplied in it names client numbers that never reached the
     /// engine and never will be accepted.
     Report(Sequenced<'a>),
-    /// Reports that the engine has no more: the application should ask for the state of its orders.
+    /// The engine no longer has these reports: the application should query the state of its
+    /// orders.
     HistoryLost {
-        /// Number of the first.
+        /// The number of the first lost report.
         from: ReportNo,
-        /// One more than the number of the last.
+        /// One more than the number of the last lost report.
         until: ReportNo,
     },
-    /// The engine's log does not contain the last report that this client has: reports that were
-    /// delivered, and orders that were acknowledged, are gone. Nothing flows until
-    /// [`Client::confirm_rollback`](crate::Client::confirm_rollback). None of them is sent again by
-    /// itself; what was never acknowledged is.
+    /// The engine's log does not contain the last report that this client has: delivered reports
+    /// and acknowledged orders are lost. The session is halted until
+    /// [`Client::confirm_rollback`](crate::Client::confirm_rollback). Acknowledged messages are not
+    /// resent automatically; unacknowledged ones are.
     RolledBack {
         /// The last report that was delivered.
         last: LastReport,
@@ -38,23 +39,22 @@ pub enum Event<'a> {
         surviving: LastReport,
         /// The messages whose acknowledgement the log has lost, oldest first.
         lost: &'a [Acknowledged],
-        /// These are all. If false there may be more, from before
-        /// [`ClientConfig::acknowledged_max`](crate::ClientConfig::acknowledged_max) answers or
-        /// from an earlier process.
+        /// True if `lost` is complete. If false, more may be lost: messages older than the last
+        /// [`ClientConfig::acknowledged_max`](crate::ClientConfig::acknowledged_max) answers, or
+        /// those of an earlier process.
         is_complete: bool,
     },
-    /// The engine knows that no message follows. Every report that was made before that has a
-    /// number below this one.
+    /// The engine has confirmed the end of the client's flow.
     Finished {
-        /// That number.
+        /// Every report made before the end of the flow has a number below this one.
         until: ReportNo,
     },
     /// After a rollback: `count` unacknowledged messages that `submit` had numbered from `from` on
     /// are sent under numbers from `to` on.
     Renumbered {
-        /// The first one's number until now.
+        /// The first message's old sequence number.
         from: SeqNo,
-        /// The first one's number from now on.
+        /// The first message's new sequence number.
         to: SeqNo,
         count: u64,
     },
@@ -73,7 +73,7 @@ pub struct Established {
     pub next_seq: SeqNo,
     /// Messages of an earlier connection that are sent again, since the engine has not seen them.
     pub resent: u64,
-    /// Reports that the client lacks: they follow, before any newer one.
+    /// The number of reports that the client has missed; they are delivered before any newer one.
     pub missing: u64,
     /// Keep-alive interval in force (ms).
     pub keepalive_ms: u32,
@@ -83,22 +83,22 @@ pub struct Established {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum DisconnectReason {
-    /// It could not be made, or it broke.
+    /// The connection could not be made, or it broke.
     #[error("connection failed: {0}")]
     Io(io::ErrorKind),
-    /// The engine closed it.
+    /// The engine closed the connection.
     #[error("the engine closed the connection")]
     PeerClosed,
-    /// The engine ended it.
+    /// The engine sent Terminate.
     #[error("the engine terminated the connection: {0:?}")]
     Terminated(TerminationCode),
-    /// The node does not lead its cluster; this one does.
+    /// The node is not the leader, and redirects the client to this address.
     #[error("the node does not lead: clients are sent to {0}")]
     Redirected(SocketAddr),
-    /// The node does not lead its cluster any more; this one does.
+    /// The node is no longer the leader; the new leader is at this address.
     #[error("the node does not lead any more: clients are sent to {0}")]
     NewLeader(SocketAddr),
-    /// The node speaks for a leader, or a cluster, that another one has replaced.
+    /// The node's term or cluster generation is older than one that the client has seen.
     #[error("the node's messages come from a deposed leader")]
     Deposed,
     /// The engine was silent for too long.
@@ -107,8 +107,8 @@ pub enum DisconnectReason {
     /// The engine did not answer a request in time.
     #[error("the engine did not answer in time")]
     AnswerTimeout,
-    /// The session is established on another connection: one of ours that the engine has not missed
-    /// yet, or another client with the same session.
+    /// The session is established on another connection: an old one of this client whose end the
+    /// engine has not noticed yet, or that of another client with the same session.
     #[error("the session is established on another connection")]
     AlreadyEstablished,
     /// The session is not accepted. Fatal.
@@ -117,30 +117,30 @@ pub enum DisconnectReason {
     /// The session may not be established. Fatal.
     #[error("the engine refused to establish the session: {0:?}")]
     EstablishmentRejected(EstablishmentRejectCode),
-    /// The engine has forgotten the session, which was away or had finished, and had no live order:
-    /// its time was over, or a new session needed its place. What was sent and not answered may
-    /// have been applied before that. Fatal: begin a session under another name.
+    /// The engine has forgotten the session, which was disconnected or finished and had no live
+    /// order: it expired, or a new session needed its slot. Unanswered messages may have been
+    /// applied before that. Fatal: begin a session with another UUID.
     #[error(
         "the engine has forgotten the session: it was disconnected with no live order, and it \
          expired or another session needed its slot"
     )]
     SessionExpired,
-    /// The engine's log does not contain what this client has.
+    /// The engine's log lacks a report that this client has received.
     #[error("the engine's log lacks a report that this client has")]
     RolledBack,
-    /// Bytes that are no frame.
+    /// The engine sent bytes that are not a valid frame.
     #[error("the engine sent an invalid frame: {0}")]
     Frame(FrameFault),
-    /// A frame that makes no sense.
+    /// The engine sent a frame that cannot be decoded.
     #[error("the engine sent an invalid message: {0}")]
     Decode(DecodeFault),
-    /// A request for retransmission was refused, though what it asked for should be there.
+    /// A retransmit request was rejected, although the reports should be available.
     #[error("the engine refused to retransmit")]
     RetransmitRefused,
-    /// The engine broke a rule on which exactly-once rests. Fatal.
+    /// The engine violated a rule that exactly-once delivery depends on. Fatal.
     #[error("protocol broken: {0}")]
     Protocol(&'static str),
-    /// The application closed it.
+    /// The application closed the client.
     #[error("closed by the application")]
     Closed,
 }
@@ -161,7 +161,7 @@ impl DisconnectReason {
         }
     }
 
-    /// What the engine is told, if it can still be told.
+    /// The code of the Terminate to send for this reason, if one is to be sent.
     pub(crate) fn farewell(&self) -> Option<TerminationCode> {
         match self {
             Self::KeepaliveTimeout | Self::AnswerTimeout => Some(TerminationCode::KeepaliveTimeout),
@@ -174,7 +174,7 @@ impl DisconnectReason {
     }
 }
 
-/// A message that was not taken. Nothing was sent, no number was used.
+/// Why a message was not accepted. Nothing was sent, and no sequence number was used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SubmitError {
     /// Too many messages wait for their answer: poll, and try again.
@@ -183,10 +183,10 @@ pub enum SubmitError {
     /// The session was never established in this process, so the next number is not known yet.
     #[error("the session was never established: poll until it is")]
     NotEstablished,
-    /// The client has said that no message follows.
+    /// The application has ended the flow with [`finish`](crate::Client::finish).
     #[error("the session's flow is finished")]
     Finished,
-    /// The message has no form on the wire.
+    /// The message is an `Application::Refused`, which has no wire encoding.
     #[error("a refused message cannot be sent")]
     NotAMessage,
     /// The client is halted by a fatal disconnect, a rollback or [`close`](crate::Client::close).
@@ -204,12 +204,12 @@ pub enum ClientError {
     #[error("gave up after {attempts} attempts to connect, the last one: {last}")]
     GaveUp {
         attempts: u32,
-        /// How the last one ended.
+        /// How the last attempt ended.
         last: DisconnectReason,
     },
 }
 
-/// What a client counted.
+/// A client's statistics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counters {
     /// Sessions established, the first included.
@@ -220,14 +220,15 @@ pub struct Counters {
     pub sent: u64,
     /// Reports delivered to the application.
     pub delivered: u64,
-    /// Reports dropped because they had been delivered.
+    /// Reports dropped because they had already been delivered.
     pub duplicates: u64,
     /// Reports dropped because their sender's term was not the highest seen (SAFETY 8).
     pub stale_terms: u64,
-    /// Live reports dropped for want of memory during a retransmission, to be asked for again.
+    /// Live reports dropped because the buffer was full during a retransmission; they are requested
+    /// again.
     pub early_dropped: u64,
     /// Requests for retransmission.
     pub retransmit_requests: u64,
-    /// Reports that the engine had no more.
+    /// Reports that the engine no longer had.
     pub history_lost: u64,
 }

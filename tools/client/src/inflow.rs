@@ -1,44 +1,44 @@
 //! The session's reports, put in order: every number once, ascending, without a gap.
 //!
-//! Inputs -> outputs: sequenced messages as they arrive in; a verdict on each, and requests for
-//! retransmission, out.
+//! Inputs -> outputs: sequenced messages as they arrive -> a verdict on each, and retransmit
+//! requests.
 //! Invariants: `next` only rises; at most one request is open; reports of a sender whose term is
 //! not the highest seen are dropped (SAFETY 8).
-//! Limits: `early_bytes` of live reports that arrive before their turn; what does not fit is
-//! dropped and asked for again.
-//! Not here: bytes of connections, what a report says.
+//! Limits: `early_bytes` of live reports that arrive out of order; what does not fit is dropped and
+//! requested again.
+//! Not here: connections, the contents of reports.
 //! Source: FIXP 1.1, recoverable flow.
 
 use gavel_types::{Nanos, ReportNo, RetransmitRejectCode, Term};
 use gavel_wire::client::LastReport;
 use gavel_wire::server::Sequenced;
 
-/// After a refused request that asked for too much at once, the next one waits for this long (ns).
+/// The delay before the next retransmit request after RequestLimitExceeded (ns).
 const RETRY_NS: u64 = 10_000_000;
 
 /// What is to be done with a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Turn {
-    /// It is the next one: the application gets it.
+    /// The report is the next in sequence, and goes to the application.
     Deliver,
-    /// It was delivered before.
+    /// The report was received before.
     Duplicate,
-    /// Its sender is deposed.
+    /// The report comes from a deposed leader.
     Stale,
-    /// There is a gap before it, and it is kept.
+    /// The report follows a gap, and is buffered.
     Early,
-    /// There is a gap before it, and it will be asked for again.
+    /// The report follows a gap and cannot be buffered; it will be requested again.
     Dropped,
 }
 
-/// What a refused request comes to.
+/// The meaning of a RetransmitReject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Refusal {
-    /// The engine has no longer what lies below this number.
+    /// The engine no longer has the reports in `from..until`.
     Lost { from: ReportNo, until: ReportNo },
     /// Ask again later.
     Later,
-    /// It makes no sense.
+    /// The reject is a protocol error.
     Senseless,
 }
 
@@ -47,11 +47,11 @@ struct Open {
     from: ReportNo,
     until: ReportNo,
     granted: bool,
-    /// When there was progress last (monotone).
+    /// When the request last made progress (monotonic).
     since: Nanos,
 }
 
-/// Live reports that wait for their turn: frames with consecutive numbers.
+/// Buffered live reports that follow a gap: frames with consecutive numbers.
 struct Early {
     bytes: Vec<u8>,
     first: ReportNo,
@@ -98,12 +98,13 @@ impl Inflow {
         self.last
     }
 
-    /// True if `number` answers a message of this process, rather than of an earlier life.
+    /// True if report `number` may answer a pending message, because it was made after the last
+    /// Establish.
     pub(crate) fn is_answer(&self, number: ReportNo) -> bool {
         number >= self.answers_from
     }
 
-    /// Reports that exist and were not delivered.
+    /// The number of reports that are known to exist and were not delivered yet.
     pub(crate) fn missing(&self) -> u64 {
         self.end.0 - self.next.0
     }
@@ -113,7 +114,8 @@ impl Inflow {
         self.next >= until
     }
 
-    /// Goes back to a report: those after it that were delivered do not exist.
+    /// Rewinds to report `last` after a rollback: later reports that were delivered no longer
+    /// exist.
     pub(crate) fn go_back(&mut self, last: LastReport) {
         self.next = ReportNo(last.number.0 + 1);
         self.last = last;
@@ -134,8 +136,8 @@ impl Inflow {
         self.term = Term(0);
     }
 
-    /// A new connection, on which the next live report is `next_number`. False if the engine has
-    /// fewer reports than were delivered.
+    /// Resets for a new connection, on which the next live report is `next_number`. False if the
+    /// engine has fewer reports than were delivered.
     #[must_use]
     pub(crate) fn on_established(&mut self, next_number: ReportNo) -> bool {
         self.end = next_number;
@@ -147,7 +149,7 @@ impl Inflow {
         self.next <= next_number
     }
 
-    /// Judges a report that arrived as `frame`.
+    /// Decides what to do with a report that arrived as `frame`.
     pub(crate) fn on_report(&mut self, now: Nanos, report: &Sequenced<'_>, frame: &[u8]) -> Turn {
         if report.envelope.sender_term < self.term {
             return Turn::Stale;
@@ -167,7 +169,7 @@ impl Inflow {
         }
         let fits = early.bytes.len() + frame.len() <= early.bytes.capacity();
         if report.number != early.next || !fits {
-            // Known already, or to be asked for again.
+            // The report is either buffered already, or will be requested again.
             let known = (early.first..early.next).contains(&report.number);
             return if known { Turn::Duplicate } else { Turn::Dropped };
         }
@@ -184,13 +186,14 @@ impl Inflow {
             open.since = now;
             if self.next >= open.until {
                 self.open = None;
-                // What made the engine refuse more need not last.
+                // The engine's limit may have been temporary, so let the request size grow again.
                 self.request_now_max = self.request_now_max.saturating_mul(2).min(self.request_max);
             }
         }
     }
 
-    /// Frames whose turn has come, if there are any; [`Inflow::give_back`] the memory afterwards.
+    /// Takes the buffered frames once the gap before them is closed. Return the buffer with
+    /// [`Inflow::give_back`].
     pub(crate) fn take_ripe(&mut self) -> Option<Vec<u8>> {
         let ripe = !self.early.bytes.is_empty() && self.early.first <= self.next;
         ripe.then(|| core::mem::take(&mut self.early.bytes))
@@ -202,7 +205,7 @@ impl Inflow {
         self.early.bytes = bytes;
     }
 
-    /// The engine says that its next live report is `next`.
+    /// Handles a Sequence message: the engine's next live report is `next`.
     pub(crate) fn on_sequence(&mut self, next: ReportNo) {
         self.end = self.end.max(next);
     }
@@ -212,7 +215,7 @@ impl Inflow {
         if self.early.bytes.is_empty() { self.end } else { self.early.first }
     }
 
-    /// What to ask for now: the first number, and how many.
+    /// The retransmit request to send now, if any: its first report number and its count.
     pub(crate) fn request(&mut self, now: Nanos) -> Option<(ReportNo, u64)> {
         let gap = self.gap_end().0.saturating_sub(self.next.0);
         if gap == 0 || self.open.is_some() || now < self.retry_at {
@@ -224,7 +227,7 @@ impl Inflow {
         Some((self.next, count))
     }
 
-    /// When the open request was last answered or made (monotone).
+    /// When the open retransmit request was sent or last made progress (monotonic).
     pub(crate) fn waiting_since(&self) -> Option<Nanos> {
         self.open.map(|open| open.since)
     }
@@ -243,7 +246,7 @@ impl Inflow {
         true
     }
 
-    /// RetransmitReject.
+    /// Handles a RetransmitReject message.
     pub(crate) fn on_refused(
         &mut self,
         now: Nanos,

@@ -9,12 +9,11 @@
 //! A client with a key waits for the engine's Challenge first, and signs it in Negotiate and
 //! Establish.
 //!
-//! A session is negotiated only by a client that has neither a checkpoint nor been established
-//! before; DuplicateId then means that the engine knows the session from an earlier life, which is
-//! met by Establish from the very beginning: the engine says what it expects, and every report is
-//! sent again. After that, Establish names the lowest number that is not acknowledged and the last
-//! report delivered; what the engine has already is released, the rest is sent again under the same
-//! numbers.
+//! Only a client that has no checkpoint and was never established negotiates. DuplicateId then
+//! means that the engine knows the session from an earlier process, so the client establishes from
+//! number 1: the engine says which number it expects, and every report is sent again. Later
+//! Establish messages name the lowest unacknowledged number and the last delivered report; messages
+//! that the engine already has are released, and the rest are resent under the same numbers.
 //!
 //! Inputs -> outputs: see the methods of [`Initiator`].
 //! Invariants: those of the crate; nothing but session messages leaves before EstablishmentAck.
@@ -46,10 +45,10 @@ use gavel_wire::client::{
 use gavel_wire::frame::{MAX_CLIENT_FRAME_BYTES, split_server};
 use gavel_wire::server::{self, ServerMessage};
 
-/// Most bytes that wait to be sent. Messages beyond it wait in the window.
+/// Size of the send buffer. Messages that do not fit wait in the pending queue.
 pub const OUT_BYTES: usize = 64 << 10;
 
-/// Room in the outgoing bytes that only session messages may use.
+/// The part of the send buffer that is reserved for session messages.
 const SESSION_BYTES: usize = 4 * MAX_CLIENT_FRAME_BYTES;
 
 /// Monotone time, and UTC for the timestamps in messages.
@@ -67,14 +66,14 @@ pub type Close = DisconnectReason;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
     Offline,
-    /// What is to be signed has not come yet.
+    /// Waiting for the engine's Challenge.
     Unchallenged {
         since: Nanos,
     },
     Negotiating {
         since: Nanos,
     },
-    /// `asked` is the number with which the client said that it would begin.
+    /// Establish was sent, with `asked` as its NextSeqNo.
     Establishing {
         since: Nanos,
         asked: SeqNo,
@@ -82,13 +81,13 @@ enum State {
     Established {
         keepalive_ns: u64,
     },
-    /// Terminate was said; the engine is to close.
+    /// Terminate was sent; waiting for the engine to close.
     Closing {
         since: Nanos,
     },
 }
 
-/// How the session stands, beyond any connection.
+/// The session's state across connections.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Standing {
     /// Never established in this process.
@@ -98,9 +97,10 @@ enum Standing {
     },
     /// Established at least once: the next number is known.
     Known,
-    /// The engine lacks what was delivered; the application has not confirmed yet.
+    /// The engine has lost delivered reports, and the application has not confirmed the rollback
+    /// yet.
     RolledBack,
-    /// The application has confirmed: establish from the very beginning.
+    /// The application has confirmed the rollback: establish from sequence number 1.
     Confirmed,
     Over(DisconnectReason),
 }
@@ -114,15 +114,15 @@ pub struct Initiator {
     nonce: [u8; 32],
     ack_rule: Option<gavel_types::AckRule>,
     history: History,
-    /// Where a rollback that is not confirmed yet goes back to.
+    /// The last report that survives a rollback that is not confirmed yet.
     surviving: LastReport,
     pending: Pending,
     inflow: Inflow,
     hearsay: Hearsay,
     out: Vec<u8>,
     out_sent: usize,
-    /// Timestamp of the newest Negotiate or Establish, and of the newest RetransmitRequest: their
-    /// answers repeat them.
+    /// Timestamps of the newest Negotiate or Establish, and of the newest RetransmitRequest, which
+    /// their answers must echo.
     opened_at: Nanos,
     requested_at: Nanos,
     heard: Nanos,
@@ -135,7 +135,7 @@ const fn ns(ms: u32) -> u64 {
 }
 
 impl Initiator {
-    /// A client that is not connected. Takes all memory.
+    /// Creates a disconnected client, and allocates all its memory.
     ///
     /// # Panics
     /// If `in_flight_max`, `retransmit_max` or `keepalive_ms` is 0.
@@ -183,19 +183,19 @@ impl Initiator {
         }
     }
 
-    /// True if the engine lacks what was delivered, and the application has not confirmed yet.
+    /// True if the engine has lost delivered reports, and the application has not confirmed yet.
     #[must_use]
     pub fn is_rolled_back(&self) -> bool {
         self.standing == Standing::RolledBack
     }
 
-    /// Messages that wait for their answer.
+    /// The number of messages that wait for their answer.
     #[must_use]
     pub fn in_flight(&self) -> usize {
         self.pending.len()
     }
 
-    /// Messages that can be submitted now.
+    /// The number of messages that can be submitted now.
     #[must_use]
     pub fn room(&self) -> usize {
         if self.standing == Standing::Known {
@@ -205,13 +205,13 @@ impl Initiator {
         }
     }
 
-    /// What was counted so far.
+    /// The client's statistics so far.
     #[must_use]
     pub fn counters(&self) -> Counters {
         self.counters
     }
 
-    /// Where the client stands.
+    /// The session's current position, from which a later process can resume.
     #[must_use]
     pub fn checkpoint(&self) -> Checkpoint {
         let next_seq = match self.standing {
@@ -221,10 +221,10 @@ impl Initiator {
         Checkpoint { next_seq, last: self.inflow.last() }
     }
 
-    /// Takes a message, and says its number.
+    /// Queues a message and returns its sequence number.
     ///
     /// # Errors
-    /// [`SubmitError`]: nothing was taken.
+    /// [`SubmitError`]: the message was not queued.
     pub fn submit(&mut self, message: &Application, utc: Nanos) -> Result<SeqNo, SubmitError> {
         match self.standing {
             Standing::Known => {}
@@ -257,13 +257,13 @@ impl Initiator {
         self.forget_term();
         self.history.forget_after(&self.surviving);
         if self.finish != Finish::No {
-            // Whether the log still holds the end of the flow is not known: it is said once more.
+            // The rollback may have lost FinishedSending, so send it again.
             self.finish = Finish::Asked;
         }
         self.standing = Standing::Confirmed;
     }
 
-    /// Says Terminate, if connected, and takes no more messages.
+    /// Sends Terminate, if connected, and accepts no more messages.
     pub fn close(&mut self, now: Now) {
         if self.is_established() {
             let session = self.config.session;
@@ -305,7 +305,7 @@ impl Initiator {
     /// of a frame: the caller keeps it.
     ///
     /// # Errors
-    /// [`Close`]: the caller closes the connection, and says [`Initiator::on_disconnected`].
+    /// [`Close`]: the caller closes the connection, and calls [`Initiator::on_disconnected`].
     pub fn on_bytes(
         &mut self,
         now: Now,
@@ -314,7 +314,7 @@ impl Initiator {
     ) -> Result<usize, Close> {
         let mut read = 0;
         while let Some(frame) = split_server(&bytes[read..]).map_err(Close::Frame)? {
-            // Borrowed: moving it out of the result would stall on the stores that made it.
+            // Borrow the message: moving it out of the result causes a store-forwarding stall.
             let decoded = server::decode(&frame);
             let message = decoded.as_ref().map_err(|fault| Close::Decode(*fault))?;
             self.heard = now.mono;
@@ -345,7 +345,7 @@ impl Initiator {
                 self.begin(now);
                 Ok(())
             }
-            // A client without a key has nothing to sign with; its request says so.
+            // A client without a key ignores the Challenge; its request carries no credentials.
             (
                 State::Negotiating { .. } | State::Establishing { .. },
                 ServerMessage::Challenge { .. },
@@ -384,7 +384,7 @@ impl Initiator {
         }
     }
 
-    /// Looks at the time, and at what there is to send.
+    /// Checks the timeouts, and queues pending messages and heartbeats.
     ///
     /// # Errors
     /// [`Close`]: the engine is silent; as for [`Initiator::on_bytes`].
@@ -415,7 +415,7 @@ impl Initiator {
                 self.fill(now);
                 if now.mono.since(self.spoke) > keepalive_ns / 2 {
                     if self.finish == Finish::Said {
-                        // FIXP: the heartbeat of a flow whose end was not answered yet.
+                        // FIXP: FinishedSending serves as the heartbeat until it is answered.
                         self.say_finished(now);
                     } else {
                         let next = self.pending.next_unsent();
@@ -427,7 +427,7 @@ impl Initiator {
         Ok(())
     }
 
-    /// Moves messages and requests to the outgoing bytes, as far as there is room.
+    /// Moves messages and retransmit requests to the send buffer, as far as there is room.
     pub fn fill(&mut self, now: Now) {
         if !self.is_established() {
             return;
@@ -460,8 +460,8 @@ impl Initiator {
         self.out.len() + bytes <= OUT_BYTES
     }
 
-    /// Appends a session message. Without room nothing is said: so much waits that the engine is
-    /// not reading, and the keep-alive will end it.
+    /// Appends a session message, or drops it if the send buffer is full. The engine is then not
+    /// reading, and the keep-alive timeout will end the connection.
     fn say(&mut self, now: Now, encode: impl FnOnce(&mut [u8]) -> usize) {
         let mut frame = [0; MAX_CLIENT_FRAME_BYTES];
         let bytes = encode(&mut frame);
@@ -477,10 +477,10 @@ impl Initiator {
         &self.out[self.out_sent..]
     }
 
-    /// So many of [`Initiator::transmit`] were sent.
+    /// Records that `bytes` bytes of [`Initiator::transmit`] were sent.
     ///
     /// # Panics
-    /// If there were not so many.
+    /// If fewer bytes were waiting.
     pub fn on_sent(&mut self, bytes: usize) {
         assert!(bytes <= self.out.len() - self.out_sent, "only what is there is sent");
         self.out_sent += bytes;

@@ -1,7 +1,7 @@
 //! The client's Ed25519 key.
 //!
 //! Inputs -> outputs: the text of a key file, as `gaveld --make-key` writes it -> signatures.
-//! Invariants: the secret is wiped from memory when the key goes, and never shown.
+//! Invariants: the secret is wiped from memory when the key is dropped, and never printed.
 //! Not here: what is signed (gavel-wire's `credentials`).
 
 use ed25519_dalek::SigningKey;
@@ -29,18 +29,19 @@ impl Key {
         Self(SigningKey::from_bytes(seed))
     }
 
-    /// Reads a key file, however an editor has saved it.
+    /// Reads a key file, whatever encoding and line ends an editor has saved it with.
     ///
     /// # Errors
-    /// If it cannot be read, or does not hold exactly one key: with the line and the cause.
+    /// If the file cannot be read or does not hold exactly one key. The error names the line and
+    /// the cause.
     pub fn read(path: &Path) -> Result<Self, gavel_text::Error> {
         let text = Zeroizing::new(gavel_text::read(path)?);
         let file = path.display().to_string();
         Self::parse(&text).map_err(|why| gavel_text::Error::Text { file, why })
     }
 
-    /// Reads the text of a key file: 64 hex digits, and lines that begin with `#`. None if it is no
-    /// such text.
+    /// Parses the text of a key file: 64 hex digits, and comment lines that begin with `#`. `None`
+    /// if the text is invalid.
     #[must_use]
     pub fn from_text(text: &str) -> Option<Self> {
         Self::parse(text).ok()

@@ -10,9 +10,9 @@
 //! and [`Event`]s out.
 //! Invariants: a message that `submit` numbered is applied by the engine exactly once, or the
 //! client is told that it never will be; every report is delivered once, in order, without a gap,
-//! or the client is told which are lost; nothing is sent again that was answered, also where the
-//! engine has lost what it answered: the client is told exactly which those are.
-//! Limits: all in [`ClientConfig`]; no memory is taken after [`Client::connect`].
+//! or the client is told which are lost; an answered message is never resent, even if the engine
+//! has lost it: the client is told exactly which messages were lost.
+//! Limits: all in [`ClientConfig`]; nothing is allocated after [`Client::connect`].
 //! Not here: threads (the application polls), what orders mean, market data feeds.
 //! Source: FIXP 1.1 (idempotent client flow, recoverable server flow); SAFETY 8, 17-20.
 //!

@@ -1,7 +1,8 @@
 //! A builder for orders of every kind.
 //!
-//! Inputs -> outputs: what matters -> a NewOrderSingle with the other fields at rest.
-//! Not here: which of these go together (the engine says, by the reason of a Rejected).
+//! Inputs -> outputs: the fields that an order uses -> a NewOrderSingle with defaults in all
+//! others.
+//! Not here: which combinations are valid (the engine checks, and gives the reason in a Rejected).
 
 use gavel_types::{
     Account, ClOrdId, Nanos, NewOrder, OrdType, Price, Qty, Side, StpInstruction, SymbolId,
@@ -9,7 +10,7 @@ use gavel_types::{
 };
 use gavel_wire::client::Application;
 
-/// A new order. Day, unless it says otherwise; a market order never rests.
+/// A new order. Its time in force is Day by default; a market order never rests.
 ///
 /// ```
 /// use gavel_client::{Application, Order};
@@ -118,7 +119,7 @@ impl Order {
         self.with(|order| order.time_in_force = time_in_force)
     }
 
-    /// Whole at once, or not at all.
+    /// Fill or kill: trades in full at once, or is cancelled.
     #[must_use]
     pub fn fill_or_kill(self) -> Self {
         self.time_in_force(TimeInForce::Fok)
@@ -136,13 +137,13 @@ impl Order {
         self.with(|order| order.account = account)
     }
 
-    /// Tag 110: so much at once, or nothing.
+    /// Tag 110: the order trades only if at least this quantity can trade at once.
     #[must_use]
     pub fn min_qty(self, min_qty: Qty) -> Self {
         self.with(|order| order.min_qty = min_qty)
     }
 
-    /// Tag 1138: shows so much at a time.
+    /// Tag 1138: makes the order an iceberg that displays this quantity at a time.
     #[must_use]
     pub fn display_qty(self, display_qty: Qty) -> Self {
         self.with(|order| order.display_qty = display_qty)
@@ -161,25 +162,26 @@ impl Order {
         self.with(|order| order.exec_inst |= exec_inst::POST_ONLY)
     }
 
-    /// Never trades on entry: its price is one tick short of the other side's best if it would.
+    /// Never trades on entry: if it would, it is repriced one tick away from the other side's best
+    /// price.
     #[must_use]
     pub fn post_only_slide(self) -> Self {
         self.with(|order| order.exec_inst |= exec_inst::POST_ONLY_SLIDE)
     }
 
-    /// Trades whole or not at all, but may wait for it.
+    /// All or none: trades only in full, and may rest until that is possible.
     #[must_use]
     pub fn all_or_none(self) -> Self {
         self.with(|order| order.exec_inst |= exec_inst::ALL_OR_NONE)
     }
 
-    /// Tag 2964: what happens where it would trade with an order of the same owner.
+    /// Tag 2964: what happens if the order would trade with an order of the same owner.
     #[must_use]
     pub fn self_trade(self, instruction: StpInstruction) -> Self {
         self.with(|order| order.stp = instruction)
     }
 
-    /// Tag 2362: whose order it is, if neither the account nor the session says.
+    /// Tag 2362: the owner for self-trade prevention, in place of the account or the session.
     #[must_use]
     pub fn smp_id(self, smp_id: u64) -> Self {
         self.with(|order| order.stp_id = smp_id)

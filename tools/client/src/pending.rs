@@ -1,7 +1,7 @@
 //! Messages that wait for their answer, kept as the bytes that were or will be sent.
 //!
-//! Inputs -> outputs: messages in, in order; frames to send out; answers in, which release the
-//! oldest.
+//! Inputs -> outputs: messages, in order -> frames to send; answers -> the oldest message is
+//! released.
 //! Invariants: numbers are consecutive; what was sent is a prefix; only the oldest is ever
 //! released.
 //! Limits: `in_flight_max` slots of [`SLOT_BYTES`], taken at construction.
@@ -11,7 +11,7 @@ use crate::answer::{Answer, Request};
 use gavel_types::{Nanos, SeqNo};
 use gavel_wire::client::{Application, encode_application};
 
-/// Longest application message of a client: NewOrderSingle with its headers is 99.
+/// Room for the longest application message (bytes): NewOrderSingle with its headers takes 99.
 pub(crate) const SLOT_BYTES: usize = 120;
 
 #[derive(Clone, Copy)]
@@ -23,18 +23,18 @@ struct Slot {
 
 const EMPTY: Slot = Slot { request: Request::NONE, len_bytes: 0, bytes: [0; SLOT_BYTES] };
 
-/// An answer to something that was not the oldest message under way.
+/// Error: a report does not answer the oldest message in flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Mismatch;
 
 /// A bounded queue of messages.
 pub(crate) struct Pending {
-    /// A ring; slot of number n is n modulo its length.
+    /// A ring buffer: sequence number n is in slot n modulo its length.
     slots: Box<[Slot]>,
-    /// Number of the oldest.
+    /// The sequence number of the oldest message.
     first: SeqNo,
     len: usize,
-    /// How many of them were handed out to be sent, on the present connection.
+    /// How many messages were handed out for sending on the current connection.
     sent: usize,
 }
 
@@ -63,7 +63,7 @@ impl Pending {
         self.len
     }
 
-    /// How many were handed out to be sent, on the present connection or, before
+    /// How many messages were handed out for sending on the current connection or, before
     /// [`Pending::rewind`], on the last one.
     pub(crate) fn sent(&self) -> usize {
         self.sent
@@ -77,10 +77,10 @@ impl Pending {
         (self.first.0 as usize).wrapping_add(offset) % self.slots.len()
     }
 
-    /// Appends a message. None if it has no form on the wire.
+    /// Appends a message and returns its number; `None` if the message has no wire encoding.
     ///
     /// # Panics
-    /// If it is full.
+    /// If the queue is full.
     pub(crate) fn push(&mut self, message: &Application, transact_time: Nanos) -> Option<SeqNo> {
         assert!(!self.is_full(), "the window is checked before a message enters");
         let at = self.place(self.len);
@@ -101,18 +101,18 @@ impl Pending {
         })
     }
 
-    /// What [`Pending::unsent`] gave was taken.
+    /// Marks the message that [`Pending::unsent`] returned as sent.
     pub(crate) fn mark_sent(&mut self) {
         assert!(self.sent < self.len, "only what is there is sent");
         self.sent += 1;
     }
 
-    /// Nothing has been sent: the connection is new.
+    /// Marks all messages as unsent, for a new connection.
     pub(crate) fn rewind(&mut self) {
         self.sent = 0;
     }
 
-    /// Sets the number of the next message, while there is none.
+    /// Sets the number of the next message. The queue must be empty.
     pub(crate) fn start_at(&mut self, next: SeqNo) {
         assert!(self.len == 0, "messages are numbered once the engine has said where to begin");
         self.first = next;
@@ -135,7 +135,7 @@ impl Pending {
         self.sent = self.sent.saturating_sub(count);
     }
 
-    /// Releases the oldest message if `answer` answers it; says its number and its name.
+    /// Releases the oldest message if `answer` answers it, and returns its sequence number and id.
     #[inline]
     pub(crate) fn release(&mut self, answer: Answer) -> Result<(SeqNo, u64), Mismatch> {
         let oldest = self.slots[self.place(0)].request;
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn renumbering_keeps_order_wherever_the_ring_turned() {
+    fn renumbering_keeps_the_order_at_every_ring_position() {
         for start in 1..9 {
             for to in 1..9 {
                 let mut pending = Pending::new(4);
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_message_is_no_message() {
+    fn a_refused_message_cannot_be_queued() {
         let refused = RejectedMessage {
             ref_template: 100,
             reason: gavel_types::BusinessRejectReason::Other,

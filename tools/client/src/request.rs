@@ -7,7 +7,7 @@ use gavel_types::{
 };
 use gavel_wire::client::Application;
 
-/// A limit order, where the fields are at hand by name; see [`Order`] for every other kind.
+/// A limit order as a struct with named fields; see [`Order`] for every other kind.
 ///
 /// ```
 /// use gavel_client::{Application, Limit};
@@ -25,7 +25,7 @@ use gavel_wire::client::Application;
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limit {
-    /// Tag 11: the order's name, unique among the session's live orders, not 0.
+    /// Tag 11: the order's id, unique among the session's live orders, not 0.
     pub cl_ord_id: ClOrdId,
     /// Tag 48.
     pub symbol: SymbolId,
@@ -53,8 +53,8 @@ impl From<Limit> for Application {
     }
 }
 
-/// An OrderMassActionRequest: cancels the session's live orders that match. Every order is reported
-/// as Canceled, and then how many they were.
+/// An OrderMassActionRequest: cancels the session's live orders that match. Each order gets a
+/// Canceled report, and a final report gives their count.
 ///
 /// ```
 /// use gavel_client::{Application, MassCancel};
@@ -66,7 +66,7 @@ impl From<Limit> for Application {
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MassCancel {
-    /// Tag 11: name of this request, not 0.
+    /// Tag 11: the id of this request, not 0.
     pub cl_ord_id: ClOrdId,
     /// Tag 48: one symbol, or all.
     pub symbol: Option<SymbolId>,
@@ -123,8 +123,8 @@ impl From<StatusOf> for Application {
     }
 }
 
-/// An OrderReduceRequest: takes from what is open of a live order of the session, which keeps its
-/// place. All that is open, or more, cancels it.
+/// An OrderReduceRequest: reduces the open quantity of one of the session's live orders, which
+/// keeps its time priority. Reducing by the whole open quantity, or more, cancels the order.
 ///
 /// ```
 /// use gavel_client::{Application, Reduce};
@@ -142,7 +142,7 @@ impl From<StatusOf> for Application {
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Reduce {
-    /// Tag 11: name of this request, not 0. The order keeps its own.
+    /// Tag 11: the id of this request, not 0. The order keeps its own ClOrdID.
     pub cl_ord_id: ClOrdId,
     /// Tag 41; looked at only if `order_id` is 0.
     pub orig_cl_ord_id: ClOrdId,

@@ -5,7 +5,8 @@
 //!                       \_________ each node once, without a pause _________/
 //! ```
 //!
-//! Inputs -> outputs: how each connection ended in; an address and a pause out.
+//! Inputs -> outputs: how each connection ended -> the next address, and the pause before trying
+//! it.
 //! Invariants: between two pauses no address is tried twice, so neither a loop of Redirects nor a
 //! redirect to a dead node keeps a client busy. The exception is a newly elected node that names
 //! itself, which is tried once more.
@@ -21,40 +22,41 @@ use std::time::{Duration, Instant};
 /// Most addresses that are tried in turn, those learned from nodes included: a cluster has no more.
 const NODES_MAX: usize = 31;
 
-/// How long the first connection to one of several nodes may take to be made: each that takes too
-/// long allows the next one twice as much.
+/// The initial connect timeout for each of several nodes. It doubles with each timeout of that
+/// node.
 const PATIENCE: Duration = Duration::from_millis(100);
 const PATIENCE_MAX: Duration = Duration::from_secs(5);
 
-/// A node that did not answer is left out for so many times as long as was waited for it.
+/// A node that did not answer is skipped for this multiple of its connect timeout.
 const SILENCE_FACTOR: u32 = 8;
 
-/// With several nodes a pause is at most this part of the time without a session: an election that
-/// took 100 ms is noticed 6 ms later at most.
+/// With several nodes, a pause is at most the time without a session divided by this: an election
+/// that took 100 ms is noticed at most 6 ms later.
 const AWAY_PART: u32 = 16;
 
-/// A session that was lost sooner is not worth another attempt without a pause.
+/// If a session is lost sooner than this after it was established, the client pauses before it
+/// reconnects.
 const LASTING: Duration = Duration::from_millis(10);
 
-/// Whom a client lets nodes of a cluster send it to.
+/// Which redirects from a cluster's nodes a client follows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Follow {
-    /// To the addresses in [`ClientConfig::addrs`]. Where a node names another one, these are tried
-    /// in turn.
+    /// Only those to addresses in [`ClientConfig::addrs`]. If a node names another address, the
+    /// configured ones are tried in turn.
     #[default]
     Configured,
-    /// Anywhere. Addresses that nodes name are then tried in turn as well, so that one of a
-    /// cluster's is enough to begin with.
+    /// All of them. Addresses that nodes name join those that are tried in turn, so one address of
+    /// a cluster is enough to begin with.
     Any,
 }
 
 struct Node {
     addr: SocketAddr,
-    /// How long a connection to it may take to be made.
+    /// The node's connect timeout.
     patience: Duration,
-    /// It did not answer, and is left out until then.
+    /// After a timeout, the node is skipped until this time.
     silent_until: Option<Instant>,
-    /// How often it was asked since the last pause.
+    /// Connection attempts to the node since the last pause.
     asked: u32,
 }
 
@@ -68,23 +70,23 @@ impl Node {
     }
 }
 
-/// The way to the node that leads.
+/// Chooses the nodes to connect to, in search of the leader.
 pub(crate) struct Route {
     nodes: Vec<Node>,
     follow: Follow,
-    /// Whose turn it is.
+    /// The next position in the round-robin order of connection attempts.
     turn: usize,
-    /// Whose turn it is to be asked while another one is silent.
+    /// The next position in the round-robin order of probes.
     beside: usize,
-    /// Whom to ask instead.
+    /// A node to try next, out of turn, such as the target of a redirect.
     named: Option<usize>,
     /// The address tried last.
     at: Option<usize>,
     backoff: Backoff,
 }
 
-/// Pauses between attempts: doubling, up to a quarter more or less by chance, so that clients that
-/// lost one engine do not come back in step.
+/// Exponential backoff with a jitter of 25% either way, so that clients that lost the same engine
+/// do not reconnect in step.
 struct Backoff {
     min_ms: u32,
     max_ms: u32,
@@ -110,7 +112,7 @@ impl Backoff {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Ended {
     pub(crate) reason: DisconnectReason,
-    /// For how long it had carried the session; None if it never did.
+    /// How long the connection had carried the session; `None` if it never did.
     pub(crate) served: Option<Duration>,
     /// For how long there has been no session.
     pub(crate) away: Duration,
@@ -120,7 +122,7 @@ impl Route {
     /// Begins at the first of the addresses.
     ///
     /// # Panics
-    /// If there is none.
+    /// If there is no address.
     pub(crate) fn new(config: &ClientConfig, follow: Follow) -> Self {
         assert!(!config.addrs.is_empty(), "a client has somewhere to go");
         let seed = config.session.0.iter().fold(0u64, |seed, byte| {
@@ -140,7 +142,7 @@ impl Route {
         }
     }
 
-    /// The address that was asked last.
+    /// The address that was tried last.
     pub(crate) fn address(&self) -> Option<SocketAddr> {
         self.at.map(|at| self.nodes[at].addr)
     }
@@ -153,7 +155,7 @@ impl Route {
         }
     }
 
-    /// Whom to connect to now.
+    /// The address to connect to now.
     pub(crate) fn next(&mut self, now: Instant) -> SocketAddr {
         let at = self.named.take().unwrap_or_else(|| {
             let (turn, count) = (self.turn, self.nodes.len());
@@ -168,8 +170,8 @@ impl Route {
         self.nodes[at].addr
     }
 
-    /// The connection to the address asked last is over, or could not be made: how long to wait
-    /// before the next attempt.
+    /// Records that the last connection has ended or failed, and returns how long to wait before
+    /// the next attempt.
     pub(crate) fn after(&mut self, ended: &Ended, now: Instant) -> Duration {
         let Some(at) = self.at else { return Duration::ZERO };
         let reason = ended.reason;
@@ -189,7 +191,7 @@ impl Route {
                 });
                 self.named.is_some() || self.is_anybody_due(now)
             }
-            // It leads, and has not missed the last connection yet.
+            // The node is the leader, and has not noticed yet that the previous connection is gone.
             DisconnectReason::AlreadyEstablished => {
                 self.named = Some(at);
                 false
@@ -211,7 +213,7 @@ impl Route {
         self.nodes.len() > 1
     }
 
-    /// Whom to ask while the node at the last address is silent: each of the others in turn.
+    /// The next node to probe while the current one is silent: each of the others in turn.
     pub(crate) fn beside(&mut self) -> Option<SocketAddr> {
         let (here, count) = (self.address()?, self.nodes.len());
         let mut in_turn = (self.beside..self.beside + count).map(|n| n % count);
@@ -220,7 +222,7 @@ impl Route {
         Some(self.nodes[at].addr)
     }
 
-    /// One that was asked so is where the client is connected to now.
+    /// Records that the client has moved to a probed node.
     pub(crate) fn arrive(&mut self, addr: SocketAddr) {
         self.at = self.nodes.iter().position(|node| node.addr == addr);
         let at = self.at.expect("only known nodes are asked");
@@ -239,12 +241,13 @@ impl Route {
         }
     }
 
-    /// The next attempt goes to the address that was asked last.
+    /// Directs the next attempt to the address that was tried last.
     pub(crate) fn stay(&mut self) {
         self.named = self.at;
     }
 
-    /// Where an address stands among the nodes, if it may be asked.
+    /// The index of the node with this address. An unknown address is added under [`Follow::Any`],
+    /// if there is room; otherwise `None`.
     fn known(&mut self, addr: SocketAddr) -> Option<usize> {
         let at = self.nodes.iter().position(|node| node.addr == addr);
         let may_learn = self.follow == Follow::Any && self.nodes.len() < NODES_MAX;
@@ -267,7 +270,7 @@ impl Route {
         self.backoff.pause(longest)
     }
 
-    /// From here on every node may be asked once more.
+    /// Starts a new round, in which every node may be tried once more.
     fn rest(&mut self) {
         self.nodes.iter_mut().for_each(|node| node.asked = 0);
     }

@@ -5,40 +5,41 @@
 //! ```
 //!
 //! Invariants: the pause between probes grows with the silence, so a long silence costs few probes.
-//! Limits: [`PAUSE_MAX`] between two questions.
+//! Limits: [`PAUSE_MAX`] between two probes.
 //! Not here: choosing a node (route.rs), probing it (client/elsewhere.rs).
 
 use std::time::{Duration, Instant};
 
-/// An engine that answers orders needs a small part of it, also where its disk is slow.
+/// The silence before the first probe. A working engine answers far sooner, even with a slow disk.
 pub(crate) const QUIET: Duration = Duration::from_millis(30);
 
-/// A pause is this part of the silence. What a new leader may not say yet takes longer.
+/// The pause between probes is the length of the silence divided by this. A new leader's hold-back
+/// takes longer than that.
 const SILENCE_PART: u32 = 8;
 
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
-/// A node that owes an answer.
+/// The probe schedule while the serving node owes an answer.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Silence {
     since: Instant,
-    /// When another one is asked next.
+    /// When the next probe is due.
     due: Instant,
 }
 
 impl Silence {
-    /// It owes one from now on.
+    /// Starts timing a silence that begins at `now`.
     pub(crate) fn new(now: Instant) -> Self {
         Self { since: now, due: now + QUIET }
     }
 
-    /// How long it takes until another node is to be asked.
+    /// The time until the next probe is due.
     pub(crate) fn patience(&self, now: Instant) -> Duration {
         self.due.saturating_duration_since(now)
     }
 
-    /// Another node was asked, and knew nothing.
+    /// Schedules the next probe, after one that found no new leader.
     pub(crate) fn go_on(&mut self, now: Instant) {
         let pause = (now - self.since) / SILENCE_PART;
         self.due = now + pause.clamp(PAUSE_MIN, PAUSE_MAX);
@@ -50,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn questions_come_soon_and_then_ever_more_seldom() {
+    fn probes_start_soon_and_then_become_less_frequent() {
         let start = Instant::now();
         let (mut silence, mut now, mut asked) = (Silence::new(start), start, Vec::new());
         while now < start + Duration::from_secs(60) {

@@ -2,8 +2,8 @@
 //! [`SequencedBody::Steering`](crate::SequencedBody::Steering), or by a BusinessMessageReject if
 //! the session's key lacks the role admin.
 //!
-//! Inputs -> outputs: what matters -> a message.
-//! Not here: whether the values go together (the engine says, by the report's result).
+//! Inputs -> outputs: a request id and values -> a message.
+//! Not here: validating the values (the engine does, and gives the result in its report).
 
 use gavel_types::{
     Account, BandAction, DefineSymbol, Kill, KillAction, KillScope, Price, Qty, RiskScope,
@@ -11,7 +11,8 @@ use gavel_types::{
 };
 use gavel_wire::client::Application;
 
-/// A request of this name, not 0, which the answer repeats.
+/// A builder for administrative requests. The field is the request id, not 0, which the answer
+/// repeats.
 ///
 /// ```
 /// use gavel_client::{Application, Bands, KillParty, RiskLimits, RiskParty, Steer, SymbolRules};
@@ -42,7 +43,7 @@ use gavel_wire::client::Application;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Steer(pub u64);
 
-/// What SecurityDefinitionRequest says of a symbol.
+/// A symbol's trading rules, as sent in a SecurityDefinitionRequest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SymbolRules {
     /// Smallest price step (units of 10^-9), at least 1.
@@ -59,20 +60,20 @@ pub struct SymbolRules {
     pub qty_scale: u8,
     /// How far from the other side's best a market order trades; 0 for any distance.
     pub protection: Price,
-    /// What an order's default of self-trade prevention means; not Default itself.
+    /// Self-trade prevention for orders that specify none; must not be `Default`.
     pub stp: StpInstruction,
 }
 
-/// What PriceBandsRequest says of a symbol.
+/// A symbol's price bands, as sent in a PriceBandsRequest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Bands {
-    /// No limit price below; 0 for none.
+    /// The lowest allowed limit price; 0 for none.
     pub low: Price,
-    /// No limit price above; [`Price::NULL`] for none.
+    /// The highest allowed limit price; [`Price::NULL`] for none.
     pub high: Price,
-    /// No trade further from the last one; 0 for none.
+    /// The greatest allowed distance of a trade from the last trade's price; 0 for none.
     pub dynamic: Price,
-    /// What happens at either.
+    /// What happens when a band is breached.
     pub action: BandAction,
 }
 
@@ -82,7 +83,7 @@ impl Bands {
         Self { low: Price(0), high: Price::NULL, dynamic: Price(0), action: BandAction::Reject };
 }
 
-/// Whom limits of risk are for.
+/// The account or session that risk limits apply to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RiskParty {
     /// One account, not 0.
@@ -91,14 +92,14 @@ pub enum RiskParty {
     Session(SessionSlot),
 }
 
-/// What PartyRiskLimitsRequest says. 0 is no limit.
+/// Risk limits, as sent in a PartyRiskLimitsRequest. 0 means no limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RiskLimits {
     /// Largest quantity of one order.
     pub qty_max: Qty,
     /// Largest price times quantity of one order (units of 10^-9 of the quote currency).
     pub notional_max: u64,
-    /// Largest position in one symbol, if everything live traded. Accounts only.
+    /// Largest position in one symbol, assuming that all live orders fill. Accounts only.
     pub position_max: Qty,
     /// Furthest price from the last trade.
     pub collar: Price,
@@ -106,13 +107,13 @@ pub struct RiskLimits {
     pub orders_max: u32,
     /// Orders and replaces a second.
     pub rate_per_s: u32,
-    /// Orders and replaces at once, at least 1 if there is a rate.
+    /// Largest burst of orders and replaces; at least 1 if there is a rate.
     pub rate_burst: u32,
-    /// The same order again within so long is refused (ms).
+    /// An identical order within this time is rejected (ms).
     pub duplicate_ms: u32,
 }
 
-/// Whom a kill switch is for.
+/// The scope of a kill switch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KillParty {
     /// The whole venue.
@@ -159,7 +160,7 @@ impl Steer {
         Application::SetPhase(SetPhase { request_id: self.0, reference, symbol, phase, reserved })
     }
 
-    /// PriceBandsRequest: a symbol's bands, instead of those before.
+    /// PriceBandsRequest: replaces a symbol's price bands.
     #[must_use]
     pub fn bands(self, symbol: SymbolId, bands: &Bands) -> Application {
         let Bands { low, high, dynamic, action } = *bands;
@@ -174,7 +175,7 @@ impl Steer {
         })
     }
 
-    /// PartyRiskLimitsRequest: limits, instead of those before.
+    /// PartyRiskLimitsRequest: replaces the risk limits of an account or a session.
     #[must_use]
     pub fn risk(self, whose: RiskParty, limits: &RiskLimits) -> Application {
         let (scope, target) = match whose {
@@ -198,7 +199,7 @@ impl Steer {
         })
     }
 
-    /// PartyActionRequest: throws a kill switch, or takes it back.
+    /// PartyActionRequest: activates or releases a kill switch.
     #[must_use]
     pub fn kill(self, whose: KillParty, action: KillAction) -> Application {
         let (scope, target) = match whose {

@@ -1,11 +1,11 @@
-//! A program that names all that a client is told, and all that it tells: it is to compile for as
-//! long as its major version does.
+//! Names every field of the client's configuration and counters, and every event. It must keep
+//! compiling within a major version.
 
 use gavel_client::{Client, ClientConfig, Counters, Event};
 use gavel_types::SessionUuid;
 use std::io::ErrorKind;
 
-/// Without `..`: a new field would be missing here.
+/// Written without `..`, so that a new field breaks the build.
 fn config() -> ClientConfig {
     ClientConfig {
         addrs: Vec::new(),
@@ -26,7 +26,7 @@ fn config() -> ClientConfig {
     }
 }
 
-/// Without `_`: a new variant would be missing here.
+/// Written without a `_` arm, so that a new variant breaks the build.
 fn name(event: &Event<'_>) -> &'static str {
     match event {
         Event::Established(_) => "established",

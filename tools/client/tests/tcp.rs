@@ -51,7 +51,7 @@ fn a_client_that_nobody_answers_gives_up_in_time() {
 }
 
 #[test]
-fn a_broken_connection_is_made_again_and_said() {
+fn a_broken_connection_is_reported_and_reopened() {
     let (listener, addr) = listener();
     let mut client = Client::connect(config(addr)).unwrap();
     for _ in 0..3 {

@@ -2,16 +2,18 @@
 //! paused node does not break its connections.
 //!
 //! ```text
-//! no answer for a while --> another node is asked --> it knows of no newer leader: stay
+//! no answer for a while --> probe another node --> it knows of no newer leader: stay
 //!                                ^                                 |
 //!                                +----------- a pause -------------+
-//!                                                --> it leads, or says who does: go over
+//!                                              --> it leads, or names the leader: move there
 //! ```
 //!
-//! Invariants: with one address there is no second connection; the address of the first one is
-//! never asked; the first one stays until a newer leader is known, and carries on if it speaks.
-//! Limits: one node is asked at a time, for [`CONNECT_MAX`] and [`ANSWER_MAX`] at most.
-//! Not here: what is asked and what answers mean (initiator/elsewhere.rs), when (silence.rs).
+//! Invariants: with one address there is no second connection; the serving node's address is never
+//! probed; the first connection stays open until a newer leader is known, and remains in use if its
+//! node answers again.
+//! Limits: one node is probed at a time, for [`CONNECT_MAX`] and [`ANSWER_MAX`] at most.
+//! Not here: the probe and the meaning of its answers (initiator/elsewhere.rs), its timing
+//! (silence.rs).
 
 use super::{Client, Link, is_made};
 use crate::event::{DisconnectReason, Event};
@@ -25,36 +27,37 @@ use std::io::{ErrorKind, Read, Write};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-/// How long a connection to the other node may take to be made.
+/// The connect timeout of a probe.
 const CONNECT_MAX: Duration = Duration::from_millis(100);
 
-/// How long its answer may take. A new leader says nothing before the old one's lease is over.
+/// How long a probed node may take to answer. A new leader is silent until the old one's lease
+/// ends.
 const ANSWER_MAX: Duration = Duration::from_millis(250);
 
-/// How long to wait for readiness where a connection may fail without a sign of it.
+/// The polling interval during a probe, because a connect can fail without a readiness event.
 const LOOK: Duration = Duration::from_millis(10);
 
-/// What was asked of other nodes while the one that serves the session was silent.
+/// Counts of the probes sent to other nodes while the serving node was silent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Probes {
-    /// Second connections that were begun.
+    /// Probe connections that were started.
     pub asked: u64,
-    /// Newer leaders that were found so, and gone over to.
+    /// Probes that found a newer leader, to which the client then moved.
     pub moved: u64,
 }
 
-/// A node that is being asked.
+/// The connection to a node that is being probed.
 struct Visit {
     stream: TcpStream,
     addr: SocketAddr,
     since: Instant,
     is_connected: bool,
-    /// None until it was said.
+    /// The probe's Establish; `None` until it is sent.
     inquiry: Option<Inquiry>,
 }
 
-/// What a [`Client`] knows of its silent node, and of whom it asks.
+/// A [`Client`]'s probing state: the serving node's silence, and the probe in progress.
 pub(super) struct Elsewhere {
     silence: Option<Silence>,
     visit: Option<Visit>,
@@ -63,11 +66,11 @@ pub(super) struct Elsewhere {
     probes: Probes,
 }
 
-/// What became of a visit.
+/// The result of advancing a probe.
 enum Step {
-    /// Nothing new.
+    /// No answer yet.
     Waits,
-    /// It is over, and was in vain.
+    /// The probe has failed or timed out.
     Over,
     Found(Finding),
 }
@@ -79,28 +82,28 @@ impl Elsewhere {
         Self { silence: None, visit: None, input, input_used: 0, probes }
     }
 
-    /// The node that serves the session has said something.
+    /// Resets the silence timer: the serving node has sent something.
     pub(super) fn on_heard(&mut self) {
         self.silence = None;
     }
 }
 
 impl Client {
-    /// The session's socket, for a program that waits for several clients at once. It is another
-    /// one after a reconnection, and second connections are not named: poll at intervals as well.
+    /// The session's socket, for a program that waits on several clients at once. It changes after
+    /// a reconnection, and probe connections are not covered, so also poll at intervals.
     #[must_use]
     pub fn socket(&self) -> Option<std::os::fd::RawFd> {
         let Link::Open { stream } = &self.link else { return None };
         Some(std::os::fd::AsRawFd::as_raw_fd(stream))
     }
 
-    /// What was asked of other nodes while the one that serves the session was silent.
+    /// Counts of the probes sent to other nodes while the serving node was silent.
     #[must_use]
     pub fn probes(&self) -> Probes {
         self.elsewhere.probes
     }
 
-    /// How long [`Client::wait`] may take before another node is to be asked.
+    /// How long [`Client::wait`] may block before a probe needs attention.
     pub(super) fn until_elsewhere(&self) -> Duration {
         match &self.elsewhere {
             _ if !self.is_kept_waiting() => Duration::MAX,
@@ -114,7 +117,7 @@ impl Client {
         self.route.has_others() && self.session.awaits_answer()
     }
 
-    /// To be called after each turn on the open connection.
+    /// Starts or advances a probe if the serving node is silent. Called after each `drive`.
     pub(super) fn look_elsewhere(&mut self, sink: &mut impl FnMut(Event<'_>)) {
         if !self.is_kept_waiting() {
             (self.elsewhere.silence, self.elsewhere.visit) = (None, None);
@@ -122,7 +125,7 @@ impl Client {
         }
         let now = Instant::now();
         let Some(silence) = &self.elsewhere.silence else {
-            // It has spoken: whatever another node would say is out of date.
+            // The silence starts now, so the answer to an earlier probe would be out of date.
             (self.elsewhere.silence, self.elsewhere.visit) = (Some(Silence::new(now)), None);
             return;
         };
@@ -139,7 +142,8 @@ impl Client {
                 let addr = self.elsewhere.visit.as_ref().map(|visit| visit.addr);
                 addr.map(DisconnectReason::NewLeader)
             }
-            // Where we are already: it was elected again, and ends this connection itself.
+            // The named leader is the serving node: it was re-elected, and will close this
+            // connection itself.
             Step::Found(Finding::Named(primary))
                 if Some(primary.address) == self.route.address() =>
             {
@@ -160,8 +164,8 @@ impl Client {
         }
     }
 
-    /// The connection is gone. A node that is being asked is the next one; else the next attempt
-    /// is made in the same breath, if it is time for it.
+    /// Handles the loss of the connection. A probe connection takes its place if possible;
+    /// otherwise the client reconnects at once if no backoff is due.
     pub(super) fn lose(&mut self, reason: DisconnectReason, sink: &mut impl FnMut(Event<'_>)) {
         self.elsewhere.silence = None;
         let visit = self.elsewhere.visit.take();
@@ -182,7 +186,7 @@ impl Client {
         }
     }
 
-    /// The connection on which another node was asked carries the session from here on.
+    /// Makes the probe connection the session's connection.
     fn go_over(
         &mut self,
         stream: TcpStream,
@@ -213,7 +217,7 @@ impl Client {
         Some(Visit { stream, addr, since: now, is_connected: false, inquiry: None })
     }
 
-    /// One turn on the second connection.
+    /// Advances the probe connection: connects, sends Establish, reads the answer.
     fn step(&mut self, now: Instant) -> Step {
         let Some(visit) = &mut self.elsewhere.visit else { return Step::Over };
         if !visit.is_connected {
@@ -247,7 +251,7 @@ impl Client {
         }
     }
 
-    /// Says Establish on the second connection; false if that is not possible at once.
+    /// Sends Establish on the probe connection; false if it cannot be written at once.
     fn inquire(&mut self, nonce: &[u8; 32]) -> bool {
         let now = self.now();
         let Some(visit) = &mut self.elsewhere.visit else { return false };
@@ -257,7 +261,7 @@ impl Client {
         visit.stream.write(&frame[..bytes]).is_ok_and(|written| written == bytes)
     }
 
-    /// Looks at what the other node has said; None if that is no answer yet.
+    /// Decodes what the probed node has sent; `None` if there is no answer yet.
     fn understand(&mut self) -> Option<Step> {
         let Elsewhere { visit, input, input_used, .. } = &mut self.elsewhere;
         let Ok(frame) = split_server(&input[..*input_used]) else { return Some(Step::Over) };

@@ -1,8 +1,8 @@
 //! Tracks the cluster's leader, and ignores deposed ones.
 //!
-//! Inputs -> outputs: terms and generations as they are heard -> whom to believe.
-//! Invariants: the generation only rises (SAFETY 16); the term does, but for a rollback that the
-//! application has confirmed (SAFETY 8).
+//! Inputs -> outputs: the terms and generations in nodes' messages -> whether a node is current.
+//! Invariants: the generation only rises (SAFETY 16); so does the term, except after a rollback
+//! that the application has confirmed (SAFETY 8).
 //! Not here: which node to connect to (route.rs).
 
 use super::{Close, Initiator, Now, ns};
@@ -10,23 +10,24 @@ use gavel_types::{Nanos, Term};
 use gavel_wire::server::{Primary, TermRuns, generation_of};
 use std::net::SocketAddr;
 
-/// What a client has heard of the cluster that it trades with.
+/// What a client has learned about the cluster that it trades with.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Cluster {
-    /// Which cluster under its name: a higher one has taken the place of all lower ones.
+    /// The cluster's generation: a higher one replaces all lower ones of the same name.
     pub generation: u32,
     /// The newest term seen.
     pub term: Term,
-    /// Nodes that sent the client to the one that leads.
+    /// Times that a node redirected the client to the leader.
     pub redirects: u64,
     /// Times that a deposed node named its successor.
     pub new_leaders: u64,
-    /// Nodes that spoke for a leader that was replaced, and were not believed.
+    /// Answers that were ignored because their term or generation was outdated.
     pub deposed: u64,
 }
 
-/// Beside the newest term, which the reports' sender has to have as well.
+/// The client's knowledge of the cluster, apart from the newest term, which `Inflow` keeps to check
+/// reports.
 #[derive(Debug, Default)]
 pub(super) struct Hearsay {
     heard: Cluster,
@@ -37,7 +38,7 @@ pub(super) struct Hearsay {
 }
 
 impl Initiator {
-    /// What was heard of the cluster so far.
+    /// What the client has learned about the cluster so far.
     #[must_use]
     pub fn cluster(&self) -> Cluster {
         let term = self.inflow.term();
@@ -45,17 +46,17 @@ impl Initiator {
         Cluster { generation, term, ..self.hearsay.heard }
     }
 
-    /// Redirect: where to go instead.
+    /// Handles a Redirect, and returns the reason to close the connection.
     pub(super) fn on_redirect(&mut self, primary: &Primary) -> Close {
         self.on_primary(primary, |heard| &mut heard.redirects, Close::Redirected)
     }
 
-    /// NewLeaderEvent: where to go from here.
+    /// Handles a NewLeaderEvent, and returns the reason to close the connection.
     pub(super) fn on_new_leader(&mut self, primary: &Primary) -> Close {
         self.on_primary(primary, |heard| &mut heard.new_leaders, Close::NewLeader)
     }
 
-    /// The same, said by another node: the one that serves the session is silent.
+    /// Handles a new leader that a probed node named while the serving node is silent.
     pub(crate) fn on_successor(&mut self, primary: &Primary) -> Close {
         self.on_primary(primary, |heard| &mut heard.redirects, Close::NewLeader)
     }
@@ -100,7 +101,8 @@ impl Initiator {
         Ok(())
     }
 
-    /// The application accepts a log that may have older terms; the generation stays.
+    /// Forgets the newest term, because the application accepts a log that may have older ones. The
+    /// generation is kept.
     pub(super) fn forget_term(&mut self) {
         self.hearsay.heard.generation = self.cluster().generation;
         self.inflow.forget_term();

@@ -4,8 +4,8 @@
 //! redirect.
 //!
 //! Inputs -> outputs: the session as it stands -> an [`Inquiry`]; a node's answer -> a [`Finding`].
-//! Invariants: only a newer term than that of the silent node counts; an answer counts only while
-//! nothing was delivered since the inquiry, which names the last report.
+//! Invariants: only a term newer than the silent node's counts; an answer counts only if no report
+//! was delivered since the inquiry, because the inquiry names the last report.
 //! Not here: the second connection, and when it is made (client/elsewhere.rs).
 
 use super::finish::Finish;
@@ -15,7 +15,7 @@ use gavel_types::{Nanos, SeqNo, SessionUuid, Term};
 use gavel_wire::client::LastReport;
 use gavel_wire::server::{Primary, ServerMessage, TermRuns};
 
-/// An Establish that was said on a second connection.
+/// An Establish that was sent on a probe connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Inquiry {
     asked: SeqNo,
@@ -23,14 +23,14 @@ pub(crate) struct Inquiry {
     said_at: Nanos,
 }
 
-/// What a node's answer to an [`Inquiry`] comes to.
+/// The meaning of a node's answer to an [`Inquiry`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Finding {
-    /// It knows of no newer leader.
+    /// The node knows of no newer leader.
     Nothing,
-    /// It leads, and what it said answers the Establish.
+    /// The node is a newer leader, and its message answers the Establish.
     Leads,
-    /// This one leads.
+    /// The node names this newer leader.
     Named(Primary),
 }
 
@@ -48,15 +48,15 @@ impl Initiator {
         }
     }
 
-    /// Writes the Establish for a second connection, on which `nonce` was said if keys are asked
-    /// for. Returns its length too.
+    /// Writes the Establish for a probe connection into `out`, signing the challenge `nonce` if the
+    /// client has a key. Returns the inquiry and the encoded length.
     pub(crate) fn inquire(&self, now: Now, nonce: &[u8; 32], out: &mut [u8]) -> (Inquiry, usize) {
         let asked = self.opening_seq();
         let bytes = encode_opening(self.ack_rule, &self.establishment(now, asked, nonce), out);
         (Inquiry { asked, last: self.inflow.last(), said_at: now.utc }, bytes)
     }
 
-    /// What the answer to an inquiry comes to.
+    /// Interprets a probed node's answer.
     pub(crate) fn find(&self, inquiry: &Inquiry, answer: &ServerMessage<'_>) -> Finding {
         let is_ours = |uuid: SessionUuid, timestamp: Nanos| {
             uuid == self.config.session && timestamp == inquiry.said_at && self.is_current(inquiry)
@@ -87,27 +87,27 @@ impl Initiator {
         }
     }
 
-    /// True if the session stands where it stood when the inquiry was made.
+    /// True if the session's sequence number and last report are unchanged since the inquiry.
     pub(crate) fn is_current(&self, inquiry: &Inquiry) -> bool {
         (inquiry.asked, inquiry.last) == (self.opening_seq(), self.inflow.last())
     }
 
-    /// The connection on which the inquiry was made is the session's from here on.
+    /// Adopts the probe connection on which `inquiry` was sent as the session's connection.
     ///
     /// # Panics
-    /// If there is another one, or the inquiry is out of date.
+    /// If there is another connection, or the inquiry is out of date.
     pub(crate) fn go_over(&mut self, now: Now, inquiry: &Inquiry) {
         assert!(self.is_current(inquiry), "what was asked for is what is missing");
         self.begin_connection(now);
         self.opened_at = inquiry.said_at;
-        // This node has seen no Negotiate, so its Unnegotiated is no refusal.
+        // This node was sent no Negotiate, so an Unnegotiated reject from it is not fatal.
         if let Standing::Unknown { negotiate, .. } = &mut self.standing {
             *negotiate = false;
         }
         self.state = State::Establishing { since: now.mono, asked: inquiry.asked };
     }
 
-    /// Nothing of an earlier connection is left on a new one.
+    /// Resets the per-connection state.
     pub(super) fn begin_connection(&mut self, now: Now) {
         assert!(self.state == State::Offline, "one connection at a time");
         let halted = matches!(self.standing, Standing::RolledBack | Standing::Over(_));
@@ -120,8 +120,8 @@ impl Initiator {
         }
     }
 
-    /// True if the leader of this term is worth leaving the present connection for. A node that has
-    /// not answered Establish has shown no term: any leader that is not outdated is worth it.
+    /// True if a leader of this term is worth leaving the current connection for. If the current
+    /// node has not answered Establish, its term is unknown, so any leader that is not outdated is.
     fn outranks_connection(&self, term: Term) -> bool {
         let served = self.inflow.term().max(self.hearsay.serves);
         term > served || term == served && !self.is_established()

@@ -6,30 +6,30 @@ use super::{Close, Initiator, Now};
 use gavel_types::{ReportNo, SeqNo};
 use gavel_wire::client::{encode_finished_sending, encode_terminate};
 
-/// How the end of the client's flow stands.
+/// Progress of ending the client's flow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Finish {
     /// Messages may follow.
     No,
-    /// The application has none any more; FinishedSending follows the last one.
+    /// The application has called `finish`; FinishedSending follows the last message.
     Asked,
-    /// FinishedSending was said on this connection.
+    /// FinishedSending was sent on this connection.
     Said,
-    /// The engine's log holds it; every report that was made before has a number below this one.
+    /// The engine has logged the end of the flow; every earlier report has a number below `until`.
     Done { until: ReportNo },
 }
 
 impl Initiator {
-    /// No message follows: the engine is told so after the last one, and again until it has heard.
-    /// What was submitted is still answered.
+    /// Ends the client's flow. FinishedSending is sent after the last message, and repeated until
+    /// the engine confirms it. Messages already submitted are still answered.
     pub fn finish(&mut self) {
         if self.finish == Finish::No {
             self.finish = Finish::Asked;
         }
     }
 
-    /// True once the engine's log holds that no message follows, and every report that was made
-    /// before that has been delivered.
+    /// True once the engine has logged the end of the flow, and every earlier report has been
+    /// delivered.
     #[must_use]
     pub fn is_finished(&self) -> bool {
         matches!(self.finish, Finish::Done { until } if self.inflow.is_past(until))
@@ -41,8 +41,8 @@ impl Initiator {
         self.say(now, |out| encode_finished_sending(session, last, out));
     }
 
-    /// Terminate, for a connection that is given up for this reason. None if the engine is not
-    /// told, or could not tell it from the rest of a message.
+    /// Encodes the Terminate for a connection that is closed for `reason`, and returns its length.
+    /// `None` if the reason needs no Terminate, or a message may be only partly sent.
     #[must_use]
     pub fn farewell(&self, reason: Close, out: &mut [u8]) -> Option<usize> {
         let code = reason.farewell().filter(|_| self.out_sent == 0)?;

@@ -1,6 +1,7 @@
-//! The flows on an established connection: reports in order, and what they answer.
+//! Handles messages on an established connection: delivers reports in order and matches them to
+//! requests.
 //!
-//! Not here: the order itself (inflow.rs), the handshake (handshake.rs).
+//! Not here: putting reports in order (inflow.rs), the handshake (handshake.rs).
 
 use super::finish::Finish;
 use super::{Close, Initiator, Now};
@@ -51,10 +52,10 @@ impl Initiator {
                 }
             }
             ServerMessage::FinishedReceiving { uuid, next } => {
-                // It has no RequestTimestamp.
+                // FinishedReceiving has no RequestTimestamp, so only the session id is checked.
                 self.check_answer(*uuid, self.opened_at, self.opened_at)?;
-                // No sequenced message: reports below `next` may still be behind it on this
-                // connection, so they are not missing.
+                // This message is not sequenced and may overtake reports below `next`, so they are
+                // not counted as missing.
                 if !matches!(self.finish, Finish::Done { .. }) {
                     self.finish = Finish::Done { until: *next };
                     sink(Event::Finished { until: *next });
@@ -72,7 +73,8 @@ impl Initiator {
         }
     }
 
-    /// An answer to nothing that was asked is told apart where its numbers are looked at.
+    /// Checks the session id and timestamp of an answer to a retransmit request. An unrequested
+    /// answer passes here, and is rejected by `Inflow`.
     fn check_resend(&self, uuid: SessionUuid, timestamp: Nanos) -> Result<(), Close> {
         match self.inflow.waiting_since() {
             Some(_) => self.check_answer(uuid, timestamp, self.requested_at),
@@ -118,7 +120,7 @@ impl Initiator {
         Ok(())
     }
 
-    /// Delivers what waited for the reports before it.
+    /// Delivers the buffered reports once the gap before them is closed.
     fn deliver_ripe(&mut self, now: Now, sink: &mut impl FnMut(Event<'_>)) -> Result<(), Close> {
         let Some(ripe) = self.inflow.take_ripe() else { return Ok(()) };
         let mut at = 0;

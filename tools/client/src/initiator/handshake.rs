@@ -15,7 +15,7 @@ use gavel_wire::client::{
 use gavel_wire::credentials::Signed;
 use gavel_wire::server::{EstablishmentAck, EstablishmentReject};
 
-/// Establish, behind an AckRuleRequest if a rule is required.
+/// Encodes Establish, preceded by an AckRuleRequest if a rule is required.
 pub(super) fn encode_opening(rule: Option<AckRule>, message: &Establish, out: &mut [u8]) -> usize {
     let before = rule.map_or(0, |rule| encode_ack_rule_request(rule, out));
     before + encode_establish(message, &mut out[before..])
@@ -25,7 +25,7 @@ impl Initiator {
     /// Asks every node to send this session's reports only once they have met `rule`.
     ///
     /// # Panics
-    /// If there is a connection: its Establish may have left without the request.
+    /// If there is a connection: its Establish may already have been sent without the request.
     pub fn require_ack(&mut self, rule: AckRule) {
         assert!(self.state == State::Offline, "a rule is required before the first poll");
         self.ack_rule = Some(rule);
@@ -61,7 +61,8 @@ impl Initiator {
         self.say(now, |out| encode_opening(rule, &message, out));
     }
 
-    /// Establish as the session stands, where `nonce` is what a key signs.
+    /// Builds an Establish from the session's current state. `nonce` is the challenge that a key
+    /// signs.
     pub(super) fn establishment(&self, now: Now, asked: SeqNo, nonce: &[u8; 32]) -> Establish {
         Establish {
             uuid: self.config.session,
@@ -100,7 +101,8 @@ impl Initiator {
         })
     }
 
-    /// SAFETY 18, 19: says exactly what the log behind this refusal has lost.
+    /// Halts the session, and tells the application exactly which acknowledged messages the log has
+    /// lost (SAFETY 18, 19).
     fn roll_back(
         &mut self,
         reject: &EstablishmentReject<'_>,
@@ -125,7 +127,8 @@ impl Initiator {
         match (code, self.standing) {
             (Code::AlreadyEstablished, _) => Err(Close::AlreadyEstablished),
             (Code::RolledBack, _) if last.number > ReportNo(0) => Err(self.roll_back(reject, sink)),
-            // The log has the record, and knows nothing of the session any more: it was forgotten.
+            // The log has the last report's record but does not know the session: the session has
+            // expired.
             (Code::Unnegotiated, _)
                 if last.number > ReportNo(0)
                     && reject.runs.hold(last.term, last.index, reject.log_index) =>
@@ -136,8 +139,8 @@ impl Initiator {
             (Code::Unnegotiated, _) if last.number > ReportNo(0) => {
                 Err(self.roll_back(reject, sink))
             }
-            // It was there, and has no report that would tell whether it was forgotten or lost.
-            // What was sent may have been applied before: nothing is sent again.
+            // The session existed, but without a report there is no telling whether it expired or
+            // was rolled back. Sent messages may have been applied, so they must not be resent.
             (Code::Unnegotiated, Standing::Known) if self.pending.sent() > 0 => {
                 Err(Close::SessionExpired)
             }
@@ -165,7 +168,7 @@ impl Initiator {
         ack: &EstablishmentAck<'_>,
         sink: &mut impl FnMut(Event<'_>),
     ) -> Result<(), Close> {
-        // Numbers below `asked` that the engine lacks are burnt by Establish itself.
+        // Establish itself skips the numbers below `asked` that the engine has not seen.
         let expected = ack.expected_seq.max(asked);
         if !self.inflow.on_established(ack.next_number) {
             return Err(Close::Protocol("the engine has fewer reports than were delivered"));

@@ -15,7 +15,7 @@ struct Trip {
 }
 
 impl Trip {
-    /// To nodes 1 to `count`.
+    /// A route to nodes 1 to `count`.
     fn new(count: u16, follow: Follow) -> Self {
         let config = ClientConfig::new(node(1), SessionUuid([5; 16]));
         let config = ClientConfig { addrs: (1..=count).map(node).collect(), ..config };
@@ -58,7 +58,7 @@ fn every_node_is_asked_once_before_a_pause() {
 }
 
 #[test]
-fn a_single_engine_is_asked_at_once_and_then_ever_more_seldom() {
+fn a_single_engine_is_retried_at_once_and_then_with_growing_backoff() {
     let mut trip = Trip::new(1, Follow::Configured);
     trip.next();
     assert_eq!(trip.lose(DisconnectReason::PeerClosed), Duration::ZERO);
@@ -69,7 +69,7 @@ fn a_single_engine_is_asked_at_once_and_then_ever_more_seldom() {
 }
 
 #[test]
-fn whoever_is_named_is_asked_at_once_but_not_twice() {
+fn a_redirect_target_is_tried_at_once_but_not_twice() {
     let mut trip = Trip::new(3, Follow::Configured);
     assert_eq!(trip.next(), 1);
     let to = |n| DisconnectReason::Redirected(node(n));
@@ -77,13 +77,13 @@ fn whoever_is_named_is_asked_at_once_but_not_twice() {
     assert_eq!((trip.fail(to(1)), trip.next()), (Duration::ZERO, 2), "1 was asked: in turn");
     assert_eq!((trip.fail(to(2)), trip.next()), (Duration::ZERO, 2), "it was just elected");
     assert!(trip.fail(to(2)) > Duration::ZERO, "everybody was asked");
-    // A primary that was lost is still named for a while.
+    // Other nodes keep redirecting to a lost primary for a while.
     let mut trip = Trip::new(3, Follow::Configured);
     trip.next();
     trip.lose(DisconnectReason::PeerClosed);
     assert_eq!((trip.next(), trip.fail(to(1)), trip.next()), (2, Duration::ZERO, 3));
     assert!(trip.fail(to(1)) > Duration::ZERO);
-    // One that was elected again names itself.
+    // A re-elected leader names itself.
     let mut trip = Trip::new(3, Follow::Configured);
     trip.next();
     let itself = DisconnectReason::NewLeader(node(1));
@@ -91,7 +91,7 @@ fn whoever_is_named_is_asked_at_once_but_not_twice() {
 }
 
 #[test]
-fn nobody_is_sent_to_a_stranger_unless_that_is_wanted() {
+fn an_unknown_address_is_tried_only_under_follow_any() {
     let stranger = DisconnectReason::Redirected(node(9));
     let mut trip = Trip::new(2, Follow::Configured);
     assert_eq!((trip.next(), trip.fail(stranger), trip.next()), (1, Duration::ZERO, 2));
@@ -105,7 +105,7 @@ fn nobody_is_sent_to_a_stranger_unless_that_is_wanted() {
 }
 
 #[test]
-fn a_dead_host_costs_a_small_part_of_the_time() {
+fn a_host_that_timed_out_is_skipped_for_a_while() {
     let mut trip = Trip::new(3, Follow::Configured);
     assert_eq!((trip.next(), trip.route.patience()), (1, PATIENCE));
     assert_eq!(trip.fail(SILENT), Duration::ZERO);
@@ -141,7 +141,7 @@ fn a_leader_that_is_not_ready_is_asked_again_later() {
 }
 
 #[test]
-fn beside_a_silent_node_each_of_the_others_is_asked_in_turn() {
+fn the_other_nodes_are_probed_in_turn_while_one_is_silent() {
     let mut trip = Trip::new(3, Follow::Configured);
     assert_eq!((trip.next(), trip.lose(DisconnectReason::PeerClosed), trip.next()).2, 2);
     let beside = |trip: &mut Trip| trip.route.beside().map(|addr| addr.port());

@@ -1,4 +1,4 @@
-//! Sent on, in circles, and to the dead.
+//! Redirects: to the leader, in loops, and to dead nodes.
 
 use crate::venue::{Role, UUID, Venue, leads, submit};
 use gavel_client::{Client, ClientConfig, Follow};
@@ -53,7 +53,7 @@ fn a_node_that_names_an_older_leader_is_not_followed() {
 }
 
 #[test]
-fn a_leader_that_is_dead_is_named_in_vain() {
+fn a_redirect_to_a_dead_leader_falls_back_to_the_next_address() {
     let mut venue = Venue::new(3);
     // The local port of an open connection, which has no listener.
     let held = TcpStream::connect(venue.at(2)).unwrap();
@@ -68,7 +68,7 @@ fn a_leader_that_is_dead_is_named_in_vain() {
 }
 
 #[test]
-fn strangers_are_followed_only_if_that_is_wanted() {
+fn a_redirect_to_an_unknown_address_is_followed_only_under_follow_any() {
     for (follow, expected) in [(Follow::Configured, 0), (Follow::Any, 1)] {
         let mut venue = Venue::new(2);
         venue.sends(0, 1, 4);
@@ -101,7 +101,7 @@ fn a_session_goes_on_at_the_next_leader() {
     assert!(is_answered(&client));
     assert_eq!(names, [2, 3, 4, 5]);
     assert_eq!((client.address(), client.cluster().new_leaders), (Some(venue.at(2)), 1));
-    // This one says nothing when it goes.
+    // This leader dies without naming a successor.
     venue.dies(2);
     venue.sends(0, 2, 3);
     venue.nodes[1].role = leads(4);

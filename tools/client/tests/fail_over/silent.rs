@@ -4,11 +4,11 @@ use crate::venue::{PATIENCE, Role, UUID, Venue, leads, submit};
 use gavel_client::{Client, ClientConfig, DisconnectReason, Event, Follow, Key};
 use std::time::{Duration, Instant};
 
-/// Long enough for several questions.
+/// Long enough for several probes.
 const A_WHILE: Duration = Duration::from_millis(150);
 
-/// A venue whose first node leads in term 2 and falls silent, its client, and three orders on their
-/// way. The other nodes still name the first one.
+/// A venue whose first node leads in term 2 and falls silent, and its client with three orders in
+/// flight. The other nodes still redirect to the first one.
 fn silent(nodes: usize) -> (Venue, Client) {
     let mut venue = Venue::new(nodes);
     venue.nodes[0].role = leads(2);
@@ -34,7 +34,7 @@ fn is_answered(client: &Client) -> bool {
     client.is_established() && client.in_flight() == 0
 }
 
-/// Names of the orders in the log, in its order.
+/// The ClOrdIDs of the orders in the log, in log order.
 fn logged(venue: &Venue) -> Vec<u64> {
     venue.orders.iter().map(|(name, _)| name.0).collect()
 }
@@ -75,7 +75,7 @@ fn a_new_leader_that_is_asked_goes_on_with_the_session_at_once() {
 
 /// A disk may be slow, or a process may stand still for a moment.
 #[test]
-fn a_primary_that_speaks_again_keeps_its_client() {
+fn a_primary_that_answers_again_keeps_its_client() {
     let (mut venue, mut client) = silent(3);
     let began = client.elapsed();
     venue.run(&mut client, |client| client.elapsed() > began + A_WHILE);
@@ -92,7 +92,7 @@ fn a_primary_that_speaks_again_keeps_its_client() {
 }
 
 #[test]
-fn a_client_of_one_engine_asks_nobody() {
+fn a_client_with_one_address_sends_no_probe() {
     for addresses in [&[0][..], &[0, 0]] {
         let mut venue = Venue::new(2);
         venue.nodes[0].role = leads(2);
@@ -106,7 +106,7 @@ fn a_client_of_one_engine_asks_nobody() {
     }
 }
 
-/// Asks each of the others several times; the client is to stay where it is.
+/// Lets the client probe the other nodes for a while, and asserts that it stays with the first.
 fn stays(venue: &mut Venue, client: &mut Client) {
     let (began, asked) = (client.elapsed(), client.probes().asked);
     venue.run(client, |client| client.elapsed() > began + A_WHILE);
@@ -115,9 +115,9 @@ fn stays(venue: &mut Venue, client: &mut Client) {
     assert_eq!(logged(venue), [1]);
 }
 
-/// SAFETY 8: one that was deposed may not know it yet.
+/// SAFETY 8: a deposed leader may not know yet that it was deposed.
 #[test]
-fn who_leads_or_names_an_older_term_is_not_gone_over_to() {
+fn a_probe_that_finds_an_older_term_does_not_move_the_client() {
     let (mut venue, mut client) = silent(3);
     venue.nodes[1].role = leads(1);
     venue.sends(2, 1, 1);
@@ -132,9 +132,9 @@ fn the_silent_node_may_have_another_address_or_a_newer_term() {
     stays(&mut venue, &mut client);
 }
 
-/// A new leader says nothing before the old one's lease is over.
+/// A new leader is silent until the old one's lease has ended.
 #[test]
-fn a_node_that_is_being_asked_is_the_next_one_when_the_connection_breaks() {
+fn a_probe_connection_takes_over_when_the_main_connection_breaks() {
     let (mut venue, mut client) = silent(2);
     venue.nodes[1].role = Role::Silent;
     let began = Instant::now();
@@ -143,7 +143,7 @@ fn a_node_that_is_being_asked_is_the_next_one_when_the_connection_breaks() {
         client.poll(&mut |_| {}).unwrap();
         assert!(began.elapsed() < PATIENCE);
     }
-    // What it was asked has left by now.
+    // After this poll the probe's Establish has been sent.
     client.poll(&mut |_| {}).unwrap();
     venue.dies(0);
     venue.nodes[1].role = leads(3);
@@ -152,7 +152,7 @@ fn a_node_that_is_being_asked_is_the_next_one_when_the_connection_breaks() {
 }
 
 #[test]
-fn a_client_that_waits_for_its_answer_wakes_up_to_ask() {
+fn a_client_that_waits_for_an_answer_wakes_up_to_probe() {
     let (_venue, mut client) = silent(2);
     let began = Instant::now();
     let is_asking = |client: &Client| client.probes().asked > 0;
@@ -161,7 +161,7 @@ fn a_client_that_waits_for_its_answer_wakes_up_to_ask() {
 }
 
 #[test]
-fn a_client_with_a_key_signs_what_the_other_node_says() {
+fn a_client_with_a_key_signs_the_challenge_of_the_probed_node() {
     let mut venue = Venue::new(2);
     venue.nonce = Some([9; 32]);
     venue.nodes[0].role = leads(2);

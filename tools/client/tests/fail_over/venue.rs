@@ -16,11 +16,11 @@ const SLOT: SessionSlot = SessionSlot(0);
 /// How a test node treats a new connection.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Role {
-    /// Leads in this term, and answers no order beyond so many.
+    /// Leads in this term, and answers only the first `answers_max` orders.
     Leads { term: u64, answers_max: usize },
-    /// Says that another one leads, in this term.
+    /// Redirects to `to`, as the leader of this term.
     Sends { to: SocketAddr, term: u64 },
-    /// Neither reads nor says anything, and keeps the connection: it stands still, or is cut off.
+    /// Keeps the connection open but neither reads nor writes, like a paused or partitioned node.
     Silent,
     /// Closes the connection.
     Dies,
@@ -38,7 +38,7 @@ pub(crate) struct Node {
     seen: usize,
 }
 
-/// Nodes with one log: the orders in it, each with its name and term.
+/// Nodes that share one log of orders, each with its ClOrdID and term.
 pub(crate) struct Venue {
     /// The challenge sent to each new connection.
     pub(crate) nonce: Option<[u8; 32]>,
@@ -99,7 +99,7 @@ impl Venue {
         self.nodes[node].conns.clear();
     }
 
-    /// It loses the lead to another one.
+    /// Moves leadership from `node` to `to`, and sends NewLeaderEvent to the clients of `node`.
     pub(crate) fn hands_over(&mut self, node: usize, to: usize, term: u64) {
         let primary = Primary { address: self.at(to), term: Term(term), generation: 0 };
         for (mut conn, _) in self.nodes[node].conns.drain(..) {
@@ -115,12 +115,13 @@ impl Venue {
         Client::connect_following(config, follow).unwrap()
     }
 
-    /// Turns for all nodes.
+    /// Lets every node accept connections and serve them once.
     pub(crate) fn turn(&mut self) {
         for node in &mut self.nodes {
             while let Ok((mut conn, _)) = node.listener.accept() {
                 conn.set_nonblocking(true).unwrap();
-                // Else its second word waits for an acknowledgement of the first.
+                // Otherwise Nagle's algorithm delays the second message until the first is
+                // acknowledged.
                 conn.set_nodelay(true).unwrap();
                 if let Some(nonce) = &self.nonce {
                     say(&mut conn, |out| server::challenge(nonce, out));
@@ -136,7 +137,7 @@ impl Venue {
         }
     }
 
-    /// Turns for all until the client is where it should be; names of the accepted orders.
+    /// Runs the nodes and the client until `done`; returns the ClOrdIDs of the accepted orders.
     pub(crate) fn run(&mut self, client: &mut Client, done: impl Fn(&Client) -> bool) -> Vec<u64> {
         let (start, mut names) = (Instant::now(), Vec::new());
         while !done(client) {
@@ -155,7 +156,7 @@ impl Venue {
     }
 }
 
-/// A connection's turn; false once it is closed.
+/// Serves one connection once; false if it is closed.
 fn serve(
     role: Role,
     orders: &mut Vec<(ClOrdId, u64)>,

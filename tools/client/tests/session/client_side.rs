@@ -1,4 +1,4 @@
-//! An initiator with a clock that the test turns, and what it told its application.
+//! An initiator with a clock that the test advances, and a record of the events that it delivered.
 
 use gavel_client::initiator::{Initiator, Now};
 use gavel_client::{
@@ -16,7 +16,7 @@ pub(crate) const UUID: SessionUuid = SessionUuid([9; 16]);
 pub(crate) const UTC: Nanos = Nanos(1_000_000);
 pub(crate) const SYMBOL: SymbolId = SymbolId(1);
 
-/// An event that was told.
+/// An owned copy of a delivered event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum SeenEvent {
     Established {
@@ -32,7 +32,7 @@ pub(crate) enum SeenEvent {
         from: u64,
         until: u64,
     },
-    /// The last report, the last that survives, the names of what was lost, whether that is all.
+    /// The last report, the last surviving report, the ids of the lost messages, and `is_complete`.
     RolledBack(LastReport, LastReport, Vec<u64>, bool),
     Finished(u64),
     Renumbered {
@@ -101,7 +101,8 @@ impl ClientSide {
         self.initiator.on_connected(self.now);
     }
 
-    /// Hands over bytes as a socket would, keeping what is no whole frame yet.
+    /// Feeds bytes to the initiator as a socket would, keeping an incomplete frame for the next
+    /// call.
     pub(crate) fn receive(&mut self, bytes: &[u8]) -> Result<(), DisconnectReason> {
         self.input.extend_from_slice(bytes);
         let told_events = &mut self.told;
@@ -122,7 +123,7 @@ impl ClientSide {
         self.initiator.on_timer(self.now)
     }
 
-    /// Everything that it wants to send, taken.
+    /// Takes and decodes all messages that the initiator wants to send.
     pub(crate) fn sent(&mut self) -> Vec<ClientMessage> {
         self.initiator.fill(self.now);
         let bytes = self.initiator.transmit().to_vec();

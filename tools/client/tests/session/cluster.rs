@@ -24,14 +24,14 @@ fn new_leader(n: u8, term: u64) -> Vec<u8> {
     bytes(|out| server::new_leader(UUID, &primary(n, term), &[], out))
 }
 
-/// Connects again; what the node then says.
+/// Reconnects, and feeds the client the node's answer.
 fn ask(client: &mut ClientSide, answer: &[u8]) -> Result<(), DisconnectReason> {
     reestablish(client);
     client.receive(answer)
 }
 
 #[test]
-fn a_client_is_sent_on_whatever_it_has_said() {
+fn a_redirect_is_accepted_in_every_session_state() {
     let mut fresh = ClientSide::new(&config());
     fresh.connect();
     assert_eq!(fresh.receive(&redirect(2, 5)), Err(DisconnectReason::Redirected(node(2))));
@@ -45,7 +45,7 @@ fn a_client_is_sent_on_whatever_it_has_said() {
 
 /// SAFETY 8, 16.
 #[test]
-fn who_names_an_older_leader_or_cluster_is_not_believed() {
+fn a_node_with_an_older_term_or_generation_is_treated_as_deposed() {
     let mut client = established();
     assert!(client.receive(&new_leader(3, 5)).is_err());
     assert_eq!(ask(&mut client, &redirect(1, 4)), Err(DisconnectReason::Deposed));
@@ -61,7 +61,7 @@ fn who_names_an_older_leader_or_cluster_is_not_believed() {
     ask(&mut client, &ack_of(1, 1, &[(1, 900), (40, next)])).unwrap();
 }
 
-/// A deposed leader might call lost what the new one has.
+/// A deposed leader might report a rollback of records that the new leader has.
 #[test]
 fn only_a_log_of_the_newest_term_can_roll_back() {
     let mut client = established();
@@ -73,13 +73,14 @@ fn only_a_log_of_the_newest_term_can_roll_back() {
     let lost = refused_at(code, 1, 500, &[(1, 4)]);
     assert_eq!(ask(&mut client, &lost), Err(DisconnectReason::Deposed));
     assert_eq!(client.events(), []);
-    // It falls silent soon. What still says so is an older copy that was put back.
+    // A deposed leader soon falls silent. A node that still answers so after the timeout runs on a
+    // restored older copy.
     client.now.mono.0 += 11_000_000_000;
     assert_eq!(ask(&mut client, &lost), Err(DisconnectReason::RolledBack));
     assert!(matches!(client.events()[..], [SeenEvent::RolledBack(..)]));
 }
 
-/// SAFETY 18: what was acknowledged and lost is named, what was not is sent again.
+/// SAFETY 18: acknowledged orders that were lost are listed, and unacknowledged ones are resent.
 #[test]
 fn a_new_leader_that_lacks_the_tail_names_it_and_gets_the_rest_again() {
     let mut client = established();
@@ -92,7 +93,7 @@ fn a_new_leader_that_lacks_the_tail_names_it_and_gets_the_rest_again() {
     }
     client.events();
     assert!(client.receive(&new_leader(2, 2)).is_err());
-    // Records 101 to 103 answered them; the new leader's term begins at 102.
+    // Records 101 to 103 hold the answered orders; the new leader's term begins at 102.
     let told = refused_at(EstablishmentRejectCode::RolledBack, 2, 500, &[(1, 1), (102, 2)]);
     let reason = ask(&mut client, &told).unwrap_err();
     let lost = SeenEvent::RolledBack(last(1, 103, 3), last(1, 101, 1), vec![2, 3], true);

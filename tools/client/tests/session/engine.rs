@@ -21,7 +21,7 @@ const LIMITS: Limits = Limits {
     needs_credentials: false,
 };
 
-/// Reports of one record, all of them.
+/// Collects all reports of one record.
 struct All(Vec<Report>);
 
 impl Outbox for All {
@@ -48,9 +48,9 @@ pub(crate) struct Engine {
     term: u64,
     conns: u64,
     conn: Option<Conn>,
-    /// By session: frames of its reports, the first has number 1.
+    /// For each session, the frames of its reports, starting with number 1.
     windows: Vec<Vec<Vec<u8>>>,
-    /// Every command that took a client's number, as applied: (number, record).
+    /// The applied records that used a client's sequence number.
     pub(crate) log: Vec<LogRecord>,
 }
 
@@ -103,7 +103,7 @@ impl Engine {
         engine
     }
 
-    /// Dies and comes back: the connection is gone, the log is not.
+    /// Simulates a crash and restart: the connection is lost, and the log survives.
     pub(crate) fn crash(&mut self) {
         self.conn = None;
         self.term += 1;
@@ -125,7 +125,7 @@ impl Engine {
         self.conn = Some(Conn { id, acceptor, input, output, slot: None });
     }
 
-    /// The connection breaks: what was not taken from it is lost.
+    /// Breaks the connection; bytes that the client has not read are lost.
     pub(crate) fn cut(&mut self) {
         let Some(mut conn) = self.conn.take() else { return };
         let (code, cause) = (TerminationCode::UnspecifiedError, DisconnectCause::PeerClosed);
@@ -153,7 +153,7 @@ impl Engine {
         }
     }
 
-    /// At most so many of the bytes that wait for the client.
+    /// Takes up to `most` of the bytes that wait for the client.
     pub(crate) fn transmit(&mut self, most: usize) -> Vec<u8> {
         let Some(conn) = &mut self.conn else { return Vec::new() };
         let count = most.min(conn.output.len());

@@ -122,7 +122,7 @@ impl World {
         }
     }
 
-    /// No more faults: everything must come to an end.
+    /// Runs without faults until every message is answered.
     fn heal(&mut self) {
         for _ in 0..200 {
             assert!(self.engine.is_connected());
@@ -135,7 +135,7 @@ impl World {
     }
 }
 
-/// Names of the messages that the engine applied, in order.
+/// The ids of the messages that the engine applied, in order.
 fn applied(log: &[LogRecord]) -> Vec<u64> {
     let name = |record: &LogRecord| match record.command.parse().unwrap() {
         Body::NewOrder(order) => Some(order.cl_ord_id.0),
@@ -169,8 +169,8 @@ fn check(world: &World, client_died: bool) {
         assert_eq!(applied, world.submitted, "every message once, in order");
         return;
     }
-    // A client that died forgot what it had in flight; what of it arrived is a prefix each time,
-    // and nothing is applied twice or out of order.
+    // A client that crashed forgets its messages in flight, of which only a prefix was applied.
+    // Nothing is applied twice or out of order.
     let mut rest = world.submitted.iter();
     assert!(applied.iter().all(|id| rest.any(|submitted| submitted == id)), "{applied:?}");
 }

@@ -1,5 +1,5 @@
-//! Scripts of what ends: rollbacks, sessions that are forgotten, flows that are finished; and of
-//! keys, mass actions and statuses.
+//! Scripted tests of rollbacks, expired sessions, finished flows, keys, mass actions and status
+//! queries.
 
 use crate::client_side::{ClientSide, SeenEvent, UUID, config, last, order};
 use crate::scripted::{
@@ -19,7 +19,7 @@ use gavel_wire::server;
 /// SAFETY 19: an acknowledgement survives exactly if the log's terms say so.
 #[test]
 fn a_rollback_names_exactly_what_was_lost() {
-    // Reports 1 to 4 are of the records 101 to 104 of term 1.
+    // Reports 1 to 4 belong to records 101 to 104 of term 1.
     let acknowledged = || {
         let mut client = established();
         for id in 1..=5 {
@@ -97,10 +97,10 @@ fn finishes(sent: &[ClientMessage]) -> Vec<u64> {
     sent.iter().filter_map(last).collect()
 }
 
-/// FIXP, finalization: the end is said after the last message, again as the heartbeat, and again on
-/// the next connection, until it is answered.
+/// FIXP finalization: FinishedSending is sent after the last message, repeated as the heartbeat,
+/// and repeated on the next connection, until it is answered.
 #[test]
-fn the_end_is_said_until_it_is_heard() {
+fn finished_sending_is_repeated_until_it_is_answered() {
     let mut client = established();
     client.submit(&order(1));
     client.initiator.finish();
@@ -268,7 +268,7 @@ fn what_a_forgotten_session_may_have_applied_is_not_sent_again() {
     client.sent();
     reestablish(&mut client);
     assert_eq!(client.receive(&told), Err(DisconnectReason::SessionExpired));
-    // What never left may be sent in a session that begins anew.
+    // A message that was never sent may be sent in a newly negotiated session.
     let mut client = established();
     client.submit(&order(1));
     reestablish(&mut client);

@@ -1,4 +1,4 @@
-//! Scripts: what the server says, and what the client then does.
+//! Scripted tests: the server's messages are given, and the client's reaction is checked.
 
 use crate::client_side::{
     ClientSide, SeenEvent, UTC, UUID, cancel, config, last, numbers, order, query,
@@ -48,7 +48,7 @@ fn term_runs(runs: &[(u64, u64)]) -> Vec<server::TermRun> {
     runs.iter().map(run).collect()
 }
 
-/// Of a log of these terms (first index, term).
+/// An EstablishmentAck from a log with these runs of terms (first index, term).
 pub(crate) fn ack_of(next_number: u64, expected_seq: u64, runs: &[(u64, u64)]) -> Vec<u8> {
     let body = EstablishmentAccepted {
         uuid: UUID,
@@ -68,7 +68,8 @@ pub(crate) fn refused(code: EstablishmentRejectCode) -> Vec<u8> {
     refused_at(code, 0, 0, &[])
 }
 
-/// Refused by a log of these terms (first index, term) that ends at `log_index`.
+/// An EstablishmentReject from a log with these runs of terms (first index, term) that ends at
+/// `log_index`.
 pub(crate) fn refused_at(
     code: EstablishmentRejectCode,
     next_number: u64,
@@ -167,7 +168,7 @@ pub(crate) fn established_with(config: &ClientConfig) -> ClientSide {
     client
 }
 
-/// Connects again; returns what Establish said.
+/// Reconnects; returns the NextSeqNo and the last report that Establish carries.
 pub(crate) fn reestablish(client: &mut ClientSide) -> (SeqNo, LastReport) {
     client.disconnect(DisconnectReason::PeerClosed);
     client.connect();
@@ -253,7 +254,7 @@ fn bytes_may_come_in_any_pieces() {
         }
         (sent, client.events())
     };
-    // The request for what is missing is open before its answer can be read.
+    // Split after the ack, so that the retransmit request is sent before its answer is read.
     let split = ack(3, 1).len();
     let whole = run(&mut [&stream[..split], &stream[split..]].into_iter());
     assert_eq!(numbers(&whole.1), [1, 2, 3, 4]);
@@ -305,7 +306,7 @@ fn requests_are_split_by_their_limit() {
 }
 
 #[test]
-fn live_reports_without_room_are_asked_for_again() {
+fn live_reports_that_overflow_the_buffer_are_requested_again() {
     let room = not_applied(3, 90, 1).len();
     let config = ClientConfig { early_bytes: room, ..config() };
     let mut client = established_with(&config);
@@ -322,7 +323,7 @@ fn live_reports_without_room_are_asked_for_again() {
 }
 
 #[test]
-fn lost_history_is_said_and_counted() {
+fn lost_history_is_reported_and_counted() {
     let mut client = established();
     client.receive(&not_applied(6, 90, 1)).unwrap();
     assert_eq!(requests(&client.sent()), [(1, 5)]);
@@ -377,7 +378,7 @@ fn a_deposed_senders_reports_are_dropped_and_asked_for_again() {
 }
 
 #[test]
-fn a_client_without_memory_learns_where_it_stands() {
+fn a_client_without_a_checkpoint_learns_its_sequence_numbers() {
     let mut client = ClientSide::new(&config());
     client.connect();
     client.sent();
@@ -390,7 +391,8 @@ fn a_client_without_memory_learns_where_it_stands() {
     let sent = client.sent();
     assert_eq!(sent[0], ClientMessage::Sequence { next_seq: SeqNo(57) });
     assert_eq!(requests(&sent), [(1, 2)]);
-    // Reports of the earlier life answer nothing of this one, even if they name the same order.
+    // Reports for an earlier process answer no message of this one, even if they name the same
+    // order.
     client.receive(&retransmission(1, 2)).unwrap();
     client.receive(&new(1, 70)).unwrap();
     client.receive(&new(2, 71)).unwrap();
@@ -400,7 +402,7 @@ fn a_client_without_memory_learns_where_it_stands() {
 }
 
 #[test]
-fn a_checkpoint_is_where_a_client_goes_on() {
+fn a_client_resumes_from_its_checkpoint() {
     let resume = Checkpoint { next_seq: SeqNo(11), last: last(1, 107, 7) };
     let config = ClientConfig { resume: Some(resume), ..config() };
     let mut client = ClientSide::new(&config);
@@ -409,7 +411,7 @@ fn a_checkpoint_is_where_a_client_goes_on() {
     let sent = client.sent();
     let [ClientMessage::Establish(message)] = sent[..] else { panic!("{sent:?}") };
     assert_eq!((message.next_seq, message.last), (SeqNo(11), last(1, 107, 7)));
-    // The engine had only 8: Establish burns 9 and 10, which the client is told.
+    // The engine had messages only up to 8: Establish skips 9 and 10, which NotApplied reports.
     client.receive(&ack(8, 9)).unwrap();
     client.receive(&not_applied(8, 9, 2)).unwrap();
     assert_eq!(client.submit(&order(1)), SeqNo(11));
@@ -430,7 +432,7 @@ fn what_the_engine_has_is_not_sent_again() {
     client.receive(&new(1, 1)).unwrap();
     let (next, last_report) = reestablish(&mut client);
     assert_eq!((next, last_report), (SeqNo(2), last(1, 101, 1)));
-    // The engine has applied 2; its report was lost on the way.
+    // The engine has applied message 2; its report was lost on the way.
     client.events();
     client.receive(&ack(3, 3)).unwrap();
     assert_eq!(client.events(), [SeenEvent::Established { next_seq: 5, resent: 2, missing: 1 }]);
@@ -551,7 +553,7 @@ fn an_engine_with_fewer_reports_than_were_delivered_is_not_believed() {
 }
 
 #[test]
-fn silence_is_answered_on_both_sides() {
+fn an_idle_client_sends_heartbeats_and_times_out_a_silent_engine() {
     let mut client = established();
     client.pass(2_400).unwrap();
     assert_eq!(client.sent(), []);
@@ -599,7 +601,7 @@ fn garbage_ends_the_connection_not_the_client() {
 }
 
 #[test]
-fn a_cancel_is_answered_by_its_own_name() {
+fn a_new_report_does_not_answer_a_cancel() {
     let mut client = established();
     client.submit(&cancel(5, 4));
     client.sent();
@@ -607,7 +609,7 @@ fn a_cancel_is_answered_by_its_own_name() {
 }
 
 #[test]
-fn a_message_that_is_burnt_waits_no_longer() {
+fn not_applied_releases_the_messages_that_it_covers() {
     let mut client = established();
     client.submit(&order(1));
     client.submit(&order(2));
@@ -620,7 +622,7 @@ fn a_message_that_is_burnt_waits_no_longer() {
 }
 
 #[test]
-fn more_than_was_asked_for_is_not_taken() {
+fn a_retransmission_that_was_not_requested_is_fatal() {
     for granted in [(1, 3), (2, 1), (1, 0)] {
         let mut client = established();
         client.receive(&sequence(3)).unwrap();
@@ -638,7 +640,7 @@ fn after_a_confirmed_rollback_nothing_old_is_left() {
     client.submit(&order(1));
     client.sent();
     client.receive(&new_from(1, 1, 5)).unwrap();
-    // Waits for report 2, which will never come: the log behind it is gone.
+    // Report 3 is buffered until report 2 arrives, which it never does: the log is rolled back.
     client.receive(&new_from(3, 99, 5)).unwrap();
     assert_eq!(numbers(&client.events()), [1]);
     reestablish(&mut client);
@@ -690,7 +692,7 @@ fn bytes_leave_in_any_pieces() {
 }
 
 #[test]
-fn what_was_never_sent_is_not_called_sent_again() {
+fn a_message_that_was_never_sent_is_not_counted_as_resent() {
     let mut client = established();
     client.submit(&order(1));
     client.sent();
@@ -704,7 +706,7 @@ fn what_was_never_sent_is_not_called_sent_again() {
     assert_eq!(client.sent().len(), 2);
 }
 
-/// Each answer with another session, then with another timestamp.
+/// Each answer is tried with a wrong session id, then with a wrong timestamp.
 #[test]
 fn an_answer_to_another_request_is_a_protocol_error_that_says_so() {
     fn spoilt(frame: &[u8], at: usize) -> Vec<u8> {

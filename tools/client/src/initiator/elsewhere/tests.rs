@@ -20,7 +20,7 @@ fn bytes(encode: impl FnOnce(&mut [u8]) -> usize) -> Vec<u8> {
     out
 }
 
-/// What a leader of this term says to an Establish of that time.
+/// The EstablishmentAck of a leader of this term, for an Establish with this timestamp.
 fn ack(term: u64, timestamp: Nanos) -> Vec<u8> {
     let body = EstablishmentAccepted {
         uuid: UUID,
@@ -37,7 +37,7 @@ fn ack(term: u64, timestamp: Nanos) -> Vec<u8> {
     bytes(|out| server::establishment_ack(&body, &[run], out))
 }
 
-/// The first order is accepted, in term 2.
+/// The report that accepts the first order, in term 2.
 fn accepted() -> Vec<u8> {
     let order = OrderState {
         order_id: OrderId(1),
@@ -59,7 +59,7 @@ fn accepted() -> Vec<u8> {
     bytes(|out| server::encode_report(&[report], &envelope, out))
 }
 
-/// A session that a leader of term 2 serves, with two orders on their way.
+/// A session with a leader of term 2, and two orders in flight.
 fn served() -> Initiator {
     let addr = "127.0.0.1:1".parse().unwrap();
     let mut session = Initiator::new(&ClientConfig::new(addr, UUID));
@@ -100,7 +100,7 @@ fn find(session: &Initiator, inquiry: &Inquiry, said: &[u8]) -> Finding {
 }
 
 #[test]
-fn only_an_answer_of_a_newer_term_to_what_was_asked_counts() {
+fn a_probe_answer_counts_only_with_a_newer_term_and_a_matching_timestamp() {
     let session = served();
     let later = Now { utc: Nanos(70), ..NOW };
     let (inquiry, length) = session.inquire(later, &[0; 32], &mut [0; MAX_CLIENT_FRAME_BYTES]);
@@ -110,9 +110,9 @@ fn only_an_answer_of_a_newer_term_to_what_was_asked_counts() {
     assert_eq!(find(&session, &inquiry, &ack(3, NOW.utc)), Finding::Nothing, "another question");
 }
 
-/// SAFETY 18: Establish names the last report, so that a log which lacks it says so.
+/// SAFETY 18: Establish must name the last delivered report, so that a node can detect a rollback.
 #[test]
-fn an_answer_counts_for_nothing_once_the_silent_node_has_spoken() {
+fn a_probe_answer_is_ignored_once_the_silent_node_has_sent_a_report() {
     let mut session = served();
     let (inquiry, _) = session.inquire(NOW, &[0; 32], &mut [0; MAX_CLIENT_FRAME_BYTES]);
     hear(&mut session, &accepted());
