@@ -24,7 +24,7 @@ crate::model::documents! {
         pub counts: [u64; BOUNDS],
         /// All values, those above the last bound included.
         pub count: u64,
-        /// Their sum, modulo 2^64.
+        /// The sum of all values, modulo 2^64.
         pub sum: u64,
     }
 }

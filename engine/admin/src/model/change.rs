@@ -69,7 +69,7 @@ documents! {
         pub address: String,
         /// Where clients reach it (IP:PORT).
         pub orders: String,
-        /// It stays a learner instead of becoming a voter once it has caught up.
+        /// The node stays a learner instead of becoming a voter once it has caught up.
         #[serde(default)]
         pub learner: bool,
     }
@@ -114,7 +114,7 @@ documents! {
     #[derive(Copy)]
     #[serde(rename_all = "snake_case")]
     pub enum OperationState {
-        /// It is under way.
+        /// The operation is under way.
         Running,
         /// See `result`.
         Succeeded,
@@ -139,7 +139,7 @@ documents! {
     /// One attempt to change something.
     #[derive(Default)]
     pub struct AuditRecord {
-        /// Its number on this node.
+        /// The record's number on this node.
         pub seq: u64,
         /// When it ended (Unix milliseconds).
         pub time_ms: u64,
@@ -197,7 +197,7 @@ documents! {
 
     /// One key of the configuration.
     pub struct Setting {
-        /// Its value in TOML.
+        /// The key's value in TOML.
         pub value: String,
         /// default, file or flag.
         pub origin: String,
@@ -212,7 +212,7 @@ documents! {
 
     /// The result of checking a configuration.
     pub struct ConfigCheck {
-        /// It parses, and its symbols and conventions fit the log.
+        /// The configuration parses, and its symbols and conventions fit the log.
         pub valid: bool,
         /// What is wrong with it.
         pub error: Option<String>,

@@ -33,11 +33,11 @@ documents! {
 
     /// A limit that this node's configuration raises, and that is not in force yet.
     pub struct PendingLimit {
-        /// Its key in the configuration.
+        /// The limit's key in the configuration.
         pub key: String,
-        /// Its value in the log.
+        /// The limit's value in the log.
         pub in_force: u32,
-        /// Its value in this node's configuration.
+        /// The limit's value in this node's configuration.
         pub configured: u32,
     }
 

@@ -195,7 +195,7 @@ documents! {
     pub enum Link {
         /// No attempt has ended.
         Unknown,
-        /// It succeeded.
+        /// The attempt succeeded.
         Connected,
         /// The host answered that no process listens.
         PortClosed,
@@ -339,7 +339,7 @@ documents! {
 
     /// A ring between two agents.
     pub struct Ring {
-        /// Its key in `[rings]`.
+        /// The ring's key in `[rings]`.
         pub name: String,
         /// Slots in use.
         pub used_slots: usize,
@@ -357,7 +357,7 @@ documents! {
         pub thread: String,
         /// The share of the last second spent in rounds in which it had work.
         pub busy_ratio: f64,
-        /// It has not run for two seconds.
+        /// The agent has not run for two seconds.
         pub stalled: bool,
     }
 
@@ -412,9 +412,9 @@ documents! {
         pub start_time: f64,
         /// CPU time of the process.
         pub cpu_seconds: f64,
-        /// Its resident memory.
+        /// The process's resident memory.
         pub resident_bytes: u64,
-        /// Its memory in huge pages when it began to serve.
+        /// The process's memory in huge pages when it began to serve.
         pub hugepage_bytes: u64,
         /// A time daemon keeps the clock.
         #[serde(default)]

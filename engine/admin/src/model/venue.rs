@@ -21,12 +21,12 @@ documents! {
         },
         /// The orders of one session.
         Session {
-            /// Its slot or its UUID.
+            /// The session's slot or its UUID.
             target: Target,
         },
         /// The orders in one symbol.
         Symbol {
-            /// Its id or its name.
+            /// The symbol's id or its name.
             target: Target,
         },
     }
@@ -83,9 +83,9 @@ documents! {
     /// A session.
     #[derive(Default)]
     pub struct Session {
-        /// Its UUID.
+        /// The session's UUID.
         pub id: String,
-        /// Its slot.
+        /// The session's slot.
         pub slot: u32,
         /// The name of the key that opened it.
         pub name: Option<String>,
@@ -101,28 +101,28 @@ documents! {
         pub reports_out: u64,
         /// The client asked for cancel-on-disconnect.
         pub cancel_on_disconnect: bool,
-        /// Its order entry is stopped.
+        /// The session's order entry is stopped.
         pub stopped: bool,
-        /// Its kill switch is active.
+        /// The session's kill switch is active.
         pub killed: bool,
-        /// Its risk limits.
+        /// The session's risk limits.
         pub limits: Limits,
     }
 
     /// A symbol.
     #[derive(Default)]
     pub struct Symbol {
-        /// Its id (tag 48).
+        /// The symbol's id (tag 48).
         pub id: u32,
-        /// Its name in the configuration.
+        /// The symbol's name in the configuration.
         pub name: Option<String>,
-        /// Its trading phase.
+        /// The symbol's trading phase.
         pub phase: String,
         /// Live orders.
         pub orders: u32,
         /// Price levels of both sides.
         pub levels: u32,
-        /// Its kill switch is active.
+        /// The symbol's kill switch is active.
         pub killed: bool,
     }
 }
@@ -132,9 +132,9 @@ documents! {
 pub struct Member {
     /// Tag 1.
     pub account: u32,
-    /// Its kill switch is active.
+    /// The account's kill switch is active.
     pub killed: bool,
-    /// Its risk limits.
+    /// The account's risk limits.
     pub limits: Limits,
 }
 
