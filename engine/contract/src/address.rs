@@ -11,7 +11,7 @@ use core::str::FromStr;
 /// Longest host name.
 pub const HOST_BYTES_MAX: usize = 120;
 
-/// Where a member is reached.
+/// A member's network address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Address {
     Ip(SocketAddr),
@@ -35,8 +35,7 @@ pub enum BadAddress {
 
 impl HostName {
     /// # Errors
-    /// If the text is no host name. Its last label may not be a number: that is a mistyped IP
-    /// address.
+    /// If the text is not a host name. A numeric last label is rejected as a mistyped IP address.
     pub fn new(text: &str) -> Result<Self, BadAddress> {
         let is_letter = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
         let is_label = |label: &str| !label.is_empty() && label.bytes().all(is_letter);
@@ -58,7 +57,7 @@ impl HostName {
 }
 
 impl Address {
-    /// None for a host name.
+    /// The socket address, or None for a host name.
     #[must_use]
     #[inline]
     pub fn ip(&self) -> Option<SocketAddr> {
@@ -76,7 +75,7 @@ impl Address {
         }
     }
 
-    /// False for port 0 and for the address that stands for all interfaces.
+    /// False for port 0 and for the wildcard IP address.
     #[must_use]
     pub fn can_be_dialled(&self) -> bool {
         self.port() != 0 && self.ip().is_none_or(|address| !address.ip().is_unspecified())

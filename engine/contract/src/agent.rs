@@ -11,7 +11,7 @@ pub struct Now {
     pub utc: Nanos,
 }
 
-/// The clock port. Only tiles and the rim hold one; agents are handed [`Now`].
+/// The clock port. Only tiles and I/O code hold one; agents are handed [`Now`].
 pub trait Clock {
     /// Samples both clocks.
     fn now(&self) -> Now;
@@ -22,7 +22,8 @@ pub trait Agent {
     /// Name in topologies, logs and metrics.
     fn name(&self) -> &'static str;
 
-    /// Does a bounded amount of work and returns how much there was (0 = idle). On a hot tile it
-    /// never blocks, and never allocates after init; a housekeeping agent may, and says so.
+    /// Does a bounded amount of work and returns how much it did (0 = idle). An agent on a hot tile
+    /// never blocks, and never allocates after init. Housekeeping agents that do either document
+    /// it.
     fn duty_cycle(&mut self, now: Now) -> usize;
 }

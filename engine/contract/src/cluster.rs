@@ -6,61 +6,63 @@ use alloc::vec::Vec;
 use core::net::SocketAddr;
 use gavel_types::{NodeId, RulesVersion};
 
-/// What a member does.
+/// A member's role in the cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum MemberRole {
-    /// Votes and holds a copy.
+    /// Votes and stores the log.
     #[default]
     Voter,
-    /// Votes and holds no copy.
+    /// Votes, but does not store the log.
     Witness,
-    /// Holds a copy and does not vote.
+    /// Stores the log, but does not vote.
     Learner,
 }
 
-/// One member, as the cluster begins.
+/// One of the cluster's initial members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MemberPlan {
-    /// Its id, from 1 to 31.
+    /// The node id, from 1 to 31.
     pub node: NodeId,
-    /// The id of its storage, never 0, assigned when that was created. With another id the node is
-    /// a different member (SAFETY 15).
+    /// The storage id, assigned when the storage was created; never 0. A node with another storage
+    /// id is a different member (SAFETY 15).
     pub disk: u32,
     pub role: MemberRole,
 }
 
-/// Where clients reach a member.
+/// A member's address for clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MemberAddress {
     pub node: NodeId,
-    /// Where it takes orders.
+    /// The order entry address.
     pub orders: SocketAddr,
 }
 
-/// What lasts how long in a cluster (ns). The same at all members.
+/// A cluster's timeouts and intervals (ns). The same on all members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClusterTiming {
-    /// Shortest silence of a leader before an election.
+    /// The minimum election timeout.
     pub election_ns: u64,
-    /// How far that may grow while heartbeats come irregularly.
+    /// The limit to which the election timeout may grow while heartbeats arrive irregularly.
     pub election_max_ns: u64,
-    /// Between two rounds of heartbeats, shorter than [`ClusterTiming::election_ns`].
+    /// The heartbeat interval; shorter than [`ClusterTiming::election_ns`].
     pub heartbeat_ns: u64,
-    /// What a majority's answer to a heartbeat is good for; at most [`ClusterTiming::election_ns`].
+    /// The length of the lease granted by a majority's answer to a heartbeat; at most
+    /// [`ClusterTiming::election_ns`].
     pub lease_ns: u64,
-    /// Taken off the holder's lease, for what lies between a check and the wire.
+    /// Subtracted from the leader's lease, to cover the delay between the lease check and the send.
     pub guard_ns: u64,
-    /// Most that a clock may go wrong, parts per million.
+    /// The maximum clock drift, in parts per million.
     pub drift_ppm: u64,
-    /// Under `local`: how long standbys leave a crashed primary to restart and be elected again,
-    /// which loses nothing (SAFETY 7). 0: they take over at once.
+    /// Under the `local` rule: how long standbys wait for a crashed primary to restart and be
+    /// re-elected, which loses no orders (SAFETY 7). 0: they take over at once.
     pub restart_wait_ns: u64,
-    /// A node whose UTC is further from the voters' median avoids leading (SAFETY 21). 0: no bound.
+    /// A node whose UTC clock is further than this from the voters' median avoids leading (SAFETY
+    /// 21). 0: no bound.
     pub clock_offset_max_ns: u64,
 }
 
 impl Default for ClusterTiming {
-    /// For hosts of one site.
+    /// Timings for hosts at one site.
     fn default() -> Self {
         Self {
             election_ns: 150_000_000,
@@ -75,45 +77,45 @@ impl Default for ClusterTiming {
     }
 }
 
-/// What a rule that keeps only the promise of `local` may put at stake (SAFETY 7). Past either
-/// bound reports wait for a majority until the standbys have caught up.
+/// Bounds on what a failover can lose under a rule that only gives the guarantees of `local`
+/// (SAFETY 7). Past either bound, reports wait for a majority until the standbys have caught up.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct AckBounds {
-    /// Records that are not committed.
+    /// The maximum number of uncommitted records.
     pub records: u64,
-    /// How old the oldest of them may be (ns).
+    /// The maximum age of the oldest uncommitted record (ns).
     pub age_ns: u64,
 }
 
-/// Every limit of a cluster's member, beside those of its [`crate::Plan`].
+/// A cluster member's settings and limits, in addition to its [`crate::Plan`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterPlan {
-    /// Which member this node is.
+    /// This node's id.
     pub node: NodeId,
-    /// All of them, as the cluster begins: the same list at each. What the log says later counts.
+    /// The initial members; the same list on each. Membership changes in the log override it.
     pub members: Vec<MemberPlan>,
-    /// What lasts how long.
     pub timing: ClusterTiming,
-    /// When an order counts as acknowledged, as long as the log does not say it.
+    /// The acknowledgement rule, until a log record sets another.
     pub ack: CopyRule,
-    /// What the weakest rule may put at stake.
+    /// Bounds on data loss under the weakest acknowledgement rule.
     pub bounds: AckBounds,
-    /// Newest records that are kept in memory for the other members, a power of two. A leader has
-    /// no more than half as many that are not committed: then it takes none.
+    /// How many of the newest records are kept in memory for replication; a power of two. A leader
+    /// stops taking commands when half this many are uncommitted.
     pub window_records: usize,
-    /// A refused connection to a node's own port proves that its process is over (SAFETY 12, 13).
-    /// To be switched off where something else may answer for a host that lives.
+    /// Whether a refused connection to a peer's port counts as proof that its process has ended
+    /// (SAFETY 12, 13). Turn it off where something else, such as a firewall, may refuse
+    /// connections to a live host.
     pub trusts_refusal: bool,
     /// When the members compare their state.
     pub verify: VerifyPlan,
-    /// Most log that is kept for members that are behind, beside what snapshots need.
+    /// The most log retained for lagging members, beyond what snapshots need.
     pub retain_bytes: u64,
     /// The newest matching rules that this node offers.
     pub rules_max: RulesVersion,
 }
 
 impl ClusterPlan {
-    /// `window_records` of a configuration that does not say: 8 MiB.
+    /// The default for `window_records`: 8 MiB of records.
     pub const WINDOW_RECORDS: usize = 65_536;
 }
 

@@ -7,26 +7,26 @@
 //! | `held`   | 1          | a majority |
 //! | `quorum` | a majority | a majority |
 //!
-//! Inputs -> outputs: a rule's text, or its record in the log <-> [`CopyRule`]; a rule, how many
-//! vote -> which of the three promises it keeps, or why it can never be met.
+//! Inputs -> outputs: a rule's text or log record <-> [`CopyRule`]; a rule and the number of voters
+//! -> the named rule whose guarantees it gives, or why it can never be met.
 //! Invariants: a rule has the guarantees of the strongest named rule that it implies (SAFETY 6).
-//! Not here: how far each member is, and what is released (gavel-replication).
+//! Not here: tracking the members' progress and releasing reports (gavel-replication).
 
 use core::fmt::{Display, Formatter};
 use core::str::FromStr;
 use gavel_types::{AckRule, Index, SetAck};
 
-/// How many members.
+/// A required number of members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Copies {
-    /// More than half of those that vote.
+    /// More than half of the voters.
     Majority,
-    /// So many, at least 1.
+    /// A fixed number, at least 1.
     Of(u8),
 }
 
 impl Copies {
-    /// How many that are where so many vote.
+    /// The required number in a cluster with `voters` voters.
     #[must_use]
     #[inline]
     pub const fn among(self, voters: usize) -> usize {
@@ -40,40 +40,31 @@ impl Copies {
 /// How many members must have an order before its report may leave.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct CopyRule {
-    /// On their disks.
+    /// Members that must have the order on disk.
     pub durable: Copies,
-    /// In their memories, those on whose disks it is included.
+    /// Members that must have received the order, including those that have it on disk.
     pub held: Copies,
 }
 
-/// A rule and the record of the log that it begins with.
+/// An acknowledgement rule and the log record that set it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct CopyRuleAt {
-    /// That record; 0 for the one of the configuration.
+    /// The record's index; 0 for the rule from the configuration.
     pub index: Index,
     pub rule: CopyRule,
 }
 
-/// Why a rule is none, or cannot be met.
+/// Why a rule is invalid, or cannot be met.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BadCopyRule {
-    /// It is neither a name nor two counts.
+    /// The text is neither a rule's name nor two counts.
     Form,
-    /// It asks for no disk.
+    /// The `durable` count is 0.
     NoDisk,
-    /// It asks for fewer memories than disks.
-    FewerHeld {
-        /// On disks.
-        durable: u8,
-        /// In memory.
-        held: u8,
-    },
-    /// It asks for more members than vote.
-    TooMany {
-        asked: usize,
-        /// How many vote.
-        voters: usize,
-    },
+    /// The `held` count is less than the `durable` count.
+    FewerHeld { durable: u8, held: u8 },
+    /// The rule needs more members than there are voters.
+    TooMany { asked: usize, voters: usize },
 }
 
 impl CopyRule {
@@ -84,8 +75,8 @@ impl CopyRule {
     /// Durable on a majority.
     pub const QUORUM: Self = Self { durable: Copies::Majority, held: Copies::Majority };
 
-    /// The strongest of the three named rules whose promise this one keeps where so many vote.
-    /// SAFETY 6: what needs fewer members than a majority is `local` in all respects.
+    /// The strongest named rule whose guarantees this rule gives with `voters` voters. SAFETY 6: a
+    /// rule that needs fewer members than a majority is `local` in all respects.
     #[must_use]
     #[inline]
     pub const fn promise(self, voters: usize) -> AckRule {
@@ -99,14 +90,15 @@ impl CopyRule {
         }
     }
 
-    /// True if it asks for fewer copies than another where so many vote, on disks or in memory.
+    /// True if this rule needs fewer copies than `other`, on disk or in memory, with `voters`
+    /// voters.
     #[must_use]
     pub const fn is_weaker_than(self, other: Self, voters: usize) -> bool {
         self.durable.among(voters) < other.durable.among(voters)
             || self.held.among(voters) < other.held.among(voters)
     }
 
-    /// Looks whether it can be met where so many vote.
+    /// Checks that the rule can be met with `voters` voters.
     ///
     /// # Errors
     /// [`BadCopyRule::TooMany`].
@@ -117,10 +109,10 @@ impl CopyRule {
         if asked > voters { Err(BadCopyRule::TooMany { asked, voters }) } else { Ok(()) }
     }
 
-    /// A rule of two counts.
+    /// Makes a rule from two counts.
     ///
     /// # Errors
-    /// [`BadCopyRule`] if they contradict each other.
+    /// [`BadCopyRule`] if `durable` is 0 or greater than `held`.
     pub const fn of(durable: u8, held: u8) -> Result<Self, BadCopyRule> {
         if durable == 0 {
             Err(BadCopyRule::NoDisk)
@@ -159,7 +151,7 @@ impl From<CopyRule> for SetAck {
     }
 }
 
-/// Each name and what it stands for, the weakest first.
+/// The named rules, weakest first.
 const NAMES: [(&str, CopyRule); 3] =
     [("local", CopyRule::LOCAL), ("held", CopyRule::HELD), ("quorum", CopyRule::QUORUM)];
 
@@ -235,7 +227,7 @@ mod tests {
     use std::string::ToString;
 
     #[test]
-    fn a_rule_is_read_as_it_is_written() {
+    fn a_rule_round_trips_through_text_and_log_record() {
         for text in ["local", "held", "quorum", "durable=2,held=3", "durable=1,held=1"] {
             let rule: CopyRule = text.parse().unwrap();
             // One copy on a disk and one in memory is what `local` means.
@@ -247,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_said_with_a_way_out() {
+    fn an_invalid_rule_gives_an_error_that_suggests_a_fix() {
         for (text, part) in [
             ("all", "Choose quorum, held or local"),
             ("", "Choose quorum"),
@@ -267,9 +259,9 @@ mod tests {
         assert_eq!(CopyRule::of(3, 3).unwrap().check(3), Ok(()));
     }
 
-    // SAFETY 6: a majority of all voters decides which promise is kept.
+    // SAFETY 6: a rule's guarantees depend on whether it needs a majority of all voters.
     #[test]
-    fn a_rule_promises_what_its_copies_are_good_for() {
+    fn a_rules_guarantee_depends_on_whether_it_needs_a_majority() {
         let of = |durable, held| CopyRule::of(durable, held).unwrap();
         for (rule, voters, promise) in [
             (CopyRule::LOCAL, 3, AckRule::Local),

@@ -1,4 +1,4 @@
-//! Keys of clients, and the port that checks what they signed.
+//! Client keys, and the port that verifies their signatures.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -7,20 +7,20 @@ use gavel_types::{ConnId, Identity, SessionUuid};
 /// A key that may open sessions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SessionKey {
-    /// Name for people.
+    /// A human-readable name.
     pub name: String,
-    /// What the log calls it, and what it may do.
+    /// The key's id in the log, and its role.
     pub identity: Identity,
     pub public_key: [u8; 32],
-    /// Sessions that it may open; empty = any.
+    /// The sessions that the key may open; empty = any.
     pub sessions: Vec<SessionUuid>,
 }
 
-/// Makes challenges and checks what was signed. Slow work (tens of microseconds): only housekeeping
-/// calls it.
+/// Makes challenges and verifies signatures. This is slow (tens of microseconds), so only
+/// housekeeping threads call it.
 pub trait Verifier {
-    /// What the client on this connection is to sign: the same whenever it is asked for, of no
-    /// other connection in the life of any process, and not to be guessed.
+    /// The nonce that the client on this connection must sign. It is stable for the connection,
+    /// unique across all connections and processes, and unpredictable.
     fn challenge(&self, conn: ConnId) -> [u8; 32];
 
     /// True if the holder of the key signed exactly these bytes.

@@ -12,50 +12,49 @@ use gavel_types::Index;
 pub enum FileName {
     /// A snapshot of the state after the record at this index.
     Snapshot(Index),
-    /// A snapshot that is being written: not one yet.
+    /// A snapshot that is still being written.
     SnapshotHalf(Index),
-    /// A snapshot that comes from another node: it counts for nothing under this name.
+    /// A snapshot being received from another node; not used while it has this name.
     SnapshotPart(Index),
     /// Stored reports; files are numbered from 1.
     Reports(u64),
 }
 
-/// A file as found.
+/// A directory entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FileInfo {
     pub name: FileName,
-    /// Its length.
     pub bytes: u64,
 }
 
-/// Files beside the log. What was appended survives a crash once [`FileStore::sync`] returned, and
-/// a name once [`FileStore::sync_directory`] did; before that either may be lost, or not.
+/// Files beside the log. Appended data survives a crash once [`FileStore::sync`] has returned, and
+/// a file name once [`FileStore::sync_directory`] has. Until then either may be lost.
 pub trait FileStore {
-    /// Every file there is, by name.
+    /// Lists all files, sorted by name.
     ///
     /// # Errors
     /// [`StoreFault`] if they cannot be listed.
     fn list(&mut self) -> Result<Vec<FileInfo>, StoreFault>;
 
-    /// Makes a file without content; one of that name is replaced.
+    /// Creates an empty file, replacing any file of that name.
     ///
     /// # Errors
-    /// [`StoreFault`]; its kind says whether there was no room.
+    /// [`StoreFault`]; its kind says whether the disk was full.
     fn create(&mut self, name: FileName) -> Result<(), StoreFault>;
 
     /// Writes at the end of a file. After a fault the file's end is unknown.
     ///
     /// # Errors
-    /// [`StoreFault`]; its kind says whether there was no room.
+    /// [`StoreFault`]; its kind says whether the disk was full.
     fn append(&mut self, name: FileName, bytes: &[u8]) -> Result<(), StoreFault>;
 
-    /// Makes a file's content durable. Never called again after a fault: the file is given up.
+    /// Makes a file's content durable. Never retried after a fault: the file is abandoned.
     ///
     /// # Errors
     /// [`StoreFault`].
     fn sync(&mut self, name: FileName) -> Result<(), StoreFault>;
 
-    /// Gives a file another name; one that has it is replaced.
+    /// Renames a file, replacing any file named `to`.
     ///
     /// # Errors
     /// [`StoreFault`].
@@ -67,13 +66,14 @@ pub trait FileStore {
     /// [`StoreFault`].
     fn remove(&mut self, name: FileName) -> Result<(), StoreFault>;
 
-    /// Makes names durable: of files made, renamed and removed so far.
+    /// Makes all earlier creations, renames and removals durable.
     ///
     /// # Errors
     /// [`StoreFault`].
     fn sync_directory(&mut self) -> Result<(), StoreFault>;
 
-    /// Fills `into` from a file; returns how many bytes there were before its end.
+    /// Reads into `into`. Returns the number of bytes read, which is short only at the end of the
+    /// file.
     ///
     /// # Errors
     /// [`StoreFault`].
@@ -84,24 +84,24 @@ pub trait FileStore {
         into: &mut [u8],
     ) -> Result<usize, StoreFault>;
 
-    /// Drops whatever is cached of a file, so that the next read is of the file that has this name
-    /// now, and comes from the device.
+    /// Drops cached data and handles of a file, so that the next read opens the file that now has
+    /// this name and reads from the device.
     fn uncache(&mut self, _name: FileName) {}
 }
 
-/// Packs bytes and unpacks them.
+/// Compresses and decompresses bytes.
 pub trait Codec {
-    /// Names the codec in files: 0 stands for none, 1 for zstd.
+    /// The codec's id in file headers: 0 for none, 1 for zstd.
     fn id(&self) -> u8;
 
-    /// Packs `raw` into `into`, whose content is replaced.
+    /// Compresses `raw` into `into`, replacing its content.
     fn pack(&mut self, raw: &[u8], into: &mut Vec<u8>);
 
-    /// Unpacks exactly `raw_bytes` into `into`, whose content is replaced. Never makes more,
-    /// whatever the packed bytes say.
+    /// Decompresses exactly `raw_bytes` bytes into `into`, replacing its content. Never produces
+    /// more, whatever `packed` claims.
     ///
     /// # Errors
-    /// [`BadState`] if they are not the packed form of so many bytes.
+    /// [`BadState`] if `packed` does not decompress to exactly `raw_bytes` bytes.
     fn unpack(
         &mut self,
         packed: &[u8],

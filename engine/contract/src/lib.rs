@@ -1,7 +1,7 @@
 //! The traits between the engine's crates (agents, machines, I/O ports), and the Plan, which holds
 //! every limit of a node.
 //!
-//! Inputs -> outputs: none; this crate says what others do.
+//! Inputs -> outputs: none; this crate only declares interfaces.
 //! Invariants: no call in a hot port blocks; I/O failures are returned as values.
 //! Limits: all in [`Plan`].
 //! Not here: any implementation.

@@ -12,10 +12,11 @@ use gavel_types::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 pub enum StepResult {
-    /// The record is applied whole.
+    /// The record is fully applied.
     Done,
-    /// The outbox ran out of room between two steps, or enough was done for one turn: call
-    /// [`Machine::resume`] when there is room. No other record may be applied meanwhile.
+    /// The outbox filled up between two steps, or the machine reached its work limit for one call.
+    /// Call [`Machine::resume`] when the outbox has space. No other record may be applied
+    /// meanwhile.
     Paused,
 }
 
@@ -30,7 +31,7 @@ pub trait Outbox {
     /// If there is no free slot: machines check [`Outbox::free`] first.
     fn push(&mut self, report: Report);
 
-    /// Whether events are kept. If not, none are made.
+    /// Whether this outbox keeps events. If not, the machine does not produce them.
     const KEEPS_EVENTS: bool = false;
 
     /// Appends an event. A machine makes at most [`EVENTS_PER_REPORT`] for each slot that
@@ -40,41 +41,41 @@ pub trait Outbox {
     }
 }
 
-/// Most events that go with one free slot of an [`Outbox`].
+/// The most events that a machine may produce per free slot of an [`Outbox`].
 pub const EVENTS_PER_REPORT: usize = 4;
 
-/// Where a machine's state goes, piece by piece.
+/// Receives a machine's serialized state, piece by piece.
 pub trait StateSink {
-    /// Takes the next bytes. What goes wrong with them the sink remembers for its owner.
+    /// Appends bytes. The sink stores any write error for its owner to check later.
     fn put(&mut self, bytes: &[u8]);
 }
 
-/// Where a machine's state comes from.
+/// Supplies a machine's serialized state.
 pub trait StateSource {
     /// Fills `into` with the next bytes.
     ///
     /// # Errors
-    /// [`BadState`] if there are not so many.
+    /// [`BadState`] if too few bytes are left.
     fn take(&mut self, into: &mut [u8]) -> Result<(), BadState>;
 }
 
-/// Bytes that are no state of this machine.
+/// The error for an invalid serialized state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BadState {
-    /// What is wrong with them.
+    /// A description of the problem.
     pub what: &'static str,
-    /// Which one of many it is: a noun and its number.
+    /// The affected item, as its kind and number.
     pub place: Option<(&'static str, u64)>,
 }
 
 impl BadState {
-    /// Bytes of which this is wrong.
+    /// An error with this description and no location.
     #[must_use]
     pub const fn new(what: &'static str) -> Self {
         Self { what, place: None }
     }
 
-    /// The same, said of one of many: `bad.of("order slot", 7)`.
+    /// Adds the affected item to the error: `bad.of("order slot", 7)`.
     #[must_use]
     pub const fn of(self, noun: &'static str, number: u64) -> Self {
         Self { place: Some((noun, number)), ..self }
@@ -93,20 +94,20 @@ impl core::fmt::Display for BadState {
 
 impl core::error::Error for BadState {}
 
-/// A live order, as two machines of one log are compared by it.
+/// The view of a live order that is used to compare two machines fed from the same log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AuditedOrder {
-    /// Where the machine keeps it.
+    /// The order's slot in the machine.
     pub slot: u32,
-    /// Tag 37.
+    /// OrderID (FIX tag 37).
     pub id: OrderId,
-    /// Tag 48.
+    /// SecurityID (FIX tag 48).
     pub symbol: SymbolId,
-    /// Tag 44.
+    /// Price (FIX tag 44).
     pub price: Price,
-    /// A hash of its fields.
+    /// A hash of the order's fields.
     pub content: u64,
-    /// Its neighbours in its queue.
+    /// Identifies the order's neighbours in its price level's queue.
     pub queue: u64,
 }
 
@@ -114,22 +115,22 @@ pub struct AuditedOrder {
 /// and of nothing else (no clock, no I/O, no randomness, no address).
 ///
 /// Callers apply a record only when the outbox has at least `gavel_types::limits::BURST` free
-/// slots, and give a machine that paused so many again sooner or later: what was due before a
-/// record may have used up what the record itself wants. A machine returns [`StepResult::Paused`]
-/// rather than exceed what is free.
+/// slots. They must eventually give a paused machine that many again, because expiries due before a
+/// record may have used up the slots that the record needs. A machine returns
+/// [`StepResult::Paused`] rather than overflow the outbox.
 pub trait Machine {
     /// Applies one record.
     fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult;
 
-    /// Takes note of a record that the machine is not shown: its time is that of the stamp from
-    /// here on, and what is due by then ends, as [`Machine::apply`] does before all else. Takes as
-    /// much room as a record, and pauses and resumes like one.
+    /// Advances the machine's time to `stamp`, for a record that is not passed to the machine, and
+    /// expires whatever is due by then, as [`Machine::apply`] does first. Needs as many free slots
+    /// as a record, and pauses and resumes like one.
     fn advance(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
         let _ = (stamp, out);
         StepResult::Done
     }
 
-    /// Goes on with the record that paused.
+    /// Continues the paused record.
     ///
     /// # Panics
     /// If nothing is paused.
@@ -151,8 +152,8 @@ pub trait Machine {
         let _ = records;
     }
 
-    /// When something becomes due by itself, as a time of the log: a record with this stamp or a
-    /// later one ends it (see [`Machine::advance`]). The highest time there is if nothing does.
+    /// The log time of the next expiry: a record with this timestamp or a later one triggers it
+    /// (see [`Machine::advance`]). The maximum time if nothing is scheduled.
     fn due(&self) -> Nanos {
         Nanos(u64::MAX)
     }
@@ -163,20 +164,21 @@ pub trait Machine {
         let _ = session;
     }
 
-    /// Writes what a machine remembers of what is over and may still be asked for: part of the
-    /// digest of all state, and nothing if there is nothing.
+    /// Writes the history that the machine keeps to answer queries about finished orders. It is
+    /// part of the digest of the whole state. Writes nothing if there is no such history.
     fn show_past(&self, out: &mut impl StateSink) {
         let _ = out;
     }
 
-    /// Live Day orders that were entered before a time (to about a second), by symbol, ascending.
-    /// Takes time in proportion to what is live, and memory: for a start, not for a hot thread.
+    /// Counts the live Day orders entered before `before` (to about a second), per symbol,
+    /// ascending. Allocates, and takes time proportional to the live orders: for startup, not for a
+    /// hot thread.
     fn day_orders(&self, before: Nanos) -> Vec<(SymbolId, u64)> {
         let _ = before;
         Vec::new()
     }
 
-    /// Live orders of a session.
+    /// The number of live orders of a session.
     fn live_orders(&self, session: SessionSlot) -> u32;
 
     /// Cancels every live order of a session, in the order in which they were entered; each is
@@ -190,8 +192,8 @@ pub trait Machine {
         out: &mut impl Outbox,
     ) -> StepResult;
 
-    /// Does its part of a step of a move; the session layer has checked that it is in turn. Pauses
-    /// and resumes as [`Machine::apply`] does.
+    /// Applies one step of a symbol's move between clusters. The session layer has checked the
+    /// order of the steps. Pauses and resumes as [`Machine::apply`] does.
     ///
     /// # Errors
     /// [`MoveRefusal`]: nothing has changed.
@@ -205,28 +207,28 @@ pub trait Machine {
         Err(MoveRefusal::Unsupported)
     }
 
-    /// The next records are answered under these limits and rules. A machine that was just made has
-    /// the limits of its Plan and the newest rules; limits that are not said stay as they are.
+    /// Sets the limits and matching rules for the following records. A new machine has the limits
+    /// of its Plan and the newest rules. If `regime` has no limits, the current ones stay.
     ///
     /// # Errors
-    /// [`BadState`] if the machine was made for less, or holds what does not go with the limits;
-    /// nothing has changed then.
+    /// [`BadState`] if the limits exceed what the machine allocated, or conflict with its state.
+    /// Nothing has changed then.
     fn govern(&mut self, regime: &Regime) -> Result<(), BadState>;
 
-    /// The session is no more, and has no live order: what was said of it (limits of risk, a
-    /// switch) does not hold for the next session in its slot.
+    /// Drops the settings (risk limits, kill switch) of a session that has ended, so that they do
+    /// not apply to the next session in its slot. The session has no live orders.
     fn forget_session(&mut self, session: SessionSlot);
 
-    /// Writes all state that later answers depend on: a machine that restores it answers every
-    /// record as this one would. Costs time in proportion to what is live and to what was ever used
-    /// at one time, not to the limits.
+    /// Writes all state that later reports depend on: a machine that restores it answers every
+    /// record as this one would. Takes time proportional to the live state and its high-water
+    /// marks, not to the configured limits.
     ///
     /// # Panics
     /// If a record is paused.
     fn save(&self, out: &mut impl StateSink);
 
-    /// Takes over what [`Machine::save`] wrote. Only on a machine that was just made, for the same
-    /// instruments, and governed as the saved one was.
+    /// Loads the state that [`Machine::save`] wrote. Call it only on a new machine with the same
+    /// instruments, limits and rules (see [`Machine::govern`]) as the saved one.
     ///
     /// # Errors
     /// [`BadState`] if the bytes are not such a state, or do not fit under this Plan. The machine
@@ -239,13 +241,13 @@ pub trait Machine {
     /// commands. May take time proportional to the state.
     fn digest(&self, session_key: &dyn Fn(SessionSlot) -> u64) -> u64;
 
-    /// Shows the live orders in these slots, and returns how many slots were ever used. Takes time
-    /// in proportion to the range, and no memory.
+    /// Calls `show` for each live order in `slots`, and returns how many slots were ever used.
+    /// Takes time proportional to the range, and does not allocate.
     fn audit(&self, slots: Range<u32>, show: impl FnMut(&AuditedOrder)) -> u32 {
         let _ = (slots, show);
         0
     }
 
-    /// Bytes that the machine holds, all of them since it was made.
+    /// The machine's memory in bytes, all of it allocated at construction.
     fn memory_bytes(&self) -> usize;
 }

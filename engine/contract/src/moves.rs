@@ -2,26 +2,27 @@
 
 use gavel_types::{MoveCommand, MoveStep, SessionSlot, SymbolId};
 
-/// A step of a move, or a row of a symbol's copy, with its owner as this cluster knows it.
+/// A step of a symbol's move, or one row of its copied state, with the owning session resolved to a
+/// slot of this cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MoveRow {
-    /// Tag 48.
+    /// SecurityID (FIX tag 48).
     pub symbol: SymbolId,
-    /// What it is.
+    /// The kind of step or row.
     pub step: MoveStep,
-    /// Its session, or [`SessionSlot::NONE`].
+    /// The owning session, or [`SessionSlot::NONE`].
     pub owner: SessionSlot,
-    /// In an export, sorts the rows of one step.
+    /// The sort key among the exported rows of one step.
     pub rank: u64,
-    /// The machine's own layout. Of a session's row the machine has the first eight bytes, and the
-    /// first of those is 1 if the session has live orders in the symbol.
+    /// The payload, in a layout that the machine defines. In a session's row only the first eight
+    /// bytes belong to the machine; byte 0 is 1 if the session has live orders in the symbol.
     pub bytes: [u8; 2 * MoveCommand::PAYLOAD_BYTES],
 }
 
 /// Why a step of a move was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MoveRefusal {
-    /// The machine, or its version of the rules, has no moves.
+    /// The machine, or its version of the rules, does not support moves.
     Unsupported,
     /// The step does not follow from the symbol's state, or belongs to another move.
     OutOfTurn,
@@ -33,7 +34,7 @@ pub enum MoveRefusal {
     Changed,
     /// A kill switch covers the symbol or one of its orders.
     Killed,
-    /// This limit is reached.
+    /// The named limit is reached.
     NoRoom(&'static str),
     /// The session's id belongs to another key at the target, or is finished there.
     SessionTaken,

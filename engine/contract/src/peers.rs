@@ -1,5 +1,5 @@
-//! The ports of a cluster's member: frames to and from the other nodes, two clocks for leases, and
-//! the file of the vote.
+//! The ports of a cluster member: frames to and from peers, two clocks for leases, and the vote
+//! file.
 //!
 //! Frames come only from peers whose current process has proved that it knows the cluster's key;
 //! the port drops and counts all others (SAFETY 15).
@@ -7,12 +7,12 @@
 use crate::StoreFault;
 use gavel_types::{LogRecord, Nanos, NodeId};
 
-/// How a frame travels.
+/// The transport that carries a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lane {
-    /// In order and whole, as long as the connection stands.
+    /// Reliable and ordered while the connection lasts.
     Stream,
-    /// Alone, and perhaps never, twice or late; a full stream does not delay it.
+    /// May be lost, duplicated or delayed, but is not held up by a full stream.
     Datagram,
 }
 
@@ -22,20 +22,20 @@ pub const DATAGRAM_BYTES_MAX: usize = 1_200;
 /// Longest frame on [`Lane::Stream`].
 pub const PEER_FRAME_BYTES_MAX: usize = 256 << 10;
 
-/// What happened between this node and another.
+/// An event on the connection to a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PeerEvent {
-    /// A new stream stands. What was sent on an older one may be lost.
+    /// A new stream is connected. Frames sent on an older one may be lost.
     Up(NodeId),
-    /// The stream broke: a sign that the node died, no proof.
+    /// The stream broke. This suggests that the peer died, but does not prove it.
     Down(NodeId),
-    /// A probe that this node sent after [`Peers::probe`] was refused: no process holds the port
-    /// that the node's process holds for its whole life (SAFETY 12, 13).
+    /// The probe started by [`Peers::probe`] was refused. A node keeps the probed port open for as
+    /// long as its process runs, so that process has ended (SAFETY 12, 13).
     Refused(NodeId),
-    /// A frame of so many bytes.
+    /// A frame was received.
     Frame {
         from: NodeId,
-        /// Its length.
+        /// The frame's length.
         bytes: usize,
     },
 }
@@ -49,59 +49,58 @@ pub struct LeaseClocks {
     pub raw: Nanos,
 }
 
-/// The other nodes. Never blocks.
+/// The network to the other nodes. Never blocks.
 pub trait Peers {
-    /// Sends `head` and `body` as one frame, whole or not at all; false if there is no connection,
-    /// or no room now: the protocol sends again.
+    /// Sends `head` and `body` as one frame, whole or not at all. Returns false if there is no
+    /// connection or the send buffer is full; the protocol retransmits.
     fn send(&mut self, to: NodeId, lane: Lane, head: &[u8], body: &[u8]) -> bool;
 
-    /// Hands to the network what [`Peers::send`] has gathered.
+    /// Transmits the frames that [`Peers::send`] has buffered.
     fn flush(&mut self) {}
 
-    /// Bytes that the stream to a node takes now; 0 without one.
+    /// Free bytes in the send buffer of the stream to a node; 0 if there is no stream.
     fn room_bytes(&self, to: NodeId) -> usize;
 
     /// The next event; a frame's bytes are put into `into`, which holds [`PEER_FRAME_BYTES_MAX`].
     fn poll(&mut self, into: &mut [u8]) -> Option<PeerEvent>;
 
-    /// Asks whether the node's process lives: [`PeerEvent::Refused`] follows if it does not.
+    /// Checks whether the node's process is alive: [`PeerEvent::Refused`] follows if it is not.
     fn probe(&mut self, node: NodeId);
 
-    /// The generation of this node's history, which is told to every node that dials this one.
+    /// Sets this node's history generation, which is sent to every node that connects to this one.
     fn set_history(&mut self, _generation: u32) {}
 
-    /// The generation that a node told when it was dialled; 0 if it told none. This reaches a node
-    /// that the other does not list, and so never sends a frame to.
+    /// The history generation that `node` sent when this node connected to it; 0 if none. It
+    /// arrives even if `node` does not list this node as a member and so never sends it a frame.
     fn history_of(&self, _node: NodeId) -> u32 {
         0
     }
 
-    /// Both clocks now.
+    /// Samples both clocks.
     fn clocks(&self) -> LeaseClocks;
 }
 
-/// Where a member keeps what it must not forget. One owner, one thread.
+/// Durable storage for a member's term and vote. One owner, one thread.
 pub trait VoteStore {
-    /// Starts a durable write; it takes the place of the last one. `seq` is one more each time.
+    /// Starts a durable write that replaces the previous one. `seq` rises by one with each call.
     fn submit(&mut self, seq: u64, body: &[u8]);
 
-    /// The newest write that is durable since the last call.
+    /// Returns the `seq` of the newest write that has become durable since the last call.
     ///
     /// # Errors
     /// [`StoreFault`] if a write failed: the process must end.
     fn poll(&mut self) -> Result<Option<u64>, StoreFault>;
 }
 
-/// Where a deposed primary keeps the records that it has to cut off (`orphans/`). One owner, one
-/// thread.
+/// Archives the records that a deposed primary has to truncate (`orphans/`). One owner, one thread.
 pub trait TailArchive {
-    /// Starts writing an archive of these records, which are next to each other in the log. One at
-    /// a time.
+    /// Starts archiving these consecutive records. Only one archive may be in progress.
     fn submit(&mut self, records: &[LogRecord]);
 
-    /// True once after each archive that is durable.
+    /// Returns true once for each archive that has become durable.
     ///
     /// # Errors
-    /// [`StoreFault`] if it could not be written: nothing may be cut off; it may be tried again.
+    /// [`StoreFault`] if the write failed. The log must not be truncated then; the write may be
+    /// retried.
     fn poll(&mut self) -> Result<bool, StoreFault>;
 }

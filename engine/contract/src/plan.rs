@@ -9,9 +9,9 @@ use gavel_types::{AckRule, Price, Qty, StpInstruction, SymbolId, VenueLimits};
 /// One instrument.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SymbolSpec {
-    /// Tag 48.
+    /// SecurityID (FIX tag 48).
     pub symbol: SymbolId,
-    /// Name for people.
+    /// A human-readable name.
     pub name: String,
     /// Smallest price step (units of 10^-9), at least 1.
     pub tick: Price,
@@ -25,46 +25,47 @@ pub struct SymbolSpec {
     pub qty_max: Qty,
     /// A quantity of 1 is 10^-scale units of the instrument, at most 18.
     pub qty_scale: u8,
-    /// What an order's own default of self-trade prevention means; not Default itself.
+    /// The self-trade prevention for orders that ask for the default. Never `Default` itself.
     pub stp: StpInstruction,
-    /// How far from the other side's best a market order trades; 0 for any distance.
+    /// How far from the opposite best price a market order may trade; 0 for no limit.
     pub protection: Price,
 }
 
-/// Where venues differ, and Gavel can do either. The defaults are Gavel's.
+/// Matching behaviours that differ between venues. All false is Gavel's default behaviour.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Conventions {
-    /// A replace to no more than has filled is refused; else it cancels the order.
+    /// Refuse a replace to a quantity at or below the filled quantity; otherwise it cancels the
+    /// order.
     pub refuse_replace_to_filled: bool,
     /// A replace that would trade at once is refused; else it trades.
     pub refuse_replace_that_trades: bool,
-    /// A replace to less goes to the end of its queue; else it keeps its place.
+    /// A replace that lowers the quantity loses time priority; otherwise it keeps it.
     pub requeue_on_decrease: bool,
-    /// What an iceberg displays anew keeps its place; else it goes to the end of the queue.
+    /// An iceberg keeps time priority when its display is refilled; otherwise it loses it.
     pub iceberg_keeps_place: bool,
-    /// A stop order whose price was reached before it came is refused; else it triggers at once.
+    /// Refuse a stop order whose stop price is already reached; otherwise it triggers at once.
     pub refuse_stop_beyond_last: bool,
     /// What is left of a market order rests at the price of its last trade; else it is cancelled.
     pub market_rest_rests: bool,
     /// A post-only order that is replaced may trade; else a replace that would trade is refused.
     pub post_only_on_entry_only: bool,
-    /// Of prices at which an auction trades as much and leaves as much over, the surplus decides:
-    /// the highest if only bids are left over, the lowest if only asks are; else the reference
-    /// alone.
+    /// Breaks ties between auction prices with equal volume and surplus by the surplus side: the
+    /// highest price if only bids are left over, the lowest if only asks are. Otherwise the
+    /// reference price alone decides.
     pub surplus_before_reference: bool,
 }
 
 /// When the trading days of a symbol begin and end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TradingHours {
-    /// Tag 48.
+    /// SecurityID (FIX tag 48).
     pub symbol: SymbolId,
     /// Local time at which a day begins (s after midnight).
     pub begins_s: u32,
-    /// Local time at which it ends, on the next day if that is not later (s after midnight). If it
-    /// is the time at which it begins, one day follows the other and trading goes on.
+    /// Local time at which a day ends (s after midnight); on the next day unless it is after
+    /// `begins_s`. If the two are equal, trading days follow each other without a break.
     pub ends_s: u32,
-    /// Local time less UTC (s).
+    /// Local time minus UTC (s).
     pub utc_offset_s: i32,
     /// Days of the week on which trading days begin: bit 0 is Monday.
     pub weekdays: u8,
@@ -79,35 +80,34 @@ pub struct BookPlan {
     pub orders_max: u32,
     /// Most price levels of one side of one symbol.
     pub levels_max: u32,
-    /// Most sessions that can have orders: their slots are below this. Those of operators count
-    /// here, and not in [`SessionPlan::sessions_max`].
+    /// The number of session slots. It includes operators' sessions, which
+    /// [`SessionPlan::sessions_max`] does not.
     pub sessions_max: u32,
-    /// Most symbols, those that commands add included.
+    /// Most symbols, including those added at run time.
     pub symbols_max: u32,
     /// Most pages of 64 neighbouring prices, all sides of all symbols together.
     pub pages_max: u32,
-    /// Most accounts that have limits of risk.
+    /// Most accounts with risk limits.
     pub accounts_max: u32,
     /// Most positions (an account in a symbol) that are counted.
     pub positions_max: u32,
-    /// Where venues differ.
     pub conventions: Conventions,
 }
 
 impl BookPlan {
-    /// `symbols_max` of a configuration that does not say. This and the next three stand in the
-    /// digest of every log that was written without saying: they never change.
+    /// The default for `symbols_max`. This and the next three defaults must never change: they are
+    /// part of the configuration digest of every log that does not record its limits.
     pub const SYMBOLS_MAX: u32 = 1_024;
-    /// `pages_max` of a configuration that does not say: what the deepest books of four symbols can
-    /// need within 16,384 levels a side (a tree of n levels has fewer than 2n pages), so that a log
-    /// of before there were pages is replayed as it was; 73 MB.
+    /// The default for `pages_max` (73 MB). It covers the deepest books of four symbols at 16,384
+    /// levels a side (a tree of n levels has fewer than 2n pages), so that logs written before this
+    /// limit existed replay unchanged.
     pub const PAGES_MAX: u32 = 262_144;
-    /// `accounts_max` of a configuration that does not say.
+    /// The default for `accounts_max`.
     pub const ACCOUNTS_MAX: u32 = 1_024;
-    /// `positions_max` of a configuration that does not say.
+    /// The default for `positions_max`.
     pub const POSITIONS_MAX: u32 = 16_384;
 
-    /// The limits that a log is written under with this plan.
+    /// The limits that this plan records in the log.
     #[must_use]
     pub const fn limits(&self) -> VenueLimits {
         VenueLimits {
@@ -138,49 +138,49 @@ impl BookPlan {
     }
 }
 
-/// Sizes and times of sessions.
+/// Session limits and timeouts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SessionPlan {
     /// Most sessions that may be known at one time.
     pub sessions_max: u32,
-    /// Most connections at one time, sessions or not.
+    /// Most connections at one time, with or without a session.
     pub connections_max: u32,
     /// Shortest keep-alive interval that a client may ask for (ms).
     pub keepalive_min_ms: u32,
     /// Longest keep-alive interval that a client may ask for (ms).
     pub keepalive_max_ms: u32,
-    /// A connection that has not established a session by then is closed (ms).
+    /// A connection that has not established a session within this time is closed (ms).
     pub establish_timeout_ms: u32,
     /// Longest cancel-on-disconnect window that a client may ask for (ms).
     pub cod_window_max_ms: u32,
     /// A session without connection and live orders is forgotten after so long (ms); 0 = never.
     pub idle_expiry_ms: u64,
-    /// Messages a second that one session may send on and on; 0 = as many as it likes.
+    /// The sustained message rate allowed per session (per second); 0 = unlimited.
     pub throttle_per_s: u32,
-    /// Messages that it may send at once, at least 1.
+    /// The burst of messages allowed per session, at least 1.
     pub throttle_burst: u32,
     /// Whether only a holder of a key may negotiate and establish.
     pub needs_credentials: bool,
 }
 
 impl SessionPlan {
-    /// Places for sessions, those kept for operators included.
+    /// The number of session slots, including those reserved for operators.
     #[must_use]
     pub const fn places(&self) -> u32 {
         self.sessions_max + OPERATORS_MAX
     }
 
-    /// Places for connections, those kept for operators included.
+    /// The number of connection slots, including those reserved for operators.
     #[must_use]
     pub const fn connections(&self) -> u32 {
         self.connections_max + SPARE_CONNECTIONS
     }
 }
 
-/// Memory of reports that clients may still ask for.
+/// The memory for reports that are kept for retransmission.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RetransmitPlan {
-    /// All sessions together (bytes).
+    /// The size of the pool that all sessions share (bytes).
     pub pool_bytes: usize,
     /// Unit in which sessions take from the pool (bytes).
     pub chunk_bytes: usize,
@@ -199,33 +199,32 @@ pub struct JournalPlan {
     pub blocks_in_flight_max: usize,
     /// A log idle for this long is sealed by an empty block (ms).
     pub seal_after_ms: u32,
-    /// After a full disk, ask for a segment again this often (ms).
+    /// While the disk is full, the interval between attempts to create a segment (ms).
     pub full_retry_ms: u32,
 }
 
 /// Snapshots of the state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SnapshotPlan {
-    /// One is written after so many records; 0 for never, but when asked to.
+    /// Records between two snapshots; 0 for snapshots on request only.
     pub every_records: u64,
-    /// Newest ones that are kept, at least 1. The log before the oldest of them is given up once
-    /// there are so many.
+    /// How many snapshots are kept, at least 1. Once there are that many, the log before the oldest
+    /// is discarded.
     pub keep: u32,
-    /// After one could not be written, the next is tried no sooner (ms), and each time twice as
-    /// late.
+    /// The delay before a failed snapshot is retried (ms). It doubles with each failure.
     pub retry_ms: u32,
-    /// The pace at which snapshots and log are read again to find damage; 0 for only when asked to.
+    /// The rate at which snapshots and log are re-read to find damage; 0 for on request only.
     pub scrub_bytes_per_s: u64,
 }
 
-/// Reports on the disk that clients may still ask for.
+/// The report store: reports kept on disk for retransmission.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReportStorePlan {
-    /// Bytes on the disk; the oldest go first. 0 for none.
+    /// The size limit on disk; the oldest reports are deleted first. 0 disables the store.
     pub bytes_max: u64,
     /// Memory for reports that are not yet on the disk, all sessions together (bytes).
     pub gather_bytes_max: usize,
-    /// Pages in which stored reports travel to egress, all connections together.
+    /// The number of buffers that carry stored reports to egress, shared by all connections.
     pub pages: usize,
 }
 
@@ -244,7 +243,7 @@ pub struct RingPlan {
     pub executor_to_egress: usize,
     /// Unsequenced messages and retransmission requests.
     pub gateway_to_egress: usize,
-    /// What egress tells gateway of connections.
+    /// Connection events.
     pub egress_to_gateway: usize,
 }
 
@@ -253,18 +252,18 @@ pub struct RingPlan {
 pub struct Plan {
     /// Sizes of the machine.
     pub book: BookPlan,
-    /// Trading hours, each symbol at most once. What they bring about is in the log: a replay does
-    /// not look at them.
+    /// Trading hours, each symbol at most once. The resulting phase changes are logged, so replay
+    /// does not need the hours.
     pub hours: Vec<TradingHours>,
-    /// Sizes and times of sessions.
+    /// Session limits and timeouts.
     pub session: SessionPlan,
-    /// Memory of reports.
+    /// Memory for retransmission.
     pub retransmit: RetransmitPlan,
     /// The write-ahead log.
     pub journal: JournalPlan,
     /// Snapshots.
     pub snapshot: SnapshotPlan,
-    /// Reports on the disk.
+    /// The report store.
     pub reports: ReportStorePlan,
     /// Depths of the rings.
     pub ring: RingPlan,
@@ -272,7 +271,8 @@ pub struct Plan {
     pub ack: AckRule,
     /// Time for which a lease is granted (ms). A single node needs no lease: it is 0 there.
     pub lease_ms: u32,
-    /// Where clients are sent while this node does not lead; empty on a single node.
+    /// The addresses to which clients are redirected while this node does not lead; empty on a
+    /// single node.
     pub members: Vec<MemberAddress>,
 }
 
@@ -281,6 +281,6 @@ pub struct Plan {
 pub struct MemoryLine {
     /// What the memory is for.
     pub what: &'static str,
-    /// Bytes, all of them taken at start.
+    /// Bytes, all allocated at startup.
     pub bytes: usize,
 }

@@ -9,7 +9,7 @@ use gavel_types::{Command, Index, NodeId, Term};
 pub struct Leadership {
     /// The newest term.
     pub term: Term,
-    /// Its leader and that node's client address, if they are known.
+    /// That term's leader and its client address, if known.
     pub leader: Option<(NodeId, SocketAddr)>,
     /// This node leads in `term`.
     pub leads: bool,
@@ -17,13 +17,12 @@ pub struct Leadership {
 
 /// One member's copy of a replicated machine. The machine sees committed records only.
 pub trait ReplicatedLog {
-    /// The machine.
     type Machine;
 
     /// Applies a bounded number of records and updates the leadership. Returns the work done.
     fn poll(&mut self, now: Now) -> usize;
 
-    /// As of the last poll.
+    /// The leadership as of the last poll.
     fn leadership(&self) -> Leadership;
 
     /// Term and index of the last applied record.

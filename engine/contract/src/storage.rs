@@ -1,7 +1,8 @@
 //! The log's storage port: submit, then poll completions; never a blocking call.
 //!
-//! A log is a row of numbered segments of equal size, each pre-written before use. A write is
-//! *durable when its completion says so*, never before: a store that merely buffers is wrong.
+//! A log is a sequence of numbered segments of equal size, each pre-written before use. A write is
+//! durable only once its completion is reported, and a store must not report data that is merely
+//! buffered.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -26,23 +27,23 @@ impl From<SegmentNo> for u64 {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BufferId(pub usize);
 
-/// What kind of thing the world did.
+/// The class of a storage error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StoreFaultKind {
-    /// No space left (ENOSPC, EDQUOT): may pass.
+    /// No space left (ENOSPC, EDQUOT); may be temporary.
     Full,
     Missing,
     /// Not permitted, or read-only.
     Denied,
-    /// Anything else, EIO first of all: never retried.
+    /// Any other error, above all EIO; never retried.
     Io,
 }
 
-/// A fault of storage, with the facts.
+/// A storage error and its description.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoreFault {
     pub kind: StoreFaultKind,
-    /// What was being done, to which path, and what the system said.
+    /// The operation, the path and the operating system's message.
     pub facts: String,
 }
 
@@ -59,28 +60,28 @@ impl core::error::Error for StoreFault {}
 pub struct LogWrite {
     /// The buffer whose first `len_bytes` are written; not to be touched until completion.
     pub buffer: BufferId,
-    /// A multiple of 4,096, at most [`LogStore::buffer_bytes`].
+    /// The length: a multiple of 4,096, at most [`LogStore::buffer_bytes`].
     pub len_bytes: usize,
     /// A segment that was prepared.
     pub segment: SegmentNo,
-    /// A multiple of 4,096.
+    /// The offset in the segment, a multiple of 4,096.
     pub offset_bytes: u64,
 }
 
-/// A completion.
+/// The completion of a [`LogStore`] operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LogDone {
     /// The write is durable; the buffer is free again. Writes may complete in any order.
     Written(LogWrite),
-    /// There was no room for the write, though its segment is there: the file system writes
-    /// elsewhere than before, or the segment shares its blocks with a copy. Nothing may be assumed
-    /// of what it covered, and it may be submitted again as it is: its buffer was not touched.
+    /// The disk was full although the segment was pre-written: the file system is copy-on-write, or
+    /// the segment shares its blocks with a copy. The target range is now undefined. The buffer is
+    /// unchanged, and the write may be submitted again.
     NoRoom(LogWrite),
-    /// The write failed. Nothing may be assumed of what it covered: the process must abort.
+    /// The write failed and its target range is undefined: the process must abort.
     WriteFailed(LogWrite, StoreFault),
     /// The segment exists, is pre-written and will survive a crash.
     Prepared(SegmentNo),
-    /// The segment could not be made; what was made of it is gone. May be asked for again.
+    /// The segment could not be created, and the partial file is removed. May be retried.
     PrepareFailed(SegmentNo, StoreFault),
 }
 
@@ -89,7 +90,7 @@ pub trait LogStore {
     /// Bytes of each write buffer, a multiple of 4,096.
     fn buffer_bytes(&self) -> usize;
 
-    /// Write buffers, so also the most writes in flight.
+    /// The number of write buffers, which is also the limit on writes in flight.
     fn buffers(&self) -> usize;
 
     /// Bytes of each segment, a multiple of 4,096.
@@ -107,23 +108,21 @@ pub trait LogStore {
     /// If the buffer is in flight, the segment is not prepared, or the range is out of bounds.
     fn submit(&mut self, write: LogWrite);
 
-    /// Starts making a segment: created, every byte written, synced, and its directory entry
-    /// synced. Slow work on another thread. At most one at a time. A segment of the right length
-    /// that is there already is kept as it is. Segments below `free_below` are not needed any more:
-    /// one of them may be taken for the new one (what it holds stays until it is written over), and
-    /// more of them than are worth keeping for that may be removed.
+    /// Starts preparing a segment on another thread: creates it, writes every byte, and syncs the
+    /// file and its directory. At most one at a time. An existing segment of the right length is
+    /// kept as it is. Segments below `free_below` are no longer needed: one may be recycled as the
+    /// new segment (its old content stays until overwritten), and surplus ones may be removed.
     fn prepare(&mut self, segment: SegmentNo, free_below: SegmentNo);
 
     /// The next completion, if there is one. Drives submissions that are queued.
     fn poll(&mut self) -> Option<LogDone>;
 }
 
-/// One segment as found.
+/// A segment file on disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SegmentInfo {
-    /// Its number.
     pub segment: SegmentNo,
-    /// Its length as found, which may not be what it should be.
+    /// The file's actual length, which may differ from the configured segment size.
     pub bytes: u64,
 }
 
@@ -135,7 +134,8 @@ pub trait LogReader {
     /// [`StoreFault`] if the directory cannot be listed.
     fn segments(&mut self) -> Result<Vec<SegmentInfo>, StoreFault>;
 
-    /// Fills `into` from a segment; returns how many bytes there were before its end.
+    /// Reads into `into`. Returns the number of bytes read, which is short only at the end of the
+    /// segment.
     ///
     /// # Errors
     /// [`StoreFault`] if the bytes cannot be read.

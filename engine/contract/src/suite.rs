@@ -1,8 +1,7 @@
 //! The conformance suite that both the real and the simulated ports must pass.
 //!
 //! Inputs -> outputs: a way to make an empty store -> a panic that names the rule that was broken.
-//! Not here: crashes and faults, which are different for each (a real disk cannot be told to fail,
-//! a simulated one can).
+//! Not here: crashes and faults, which only a simulated disk can inject.
 
 use crate::{FileInfo, FileName, FileStore, StoreFaultKind};
 use alloc::vec;
@@ -14,17 +13,17 @@ const B: FileName = FileName::Reports(2);
 const HALF: FileName = FileName::SnapshotHalf(Index(7));
 const WHOLE: FileName = FileName::Snapshot(Index(7));
 
-/// Runs the rules of [`FileStore`], each on an empty store of its own.
+/// Checks each rule of [`FileStore`] on a fresh, empty store.
 ///
 /// # Panics
-/// If one is broken.
+/// If a rule is broken.
 pub fn file_store<F: FileStore>(mut empty: impl FnMut() -> F) {
     let rules: [fn(&mut F); 7] = [
-        appended_bytes_are_read_back_where_they_lie,
+        appended_bytes_are_read_back_at_their_offsets,
         every_file_is_listed_by_name,
         a_file_made_again_is_empty,
         a_renamed_file_replaces_one_of_that_name,
-        what_is_not_there_is_missing,
+        operations_on_an_absent_file_fail_as_missing,
         a_file_goes_on_growing_after_a_sync,
         many_files_are_written_and_read_in_turn,
     ];
@@ -49,7 +48,7 @@ fn listed<F: FileStore>(store: &mut F) -> Vec<FileInfo> {
     store.list().expect("files can be listed")
 }
 
-fn appended_bytes_are_read_back_where_they_lie<F: FileStore>(store: &mut F) {
+fn appended_bytes_are_read_back_at_their_offsets<F: FileStore>(store: &mut F) {
     put(store, A, b"0123");
     store.append(A, b"456789").expect("a file takes bytes");
     assert_eq!(content(store, A), b"0123456789");
@@ -102,7 +101,7 @@ fn a_renamed_file_replaces_one_of_that_name<F: FileStore>(store: &mut F) {
     assert_eq!(content(store, WHOLE), b"the new one, which is longer");
 }
 
-fn what_is_not_there_is_missing<F: FileStore>(store: &mut F) {
+fn operations_on_an_absent_file_fail_as_missing<F: FileStore>(store: &mut F) {
     let missing = |fault: crate::StoreFault| {
         assert_eq!(fault.kind, StoreFaultKind::Missing, "what is not there is said to be missing");
         assert!(!fault.facts.is_empty(), "a fault names its facts");

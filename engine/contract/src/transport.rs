@@ -1,8 +1,8 @@
 //! The clients' transport port, in two halves: one agent reads, another writes.
 //!
-//! A connection belongs to the reading half. It is let go in two steps, so that no byte can reach
-//! the wrong client: the reading agent tells the writing agent that the connection is over, the
-//! writing agent says that it will never send again, and only then is it released.
+//! A connection belongs to the reading half. It is released in two steps, so that no byte can reach
+//! the wrong client: the reading agent tells the writing agent that the connection has ended, and
+//! releases it only after the writing agent confirms that it will not send again.
 
 use crate::Now;
 use gavel_types::{ConnId, Nanos};
@@ -12,18 +12,18 @@ use gavel_types::{ConnId, Nanos};
 pub enum IngressEvent {
     /// A client connected.
     Opened(ConnId),
-    /// There may be bytes: call [`Ingress::recv`] until it says Empty.
+    /// Bytes may be available: call [`Ingress::recv`] until it returns Empty.
     Readable(ConnId),
 }
 
 /// Outcome of a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Received {
-    /// So many bytes, at least 1.
+    /// This many bytes were read, at least 1.
     Bytes(usize),
-    /// Nothing now; a Readable event will follow when there is.
+    /// No bytes are available; a Readable event follows when some arrive.
     Empty,
-    /// The peer closed or reset the connection. Bytes can still not be sent to it.
+    /// The peer closed or reset the connection. Nothing can be sent to it either.
     Closed,
 }
 
@@ -35,12 +35,13 @@ pub trait Ingress {
     /// Reads what is there, up to the length of `into`. Never blocks.
     fn recv(&mut self, conn: ConnId, into: &mut [u8]) -> Received;
 
-    /// The writing half has let go of the connection: close it, its slot may be used again.
+    /// Closes the connection and frees its slot. Call it once the writing half is done with the
+    /// connection.
     fn release(&mut self, conn: ConnId);
 }
 
-/// Until when bytes may still be handed to the wire. Checked by the rim immediately before the
-/// system call, on its own clocks (SAFETY 10).
+/// The latest time at which bytes may be sent. The I/O layer checks it on its own clocks
+/// immediately before the system call (SAFETY 10).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Deadline {
     /// No lease is needed: a single node.
@@ -52,9 +53,9 @@ pub enum Deadline {
 /// Outcome of a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sent {
-    /// So many of the bytes, at least 1.
+    /// This many bytes were sent, at least 1.
     Bytes(usize),
-    /// The connection takes nothing now.
+    /// The send buffer is full.
     Full,
     /// The connection is gone.
     Closed,
@@ -67,6 +68,6 @@ pub trait Egress {
     /// Hands bytes to the wire. Never blocks.
     fn send(&mut self, conn: ConnId, bytes: &[u8], not_after: Deadline) -> Sent;
 
-    /// No more bytes will follow: tell the peer (FIN) once what was sent is out.
+    /// Sends FIN after the bytes already sent. No more bytes will follow.
     fn finish(&mut self, conn: ConnId);
 }

@@ -1,9 +1,9 @@
-//! Digests of a slice of a machine's state, by which executor and shadow are compared.
+//! Digests of a slice of a machine's state, used to compare the executor with the shadow.
 //!
-//! A digest of all state would stop the executor for as long as a pass over the book takes. So a
-//! verification round is a series of marker records, and each marker covers [`SLICE_SLOTS`] order
-//! slots and session slots. Not chosen: the book's incremental digest, which does not see memory
-//! that changed by itself, nor the order of a queue.
+//! A digest of all state would stall the executor for a whole pass over the book. So a verification
+//! round is a series of marker records, and each marker covers [`SLICE_SLOTS`] order slots and
+//! session slots. The book's incremental digest is not used, because it sees neither memory
+//! corruption nor the order within a queue.
 //!
 //! Inputs -> outputs: a machine at a marker -> a [`SliceDigest`]; two of them -> what differs.
 //! Invariants: no allocation on the executor's side.
@@ -25,14 +25,14 @@ pub(crate) const SLICE_SLOTS: u32 = 1_024;
 /// Slices by which the shadow may lag behind the executor.
 const LAG_SLICES: usize = 4_096;
 
-/// Links an executor that goes on after this record with its shadow and its replicator.
+/// Links an executor that has applied the log up to `recovered` with its shadow and its replicator.
 pub(crate) fn connect(ends: VerifyEnds, recovered: Index) -> (AuditLinks, Auditor) {
     let (to_shadow, from_executor) = touched_ring(LAG_SLICES, SliceDigest::default());
     let (auditor, to_replicator) = Auditor::new(from_executor, ends, recovered);
     (AuditLinks { to_shadow, to_replicator }, auditor)
 }
 
-/// The executor's ends.
+/// The executor's rings for verification.
 #[derive(Debug)]
 pub(crate) struct AuditLinks {
     to_shadow: Writer<SliceDigest>,
@@ -40,8 +40,8 @@ pub(crate) struct AuditLinks {
 }
 
 impl AuditLinks {
-    /// The executor has applied a marker. What finds no room is dropped: the round is then
-    /// incomplete at this node.
+    /// Sends the slice's digest after the executor has applied its marker. If a ring is full the
+    /// message is dropped, and the round is incomplete on this node.
     #[cold]
     pub(crate) fn report<M: Machine>(&mut self, machine: &Sessioned<M>, slice: u32) {
         let digest = SliceDigest::of(machine, slice, |_| {});
@@ -54,7 +54,7 @@ impl AuditLinks {
     }
 }
 
-/// One slice at one record.
+/// The digest of one slice of the state, as of one record.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct SliceDigest {
     pub(crate) index: Index,
@@ -76,7 +76,7 @@ fn mix(one: u64, other: u64) -> u64 {
 }
 
 impl SliceDigest {
-    /// Reads a slice; `see` is shown its live orders.
+    /// Computes a slice's digest, and calls `see` for each of its live orders.
     pub(crate) fn of<M: Machine>(
         machine: &Sessioned<M>,
         slice: u32,
@@ -97,13 +97,13 @@ impl SliceDigest {
         digest
     }
 
-    /// For another node.
+    /// The digest in the form that is sent to other nodes.
     pub(crate) fn sums(&self) -> SliceSums {
         let sums = [self.orders[0], self.orders[1], self.queues, self.sessions];
         SliceSums { index: self.index, sums }
     }
 
-    /// This slice as another node has it.
+    /// The digest of the same slice with another node's sums.
     pub(crate) fn with(self, [sum, weighted, queues, sessions]: [u64; 4]) -> Self {
         Self { orders: [sum, weighted], queues, sessions, ..self }
     }
@@ -120,7 +120,8 @@ impl SliceDigest {
         first..first.saturating_add(SLICE_SLOTS)
     }
 
-    /// What differs from another digest of the same slice. `orders` are this one's.
+    /// Describes how this digest differs from another of the same slice. `orders` are the orders
+    /// behind `self`.
     pub(crate) fn difference(&self, other: &Self, orders: &[AuditedOrder]) -> String {
         let [sum, weighted] = [0, 1].map(|at| self.orders[at].wrapping_sub(other.orders[at]));
         let (first, last) = (self.slots().start, self.slots().end - 1);

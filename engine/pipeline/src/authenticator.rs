@@ -1,11 +1,11 @@
 //! The authenticator: verifies clients' signatures.
 //!
 //! Inputs -> outputs: `gateway_to_authenticator` -> `authenticator_to_gateway`.
-//! Invariants: every request is answered. It is accepted only if a configured key signed this
-//! connection's challenge, for this session and message, and may open this session. When that
-//! no longer holds, the gateway is told before any other answer.
+//! Invariants: every request is answered. A claim is accepted only if a configured key signed this
+//! connection's challenge, for this session and message, and may open this session. If a key loses
+//! that right, the gateway is told before any other answer is sent.
 //! Limits: [`CLAIMS_PER_CYCLE`]; the rings.
-//! Not here: cryptography (the port has it); what a key may do in a session (the machine knows).
+//! Not here: cryptography (the `Verifier` port); what a key may do in a session (the machine).
 //!
 //! Verifying a signature takes longer than matching a hundred orders, so this runs on a
 //! housekeeping thread. A challenge is derived from the connection and a
@@ -20,7 +20,7 @@ use gavel_types::{ConnId, Identity, SessionUuid};
 use gavel_wire::acceptor::Claim;
 use gavel_wire::credentials::signed_bytes;
 
-/// Most questions answered in one duty cycle.
+/// Most requests answered in one duty cycle.
 pub const CLAIMS_PER_CYCLE: usize = 16;
 
 /// The authenticator's rings.
@@ -39,9 +39,9 @@ pub struct Authenticator<V> {
     /// Ascending by public key.
     keys: Vec<SessionKey>,
     verifier: V,
-    /// By connection slot: what its newest connection was granted last.
+    /// The latest grant for each connection slot.
     grants: BTreeMap<u32, Grant>,
-    /// Connections that the gateway is still to end.
+    /// Connections whose grant was revoked and that are not yet reported to the gateway.
     withdrawn: Vec<ConnId>,
 }
 
@@ -54,7 +54,7 @@ struct Grant {
 }
 
 impl Grant {
-    /// True if these keys allow all that was granted.
+    /// True if `keys` still allow everything that this grant allowed.
     fn holds_under(&self, keys: &[SessionKey]) -> bool {
         let Identity { key_id, role } = self.identity;
         entitled(keys, &self.public_key, self.session).is_some_and(|now| {
@@ -65,14 +65,14 @@ impl Grant {
     }
 }
 
-/// Who holds this key, if it may open this session.
+/// The key's identity, if the key is listed and may open this session.
 fn entitled(keys: &[SessionKey], public_key: &[u8; 32], session: SessionUuid) -> Option<Identity> {
     let key = &keys[keys.binary_search_by_key(public_key, |key| key.public_key).ok()?];
     (key.sessions.is_empty() || key.sessions.contains(&session)).then_some(key.identity)
 }
 
 impl<V: Verifier> Authenticator<V> {
-    /// An authenticator that knows these keys.
+    /// An authenticator that accepts these keys.
     #[must_use]
     pub fn new(keys: Vec<SessionKey>, links: AuthenticatorLinks, verifier: V) -> Self {
         let (grants, withdrawn) = (BTreeMap::new(), Vec::new());
@@ -152,7 +152,7 @@ mod tests {
     use gavel_wire::client::Credentials;
     use gavel_wire::credentials::Signed;
 
-    /// "Signs" by adding up what it signs, key included.
+    /// A fake verifier whose signature is a weighted sum of the key and the message.
     #[derive(Debug)]
     struct Sum;
 
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_grant_lapses_when_its_key_may_do_less() {
+    fn a_grant_is_revoked_when_its_key_loses_rights() {
         let trader = key(9, KeyRole::Trade, &[]);
         let grant =
             Grant { conn: CONN, public_key: [9; 32], session: UUID, identity: trader.identity };
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_listed_key_that_signed_exactly_this_is_somebody() {
+    fn only_a_listed_key_with_a_matching_signature_is_authenticated() {
         let (mut ask, questions) = ring(64);
         let (answers, mut told) = ring(2);
         let keys =
@@ -231,7 +231,7 @@ mod tests {
             (CONN, Claim { uuid: SessionUuid([6; 16]), ..good }, None),
             (CONN, Claim { message: Signed::Establish, ..good }, None),
             (CONN, claim(3, UUID, Signed::Negotiate), None), // not on the list
-            (CONN, claim(4, UUID, Signed::Negotiate), None), // not its session
+            (CONN, claim(4, UUID, Signed::Negotiate), None), // key not allowed here
             (CONN, claim(4, SessionUuid([8; 16]), Signed::Establish), admin),
         ];
         for (conn, claim, _) in cases {
@@ -250,7 +250,7 @@ mod tests {
         let nonce = Sum.challenge(CONN);
         assert_eq!(heard.last(), Some(&FromAuthenticator::Challenge { conn: CONN, nonce }));
 
-        // Other keys from now on.
+        // Replace the key list.
         agent.know(vec![key(3, KeyRole::Trade, &[])]);
         assert_eq!(agent.duty_cycle(now), 1);
         assert_eq!(told.pop(), Some(FromAuthenticator::Withdrawn { conn: CONN }));

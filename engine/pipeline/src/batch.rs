@@ -1,9 +1,9 @@
 //! Applies log records in small batches.
 //!
 //! Inputs -> outputs: records one by one -> a machine that has applied them, and their reports.
-//! Invariants: they are applied in their order, whole, and all of them once [`Batch::finish`] is
-//! called.
-//! Limits: [`RECORDS`] are held back.
+//! Invariants: records are applied in order and completely; none is pending after
+//! [`Batch::finish`].
+//! Limits: at most [`RECORDS`] records are buffered.
 //! Not here: where records come from (recovery).
 //!
 //! Most records miss the cache. Prefetching for a batch lets those misses overlap.
@@ -12,10 +12,10 @@ use alloc::vec::Vec;
 use gavel_contract::{Machine, Outbox};
 use gavel_types::LogRecord;
 
-/// Records that are shown before the first of them is applied.
+/// The batch size: this many records are prefetched before the first is applied.
 pub(crate) const RECORDS: usize = 32;
 
-/// Records that wait for others.
+/// Records buffered until the batch is full.
 pub(crate) struct Batch {
     records: Vec<LogRecord>,
 }
@@ -25,7 +25,7 @@ impl Batch {
         Self { records: Vec::with_capacity(RECORDS) }
     }
 
-    /// Takes a record; applies all that wait if there is no room for another.
+    /// Buffers a record, and applies the batch if it is now full.
     #[inline]
     pub(crate) fn push(
         &mut self,
@@ -39,7 +39,7 @@ impl Batch {
         }
     }
 
-    /// Applies all that wait.
+    /// Applies all buffered records.
     pub(crate) fn finish(&mut self, machine: &mut impl Machine, out: &mut impl Outbox) {
         machine.prefetch(&self.records);
         self.records.iter().for_each(|record| machine.apply_whole(record, out));

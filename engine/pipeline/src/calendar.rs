@@ -6,7 +6,7 @@
 //! so replay needs no calendar. A day that ended while the node was down is closed by the first
 //! records of the next start.
 //! Limits: one set of hours per symbol; a check scans two weeks.
-//! Not here: what a day's end does (the machine's), the file in which hours are written.
+//! Not here: the effects of a day's end (the machine); parsing the configured hours.
 
 use crate::session::NEVER;
 use alloc::vec::Vec;
@@ -15,11 +15,11 @@ use gavel_types::{Command, Nanos, Price, SeqNo, SessionSlot, SetPhase, TradingPh
 
 const DAY_S: i64 = 86_400;
 
-/// Days on either side of one at which the nearest trading day is found: a week, and one more since
-/// a day may end on the next.
+/// How many days to search in each direction for the nearest trading day: a week, plus one because
+/// a trading day may end on the next calendar day.
 const DAYS_NEAR: i64 = 8;
 
-/// Moments that hours name.
+/// The start and end of one trading day (UTC).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct TradingDay {
     begins: Nanos,
@@ -30,7 +30,7 @@ struct TradingDay {
 fn days_near(hours: &TradingHours, at: Nanos) -> impl Iterator<Item = TradingDay> + '_ {
     let local = (at.0 / 1_000_000_000) as i64 + i64::from(hours.utc_offset_s);
     let today = local.div_euclid(DAY_S);
-    // A day that ends when it begins is a whole one.
+    // Equal start and end times mean a 24-hour day.
     let open = (i64::from(hours.ends_s) - i64::from(hours.begins_s) - 1).rem_euclid(DAY_S) + 1;
     let moment = |local: i64| {
         let utc = (local - i64::from(hours.utc_offset_s)).max(0);
@@ -49,50 +49,50 @@ fn days_near(hours: &TradingHours, at: Nanos) -> impl Iterator<Item = TradingDay
 fn due(hours: &TradingHours, after: Nanos, at: Nanos) -> [bool; 2] {
     let is_new = |moment: Nanos| after < moment && moment <= at;
     let ended = days_near(hours, at).any(|day| is_new(day.ends));
-    // Also one that is longer ago than the days near.
+    // A gap longer than the search range also contains a day's end.
     let long_ago = at.since(after) > (DAYS_NEAR * DAY_S) as u64 * 1_000_000_000;
     let begun = days_near(hours, at)
         .any(|day| (is_new(day.begins) || long_ago) && day.begins <= at && at < day.ends);
     [ended || long_ago, begun]
 }
 
-/// A look at the calendar that is under way.
+/// The progress of one pass over all symbols' hours.
 #[derive(Clone, Copy, Debug)]
 struct Turn {
     at: Nanos,
-    /// The symbol that is next.
+    /// The index of the next symbol to check.
     next: usize,
-    /// Its day's end was said, if it was due.
+    /// True once that symbol's Closed command has been returned.
     ended: bool,
 }
 
-/// When which symbols' days end and begin.
+/// Produces the phase changes that the symbols' trading hours call for.
 #[derive(Debug, Default)]
 pub(crate) struct Calendar {
     hours: Vec<TradingHours>,
-    /// What was due by then is in the log.
+    /// All phase changes due up to this time are logged.
     done: Nanos,
     turn: Option<Turn>,
 }
 
 impl Calendar {
-    /// A calendar of which everything up to a time is in the log; and when it wants to be looked
-    /// at.
+    /// Makes a calendar whose phase changes up to `done` are already logged. Also returns the time
+    /// of its first check.
     pub(crate) fn new(hours: &[TradingHours], done: Nanos) -> (Self, Nanos) {
         let calendar = Self { hours: hours.to_vec(), done, turn: None };
-        // The first look says what was due while there was no node.
+        // Check at once, to log the changes that fell due while the node was down.
         let next = if hours.is_empty() { NEVER } else { done };
         (calendar, next)
     }
 
-    /// Goes on behind a log that others wrote: what was due by then is in it. Returns when the
-    /// calendar wants to be looked at.
+    /// Continues after records from another leader, which cover the phase changes up to `done`.
+    /// Returns the time of the next check.
     pub(crate) fn go_on(&mut self, done: Nanos) -> Nanos {
         (self.done, self.turn) = (self.done.max(done), None);
         if self.hours.is_empty() { NEVER } else { self.done }
     }
 
-    /// The next command that is due; or when the next one will be.
+    /// Returns the next due command, or `Err` with the time at which the next one is due.
     pub(crate) fn take(&mut self, now: Nanos) -> Result<Command, Nanos> {
         let mut turn = self.turn.unwrap_or(Turn { at: now, next: 0, ended: false });
         while let Some(hours) = self.hours.get(turn.next) {
@@ -150,8 +150,8 @@ mod tests {
         Nanos((MONDAY + day * 86_400 + hour * HOUR) * 1_000_000_000)
     }
 
-    /// Phases that are said at a time, `C` for Closed and `O` for Continuous, and when the next
-    /// look is due.
+    /// Returns the phase changes due at `now` (`C` for Closed, `O` for Continuous), and the time of
+    /// the next check.
     fn look(calendar: &mut Calendar, now: Nanos) -> (String, Nanos) {
         let mut said = String::new();
         loop {
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_due_without_a_node_is_said_at_the_next_start() {
+    fn phase_changes_missed_during_downtime_are_logged_at_the_next_start() {
         let mut off_at_night = calendar(hours(9, 17, 0, WORKDAYS), at(0, 12));
         assert_eq!(look(&mut off_at_night, at(1, 12)), ("CO".into(), at(1, 17)));
         let mut off_for_lunch = calendar(hours(9, 17, 0, WORKDAYS), at(0, 12));
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn one_day_may_follow_the_other_and_end_on_the_next() {
+    fn trading_days_may_run_back_to_back_and_past_midnight() {
         let mut around_the_clock = calendar(hours(0, 0, 0, 0x7F), at(0, 12));
         assert_eq!(look(&mut around_the_clock, at(1, 0)), ("CO".into(), at(2, 0)));
         // From Sunday evening to Friday afternoon, with an hour between the days, in Chicago.
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn each_symbol_has_its_own() {
+    fn each_symbol_follows_its_own_trading_hours() {
         let other = TradingHours { symbol: SymbolId(8), ..hours(10, 18, 0, WORKDAYS) };
         let (mut calendar, _) = Calendar::new(&[hours(9, 17, 0, WORKDAYS), other], at(0, 0));
         assert_eq!(look(&mut calendar, at(0, 9)), ("O".into(), at(0, 10)));

@@ -5,7 +5,7 @@
 //! Invariants: plans that could replay one log differently have different digests. A plan that uses
 //! no newer option keeps its old digest. Limits may grow between starts, and each AdminStart
 //! records those in force; no other part of the digest may change.
-//! Limits: [`CANDIDATES_MAX`] attempts to find the limits of a log that says only their digest.
+//! Limits: [`CANDIDATES_MAX`] attempts to find the limits of a log that records only their digest.
 //! Not here: what a start does about a difference (`restart`).
 
 use crate::session::Sessioned;
@@ -18,8 +18,8 @@ use gavel_types::{
 };
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 
-/// Limits of a configuration that names none. They stand in the digest of every log that was
-/// written without saying them: they never change.
+/// The default limits. They must never change: they are part of the digest of every log that does
+/// not record its limits.
 const USUAL: VenueLimits = VenueLimits {
     orders_max: 1_048_576,
     levels_max: 16_384,
@@ -30,12 +30,12 @@ const USUAL: VenueLimits = VenueLimits {
     positions_max: BookPlan::POSITIONS_MAX,
 };
 
-/// Most limits that are tried where a log names only their digest; a fraction of a second.
+/// Most candidate limits tried for a log that records only their digest; takes under a second.
 const CANDIDATES_MAX: u32 = 1 << 22;
 
-/// Digest of whatever the machine's answers depend on beside the log. What came later than the
-/// first logs is in it only where it differs from what those logs were written under, so that they
-/// can still be replayed.
+/// The digest of all configuration that affects the machine's reports. Options added after the
+/// first release are included only when they differ from their defaults, so that old logs keep
+/// their digest and can still be replayed.
 #[must_use]
 pub fn configuration(plan: &Plan) -> u64 {
     let given = Given::of(plan);
@@ -51,43 +51,45 @@ fn first(limits: VenueLimits) -> Regime {
 #[derive(Clone, Debug)]
 pub struct Given {
     limits: VenueLimits,
-    /// Instruments and conventions, as the digest covers them: before what came later, and behind.
+    /// The digest input for instruments and conventions: `early` for the first release's fields,
+    /// `late` for those added since.
     early: Vec<u8>,
     late: Vec<u8>,
 }
 
-/// Why a log or a snapshot cannot be gone on with.
+/// Why a log or snapshot is incompatible with this configuration or build.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Difference {
-    /// Other instruments or conventions.
+    /// The instruments or conventions differ.
     Configuration {
-        /// Digest of what it was written under.
+        /// The digest in the log.
         logged: u64,
-        /// Digest of what this start was given.
+        /// The digest of the current configuration.
         given: u64,
     },
-    /// A log that names all of it by a digest alone, and another one.
+    /// The log records only a digest of its configuration, and that digest does not match.
     Unnamed {
-        /// Digest of what it was written under.
+        /// The digest in the log.
         logged: u64,
-        /// Digest of what this start was given.
+        /// The digest of the current configuration.
         given: u64,
     },
-    /// Limits that are smaller than the log's.
+    /// The configured limits are smaller than the log's.
     Smaller {
-        /// What the log has.
+        /// The limits in the log.
         logged: VenueLimits,
-        /// What this start was given.
+        /// The configured limits.
         given: VenueLimits,
     },
-    /// Rules that this build does not have.
+    /// The log uses matching rules that this build does not have.
     Rules {
-        /// Their version.
+        /// The version of those rules.
         logged: RulesVersion,
     },
 }
 
-/// Bytes of what came later than the first logs, where it is not as it was before.
+/// Adds an option from after the first release to the digest input, unless it has its default value
+/// `usual`.
 fn later(into: &mut impl FnMut(&[u8]), place: u8, symbol: SymbolId, number: u64, usual: u64) {
     if number != usual {
         into(&[place]);
@@ -122,7 +124,6 @@ impl Given {
         Self { limits, early, late }
     }
 
-    /// The limits.
     #[must_use]
     pub fn limits(&self) -> VenueLimits {
         self.limits
@@ -134,24 +135,24 @@ impl Given {
         Regime { limits: self.limits, rules: RulesVersion::CURRENT }
     }
 
-    /// The digest of these instruments and conventions under other limits and rules. Rules are in
-    /// it so that a build which knows of none but the first refuses a log of later ones.
+    /// The digest of these instruments and conventions under the limits and rules of `regime`. The
+    /// rules version is included so that a first-release build refuses a log with newer rules.
     #[must_use]
     pub fn digest(&self, regime: &Regime) -> u64 {
         let mut hash = Xxh3Default::new();
         self.digested(regime, &mut |bytes| hash.update(bytes));
-        // 0 stands for "not said".
+        // 0 is reserved for "no digest recorded".
         hash.digest().max(1)
     }
 
-    /// The same digest, faster where many are taken.
+    /// Like [`Given::digest`], but reuses a buffer, which is faster for many digests.
     fn digest_in(&self, regime: &Regime, bytes: &mut Vec<u8>) -> u64 {
         bytes.clear();
         self.digested(regime, &mut |more| bytes.extend_from_slice(more));
         xxh3_64(bytes).max(1)
     }
 
-    /// Hands out the bytes that the digest is taken of.
+    /// Feeds the digest input to `bytes`.
     fn digested(&self, regime: &Regime, bytes: &mut impl FnMut(&[u8])) {
         let Regime { limits, rules } = regime;
         for number in [limits.orders_max, limits.levels_max, limits.sessions_max] {
@@ -177,12 +178,12 @@ impl Given {
         self.digest(&first(USUAL))
     }
 
-    /// Holds a record against what was given; only an AdminStart says anything. One of a log that
-    /// names its limits by their digest makes them the machine's: they are those of all records of
-    /// that log up to the first AdminStart that says more.
+    /// Checks an AdminStart record against the configuration; all other records pass. If the record
+    /// has only a digest of its limits, the limits are recovered from the digest and set on the
+    /// machine. They apply up to the first AdminStart that records limits explicitly.
     ///
     /// # Errors
-    /// [`Difference`] if the record cannot be gone on with.
+    /// [`Difference`] if the record is incompatible with the configuration.
     pub fn admit<M: Machine>(
         &self,
         record: &LogRecord,
@@ -222,7 +223,7 @@ impl Given {
         self.compare(&limits)
     }
 
-    /// Refuses limits that are above those given.
+    /// Refuses logged limits that exceed the configured ones.
     pub(crate) fn compare(&self, logged: &VenueLimits) -> Result<(), Difference> {
         if logged.fit_in(&self.limits) {
             return Ok(());
@@ -230,9 +231,9 @@ impl Given {
         Err(Difference::Smaller { logged: *logged, given: self.limits })
     }
 
-    /// The limits that have this digest, with the instruments and conventions given. A log that
-    /// names them by nothing else was written under those of now; or some of them were raised from
-    /// what a configuration has that does not say; or one was raised from whatever it was.
+    /// Searches for the limits that produce the digest `logged` with the configured instruments and
+    /// conventions. The candidates are `known`, every mix of configured and default limits, and the
+    /// configured limits with any one of them lowered.
     pub(crate) fn limits_of(
         &self,
         logged: u64,
@@ -299,7 +300,7 @@ impl core::fmt::Display for Difference {
     }
 }
 
-/// The limits that were lowered, each with what the log has and what was given.
+/// Lists each lowered limit with its logged and its configured value.
 fn smaller(logged: &VenueLimits, given: &VenueLimits) -> String {
     let pairs = logged.named().into_iter().zip(given.named());
     let lowered = pairs.filter(|((_, there), (_, here))| there > here);
@@ -309,7 +310,7 @@ fn smaller(logged: &VenueLimits, given: &VenueLimits) -> String {
     lowered.map(say).collect::<Vec<_>>().join(", ")
 }
 
-/// A bit for each convention that is not Gavel's own. Every one has its place for ever.
+/// One bit for each convention that is switched on. The bit positions must never change.
 fn bits(conventions: &Conventions) -> u64 {
     let Conventions {
         refuse_replace_to_filled,
@@ -341,7 +342,7 @@ mod tests {
     use gavel_contract::SymbolSpec;
     use gavel_types::{Price, Qty};
 
-    /// A plan that says nothing that the first logs' could not say.
+    /// A plan that uses only options of the first release.
     fn first_plan() -> Plan {
         let symbol = SymbolSpec {
             symbol: SymbolId(1),
@@ -365,8 +366,8 @@ mod tests {
     }
 
     #[test]
-    fn a_log_of_before_is_written_under_the_same_configuration() {
-        // As the first release computes it.
+    fn a_first_release_configuration_keeps_its_digest() {
+        // The digest as the first release computes it.
         let mut hash = Xxh3Default::new();
         [16_u32, 16, 4].iter().for_each(|number| hash.update(&number.to_le_bytes()));
         for symbol in [1_u32, 2] {
@@ -378,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn every_number_that_answers_depend_on_is_in_the_digest() {
+    fn every_setting_that_affects_reports_changes_the_digest() {
         type Change = fn(&mut BookPlan);
         let changes: [Change; 24] = [
             |_| {},
@@ -427,7 +428,7 @@ mod tests {
     }
 
     #[test]
-    fn a_log_is_gone_on_with_under_larger_limits_and_nothing_else() {
+    fn a_log_accepts_larger_limits_and_no_other_configuration_change() {
         let log = started(&first_plan(), RulesVersion::CURRENT);
         let judged = |change: fn(&mut Plan)| {
             let mut plan = first_plan();
@@ -445,18 +446,18 @@ mod tests {
     }
 
     #[test]
-    fn a_log_of_rules_to_come_is_refused() {
+    fn a_log_with_a_newer_rules_version_is_refused() {
         let next = RulesVersion(RulesVersion::CURRENT.0 + 1);
         let log = started(&first_plan(), next);
         let judged = Given::of(&first_plan()).judge(&log, &VenueLimits::default());
         assert_eq!(judged, Err(Difference::Rules { logged: next }));
-        // And the first release, which knows of no rules, meets a digest that it does not know.
+        // The first release has no rules version, and refuses the log because the digest differs.
         let known = configuration(&first_plan());
         assert_ne!(started(&first_plan(), RulesVersion::CURRENT).configuration, known);
     }
 
     #[test]
-    fn limits_that_are_named_by_a_digest_are_found_again() {
+    fn limits_are_recovered_from_their_digest() {
         let log = first_plan();
         let (logged, limits) = (configuration(&log), Given::of(&log).limits());
         let found = |change: fn(&mut Plan)| {
@@ -466,7 +467,7 @@ mod tests {
         };
         assert_eq!(found(|_| {}), Ok(limits));
         assert_eq!(found(|plan| plan.book.orders_max += 100), Ok(limits));
-        // Several that were left out of the file before.
+        // Raise several limits that had their defaults when the log was written.
         let all = |plan: &mut Plan| {
             plan.book.symbols_max += 1;
             plan.book.accounts_max += 1;

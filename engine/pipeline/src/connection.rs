@@ -9,13 +9,13 @@ use gavel_wire::acceptor::Claim;
 use gavel_wire::client::RetransmitRequest;
 use gavel_wire::numbers::Numbers;
 
-/// From the gateway to a member's sequencer, between commands: those behind it are of the reign of
-/// this term. It is no command, and never in the log.
+/// A marker that the gateway sends to a member's sequencer: the commands after it were accepted
+/// while this node led in `term`. The marker itself is never logged.
 pub(crate) fn speak_for(term: Term) -> Command {
     Command { client_seq: SeqNo(term.0), ..Command::tick() }
 }
 
-/// The term, if this is a [`speak_for`]. The gateway asks for no Ticks.
+/// The term, if `command` is a [`speak_for`] marker. The gateway never sends real Ticks.
 #[inline]
 pub(crate) fn spoken_for(command: &Command) -> Option<Term> {
     (command.kind == CommandKind::Tick.code()).then_some(Term(command.client_seq.0))
@@ -24,18 +24,18 @@ pub(crate) fn spoken_for(command: &Command) -> Option<Term> {
 /// Gateway to egress: unsequenced answers and requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ToEgress {
-    /// What is said from here on is read in these numbers. Comes before whatever the log is asked
-    /// for this connection.
+    /// Sets the schema numbering in which messages to this client are encoded. Sent before the
+    /// connection's first command is logged.
     Reads {
         conn: ConnId,
-        /// Those of the version that its Negotiate or Establish named.
+        /// The numbering of the schema version in the client's Negotiate or Establish.
         numbers: Numbers,
     },
     /// The client asked for an acknowledgement rule. Comes before its Establish is logged.
     Requires {
         /// The client's connection.
         conn: ConnId,
-        /// The weakest rule under which it is sent reports.
+        /// The weakest rule that a report must meet before it is sent to this client.
         rule: AckRule,
     },
     /// Answer NegotiationReject.
@@ -56,35 +56,36 @@ pub enum ToEgress {
         timestamp: Nanos,
         code: EstablishmentRejectCode,
     },
-    /// Say Challenge.
+    /// Send a Challenge.
     Challenge {
         conn: ConnId,
-        /// What is to be signed.
+        /// The bytes that the client must sign.
         nonce: [u8; 32],
     },
-    /// Send reports again, or say why not.
+    /// Retransmit reports, or reject the request.
     Retransmit { conn: ConnId, request: RetransmitRequest },
-    /// Say Terminate and let go: a connection of which the log holds nothing that is still open.
+    /// Send Terminate and release the connection. For connections that have no open session in the
+    /// log.
     Close {
         conn: ConnId,
-        /// The session that it named, all zero if none.
+        /// The session that the client named; all zero if none.
         uuid: SessionUuid,
-        /// What to say.
+        /// The code for Terminate.
         code: TerminationCode,
     },
-    /// Say this in the Terminate that follows, whatever code the log has.
+    /// Use this code in the coming Terminate instead of the logged one.
     Ending { conn: ConnId, code: TerminationCode },
     /// This node does not lead: send a redirect or Terminate, and release the connection. Nothing
     /// is logged, and pending reports are left for the leader to send.
     Dismiss {
         conn: ConnId,
-        /// The session that it named, all zero if none.
+        /// The session that the client named; all zero if none.
         uuid: SessionUuid,
-        /// What to say where no leader can be named.
+        /// The code for Terminate, if there is no leader to redirect to.
         code: TerminationCode,
         /// The leader and its term, if the client is to be redirected.
         leader: Option<(NodeId, Term)>,
-        /// The newest reign of this node that is over; 0 if there was none.
+        /// The last term in which this node led and has since stepped down; 0 if none.
         past: Term,
     },
     /// Tell every established session whether intake is stopped.
@@ -94,14 +95,10 @@ pub enum ToEgress {
 /// Gateway to authenticator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ToAuthenticator {
-    /// What is the client on this connection to sign?
+    /// Request the challenge for this connection.
     Challenge { conn: ConnId },
     /// Verify a client's signed claim.
-    Verify {
-        conn: ConnId,
-        /// What the client says.
-        claim: Claim,
-    },
+    Verify { conn: ConnId, claim: Claim },
 }
 
 /// Authenticator to gateway.
@@ -109,20 +106,20 @@ pub enum ToAuthenticator {
 pub enum FromAuthenticator {
     Challenge {
         conn: ConnId,
-        /// What is to be signed.
+        /// The bytes that the client must sign.
         nonce: [u8; 32],
     },
     /// The client's identity, if its signature is valid.
     Verified {
         conn: ConnId,
-        /// The key's name and what it may do.
+        /// The key's id and role; None if the claim was refused.
         identity: Option<Identity>,
     },
-    /// The key that this connection proved may no longer do what it was allowed then.
+    /// The key that authenticated this connection has lost rights that it had then.
     Withdrawn { conn: ConnId },
 }
 
-/// Egress to gateway: what became of a connection.
+/// Egress to gateway: changes in a connection's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FromEgress {
     /// The machine answered Negotiate.
@@ -134,19 +131,19 @@ pub enum FromEgress {
         slot: SessionSlot,
         /// Keep-alive interval in force (ms).
         keepalive_ms: u32,
-        /// Number with which the client begins.
+        /// The sequence number of the client's next message.
         client_next_seq: SeqNo,
-        /// Number behind the last of the client's flow, if that is finished.
+        /// If the client has finished sending, the sequence number after its last message.
         ended_at: Option<SeqNo>,
     },
     /// The machine did not bind the session.
     EstablishRefused { conn: ConnId },
-    /// The connection does not drain, or is broken: it gets no more reports.
+    /// The connection is too slow or broken, and gets no more reports.
     Stuck {
         conn: ConnId,
-        /// It is broken, not slow.
+        /// True if the connection is broken, false if it is slow.
         broken: bool,
     },
-    /// Egress will never send to the connection again: its slot may be used anew.
+    /// Egress will never send to the connection again: its slot may be reused.
     Released { conn: ConnId },
 }

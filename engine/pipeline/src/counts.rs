@@ -1,13 +1,13 @@
 //! Plain counters of the gateway, the sequencer and egress. Each agent owns its own.
 //!
 //! Invariants: no decision of an agent depends on them.
-//! Not here: how they leave the hot thread (the node's probes).
+//! Not here: publishing the counters to other threads (the node's probes).
 
 use gavel_contract::{Deadline, Egress, Sent};
 use gavel_link::Writer;
 use gavel_types::{CancelReason, ConnId, Report, ReportBody};
 
-/// More than the highest `OrderRejectReason` code.
+/// An upper bound on `OrderRejectReason` codes, exclusive.
 const REJECT_CODES: usize = 128;
 
 /// What the gateway has done.

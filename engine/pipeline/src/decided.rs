@@ -5,7 +5,7 @@
 //! handed out           1..80 | 81..85                    | 86..99          once committed
 //! ```
 //!
-//! A truncation record lies after the records that it removes: a reader of 81 to 100 cannot know
+//! A truncation record comes after the records that it removes: a reader of 81 to 100 cannot know
 //! yet that 86 will be replaced. Records are therefore buffered until they are committed.
 //!
 //! Inputs -> outputs: log files, the durable block mark, the commit mark -> each record once, and
@@ -23,20 +23,21 @@ use gavel_journal::{LogPoint, Tail};
 use gavel_link::Watermark;
 use gavel_types::LogRecord;
 
-/// Follows a member's log.
+/// Tails a member's log, returning committed records only.
 pub(crate) struct DecidedTail<R> {
     tail: Tail<R>,
     /// How far the log is durable, by blocks.
     marks: Watermark,
-    /// How far it is decided.
+    /// How far the log is committed.
     decided: Watermark,
-    /// Read, and not handed out.
+    /// Records read but not yet returned.
     records: VecDeque<LogRecord>,
-    /// Behind the blocks that they are from.
+    /// The point after each block in `records`.
     points: VecDeque<LogPoint>,
-    /// Behind the last block that was handed out.
+    /// The point after the last block returned.
     point: LogPoint,
-    /// The log goes on behind a snapshot that came from elsewhere: the next start has that.
+    /// True once the log continues from a snapshot received from a peer. Reading stops; the next
+    /// start loads that snapshot.
     is_over: bool,
 }
 
@@ -47,17 +48,17 @@ impl<R: LogReader> DecidedTail<R> {
         Self { tail, marks, decided, records, points, point, is_over: false }
     }
 
-    /// Where it is: all records before are handed out, none behind.
+    /// The current position: exactly the records before it have been returned.
     pub(crate) const fn point(&self) -> LogPoint {
         self.point
     }
 
-    /// The reader of blocks. Whoever moves it puts it back.
+    /// The underlying block reader. A caller that moves it must restore its position.
     pub(crate) fn blocks(&mut self) -> &mut Tail<R> {
         &mut self.tail
     }
 
-    /// Goes on from another point, up to which the log is decided.
+    /// Continues from another point. The log must be committed up to that point.
     pub(crate) fn seek(&mut self, to: LogPoint) {
         self.tail.seek(to);
         self.records.clear();
@@ -65,14 +66,14 @@ impl<R: LogReader> DecidedTail<R> {
         (self.point, self.is_over) = (to, false);
     }
 
-    /// Hands out the records up to the end of the next block that is decided, which may be none.
-    /// False if there is no such block yet.
+    /// Calls `visit` for the records, if any, up to the end of the next fully committed block.
+    /// Returns false if there is no such block yet.
     ///
     /// # Errors
-    /// [`Refusal`] if what is durable cannot be read, or is not what it should be.
+    /// [`Refusal`] if durable data is unreadable or invalid.
     pub(crate) fn next(&mut self, visit: &mut impl FnMut(&LogRecord)) -> Result<bool, Refusal> {
         while !self.is_front_decided() {
-            // Read after `decided`: whatever that speaks of is looked for.
+            // Read the durable mark after the commit mark, so that it is at least as recent.
             let blocks = self.marks.read().index.0;
             if !self.read_block(blocks)? {
                 return Ok(false);
@@ -126,7 +127,7 @@ impl<R: LogReader> DecidedTail<R> {
         if self.is_over {
             return Ok(false);
         }
-        // No point of an unsure log is kept.
+        // While the log may lack acknowledged records (it is unsure), keep no resume points.
         if read.is_some() && !behind.is_unsure() {
             self.points.push_back(behind);
         }

@@ -6,7 +6,7 @@
 //! before the next enters.
 //! Limits: [`RECORDS_PER_CYCLE`] a duty cycle; the machine prefetches for [`RECORDS_PREFETCHED`]
 //! waiting records at a time.
-//! Not here: clocks, I/O, the question whether a report may be seen yet (egress asks `release`).
+//! Not here: clocks, I/O, deciding when a report may be sent (egress checks `release`).
 
 use crate::audit::AuditLinks;
 use crate::session::{NEVER, Sessioned};
@@ -19,13 +19,12 @@ use gavel_types::{LogRecord, Nanos, Report};
 /// Most records applied in one duty cycle, so that the tile's other agents get their turn.
 pub const RECORDS_PER_CYCLE: usize = 256;
 
-/// Most records that the machine is shown before it is given the first of them: what they need is
-/// mostly not in the cache of a large book, and several wait for memory at one time instead of one
-/// after the other.
+/// Most waiting records that are prefetched together. In a large book most records miss the cache,
+/// and prefetching lets those misses overlap.
 pub(crate) const RECORDS_PREFETCHED: usize = 32;
 
-/// Room that one record may need before the machine itself looks: the session layer's own report
-/// (NotApplied) and one burst of the machine's.
+/// The free report slots needed to start a record: one for the session layer's NotApplied, plus one
+/// burst of the machine's.
 const ROOM: usize = 1 + BURST;
 
 /// Applies the log.
@@ -36,15 +35,15 @@ pub struct Executor<M> {
     reports: ReportRing,
     applied: WatermarkWriter,
     ticks: Writer<Nanos>,
-    /// When the sequencer was told to tick.
+    /// The Tick time last sent to the sequencer.
     tick_at: Nanos,
     paused: bool,
-    /// Records that wait and were shown.
+    /// The number of waiting records that are already prefetched.
     prefetched: usize,
-    /// In a cluster.
+    /// Links for verification; None on a single node.
     pub(crate) audit: Option<AuditLinks>,
     pub(crate) repair: Option<crate::repair::Target<M>>,
-    /// The slice that the record being applied is the marker of.
+    /// If the current record is a verification marker, its slice.
     marker: Option<u32>,
 }
 
@@ -64,7 +63,7 @@ impl Outbox for ReportRing {
 }
 
 impl<M: Machine> Executor<M> {
-    /// An executor that goes on from the state of `machine`.
+    /// An executor that continues from the state of `machine`.
     #[must_use]
     pub fn new(
         machine: Sessioned<M>,
@@ -90,8 +89,8 @@ impl<M: Machine> Executor<M> {
         }
     }
 
-    /// Applies the next record where it lies. If none of those that wait was shown, and it does not
-    /// come alone, all are.
+    /// Applies the next record in place in the ring. First prefetches for the waiting records, if
+    /// there are several and none is prefetched yet.
     #[inline]
     fn apply_next(&mut self) -> Option<StepResult> {
         if self.prefetched == 0 && self.records.waiting() > 1 {
@@ -106,8 +105,9 @@ impl<M: Machine> Executor<M> {
         self.records.pop().map(|_| progress)
     }
 
-    /// Tells the sequencer when the machine wants a Tick. If there is no room it is told later: the
-    /// last word counts, and this never waits for the sequencer, which waits for this.
+    /// Tells the sequencer when the machine wants a Tick. If the ring is full, a later cycle sends
+    /// the then current time. Blocking here could deadlock, because the sequencer waits for the
+    /// executor.
     fn tell_tick(&mut self) {
         let tick_at = self.machine.tick_at();
         if tick_at != self.tick_at && self.ticks.has_room(1) {
@@ -138,7 +138,7 @@ impl<M: Machine> Executor<M> {
         crate::Occupancy::of(&self.reports.0)
     }
 
-    /// Plants a bug.
+    /// Plants a bug, to test the simulator's checkers.
     #[cfg(feature = "mutate")]
     pub fn plant(&mut self, mutation: crate::Mutation) {
         match mutation {
@@ -192,9 +192,9 @@ mod tests {
     use gavel_link::{ring, watermark};
     use gavel_types::{Command, Index, Stamp, Term};
 
-    // Else a large book waits for memory once for every record (benches, `book` on W3).
+    // Without prefetching, a large book stalls on memory for every record (benches, `book` on W3).
     #[test]
-    fn records_that_wait_are_shown_once_before_the_first_of_them() {
+    fn waiting_records_are_prefetched_once_before_they_are_applied() {
         let (mut records, reader) = ring(256);
         let (reports, _kept) = ring(256);
         let (applied, _) = watermark(LogPosition::default());

@@ -1,8 +1,8 @@
 //! The gateway: clients' bytes in, commands out.
 //!
 //! Inputs -> outputs: the transport's reading half, `egress_to_gateway`,
-//! `authenticator_to_gateway`, in a cluster who leads (standing.rs) -> `gateway_to_sequencer`,
-//! `gateway_to_egress`, `gateway_to_authenticator`.
+//! `authenticator_to_gateway`, leadership changes in a cluster (standing.rs) ->
+//! `gateway_to_sequencer`, `gateway_to_egress`, `gateway_to_authenticator`.
 //! Invariants: a connection is read only when all its frames would fit downstream, so input is
 //! never dropped; a connection is closed only after egress has released it; malformed input affects
 //! only its own connection; a throttled message uses up its sequence number and is logged as
@@ -10,7 +10,7 @@
 //! Limits: [`EVENTS_PER_CYCLE`], [`TURNS_PER_CYCLE`], [`READ_BYTES_MAX`] a read, [`HELD_BYTES`] of
 //! partial input a connection, `connections_max`. A few spare connections accept operators'
 //! sessions only, so a full venue can still be administered.
-//! Not here: stamping, matching, waiting for the disk; what a duplicate is (the machine knows).
+//! Not here: stamping, matching, waiting for the disk; detecting duplicates (the machine).
 
 mod admin;
 mod events;
@@ -47,14 +47,14 @@ pub const EVENTS_PER_CYCLE: usize = 64;
 pub const TURNS_PER_CYCLE: usize = 16;
 /// Most bytes of one read.
 pub const READ_BYTES_MAX: usize = 64 << 10;
-/// Input of one connection that may wait: an unfinished frame, or what came before the session was
-/// established.
+/// Most buffered input per connection: a partial frame, or frames that arrived before the session
+/// was established.
 pub const HELD_BYTES: usize = 1_024;
-/// With fewer slots than this left, connections on trial give way to those that come.
+/// Below this many free slots, spare connections not yet proven to be an operator's are closed.
 const SPARE_LEFT_MIN: usize = SPARE_CONNECTIONS as usize / 2;
 
 const _: () = assert!(HELD_BYTES >= MAX_CLIENT_FRAME_BYTES);
-// Whatever is held can be handled in one turn, and a read that the room allows adds to it.
+// The minimum ring space covers all buffered input, plus at least one newly read byte.
 const _: () = assert!(GATEWAY_ROOM_MIN * PREAMBLE_BYTES > HELD_BYTES);
 
 /// The gateway's links to other agents.
@@ -81,25 +81,25 @@ struct Conn {
     acceptor: Acceptor,
     held: Box<[u8; HELD_BYTES]>,
     held_used: usize,
-    /// Those that egress was told.
+    /// The schema numbering last sent to egress.
     numbers: Numbers,
-    /// The schema version that its Negotiate or Establish named.
+    /// The schema version in the client's Negotiate or Establish.
     version: u16,
-    /// It stands in the ready queue.
+    /// The connection is in the ready queue.
     is_queued: bool,
-    /// The authenticator has not been asked for its challenge yet.
+    /// The challenge has not been requested from the authenticator yet.
     is_unchallenged: bool,
-    /// What the authenticator is to be asked next.
+    /// A claim that is still to be sent to the authenticator.
     claim: Option<Claim>,
-    /// It is over, but the log or egress has not been told yet.
+    /// Why the connection ended; None while it is open.
     gone: Option<Close>,
-    /// It is over and they have been told: only the release is awaited.
+    /// The end was reported to the log or egress; only the release is awaited.
     is_told: bool,
     /// False for the spare connections reserved for operators.
     is_ordinary: bool,
-    /// When it was opened, among others.
+    /// The connection's position in opening order.
     number: u64,
-    /// The node does not lead any more, and egress has not been told that the connection goes.
+    /// The node does not lead, and egress has yet to be told to close the connection.
     is_dismissed: bool,
 }
 
@@ -110,7 +110,7 @@ enum Turn {
     Again,
     /// Nothing to do until the next event.
     Rest,
-    /// The rings have no room for what it may say.
+    /// Skipped, because the outgoing rings are too full.
     PassedOver,
 }
 
@@ -122,14 +122,14 @@ pub struct Gateway<P> {
     port: P,
     limits: Limits,
     conns: Vec<Option<Conn>>,
-    /// Buffers of connections that are gone, for those to come.
+    /// Unused input buffers, for new connections.
     #[expect(clippy::vec_box, reason = "a buffer moves between here and its connection")]
     buffers: Vec<Box<[u8; HELD_BYTES]>>,
     ready: VecDeque<u32>,
     /// The limit on ordinary connections, and how many are open.
     ordinary_max: u32,
     ordinary: u32,
-    /// Connections that were ever opened.
+    /// The number of connections ever opened.
     opened: u64,
     scratch: Vec<u8>,
     throttle: Throttle,
@@ -145,7 +145,7 @@ pub struct Gateway<P> {
 }
 
 impl<P: Ingress> Gateway<P> {
-    /// Takes all memory.
+    /// Allocates all the memory that the gateway will use.
     #[must_use]
     pub fn new(plan: &SessionPlan, mut links: GatewayLinks, port: P) -> Self {
         let connections = plan.connections() as usize;
@@ -183,13 +183,13 @@ impl<P: Ingress> Gateway<P> {
         }
     }
 
-    /// Plants a bug.
+    /// Plants a bug, to test the simulator's checkers.
     #[cfg(feature = "mutate")]
     pub fn plant(&mut self, mutation: crate::Mutation) {
         self.mutation = Some(mutation);
     }
 
-    /// Bytes held.
+    /// Allocated memory in bytes.
     #[must_use]
     pub fn memory_bytes(&self) -> usize {
         self.conns.capacity() * (size_of::<Option<Conn>>() + HELD_BYTES)
@@ -251,8 +251,8 @@ impl<P: Ingress> Gateway<P> {
         }
     }
 
-    /// The connection that has been on trial longest gives way, so that the next one that comes
-    /// finds a slot, too: it may be an operator's.
+    /// Closes the oldest spare connection that has not proven to be an operator's. This keeps a
+    /// slot free for the next connection, which may be one.
     fn end_a_trial(&mut self) {
         let on_trial = self
             .conns
@@ -278,7 +278,7 @@ impl<P: Ingress> Gateway<P> {
         taken
     }
 
-    /// Gives queued connections their turn. Returns how many frames that moved.
+    /// Serves the queued connections. Returns the number of frames handled.
     fn take_turns(&mut self, now: Nanos) -> usize {
         let turns = TURNS_PER_CYCLE.min(self.ready.len());
         let (mut moved, mut passed_over) = (0, 0);
@@ -342,14 +342,15 @@ impl<P: Ingress> Gateway<P> {
     fn read(&mut self, conn: &mut Conn, now: Nanos, room: usize, moved: &mut usize) -> Turn {
         let held = conn.held_used;
         self.scratch[..held].copy_from_slice(&conn.held[..held]);
-        // Every frame takes at least a preamble's bytes and at most one slot downstream; and before
-        // a session is established, what is read must fit where it may have to wait.
+        // Limit the read so that its frames fit in the rings: a frame is at least a preamble long
+        // and needs at most one slot. Before a session is established, the input must fit in
+        // `held`.
         let most = match conn.acceptor.slot() {
             Some(_) => (room * PREAMBLE_BYTES).min(READ_BYTES_MAX),
             None => HELD_BYTES,
         };
         let mut scratch = core::mem::take(&mut self.scratch);
-        // None: what is held fills its place already, and is to be handled first.
+        // None: the buffered input already reaches the limit, and is handled first.
         let received =
             (held < most).then(|| self.port.recv(conn.acceptor.conn(), &mut scratch[held..most]));
         let bytes = match received {
@@ -448,7 +449,7 @@ impl<P: Ingress> Gateway<P> {
         self.place.is_leading() && !conn.is_dismissed
     }
 
-    /// Logs a client's command, or that the throttle refused it.
+    /// Submits a client's command to the log, or a rejection if the throttle refuses it.
     #[inline(always)]
     fn admit(&mut self, now: Nanos, command: Command) {
         #[cfg(feature = "mutate")]

@@ -1,10 +1,10 @@
 //! The agents of one node, one file each, and `assemble()`.
 //!
 //! Inputs -> outputs: clients' bytes -> clients' bytes, by way of the log (ARCHITECTURE.md).
-//! Invariants: those numbered there, each asserted where it could break.
+//! Invariants: those numbered in ARCHITECTURE.md, each asserted where it could break.
 //! Limits: all in the Plan, and the batch constants at the head of each agent.
-//! Not here: threads, clocks, sockets, files: agents meet them as ports, so that the simulator can
-//! drive the same code.
+//! Not here: threads, clocks, sockets, files: agents use them through ports, so that the simulator
+//! can drive the same code.
 #![cfg_attr(not(test), no_std)]
 #![forbid(unsafe_code)]
 

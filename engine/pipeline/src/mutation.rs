@@ -1,23 +1,23 @@
 //! Planted bugs, which test that the simulator's checkers find plausible mistakes.
 //!
 //! Inputs -> outputs: none; agents that have such a bug offer `plant`.
-//! Not here: the bugs of other rooms; the checkers.
+//! Not here: the planted bugs of other crates; the checkers.
 
-/// Commands that wait, from which on a gateway with that bug drops some.
+/// The ring occupancy at which [`Mutation::DropsWhenTight`] starts dropping commands.
 pub(crate) const TIGHT: usize = 16;
 
-/// A bug.
+/// A bug that can be planted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutation {
     /// Egress sends whatever the executor made, released or not.
     ReleaseIgnored,
-    /// The gateway drops a message when [`TIGHT`] wait in the ring to the sequencer.
+    /// The gateway drops a message when [`TIGHT`] commands wait in the ring to the sequencer.
     DropsWhenTight,
-    /// A machine that was recovered expects every session to begin its numbers anew.
+    /// A recovered machine expects every session to restart its sequence numbers.
     SequencesForgotten,
-    /// A session's orders are cancelled for its absence although it came back in time.
+    /// Cancel-on-disconnect fires although the client reconnected in time.
     CancelsAlthoughBack,
-    /// A start of a leader forgets whose orders are to be cancelled.
+    /// A leader's start forgets the pending cancel-on-disconnect timers.
     TimersForgotten,
     /// The shadow applies what is in the log's files, durable or not.
     ShadowAheadOfDurable,
@@ -25,14 +25,14 @@ pub enum Mutation {
     SnapshotIndexOffByOne,
     /// A snapshot saves the sessions as if no message had been received.
     SessionsNotSaved,
-    /// The directory is not synced after a snapshot got its name.
+    /// The directory is not synced after a snapshot is renamed.
     DirectoryUnsynced,
-    /// The log is given up to where the newest snapshot needs it, not the oldest.
+    /// The log is kept only from the newest snapshot on, instead of the oldest.
     FloorOfNewest,
-    /// The log is given up before the snapshot that needs less of it is durable.
+    /// Old log segments are freed before the snapshot that replaces them is durable.
     FloorBeforeDurable,
     /// A snapshot is written before the reports that belong to it.
     ReportsUnflushed,
-    /// Stored reports are sent from the one after the one wanted.
+    /// A fetch of stored reports starts one report too late.
     FetchOffByOne,
 }

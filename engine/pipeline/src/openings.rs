@@ -8,7 +8,7 @@ use gavel_contract::Plan;
 use gavel_replication::Openings;
 use gavel_types::{AdminStart, Command, Regime, RulesVersion, SeqNo, SessionSlot};
 
-/// The openings of one start of a node.
+/// Builds the AdminStart records of one process run.
 #[derive(Debug)]
 pub(crate) struct NodeOpenings {
     given: Given,
@@ -43,7 +43,7 @@ impl Openings for NodeOpenings {
     }
 }
 
-/// The opening of a single node's start.
+/// The first command of a single node's start.
 pub(crate) fn admin_start(plan: &Plan, incarnation: u64) -> Command {
     let openings = NodeOpenings::new(plan, incarnation, RulesVersion::CURRENT);
     openings.opening(&openings.supported())

@@ -5,14 +5,14 @@
 //!   copies itself -> the executor swaps -> egress forgets its reports -> it goes on after j
 //! ```
 //!
-//! The process, its log and its connections to peers go on meanwhile. Not chosen: patching the
-//! orders that differ. A wrong order may have traded, and left its mark in levels, positions,
+//! The process, its log and its peer connections keep running meanwhile. Patching only the
+//! differing orders would not do: a wrong order may have traded, and affected levels, positions,
 //! counters and other sessions' reports.
 //!
 //! Inputs -> outputs: a request -> an executor and retransmission windows that match the shadow.
 //! Invariants: only the shadow's thread allocates and frees.
 //! Limits: memory for a third machine and its saved state, for the time of the copy.
-//! Not here: whether the shadow is right, and whether the repair was (gavel-replication).
+//! Not here: checking the shadow's state and the result of the repair (gavel-replication).
 //! Source: SAFETY 23.
 
 use crate::session::Sessioned;
@@ -22,13 +22,14 @@ use gavel_contract::{BadState, Machine, StateSink, StateSource};
 use gavel_link::{Counter, Reader, Writer, ring};
 use gavel_types::{Index, LogRecord, Report, ReportNo, SessionSlot};
 
-/// A session's next report in the state after a record. Older ones come from the report store.
+/// A session, its next report number, and the index of the copied state. Older reports come from
+/// the report store.
 pub(crate) type Reset = (SessionSlot, ReportNo, Index);
 
-/// Resets that wait for egress.
+/// The depth of the ring that carries resets to egress.
 const RESET_SLOTS: usize = 64;
 
-/// The ends of executor, shadow and egress.
+/// Creates the repair links for the executor, the shadow and egress.
 pub(crate) fn links<M>(asked: Counter) -> (Target<M>, Source<M>, Reader<Reset>) {
     let (stopped, copies, spent, resets) = (ring(1), ring(1), ring(1), ring(RESET_SLOTS));
     let target = Target {
@@ -133,7 +134,7 @@ impl<M: Machine> Source<M> {
         self.stopped.pop();
         let (mut saved, mut copy) = (Saved::default(), Box::new(new()));
         machine.save(&mut saved);
-        // A state under the first rules does not name its limits.
+        // A state saved under the first rules version does not record its limits.
         let restored = copy.assume(machine.regime().limits).and_then(|()| copy.restore(&mut saved));
         restored.map(|()| self.copies.push(copy)).is_ok()
     }

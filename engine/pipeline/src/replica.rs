@@ -17,7 +17,7 @@ use gavel_link::{Flag, Writer};
 use gavel_replication::{ReadIndex, ReadTicket};
 use gavel_types::{Command, ConnId, Index, Term};
 
-/// Most read requests that are told apart. Further ones share an answer.
+/// Most read requests that are tracked separately. Further ones share an answer.
 const TICKETS_MAX: usize = 1_024;
 
 /// The order port of a member that takes no orders.
@@ -44,7 +44,7 @@ impl Egress for NoOrders {
     fn finish(&mut self, _: ConnId) {}
 }
 
-/// A member, taken apart for a service.
+/// The parts of a member that a service runs.
 pub struct ReplicaParts<M, S: LogStore, R, F, C, N> {
     pub replica: Replica<M>,
     pub sequencer: Sequencer,

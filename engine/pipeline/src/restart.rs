@@ -1,19 +1,19 @@
 //! Recovery: loads the newest valid snapshot and replays the log after it.
 //!
-//! | snapshots                   | log                         | then                           |
-//! |-----------------------------|-----------------------------|--------------------------------|
-//! | the newest is good          | whole from there on         | it, and the log behind it      |
-//! | the newest is damaged       | whole from an older one on  | the older one, and it is said  |
-//! | none is good                | whole from its beginning    | all of the log, and it is said |
-//! | none is good                | begins later                | refused                        |
-//! | one is of another build or of other instruments | -       | refused                        |
-//! | limits were raised since    | whole                       | replayed under those of before |
+//! | snapshots                  | log                        | result                       |
+//! |----------------------------|----------------------------|------------------------------|
+//! | newest is valid            | complete from there        | load it, replay the rest     |
+//! | newest is damaged          | complete from an older one | use the older one, report it |
+//! | none is valid              | complete from the start    | replay all, report it        |
+//! | none is valid              | starts later               | refuse                       |
+//! | other build or instruments | -                          | refuse                       |
+//! | limits were raised since   | complete                   | replay under the old limits  |
 //!
 //! Inputs -> outputs: files, a log, a machine factory -> a machine at the end of the log, and the
 //! reports that replay regenerated.
 //! Invariants: a machine whose snapshot fails any check is discarded. Nothing on disk is changed.
 //! Limits: one machine at a time.
-//! Not here: the log's own decisions (the journal), what is stored of reports (the shadow).
+//! Not here: validating the log (the journal), the report store (the shadow).
 
 mod member;
 mod received;
@@ -35,7 +35,7 @@ pub(crate) use received::take_received;
 /// A snapshot that was not used.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PassedOver {
-    /// Its record.
+    /// The index of the snapshot's last record.
     pub index: Index,
     pub why: BadSnapshot,
 }
@@ -49,42 +49,40 @@ impl core::fmt::Display for PassedOver {
 /// How long each part of a start took.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct StartTimes {
-    /// Making machine, rings and windows: all memory.
+    /// Allocating the machine, rings and windows.
     pub memory: Nanos,
-    /// Reading the snapshot, checking and unpacking it.
+    /// Reading, checking and decompressing the snapshot.
     pub reading: Nanos,
-    /// Making a state of it.
+    /// Rebuilding the machine's state from the snapshot.
     pub restoring: Nanos,
-    /// Reading the log behind it, and applying it.
+    /// Reading and applying the log after the snapshot.
     pub replaying: Nanos,
 }
 
 /// The snapshot that recovery used, those that it skipped, and its timings.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Restart {
-    /// The record of the snapshot that was used.
+    /// The index of the snapshot that was used.
     pub snapshot: Option<Index>,
-    /// Those that were not, newest first.
+    /// The damaged snapshots that were skipped, newest first.
     pub passed_over: Vec<PassedOver>,
-    /// What it cost.
     pub times: StartTimes,
 }
 
-/// The newest good snapshot, or the state before any record.
+/// The state loaded from the newest valid snapshot, or the empty state if there is none.
 #[derive(Debug)]
 pub struct Loaded<M> {
-    /// The machine in that state.
     pub machine: Sessioned<M>,
-    /// Where the log goes on.
+    /// The point from which the log is replayed.
     pub point: LogPoint,
-    /// How it came to this.
+    /// The snapshot used, and the recovery times.
     pub restart: Restart,
 }
 
-/// Loads the newest snapshot that is good.
+/// Loads the newest valid snapshot.
 ///
 /// # Errors
-/// [`StartRefusal`] if the newest that is whole is for another build or configuration.
+/// [`StartRefusal`] if the newest undamaged snapshot is for another build or configuration.
 pub fn load<M: Machine, F: FileStore, C: Codec>(
     plan: &Plan,
     new_machine: &mut impl FnMut() -> M,
@@ -124,8 +122,8 @@ pub fn load<M: Machine, F: FileStore, C: Codec>(
 }
 
 impl<M: Machine> Loaded<M> {
-    /// Applies the log behind the snapshot; `out` is never full, and takes the reports that are
-    /// made again.
+    /// Applies the log after the snapshot. `out` receives the regenerated reports, and must never
+    /// be full.
     ///
     /// # Errors
     /// [`StartRefusal`].
@@ -184,8 +182,8 @@ fn replay<M: Machine>(
     try_limits(&given, machine).map(|()| recovered)
 }
 
-/// Replayed under other sizes than it was written under, a log could have other outcomes. The first
-/// record that says so counts.
+/// Checks a record against the configuration, and keeps the first mismatch in `refusal`. Replay
+/// under another configuration could produce other outcomes.
 fn admit<M: Machine>(
     given: &Given,
     record: &LogRecord,
@@ -199,7 +197,8 @@ fn admit<M: Machine>(
     }
 }
 
-/// The next record says that the limits given hold from there on: they must go with what there is.
+/// Checks that the recovered state is valid under the configured limits, which the next record will
+/// put in force.
 fn try_limits<M: Machine>(given: &Given, machine: &mut Sessioned<M>) -> Result<(), StartRefusal> {
     let before = *machine.regime();
     if !before.has_limits() || before.limits == given.limits() {
@@ -214,37 +213,36 @@ fn try_limits<M: Machine>(given: &Given, machine: &mut Sessioned<M>) -> Result<(
 /// Why a node must not serve.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StartRefusal {
-    /// The log itself.
+    /// The log is damaged or unreadable.
     Log(Refusal),
-    /// It is the log of a cluster's member, and this start is a single node's.
+    /// The log is a cluster member's, but the node was started as a single node.
     Member,
-    /// A node that is to go on alone once had more than it has: what was damaged, others had.
+    /// A member that is to run alone may have lost records to damage; other members have them.
     Lacking {
-        /// The last record that it has.
+        /// The last record in its log.
         last: Index,
-        /// The last that it may have had.
+        /// The last record that its log may have had.
         had: Index,
     },
-    /// The files beside it cannot be listed.
+    /// The snapshot files cannot be listed.
     Files(StoreFault),
-    /// A snapshot that is whole, and not for this build or configuration.
+    /// An undamaged snapshot is incompatible with this build or configuration.
     Snapshot(PassedOver),
-    /// The log does not begin at its beginning, and no snapshot leads to where it does.
+    /// The log's first segments are gone, and no valid snapshot covers them.
     NoSnapshot {
-        /// What the log lacks.
+        /// The journal's error, which names the missing part.
         refusal: Refusal,
-        /// The snapshots that there are.
+        /// The damaged snapshots that were skipped.
         passed_over: Vec<PassedOver>,
     },
-    /// The log was written under what this start was not given. Replayed under that, its commands
-    /// could have other outcomes than those that clients were told.
+    /// The log was written under another configuration. Replay could contradict reports that
+    /// clients already have.
     Configuration {
-        /// Record that says under what it was written.
+        /// The AdminStart record that holds the log's configuration.
         index: Index,
-        /// What differs.
         difference: Difference,
     },
-    /// The limits given do not go with what the log has come to.
+    /// The configured limits conflict with the recovered state.
     Limits { why: BadState },
 }
 

@@ -1,13 +1,12 @@
 //! The sequencer: the one writer of the log. Gives every command its index, term and time.
 //!
-//! Inputs -> outputs: `control`, what the calendar says is due, `gateway_to_sequencer`, in that
+//! Inputs -> outputs: `control`, the calendar's due phase changes, `gateway_to_sequencer`, in that
 //! order, and a Tick when the executor's machine wants one -> the same `LogRecord` to journal and
-//! executor. In a cluster there is more to it (member.rs).
+//! executor. For the sequencer in a cluster see member.rs.
 //! Invariants: indexes are consecutive; times never fall; a record goes to all readers or to none;
-//! a Tick is logged only when the time it was wanted for has come, so a log without timers has
-//! none.
+//! a Tick is logged only once its requested time has come, so a log without timers has none.
 //! Limits: [`COMMANDS_PER_CYCLE`] a duty cycle; [`LogPosition::INDEX_MAX`] records.
-//! Not here: a look inside a command.
+//! Not here: interpreting commands.
 //!
 //! *Log time* is UTC unless UTC is behind the log, because the clock was set back or ran ahead
 //! earlier. Log time then advances at half the speed of monotonic time until UTC has caught up. A
@@ -31,7 +30,7 @@ pub use step_guard::StepGuard;
 /// Most commands stamped in one duty cycle.
 pub const COMMANDS_PER_CYCLE: usize = 256;
 
-/// Where the log goes on.
+/// The position at which the log continues.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NextRecord {
     /// Index of the next record.
@@ -53,7 +52,8 @@ pub struct SequencerLinks {
     pub journal: Writer<LogRecord>,
     /// To the executor.
     pub executor: Writer<LogRecord>,
-    /// From the executor: when a Tick is wanted (log time); the last word counts.
+    /// From the executor: when a Tick is wanted (log time). Each message overrides the previous
+    /// one.
     pub ticks: Reader<Nanos>,
 }
 
@@ -65,21 +65,21 @@ pub struct Sequencer {
     end: NextRecord,
     /// Log time now: never before the last record's.
     time: Nanos,
-    /// Monotone time at the last look; None before the first.
+    /// The monotone time of the previous duty cycle; None before the first.
     mono: Option<Nanos>,
-    /// When a Tick is wanted, and none was logged for that yet.
+    /// When the next Tick is due, or `NEVER`.
     tick_at: Nanos,
     calendar: Calendar,
-    /// When the calendar is to be looked at (log time).
+    /// When the calendar is next checked (log time).
     calendar_at: Nanos,
-    /// In a cluster: its other mouth.
+    /// The replication state of a cluster member; None on a single node.
     member: Option<Box<Member>>,
     /// Entries taken from the gateway's ring.
     taken: u64,
 }
 
 impl Sequencer {
-    /// A sequencer that goes on at `end`.
+    /// A sequencer that continues the log at `end`.
     #[must_use]
     pub fn new(links: SequencerLinks, end: NextRecord) -> Self {
         let (calendar, calendar_at) = Calendar::new(&[], end.time);
@@ -98,7 +98,7 @@ impl Sequencer {
         }
     }
 
-    /// Fits the guard against steps of the clock to a cluster's timing.
+    /// Configures the guard against clock steps from a cluster's timing.
     pub(crate) fn guarding_steps(self, timing: &ClusterTiming) -> Self {
         Self { steps: StepGuard::new(timing), ..self }
     }
@@ -162,7 +162,7 @@ impl Sequencer {
         self.links.journal.has_room(1) && self.links.executor.has_room(1)
     }
 
-    /// The node's own next command, and what the calendar says is due.
+    /// The next control command, or else the next due phase change from the calendar.
     #[inline(always)]
     fn next_own(&mut self) -> Option<Command> {
         if let Some(command) = self.links.control.pop() {
@@ -182,7 +182,7 @@ impl Sequencer {
         self.calendar_at = self.calendar.go_on(self.end.time);
     }
 
-    /// One turn of a cluster's member.
+    /// Runs one duty cycle of a cluster member.
     fn take_part(&mut self) -> usize {
         let Some(mut member) = self.member.take() else { return 0 };
         let work = member.take_part(self);
@@ -197,7 +197,7 @@ impl Sequencer {
         self.time = self.steps.utc(now).max(Nanos(self.time.0 + passed / 2));
     }
 
-    /// A Tick, if one is wanted by now. Once logged, the next one waits for the executor's word.
+    /// Returns a Tick if one is due. No further Tick is due until the executor requests one.
     fn take_tick(&mut self) -> Option<Command> {
         self.look_at_ticks();
         if self.time < self.tick_at {
@@ -207,7 +207,7 @@ impl Sequencer {
         Some(Command::tick())
     }
 
-    /// When the machine wants its next Tick.
+    /// Takes the executor's latest Tick request.
     fn look_at_ticks(&mut self) {
         while let Some(tick_at) = self.links.ticks.pop() {
             self.tick_at = tick_at;
@@ -239,7 +239,8 @@ impl Agent for Sequencer {
 
     fn duty_cycle(&mut self, now: Now) -> usize {
         if self.member.as_ref().is_some_and(|member| member.follows()) {
-            // What a standby's clock once said must not outlive its correction.
+            // A follower resets log time to its last record, so that a wrong clock reading has no
+            // effect once the clock is corrected.
             self.time = self.end.time;
         }
         self.look_at_clocks(now);
@@ -248,7 +249,7 @@ impl Agent for Sequencer {
         }
         let mut stamped = 0;
         while stamped < COMMANDS_PER_CYCLE && self.has_room() {
-            // Two calls: through one variable, a client's command would be copied twice more.
+            // Two separate `append` calls: merging them would copy a client's command twice more.
             if let Some(command) = self.next_own() {
                 self.append(command);
             } else if let Some(command) = self.pop_gateway() {
@@ -317,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_reader_stops_all_and_time_never_falls() {
+    fn a_full_output_ring_stalls_the_sequencer_and_log_time_never_falls() {
         let (_control_in, control) = ring(4);
         let (mut gateway_in, gateway) = ring(4);
         let (journal, mut journal_out) = ring(1);
@@ -369,7 +370,7 @@ mod tests {
         let (executor, _executor_out) = ring(8);
         let (mut ticks_in, ticks) = ring(4);
         let links = SequencerLinks { control, gateway, journal, executor, ticks };
-        // A year ahead, as it was before this process.
+        // The previous process's clock was a year ahead.
         let year = 365 * 86_400_000_000_000;
         let mut sequencer = Sequencer::new(links, NextRecord { time: Nanos(year), ..START });
         let mut at =
@@ -405,9 +406,9 @@ mod tests {
         assert_eq!(sequencer.duty_cycle(at(3 * SECOND)), 0);
     }
 
-    // A client that trades on a day that is over would be told the wrong price of it.
+    // Otherwise a client's order could trade in a trading day that has already ended.
     #[test]
-    fn what_trading_hours_bring_comes_before_any_client() {
+    fn due_phase_changes_are_logged_before_client_commands() {
         const DAY: u64 = 86_400_000_000_000;
         let (mut control_in, control) = ring(4);
         let (mut gateway_in, gateway) = ring(4);

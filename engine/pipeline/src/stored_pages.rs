@@ -1,7 +1,7 @@
-//! What egress and the shadow tell each other about stored reports.
+//! The messages with which egress fetches stored reports from the shadow.
 //!
-//! Pages are made once. They travel to the shadow empty and come back filled, so egress allocates
-//! and frees nothing, and what may be under way is bounded by how many pages there are.
+//! Pages are allocated once. They travel to the shadow empty and come back filled, so egress
+//! allocates and frees nothing, and the number of pages bounds the fetches in flight.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -9,26 +9,26 @@ use gavel_types::{ConnId, Index, ReportNo, SessionSlot, SessionUuid};
 use gavel_wire::numbers::Numbers;
 use gavel_wire::server::Stamps;
 
-/// Bytes of a page. Also the most raw bytes of a stored chunk, so that a page is filled from one.
+/// The size of a page, and also the largest uncompressed chunk, so that any chunk fits in a page.
 pub(crate) const PAGE_BYTES: usize = 64 << 10;
 
 /// Frames of one session, ready to be sent.
 #[derive(Debug)]
 pub(crate) struct Page {
-    /// Never longer than [`PAGE_BYTES`], which it has room for.
+    /// The buffer, with a capacity of [`PAGE_BYTES`] that is never exceeded.
     pub(crate) bytes: Vec<u8>,
     /// Where the first frame begins.
     pub(crate) from_bytes: usize,
-    /// Where the last one ends.
+    /// Where the last frame ends.
     pub(crate) to_bytes: usize,
     /// Number of the first frame.
     pub(crate) first: ReportNo,
-    /// Number behind the last one.
+    /// The number after the last frame's.
     pub(crate) end: ReportNo,
 }
 
 impl Page {
-    /// An empty page, its memory touched.
+    /// An empty page with pre-faulted memory.
     pub(crate) fn new() -> Box<Self> {
         let mut bytes = alloc::vec![0xA5; PAGE_BYTES];
         bytes.clear();
@@ -36,7 +36,7 @@ impl Page {
         Box::new(Self { bytes, from_bytes: 0, to_bytes: 0, first: none, end: none })
     }
 
-    /// The whole frames in it.
+    /// The page's whole frames.
     pub(crate) fn frames(&self) -> &[u8] {
         &self.bytes[self.from_bytes..self.to_bytes]
     }
@@ -45,9 +45,9 @@ impl Page {
 /// Which of a connection's two flows a page is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Flow {
-    /// What the client asked to be sent again.
+    /// Reports that the client asked to have retransmitted.
     Resend,
-    /// What it has not been sent yet.
+    /// Reports that the client has not been sent yet.
     Live,
 }
 
@@ -58,33 +58,32 @@ pub struct Fetch {
     pub(crate) flow: Flow,
     /// The session.
     pub(crate) slot: SessionSlot,
-    /// Its name, for the slot may have been another's.
+    /// The session's id, because its slot may have been reused.
     pub(crate) uuid: SessionUuid,
     /// Number of the first report wanted.
     pub(crate) from: ReportNo,
-    /// Number behind the last.
+    /// The number after the last report wanted.
     pub(crate) until: ReportNo,
-    /// The session was there at this record: an earlier one of the same name, in the same slot, may
-    /// have had the same numbers.
+    /// A record at which this session existed. The shadow must reach it first, because an earlier
+    /// session with the same id and slot may have had the same report numbers.
     pub(crate) begun: Index,
-    /// All of them were released up to here.
+    /// The `release` index at the time of the request; it covers all wanted reports.
     pub(crate) released: Index,
-    /// In which numbers the client reads them.
+    /// The schema numbering that the client uses.
     pub(crate) numbers: Numbers,
-    /// What to stamp on them.
+    /// The envelope stamps to put on the frames.
     pub(crate) stamps: Stamps,
-    /// To be filled.
+    /// The page to fill.
     pub(crate) page: Box<Page>,
 }
 
-/// The shadow to egress.
+/// The shadow's reply to a [`Fetch`].
 #[derive(Debug)]
 pub struct Fetched {
     pub(crate) conn: ConnId,
     pub(crate) flow: Flow,
-    /// The page, as it came if there is nothing in it.
+    /// The page from the request; filled only if `answer` says so.
     pub(crate) page: Box<Page>,
-    /// What became of it.
     pub(crate) answer: Answer,
 }
 
@@ -93,6 +92,6 @@ pub struct Fetched {
 pub(crate) enum Answer {
     /// The page begins with the number wanted.
     Filled,
-    /// It is not stored (any more); the oldest number of that session that is.
+    /// The wanted report is not stored. `oldest` is the session's oldest report that is.
     Gone { oldest: ReportNo },
 }

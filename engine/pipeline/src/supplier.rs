@@ -4,8 +4,8 @@
 //! a sentinel record of index 0.
 //! Invariants: requests are answered in order. Uncommitted records are not returned; the replicator
 //! has them in memory.
-//! Limits: [`BLOCKS_PER_CYCLE`]; as many records wait as a block has.
-//! Not here: a hot tile (it blocks in its ports).
+//! Limits: [`BLOCKS_PER_CYCLE`]; one block's records are buffered.
+//! Not here: running on a hot tile (the supplier blocks in its ports).
 
 mod retention;
 mod snapshots;
@@ -29,10 +29,10 @@ use snapshots::Snapshots;
 /// Most blocks read in one duty cycle.
 const BLOCKS_PER_CYCLE: usize = 16;
 
-/// Places of the newest answers that are remembered, so that an append which is sent again, or a
-/// second peer, does not cost a segment's reading.
+/// How many recent read positions are remembered, so that a repeated request, or a second peer,
+/// does not need a whole segment to be read again.
 const RECENT_MAX: usize = 1_024;
-/// Records between two of them, at least.
+/// The minimum number of records between two remembered positions.
 const RECENT_STEP: u64 = 64;
 
 /// A request that is being answered.
@@ -40,11 +40,11 @@ const RECENT_STEP: u64 = 64;
 struct Answer {
     next: Index,
     left: u32,
-    /// There is no more: that is still to be said.
+    /// No more records are available, and the sentinel is still to be sent.
     is_over: bool,
 }
 
-/// Answers the replicator.
+/// Serves the replicator's requests for old records and snapshot files.
 pub struct Supplier<R, F, C> {
     asks: Reader<Supply>,
     records: Writer<LogRecord>,
@@ -68,12 +68,12 @@ pub(crate) struct SnapshotRim<F, C> {
     pub(crate) ports: (F, C),
     pub(crate) links: SnapshotEnds,
     pub(crate) given: Given,
-    /// The newest of this node's own.
+    /// The index of this node's newest snapshot.
     pub(crate) newest: Watermark,
 }
 
 impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
-    /// A supplier that can begin to read at these points, of which there is one at least.
+    /// A supplier that can start reading at any of `points`, which must not be empty.
     pub(crate) fn new(
         (log, segment_bytes, points): (R, u64, Vec<LogPoint>),
         links: SupplyEnds,
@@ -101,7 +101,8 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
         }
     }
 
-    /// Hears of the segments that are behind the shadow, and forgets those that are given up.
+    /// Takes new read positions from the shadow, updates retention, and drops the positions in
+    /// discarded segments.
     fn look_at_segments(&mut self) {
         while let Some(point) = self.passed.pop() {
             if self.points.last().is_none_or(|last| last.last.index < point.last.index) {
@@ -119,7 +120,7 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
         self.points.retain(|point| point.next_segment(segment_bytes).0 >= floor);
     }
 
-    /// Goes to where the first record is. False if that is gone.
+    /// Positions the reader for a request. False if its first record is no longer in the log.
     fn begin(&mut self, ask: Supply) -> bool {
         let at = self.tail.point();
         let next = self.ready.front().map_or(at.last.index.next(), |record| record.stamp.index);
@@ -127,7 +128,7 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
         let known =
             self.points.iter().chain(self.recent.iter().filter(|it| it.last.index > oldest));
         let before = known.filter(|it| it.last.index < ask.from).max_by_key(|it| it.last.index);
-        // Reading on is as good as beginning at the last place before.
+        // Keep the current position unless a known point is closer to the first record.
         let is_on_the_way = next <= ask.from
             && at.next_segment(self.segment_bytes).0 >= self.retention.floor().0
             && before.is_none_or(|point| point.last.index <= at.last.index);
@@ -138,7 +139,7 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
         is_on_the_way || before.is_some()
     }
 
-    /// Hands over what is ready, as far as there is room.
+    /// Sends buffered records to the replicator while its ring has space.
     fn hand_over(&mut self, answer: &mut Answer) {
         while answer.left > 0
             && self.records.has_room(1)
@@ -164,7 +165,7 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
         }
         let ready = &mut self.ready;
         let read = self.tail.next(&mut |record| ready.push_back(*record));
-        // What cannot be read was given up since, most likely. The shadow finds out.
+        // An unreadable block was most likely discarded meanwhile. The shadow checks for damage.
         read.unwrap_or_else(|_| {
             let (broken, before) = (self.tail.blocks().point().last.index, self.points.len());
             self.points.retain(|point| point.last.index > broken);

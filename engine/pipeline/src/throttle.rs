@@ -1,13 +1,13 @@
-//! How fast a session may send.
+//! The per-session message rate limit.
 //!
 //! A token bucket, stored as the time at which it would be full again (the generic cell rate
 //! algorithm): one number per session, and no timer.
 //!
-//! Inputs -> outputs: a message of a session at a time -> whether it goes through.
-//! Invariants: in any stretch of time a session's messages that go through are at most the burst
-//! and what the rate gives for that time; a session's bucket is the same after it reconnects.
+//! Inputs -> outputs: a session's message and its arrival time -> whether it is admitted.
+//! Invariants: in any interval a session is admitted at most the burst plus the rate times the
+//! interval; a reconnect does not reset its bucket.
 //! Limits: the Plan's rate and burst.
-//! Not here: what becomes of a message that does not go through (it is logged as refused).
+//! Not here: handling a throttled message (it is logged as refused).
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_burst_then_the_rate_and_never_more_than_the_bucket_holds() {
+    fn the_throttle_admits_one_burst_and_then_the_configured_rate() {
         let mut throttle = throttle(1_000, 5);
         let start = 7_000_000_000;
         assert_eq!(passed(&mut throttle, start, 9), 5);
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn cancels_pass_and_cost_nothing_and_each_session_has_its_own() {
+    fn cancels_are_not_throttled_and_each_session_has_its_own_bucket() {
         let mut throttle = throttle(10, 1);
         let now = Nanos(1_000_000_000);
         assert!(!throttle.refuses(now, &query(SLOT)));

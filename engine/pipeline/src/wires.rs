@@ -1,9 +1,9 @@
-//! The links of one node: every ring, touched, and every watermark, handed to its two ends.
+//! Creates all of a node's rings and watermarks, pre-faults the rings, and hands out their ends.
 //!
 //! Agents get `commit`, `release` and leadership as values ([`Authority`]). A single node derives
 //! them from `durable`; a cluster member gets them from its replicator.
 //!
-//! Inputs -> outputs: the Plan's depths -> each agent's ends, and those of the outside.
+//! Inputs -> outputs: the Plan's ring depths -> the ends for each agent and for the process.
 //! Invariants: each link has one writer, and goes where ARCHITECTURE.md draws it.
 //! Limits: the Plan's.
 //! Not here: agents.
@@ -30,21 +30,21 @@ use gavel_types::{
     Term,
 };
 
-/// Every agent's ends.
+/// The link ends of every agent.
 pub(crate) struct Wires {
     pub(crate) egress: EgressLinks,
     pub(crate) sequencer: SequencerLinks,
     pub(crate) journal: JournalLinks,
     pub(crate) gateway: GatewayLinks,
     pub(crate) shadow: ShadowLinks,
-    /// Records in; reports and words about Ticks out.
+    /// Records in; reports and Tick requests out.
     pub(crate) executor: (Reader<LogRecord>, Writer<Report>, Writer<Nanos>),
     pub(crate) outside: Outside,
-    /// Of the rings.
+    /// The rings' total memory.
     pub(crate) bytes: usize,
 }
 
-/// The ends that the outside of the pipeline holds.
+/// The link ends that the process holds to monitor and control the pipeline.
 pub(crate) struct Outside {
     pub(crate) control: Writer<Command>,
     pub(crate) stop: FlagWriter,
@@ -65,14 +65,14 @@ struct Authority {
     commit: Watermark,
     /// How far reports may leave.
     release: Watermark,
-    /// In a cluster: where the node stands.
+    /// Leadership changes for the gateway; None on a single node.
     to_gateway: Option<Reader<Standing>>,
     speaker: Option<SpeakerLinks>,
-    /// Of a log that is truncated.
+    /// Set if the log can contain truncations.
     truncation: Option<TruncationLinks>,
 }
 
-/// What a member has beside the links of every node.
+/// The additional links of a cluster member.
 pub(crate) struct MemberWires {
     pub(crate) sequencer: MemberLinks,
     /// To the journal: where the log is truncated.
@@ -94,30 +94,30 @@ pub(crate) struct SupplyEnds {
     pub(crate) records: Writer<LogRecord>,
     /// From the shadow: where reading can begin.
     pub(crate) points: Reader<LogPoint>,
-    /// How far the log is decided.
+    /// How far the log is committed.
     pub(crate) decided: Watermark,
 }
 
-/// Slots for what a replicator puts into the log, and for what this node stamps.
+/// The depth of the rings between the sequencer and the replicator, in each direction.
 pub(crate) const REPLICATOR_SLOTS: usize = 8_192;
 const _: () = assert!(REPLICATOR_SLOTS >= INPUTS_SLOTS_MIN);
-/// Slots for cuts and for terms: more wait in the ring before.
+/// The depth of the rings for truncations and term runs. When they are full, inputs wait upstream.
 const TRUNCATIONS_DEPTH: usize = 64;
 /// Ring slots for leadership changes.
 const STANDINGS_DEPTH: usize = 64;
 /// Slots for records that are read from the disk for peers.
 const SUPPLY_DEPTH: usize = 4_096;
-/// Slots for places where reading can begin.
+/// The depth of the ring that carries log read positions to the supplier.
 const POINTS_DEPTH: usize = 1_024;
 
 impl Wires {
-    /// Makes them, for a node that leads alone: `commit` and `release` are `durable`.
+    /// The links of a single node: `commit` and `release` are `durable`.
     pub(crate) fn alone(plan: &Plan) -> Self {
         Self::leading(plan, None)
     }
 
-    /// Makes them, for a node that leads alone and was a member: its log may have been truncated.
-    /// The journal is to tell by this watermark which of its blocks are durable.
+    /// The links of a single node that was a cluster member, so its log may contain truncations.
+    /// The journal must publish its durable blocks through the returned watermark.
     pub(crate) fn former(plan: &Plan) -> (Self, WatermarkWriter) {
         let (marks_in, marks) = watermark(LogPosition::default());
         // A single node has no supplier.
@@ -126,7 +126,7 @@ impl Wires {
     }
 
     fn leading(plan: &Plan, truncation: Option<TruncationLinks>) -> Self {
-        // The journal raises `durable` to what recovery found; until then it stands at nothing.
+        // `durable` is zero until the journal raises it to the recovered position.
         let durable = watermark(LogPosition::default());
         let authority = Authority {
             commit: durable.1.clone(),
@@ -138,11 +138,11 @@ impl Wires {
         Self::new(plan, durable, authority)
     }
 
-    /// Makes them, for a member: its replicator decides.
+    /// The links of a cluster member: its replicator sets `commit`, `release` and leadership.
     pub(crate) fn member(plan: &Plan, verify: VerifyLinks) -> (Self, MemberWires) {
         let mark = || watermark(LogPosition::default());
         let (durable, marks, (commit_in, commit_out)) = (mark(), mark(), mark());
-        // They start at nothing in each process.
+        // `release` and `held` start at zero in each process.
         let ((release_in, release), (held_in, held)) = (mark(), mark());
         let ((points_in, points), (asks_in, asks)) = (ring(POINTS_DEPTH), ring(1));
         let ((decided_in, decided), (lease_in, lease)) = (mark(), lease());
@@ -277,13 +277,13 @@ impl Wires {
     }
 }
 
-/// Fills slots once, so that they are touched.
+/// A placeholder record, used to pre-fault ring slots.
 fn no_record() -> LogRecord {
     let stamp = Stamp { index: Index(0), term: Term(0), time: Nanos(0) };
     LogRecord { stamp, command: Command::tick() }
 }
 
-/// Every ring of a node, touched.
+/// The rings of a node's hot path, pre-faulted.
 struct Rings {
     control: (Writer<Command>, Reader<Command>),
     commands: (Writer<Command>, Reader<Command>),
@@ -350,7 +350,7 @@ fn shadow_links(
     let (shadowed_in, shadowed) = watermark(LogPosition::default());
     let (snapshot_in, snapshot) = watermark(LogPosition::default());
     let (news_in, news) = ring(NEWS_MAX);
-    // Each page is in one of the two, or at one of their ends.
+    // Each ring can hold every page, so neither ever overflows.
     let depth = plan.pages.next_power_of_two();
     let (fetches_in, fetches) = ring(depth);
     let (fetched_in, fetched) = ring(depth);
@@ -372,8 +372,8 @@ fn shadow_links(
     (links, ends)
 }
 
-/// The rings between gateway and authenticator, if keys are asked for. An open connection has at
-/// most a challenge and a claim under way; a full ring only delays.
+/// The rings between gateway and authenticator, if keys are required. An open connection has at
+/// most a challenge and a claim in flight; a full ring only delays.
 fn authenticator_rings(plan: &Plan) -> Option<(AuthenticatorRings, AuthenticatorLinks)> {
     if !plan.session.needs_credentials {
         return None;

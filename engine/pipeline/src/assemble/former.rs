@@ -5,7 +5,7 @@
 //! that this log is the one to keep (SAFETY 16). The whole log is then applied, including
 //! uncommitted records.
 //!
-//! Inputs -> outputs: as `assemble()`, and what the node's last vote says.
+//! Inputs -> outputs: as `assemble()`, plus the content of the node's last vote.
 //! Invariants: new records get terms that the cluster never used.
 //! Not here: the operator's confirmation (gavel-node).
 
@@ -22,9 +22,8 @@ use gavel_replication::first_term;
 use gavel_types::Term;
 use gavel_wire::server::TermRun;
 
-/// Recovers all of a member's log, and makes the agents of a single node. Each later start of that
-/// node is one of a former member as well: its log has terms, and perhaps truncations, of a
-/// cluster.
+/// Recovers all of a member's log, and makes the agents of a single node. Every later start of this
+/// node must use this function too, because its log has a cluster's terms and perhaps truncations.
 ///
 /// # Errors
 /// [`StartRefusal`], as `assemble()`.
@@ -58,7 +57,8 @@ where
         loaded.replay_member(plan, log, (Some(vote), true), 1, restore, clock)?;
     let Loaded { machine, restart, .. } = loaded;
     let start = recovered.start(incarnation)?;
-    // A log that has gone beyond its last vote is alone already. Any other begins a history.
+    // If the log's term is above the last vote's, an earlier start already ran alone: keep that
+    // term. Otherwise begin a new history.
     let term = match applied.term > vote.term {
         true => applied.term,
         false => first_term(vote.term, clock.now().utc),

@@ -41,32 +41,31 @@ use gavel_types::{Index, LogRecord, Regime, Stamp, Term};
 /// The additional ports of a cluster member.
 #[derive(Debug)]
 pub struct MemberRim<R, F, C> {
-    /// Reads the log, once more: for peers that are far behind.
+    /// A second log reader, to serve peers that are far behind.
     pub supply: R,
-    /// The files beside it, once more: snapshots for peers that are farther, and from them.
+    /// A second file store, to send snapshots to peers and receive snapshots from them.
     pub files: F,
-    /// Packs them.
+    /// Compresses those snapshots.
     pub codec: C,
-    /// What the newest vote says; none if this node never voted: its directory is empty, or was a
-    /// single node's, and then all of its log is decided.
+    /// The content of the newest vote. None if this node never voted: its directory is then empty
+    /// or was a single node's, and its whole log counts as committed.
     pub vote: Option<Vouched>,
 }
 
-/// What a member has beside the agents of every node.
+/// The parts that a cluster member has in addition to a single node's agents.
 pub struct Member<R, F, C> {
-    /// The replicator's ends.
+    /// The replicator's links to the other agents.
     pub links: ReplicatorLinks,
-    /// What it begins with.
+    /// The recovered facts that the replicator starts from.
     pub found: MemberFound,
-    /// Answers it from the log on disk. Not for a hot tile.
+    /// Serves the replicator's reads of the log on disk. Not for a hot tile.
     pub supplier: Supplier<R, F, C>,
-    /// How far the log is durable, for the vote to say so as well (SAFETY 3):
-    /// [`gavel_journal::format::DurableMark::told`] reads it.
+    /// How far the log is durable, to be recorded in the vote file too (SAFETY 3). Read it with
+    /// [`gavel_journal::format::DurableMark::told`].
     pub marks: Watermark,
-    /// Its index is that of a [`crate::RestartCause`] once the process must end, and start anew
-    /// (SAFETY 4).
+    /// Holds a [`crate::RestartCause`] once the process must exit and restart (SAFETY 4).
     pub must_restart: crate::RestartRequest,
-    /// To ask the replicator how it is, and to tell it to hand over.
+    /// Queries the replicator's status and requests leadership handovers.
     pub control: ControlEnds,
     /// For the host that stores the roster and dials its nodes.
     pub roster: RosterEnds,
@@ -75,36 +74,35 @@ pub struct Member<R, F, C> {
 /// The result of a member's recovery.
 #[derive(Clone, Debug)]
 pub struct MemberFound {
-    /// The newest term that log and vote know, at least that of a single node. The vote must not
-    /// begin with an older one: every reign of the cluster is to have a newer term.
+    /// The newest term in the log or the vote, at least a single node's term. The initial vote must
+    /// not have an older one, because every leader of the cluster needs a newer term.
     pub term: Term,
-    /// The last record before those that can still be read from the disk.
+    /// The record just before the first one that can still be read from disk.
     pub base: LogId,
-    /// The terms behind it.
+    /// The term runs after `base`.
     pub runs: Vec<TermRun>,
     /// The last record that the newest snapshot holds.
     pub snapshot: Stamp,
-    /// The last record. All of the log is durable.
+    /// The index of the last record. The whole log is durable.
     pub last: Index,
-    /// How far it is committed, as far as that is known.
+    /// The highest index known to be committed.
     pub commit: Index,
-    /// Counts the truncations; the first cut has the next number.
+    /// The number of truncations so far; the next truncation gets the next number.
     pub generation: u32,
-    /// The log may have reached up to here before some of it was damaged; the default if nothing
-    /// was.
+    /// If the log is damaged, the highest position that it may have reached; otherwise the default.
     pub unsure: LogId,
     /// The end of the log: all records after `commit`, which the supplier does not serve, and as
     /// many earlier ones as the window holds.
     pub newest: Vec<LogRecord>,
-    /// The rule of acknowledgement that the log says up to `commit`, if it says one.
+    /// The last acknowledgement rule logged up to `commit`, if any.
     pub rule: Option<CopyRuleAt>,
     /// Makes the first command of each term that this node leads.
     pub openings: Arc<dyn Openings>,
     /// The newest rules and the largest limits in the log; the default if it is empty.
     pub regime: Regime,
-    /// Where the directory comes from, if it was restored or left a cluster.
+    /// The directory's earlier history, if it was restored from a backup or left a cluster.
     pub origin: Origin,
-    /// The cluster's configurations, as far as vote and log have them.
+    /// The cluster configurations found in the vote and the log.
     pub configs: Vec<ConfigAt>,
     /// This directory never belonged to a member.
     pub is_newcomer: bool,
@@ -115,13 +113,13 @@ pub struct MemberFound {
 pub struct Life<'a> {
     /// The newest body of the vote file; empty if there is none.
     pub vote: &'a [u8],
-    /// Its number; 0 if there is none.
+    /// That vote's sequence number; 0 if there is none.
     pub vote_seq: u64,
-    /// The name of this node's storage.
+    /// This node's storage id.
     pub disk: DiskId,
-    /// This life's number.
+    /// The number of this process start.
     pub incarnation: Incarnation,
-    /// Draws the timeouts of elections.
+    /// The seed for randomized election timeouts.
     pub seed: u64,
     /// The stored roster, or that of the configuration file.
     pub roster: &'a Roster,
@@ -175,7 +173,7 @@ impl MemberFound {
     /// storage id if the vote has one; otherwise the caller generates it.
     pub fn belong(&mut self, vote: &[u8]) -> Option<DiskId> {
         if vote.is_empty() {
-            // Whatever cluster the log tells of, this node left it.
+            // The node has left any cluster whose configuration is in the log.
             self.configs.clear();
             self.is_newcomer = true;
             return None;
@@ -198,7 +196,7 @@ impl MemberFound {
         }
         let (hard, told) = member_state(vote).unwrap_or_default();
         let raised = member_bytes(&HardState { term: hard.term.max(self.term), ..hard }, told);
-        // Behind it stands what the node knows of its peers' disks.
+        // The rest of the vote body, the peers' storage ids, is kept unchanged.
         [&raised, vote.get(MEMBER_BYTES..).unwrap_or_default()].concat()
     }
 
@@ -232,11 +230,11 @@ impl MemberFound {
     }
 }
 
-/// What the start of a member comes to.
+/// The result of [`assemble_member`].
 pub type MemberAssembled<M, S, I, E, R, F, C, N> =
     Result<(Assembly<M, S, I, E, R, F, C, N>, Member<R, F, C>), StartRefusal>;
 
-/// Recovers the state as far as it is decided, and makes the agents of a cluster's member.
+/// Recovers the committed state, and makes the agents of a cluster member.
 ///
 /// # Errors
 /// [`StartRefusal`], as `assemble()`.
@@ -278,7 +276,8 @@ where
     )?;
     let Loaded { machine, restart, .. } = loaded;
     let start = log.start(incarnation)?;
-    // The journal begins with a truncation that says so if the log is unsure.
+    // After damage, the journal first writes a truncation record that marks the log as unsure,
+    // which raises the generation.
     let generation = start.durable.generation + u32::from(start.is_mended);
     egress.restore_runs(machine.term_runs());
     let base = points.first().map_or(loaded.point.last, |point| point.last);
@@ -342,8 +341,7 @@ fn verify_with<M, S: LogStore, I, E, R, F, C, N>(
     node.egress.resets = Some(resets);
 }
 
-/// The terms of the log behind `base`: as the machine knows them, and as the records say that it
-/// has not applied.
+/// The term runs after `base`, taken from the machine and from the records that it has not applied.
 fn runs_behind<M: Machine>(base: LogId, machine: &Sessioned<M>, log: &MemberLog) -> Vec<TermRun> {
     let first = base.index.next();
     let applied = machine.term_runs().iter().copied();
@@ -353,7 +351,7 @@ fn runs_behind<M: Machine>(base: LogId, machine: &Sessioned<M>, log: &MemberLog)
     for run in applied.chain(behind).filter(|_| log.recovered.last.index >= first) {
         match runs.last_mut() {
             Some(last) if last.term == run.term => {}
-            // Only the last that begins before is of interest.
+            // Of the runs that begin at or before `first`, keep only the last.
             Some(last) if run.first_index <= first => *last = TermRun { first_index: first, ..run },
             _ => runs.push(TermRun { first_index: run.first_index.max(first), ..run }),
         }
@@ -361,8 +359,9 @@ fn runs_behind<M: Machine>(base: LogId, machine: &Sessioned<M>, log: &MemberLog)
     runs
 }
 
-/// Where the log can be read from: behind each snapshot, back to one that another node took, or to
-/// the log's beginning, which is there while there are fewer snapshots than are kept.
+/// The points from which the log can be read, oldest first. There is one after each snapshot, back
+/// to the newest one received from another node. Without such a snapshot, the log's origin is
+/// included while there are fewer than `snapshot.keep` snapshots.
 fn points(
     plan: &Plan,
     files: &mut impl FileStore,
@@ -386,7 +385,7 @@ fn points(
     }
     points.reverse();
     points.retain(|point| point.next_segment(plan.journal.segment_bytes) >= first);
-    // Damaged snapshots made recovery begin before all of them.
+    // Recovery began before all these points because the snapshots were damaged.
     if points.first().is_some_and(|oldest| oldest.last.index > loaded.last.index) {
         points.insert(0, loaded);
     }

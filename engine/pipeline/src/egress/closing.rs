@@ -1,10 +1,10 @@
-//! How a connection ends: what it is owed, then Terminate with the reason, then FIN.
+//! Closing a connection: pending output, then Terminate with the reason, then FIN.
 //!
-//! A connection that does not take what it is owed is *abandoned*: it gets only the rest of the
-//! frame that it is in, and Terminate.
+//! A connection that does not read its pending output is *abandoned*: it gets only the rest of a
+//! partly sent frame, and Terminate.
 //!
 //! Invariants: Terminate is the last message, and never begins inside another frame.
-//! Limits: [`DRAIN_NS`] for what is owed, then [`FAREWELL_NS`].
+//! Limits: [`DRAIN_NS`] for the pending output, then [`FAREWELL_NS`].
 
 use super::link::{LinkState, Pumped};
 use super::{DRAIN_NS, Egress, Left, NEVER};
@@ -13,11 +13,11 @@ use gavel_contract::Egress as Port;
 use gavel_types::{Nanos, TerminationCode};
 use gavel_wire::server;
 
-/// Time that an abandoned connection has to read again and learn why it ends (ns).
+/// How long an abandoned connection has to resume reading and receive its Terminate (ns).
 const FAREWELL_NS: u64 = 10_000_000_000;
 
 impl<P: Port> Egress<P> {
-    /// Sends no more reports, and tells the gateway once.
+    /// Stops sending reports on a slow or broken connection, and tells the gateway once.
     pub(super) fn cut_off(&mut self, at: u32, broken: bool) {
         let link = &mut self.conns[at as usize];
         match link.state {
@@ -30,7 +30,7 @@ impl<P: Port> Egress<P> {
             }
             LinkState::Draining { .. } if broken => self.release(at),
             LinkState::Draining { code, said, .. } if !link.is_abandoned => {
-                // The end was agreed only if the client has all its reports.
+                // Finished would claim that the client has all its reports, so send SlowReader.
                 let is_agreed = code == TerminationCode::Finished;
                 self.abandon(at, if is_agreed { TerminationCode::SlowReader } else { code }, said);
             }
@@ -38,7 +38,7 @@ impl<P: Port> Egress<P> {
         }
     }
 
-    /// `said`: Terminate is queued already, and nothing else is left.
+    /// Abandons a connection. `said` is true if Terminate is already queued and nothing else is.
     fn abandon(&mut self, at: u32, code: TerminationCode, said: bool) {
         self.take_page_back(at);
         let link = &mut self.conns[at as usize];
@@ -50,7 +50,7 @@ impl<P: Port> Egress<P> {
         self.mark(at);
     }
 
-    /// The connection is over: send what is left, say why, let go.
+    /// Starts closing a connection: pending output, then Terminate with `code`, then release.
     pub(super) fn close(&mut self, at: u32, now: Nanos, code: TerminationCode) {
         self.unbind(at);
         let link = &mut self.conns[at as usize];
@@ -60,7 +60,7 @@ impl<P: Port> Egress<P> {
             LinkState::Open => {
                 let until = Nanos(now.0 + DRAIN_NS);
                 link.state = LinkState::Draining { until, code, said: false };
-                // What the session says from here on is for its next connection.
+                // The session's later reports are left for its next connection.
                 link.live_end = link.live.map(|(slot, _)| self.windows.next(slot));
                 self.mark(at);
             }
@@ -68,7 +68,7 @@ impl<P: Port> Egress<P> {
         }
     }
 
-    /// One turn of a closing connection. Nothing is left once it is released.
+    /// Advances a closing connection. Returns `Left::Nothing` once it is released.
     pub(super) fn drain(&mut self, at: u32, now: Nanos, pumped: Pumped) -> Left {
         let link = &mut self.conns[at as usize];
         let LinkState::Draining { until, code, said } = link.state else { return Left::Nothing };
@@ -78,7 +78,7 @@ impl<P: Port> Egress<P> {
             return Left::Nothing;
         }
         if empty {
-            // The flow ends here, also if the session's goes on: Terminate is the last message.
+            // Detach from the session's reports: Terminate must be the last message.
             link.live = None;
             let uuid = link.uuid;
             let room = link.say(|out| server::terminate(uuid, code, out));
@@ -86,7 +86,7 @@ impl<P: Port> Egress<P> {
         } else if now >= until {
             self.cut_off(at, false);
         }
-        // A closing connection has its turn until it is over, also while it waits.
+        // A closing connection stays scheduled until it is released, even while blocked.
         match pumped {
             Pumped::Full | Pumped::Waiting => Left::Blocked,
             _ => Left::More,

@@ -1,11 +1,12 @@
 //! Holds one connection's reports back for a stronger acknowledgement rule than the cluster's.
 //!
-//! Reports enter the session's window at `release`, as all do, so other sessions never wait for
-//! this one. The gate lets them out in batches: a batch is what the window had when the previous
-//! batch was cleared, and it is cleared when the log up to its `release` has met the rule.
+//! Reports enter the session's window at `release` as usual, so other sessions never wait for this
+//! one. The gate clears them for sending in batches. A batch is what the window held when the
+//! previous batch was cleared. It is cleared once the log up to the `release` of that moment has
+//! met the rule.
 //!
-//! Invariants: EstablishmentAck is in the first batch, so every report that the client may ask for
-//! again has met the rule too. Stamps change only between two frames.
+//! Invariants: EstablishmentAck is in the first batch, so every report that the client may request
+//! again has met the rule too. Envelope stamps change only between two frames.
 //! Not here: the cluster's own rule (`release`).
 
 use super::link::LinkState;
@@ -19,7 +20,7 @@ pub(super) struct Gate {
     rule: AckRule,
     /// Reports below this number may leave, with these stamps.
     pub(super) cleared: Option<(ReportNo, Stamps)>,
-    /// Reports below this number wait for this record.
+    /// Reports below this number wait until the record at this index meets the rule.
     batch: Option<(ReportNo, Index)>,
 }
 
@@ -29,7 +30,8 @@ impl Gate {
         (rule > AckRule::Local).then_some(Self { rule, cleared: None, batch: None })
     }
 
-    /// Clears what has met the rule. The window ends before `next`, and at `release` in the log.
+    /// Clears the reports that have met the rule. `next` is the session's next report number, and
+    /// its window holds reports up to the log index `release`.
     fn advance(&mut self, next: ReportNo, release: Index, stamps: Stamps) {
         let has_met = |index| stamps.envelope(index).rule >= self.rule;
         if let Some((until, _)) = self.batch.take_if(|(_, index)| has_met(*index)) {
@@ -48,7 +50,8 @@ impl Gate {
 }
 
 impl<P: Port> Egress<P> {
-    /// The turn of a connection that has a gate. It stays due while reports are held back.
+    /// Sends on a connection that has a gate. The connection stays scheduled while reports are held
+    /// back.
     pub(super) fn pump_gated(&mut self, at: u32, now: Nanos) -> Left {
         let release = self.links.release.read().index;
         let stamps = self.stamps(release);

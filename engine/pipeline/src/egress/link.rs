@@ -1,10 +1,9 @@
 //! One connection's outgoing side.
 //!
-//! Three sources feed a connection, and frames of one never start inside a frame of another:
-//! unsequenced messages (`control`), a retransmission, and the session's live flow. A
-//! retransmission that was announced holds back the live flow; control messages go between frames.
-//! The bytes of both flows come out of the session's window, or, where that does not reach, out of
-//! pages of stored reports.
+//! Three sources feed a connection: unsequenced messages (`control`), a retransmission, and the
+//! session's live reports. They alternate only at frame boundaries. An announced retransmission
+//! holds back the live reports; control messages go between frames. Reports come from the session's
+//! retransmission window or, if they have left it, from pages of stored reports.
 
 use super::gate::Gate;
 use super::unfinished::Unfinished;
@@ -20,21 +19,20 @@ use gavel_wire::server::{self, Stamps};
 /// without reading is closed.
 pub(super) const CONTROL_BYTES: usize = 2_048;
 
-/// A connection that takes nothing is asked again after this long (ns): a failed system call costs
-/// more than it is worth.
+/// The delay before a send is retried on a full socket (ns), to avoid wasted system calls.
 const RETRY_NS: u64 = 20_000;
-/// The same for a connection that was abandoned: it may take nothing for seconds.
+/// The retry delay for an abandoned connection, whose socket may stay full for seconds (ns).
 const ABANDONED_RETRY_NS: u64 = 1_000_000;
 
-/// Live frames that are put into older numbers at one time: a socket that takes little has the rest
-/// done again.
+/// Most bytes of live frames that are converted to an older schema at once. Kept small, because
+/// what the socket does not accept is converted again.
 const LIVE_COPY_BYTES: usize = 4_096;
 
 const _: () = assert!(LIVE_COPY_BYTES >= server::MAX_SERVER_FRAME_BYTES);
 const _: () = assert!(LIVE_COPY_BYTES <= super::SCRATCH_BYTES);
 
-/// Most attempts to send in one turn, of at most a chunk of the pool each: a client that reads as
-/// fast as it is sent to must not hold up the others.
+/// Most sends per connection in one turn, each at most one chunk of the pool. This keeps a fast
+/// reader from delaying the others.
 const SENDS_PER_TURN: usize = 4;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,18 +47,18 @@ pub(super) enum LinkState {
     Stuck,
 }
 
-/// A retransmission under way. Its stamps are fixed at its start, so that a frame that the socket
-/// takes in two pieces is one frame.
+/// A retransmission in progress. Its envelope stamps are fixed at the start, so that both pieces of
+/// a partly sent frame have the same stamps.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Resend {
     pub(super) cursor: Cursor,
     pub(super) until: ReportNo,
     pub(super) stamps: Stamps,
-    /// What is to be said before its first frame, once that has been fetched.
+    /// The Retransmission message, if it is still to be sent once the first frame has been fetched.
     pub(super) announce: Option<Announce>,
 }
 
-/// The message Retransmission.
+/// The fields of a FIXP Retransmission message.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Announce {
     pub(super) timestamp: Nanos,
@@ -68,7 +66,7 @@ pub(super) struct Announce {
     pub(super) count: u64,
 }
 
-/// Stored reports that a connection has a use for.
+/// A range of stored reports that a connection needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Want {
     pub(super) flow: Flow,
@@ -82,34 +80,35 @@ pub(super) struct Link {
     pub(super) conn: ConnId,
     pub(super) state: LinkState,
     pub(super) uuid: SessionUuid,
-    /// In which its client reads.
+    /// The schema numbering that the client uses.
     pub(super) numbers: Numbers,
-    /// The session, and the place in its live flow.
+    /// The session, and the send position in its live reports.
     pub(super) live: Option<(SessionSlot, Cursor)>,
-    /// Where the live flow of a closing connection ends.
+    /// For a closing connection, the report number at which sending stops.
     pub(super) live_end: Option<ReportNo>,
     /// Set if the client asked for a stronger acknowledgement rule.
     pub(super) gate: Option<Gate>,
     pub(super) resend: Option<Resend>,
-    /// The live flow comes out of pages, with this on them, until it has caught up with the window.
+    /// Set while live reports come from pages because they have left the window; holds their
+    /// envelope stamps.
     pub(super) behind: Option<Stamps>,
-    /// The page that is being sent, and what it is for.
+    /// The page being sent, and the flow that it belongs to.
     pub(super) page: Option<(Flow, Box<Page>)>,
-    /// A page for it is with the shadow.
+    /// The shadow is filling a page for this connection.
     pub(super) is_fetching: bool,
-    /// It stands in the queue for a page.
+    /// The connection is queued for a free page.
     pub(super) is_waiting: bool,
     pub(super) is_dirty: bool,
-    /// It was sent again what it had missed, and its live flow had to wait: not yet to be cut off
-    /// for its lag.
+    /// Live reports were delayed by the node, for example by a retransmission, so the lag limit
+    /// does not apply yet.
     pub(super) is_catching_up: bool,
-    /// Nothing that it is still told depends on the log: no lease is needed for that.
+    /// The remaining output does not depend on the log, so it can be sent without a lease.
     pub(super) is_free: bool,
-    /// It is owed nothing but the rest of a frame, and Terminate.
+    /// Only the rest of a partly sent frame and Terminate remain to be sent.
     pub(super) is_abandoned: bool,
-    /// What Terminate says, if the log cannot.
+    /// Overrides the logged code in Terminate.
     pub(super) ending: Option<TerminationCode>,
-    /// When it last took something (monotone).
+    /// When the socket last accepted bytes (monotone).
     pub(super) moved_at: Nanos,
     retry_at: Nanos,
     control: [u8; CONTROL_BYTES],
@@ -123,13 +122,13 @@ pub(super) struct Link {
 pub(super) enum Pumped {
     /// Nothing is left to send.
     Idle,
-    /// The turn is over, but not what there is to send.
+    /// The turn's send limit was reached; there may be more to send.
     More,
     /// The socket takes no more now.
     Full,
-    /// What comes next is to be fetched.
+    /// The next reports must first be fetched from the report store.
     Waiting,
-    /// The session's flow has left the window behind, or the connection is `broken`.
+    /// The next bytes are no longer in the window, or the connection is `broken`.
     Stuck { broken: bool },
 }
 
@@ -192,7 +191,7 @@ impl Link {
         true
     }
 
-    /// Drops all that was not sent, but for the rest of a frame that has begun.
+    /// Drops all unsent output except the rest of a partly sent frame.
     pub(super) fn abandon(&mut self) {
         (self.live, self.live_end, self.resend, self.behind) = (None, None, None, None);
         (self.control_sent, self.control_used) = (0, 0);
@@ -203,7 +202,7 @@ impl Link {
         !self.unfinished.rest().is_empty()
     }
 
-    /// Between the message Retransmission and the last of what it announces.
+    /// True from the Retransmission message until the last report that it announces is sent.
     pub(super) fn is_resending(&self) -> bool {
         self.resend.is_some_and(|resend| resend.announce.is_none())
     }
@@ -243,7 +242,7 @@ impl Link {
         Pumped::More
     }
 
-    /// One attempt, from the source whose turn it is.
+    /// Makes one send attempt from the source that is next.
     fn turn(
         &mut self,
         windows: &Windows,
@@ -274,8 +273,8 @@ impl Link {
         self.turn_live(windows, scratch, send)
     }
 
-    /// The live flow goes on while the first frame of a retransmission is being fetched, unless it
-    /// is to be fetched itself: one thing after the other.
+    /// True if the retransmission sends next. Live reports continue while its first frame is being
+    /// fetched, unless they need pages too: then the retransmission goes first.
     fn is_resends_turn(&self) -> bool {
         self.resend.is_some_and(|resend| {
             resend.announce.is_none()
@@ -284,7 +283,7 @@ impl Link {
         })
     }
 
-    /// True if the page at hand goes on where the flow's cursor is.
+    /// True if the connection's page belongs to this flow and continues at `cursor`.
     fn page_for(&self, wanted: Flow, cursor: &Cursor) -> bool {
         self.page.as_ref().is_some_and(|(flow, page)| *flow == wanted && cursor.is_at(page))
     }
@@ -315,7 +314,8 @@ impl Link {
                     self.copy(windows, (slot, &mut cursor, until), stamps, scratch)
                 }
             };
-            // The rest of a frame that fell out of the window would have other stamps.
+            // A partly sent frame that left the window cannot be finished from a page: its stamps
+            // would differ.
             let lost = if cursor.into_bytes > 0 {
                 Pumped::Stuck { broken: false }
             } else {
@@ -375,7 +375,7 @@ impl Link {
         step
     }
 
-    /// Says something as a step of its own.
+    /// Queues an unsequenced message, and counts that as one send step.
     fn step_of_words(&mut self, encode: impl FnOnce(&mut [u8]) -> usize) -> Step {
         match self.say(encode) {
             true => Step::Sent(0),
@@ -383,9 +383,9 @@ impl Link {
         }
     }
 
-    /// Whole frames out of the window, from the one that the cursor stands at or in to before the
-    /// number given, in the client's numbers and with other stamps if there are any. None as for
-    /// [`Windows::frames`].
+    /// Copies whole frames from the window into `scratch`, from the cursor's frame up to but
+    /// excluding `until`. Converts them to the client's schema and applies `stamps`, if given.
+    /// Returns None when [`Windows::frames`] does.
     fn copy<'a>(
         &self,
         windows: &Windows,
@@ -397,7 +397,7 @@ impl Link {
         let (mut from, mut used) = (0, 0);
         while from < frames.len() {
             let length = frame_length(&frames[from..]);
-            // No frame of today's version grows in older numbers.
+            // Converting to an older schema never makes a frame longer.
             let frame = &mut scratch[used..used + length];
             frame.copy_from_slice(&frames[from..from + length]);
             if let Some((stamps, flow)) = &stamps {
@@ -409,7 +409,7 @@ impl Link {
         Some(&scratch[..used])
     }
 
-    /// Sends what is left of frames that were copied at the cursor.
+    /// Sends the unsent part of `copy`, which holds the frames from the cursor on.
     fn send_copy(
         &mut self,
         windows: &Windows,
@@ -443,7 +443,7 @@ impl Link {
         }
     }
 
-    /// Sends out of the page at hand.
+    /// Sends from the connection's page.
     fn send_page(
         &mut self,
         cursor: &mut Cursor,
@@ -459,7 +459,7 @@ impl Link {
         step
     }
 
-    /// Which stored reports it needs next, if any: those that the window does not have.
+    /// The reports that the connection needs next and that the window no longer has, if any.
     pub(super) fn wanted(&self, windows: &Windows) -> Option<Want> {
         let (slot, live) = self.live?;
         let is_out = |cursor: &Cursor| cursor.is_in_page() || cursor.number < windows.oldest(slot);
@@ -492,7 +492,7 @@ mod tests {
     use super::*;
     use gavel_contract::RetransmitPlan;
 
-    /// Takes all that it is given, and counts how often.
+    /// A port that accepts every byte and counts the sends.
     struct Greedy(usize);
 
     impl Port for Greedy {
@@ -505,7 +505,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reader_that_takes_all_gives_others_their_turn() {
+    fn a_fast_reader_gets_a_bounded_number_of_sends_per_turn() {
         const SLOT: SessionSlot = SessionSlot(0);
         const CHUNKS: usize = 10;
         let plan =

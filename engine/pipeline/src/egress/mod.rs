@@ -7,7 +7,7 @@
 //! gets only its fair share of sends.
 //! Limits: [`REPORTS_PER_CYCLE`], [`REQUESTS_PER_CYCLE`]; the retransmission pool, the pages of
 //! stored reports; the lag of one connection.
-//! Not here: reading, session rules, the decision what a report says.
+//! Not here: reading from clients, session rules, the content of reports.
 //! Source: FIXP 1.1, recoverable server flow.
 
 mod closing;
@@ -43,9 +43,9 @@ pub const REPORTS_PER_CYCLE: usize = 1_024;
 pub const REQUESTS_PER_CYCLE: usize = 64;
 /// Connections whose heartbeat is looked at in one duty cycle.
 const BEATS_PER_CYCLE: usize = 64;
-/// Time that a closing connection has to take what it is still owed (ns).
+/// How long a closing connection has to read its pending output (ns).
 const DRAIN_NS: u64 = 1_000_000_000;
-/// A client that catches up and takes nothing for so long is cut off (ns).
+/// A client that is catching up and reads nothing for this long is disconnected (ns).
 const STALL_NS: u64 = 5_000_000_000;
 /// A client that reads nothing for this long returns its page if others are waiting (ns).
 const HOLD_NS: u64 = 5_000_000;
@@ -79,7 +79,7 @@ pub struct EgressLinks {
     pub release: Watermark,
     /// To and from the shadow, if reports are stored.
     pub stored: Option<FetchLinks>,
-    /// Where the node stands, in a cluster.
+    /// Leadership and lease; None on a single node.
     pub speaker: Option<SpeakerLinks>,
 }
 
@@ -87,16 +87,16 @@ pub struct EgressLinks {
 #[derive(Debug)]
 pub struct Egress<P> {
     links: EgressLinks,
-    /// From an executor that was repaired.
+    /// Session resets from the executor after a repair.
     pub(crate) resets: Option<Reader<crate::repair::Reset>>,
     port: CountingPort<P>,
     counts: ReportCounts,
     /// First and last record whose reports this duty cycle took.
     released: Option<(Index, Index)>,
     start: EgressStart,
-    /// Where clients are sent.
+    /// The members' addresses, for redirecting clients.
     members: Vec<MemberAddress>,
-    /// First record whose reports are sent; those before it are history.
+    /// The first record whose reports are sent. Earlier reports are only kept for retransmission.
     live_from: Index,
     lag_max_bytes: u64,
     windows: Windows,
@@ -104,17 +104,18 @@ pub struct Egress<P> {
     conns: Vec<Link>,
     /// By connection slot: when a heartbeat is due (monotone), or never.
     beat_at: Vec<Nanos>,
-    /// By connection slot: the interval (ns).
+    /// By connection slot: the heartbeat interval (ns).
     beat_every: Vec<u64>,
     /// By session slot: the connection slot that carries the session.
     carriers: Vec<Option<u32>>,
-    /// The record that each slot's session began with, or of the state that it was restored with.
+    /// By session slot: the index of the record that began the session, or of the state that it was
+    /// restored from.
     begun: Vec<Index>,
     /// Connection slots with something to send.
     dirty: Vec<u32>,
     pages: Pages,
     beat_cursor: usize,
-    /// Monotone, of this duty cycle.
+    /// The monotone time of this duty cycle.
     now: Nanos,
     parts: Vec<Report>,
     scratch: Vec<u8>,
@@ -124,25 +125,25 @@ pub struct Egress<P> {
 
 const NEVER: Nanos = Nanos(u64::MAX);
 
-/// What a connection's turn leaves to be sent.
+/// What remains to be sent after a connection's turn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Left {
     Nothing,
-    /// Something, and the socket would take it.
+    /// Output remains, and the socket would accept it.
     More,
-    /// Something, which the socket does not take now.
+    /// Output remains, but cannot be sent now.
     Blocked,
 }
 
 impl<P: Port> Egress<P> {
-    /// Takes all memory.
+    /// Allocates all the memory that egress will use.
     #[must_use]
     pub fn new(plan: &Plan, mut links: EgressLinks, port: P, start: EgressStart) -> Self {
         let is_alone = links.speaker.is_none();
         assert!(plan.lease_ms == 0 || !is_alone, "a lease needs a cluster to grant it");
         let (connections, sessions) =
             (plan.session.connections() as usize, plan.session.places() as usize);
-        // What operators' places take comes on top of what was configured for the others.
+        // The chunks for operators' sessions come on top of the configured pool.
         let more_bytes = 2 * OPERATORS_MAX as usize * plan.retransmit.chunk_bytes;
         let pool_bytes = plan.retransmit.pool_bytes + more_bytes;
         let retransmit = RetransmitPlan { pool_bytes, ..plan.retransmit };
@@ -174,13 +175,13 @@ impl<P: Port> Egress<P> {
         }
     }
 
-    /// Plants a bug.
+    /// Plants a bug, to test the simulator's checkers.
     #[cfg(feature = "mutate")]
     pub fn plant(&mut self, mutation: crate::Mutation) {
         self.mutation = Some(mutation);
     }
 
-    /// Takes in a report that recovery made again: clients may ask for it.
+    /// Stores a regenerated report for retransmission, without sending it.
     pub fn restore(&mut self, report: &Report) {
         if report.is_sequenced() {
             // The envelope is stamped again when the report is sent.
@@ -192,7 +193,8 @@ impl<P: Port> Egress<P> {
         }
     }
 
-    /// A session of a state that was restored, of this record, goes on at `next`.
+    /// Continues a restored session at report number `next`. `state` is the index of the restored
+    /// state.
     pub(crate) fn go_on(&mut self, slot: SessionSlot, next: ReportNo, state: Index) {
         self.begun[slot.0 as usize] = state;
         self.windows.begin(slot, next);
@@ -224,12 +226,12 @@ impl<P: Port> Egress<P> {
         }
     }
 
-    /// The link of a connection; its first mention opens it. None if it was let go before: the
-    /// log's word that it is over may overtake requests of the gateway that are still queued.
+    /// Returns the connection's slot, opening it on first use. Returns None if the connection was
+    /// already released: its logged close can overtake queued requests from the gateway.
     fn open(&mut self, conn: ConnId) -> Option<u32> {
         let at = conn.0 as u32;
         let link = &mut self.conns[at as usize];
-        // Names in a slot only rise, and a free slot keeps its last one.
+        // Connection ids within a slot only rise, and a free slot keeps its last id.
         if link.state == LinkState::Free && conn > link.conn {
             link.conn = conn;
             link.state = LinkState::Open;
@@ -259,7 +261,8 @@ impl<P: Port> Egress<P> {
             return;
         }
         if !link.has_room() && link.state == LinkState::Open {
-            // Many questions came in one piece. What this turn meets the next one meets again.
+            // Many requests arrived at once: send now to free space. The result can be ignored,
+            // because the connection's next turn meets any error again.
             link.pump(self.now, deadline, &self.windows, &mut self.scratch, &mut self.port);
         }
         self.conns[at as usize].is_free = false;
@@ -352,7 +355,7 @@ impl<P: Port> Egress<P> {
             let is_closing = matches!(self.conns[at as usize].state, LinkState::Draining { .. });
             return if is_closing { Left::More } else { Left::Nothing };
         }
-        // Its live flow is not behind by any fault of its own.
+        // The delay is the node's, so it does not count against the client's lag limit.
         link.is_catching_up |= pumped == Pumped::Waiting;
         if pumped == Pumped::Full {
             self.share(at, now);

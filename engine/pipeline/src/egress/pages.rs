@@ -3,8 +3,8 @@
 //! Inputs -> outputs: connections that want stored reports -> pages to the shadow and back.
 //! Invariants: a page has one owner, and none is allocated or freed here. Connections get pages
 //! round-robin; a stalled connection returns its page when others are waiting.
-//! Limits: as many pages as the Plan says; one a connection at a time.
-//! Not here: disks, files, unpacking.
+//! Limits: the Plan's number of pages; one per connection at a time.
+//! Not here: disks, files, decompression.
 
 use super::link::{Announce, LinkState, Pumped};
 use super::{Egress, HOLD_NS};
@@ -32,12 +32,12 @@ pub(super) struct Pages {
     links: Option<FetchLinks>,
     #[expect(clippy::vec_box, reason = "a page moves between here, its link and the shadow")]
     pub(super) free: Vec<Box<Page>>,
-    /// Connection slots, in turn.
+    /// The slots of the waiting connections, first come first served.
     waiting: VecDeque<u32>,
 }
 
 impl Pages {
-    /// Makes the pages.
+    /// Allocates the pages.
     pub(super) fn new(links: Option<FetchLinks>, pages: usize, connections: usize) -> Self {
         let pages = if links.is_some() { pages } else { 0 };
         if let Some(links) = &links {
@@ -51,7 +51,7 @@ impl Pages {
         }
     }
 
-    /// Nothing is stored.
+    /// True if the report store is disabled.
     pub(super) fn is_off(&self) -> bool {
         self.links.is_none()
     }
@@ -68,11 +68,12 @@ impl Pages {
 }
 
 impl<P: Port> Egress<P> {
-    /// After a connection's turn: sees to it that it has the page that it needs, or gets it.
+    /// After a connection's turn, returns a page that it no longer needs, and queues it for a page
+    /// if it needs one.
     pub(super) fn provide(&mut self, at: u32, pumped: Pumped) {
         let link = &mut self.conns[at as usize];
         if pumped != Pumped::Waiting && link.page.is_none() && link.resend.is_none() {
-            // The usual case: live, out of the window.
+            // The usual case: live reports from the window.
             return;
         }
         let want = link.wanted(&self.windows);
@@ -91,7 +92,7 @@ impl<P: Port> Egress<P> {
         }
     }
 
-    /// Takes a page away from a client that does not take what is on it, if others wait for one.
+    /// Takes the page from a client that is not reading, if other connections wait for one.
     pub(super) fn share(&mut self, at: u32, now: Nanos) {
         let link = &mut self.conns[at as usize];
         if self.pages.is_scarce()
@@ -102,7 +103,7 @@ impl<P: Port> Egress<P> {
         }
     }
 
-    /// Takes a connection's page back: it is over.
+    /// Returns a closing connection's page to the free list.
     pub(super) fn take_page_back(&mut self, at: u32) {
         if let Some((_, page)) = self.conns[at as usize].page.take() {
             self.pages.free.push(page);
@@ -192,7 +193,8 @@ impl<P: Port> Egress<P> {
         let (Flow::Resend, Some(Announce { timestamp, .. }), Some((slot, _))) =
             (flow, asked, link.live)
         else {
-            // It was promised, or is owed: the client is to come back and ask what there is.
+            // The reports were announced or are live, so disconnect: the client must reconnect and
+            // request what is still available.
             self.cut_off(at, false);
             return;
         };

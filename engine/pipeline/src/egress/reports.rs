@@ -28,7 +28,8 @@ impl<P: Port> Egress<P> {
         let release = self.links.release.read().index;
         self.hear_standing();
         self.hear_runs();
-        // Read after `release`: what that let pass has met its rule by now.
+        // Read after `release`, so that the stamps show every released record as having met its
+        // rule.
         let stamps = self.stamps(release);
         #[cfg(feature = "mutate")]
         let release = match self.mutation {
@@ -68,7 +69,7 @@ impl<P: Port> Egress<P> {
         }
         self.hear_gateway(now);
         match report.parse().expect("the machine makes only reports that can be read") {
-            // A session that arrives with a symbol.
+            // The session was created by a symbol's move and has no connection.
             ReportBody::NegotiationAccepted(body) if body.conn == ConnId::NONE => {
                 self.restore(report)
             }
@@ -107,8 +108,7 @@ impl<P: Port> Egress<P> {
         }
     }
 
-    /// A new session takes the slot: what an earlier one of that slot was sent, or is still to be
-    /// sent, is not its own.
+    /// Starts a new session in the slot, discarding the previous session's reports, sent or not.
     pub(super) fn begin(&mut self, slot: SessionSlot, index: Index) {
         self.begun[slot.0 as usize] = index;
         if self.windows.next(slot) == ReportNo(1) {

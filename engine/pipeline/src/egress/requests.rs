@@ -24,8 +24,8 @@ impl<P: Port> Egress<P> {
         taken
     }
 
-    /// The answer to a question comes through the log, and may be here before this ring had its
-    /// turn: what the gateway said before it asked is heard first.
+    /// Handles all queued gateway requests. Called before an answer that came through the log,
+    /// because that answer can overtake requests that the gateway sent before the command.
     pub(super) fn hear_gateway(&mut self, now: Nanos) {
         for _ in 0..self.links.requests.waiting() {
             let Some(request) = self.links.requests.pop() else { break };
@@ -59,7 +59,7 @@ impl<P: Port> Egress<P> {
                     timestamp,
                     code,
                     reserved: [0; 7],
-                    // The log was not asked.
+                    // The gateway refused without logging, so the session's numbers are unknown.
                     next_number: ReportNo(0),
                     expected_seq: SeqNo(0),
                     log_index: Index(0),
@@ -89,8 +89,9 @@ impl<P: Port> Egress<P> {
         }
     }
 
-    /// FIXP RetransmitRequest: one at a time, for reports that were sent and are still in the
-    /// window or stored. Whether they are stored only the shadow knows: a refusal may come later.
+    /// Handles a FIXP RetransmitRequest: one at a time, for sent reports that are still in the
+    /// window or the report store. Only the shadow knows what is stored, so a rejection may follow
+    /// later.
     fn retransmit(&mut self, conn: ConnId, request: &RetransmitRequest, now: Nanos) {
         let Some(at) = self.open(conn) else { return };
         let link = &self.conns[at as usize];

@@ -8,15 +8,15 @@
 //! client is disconnected for lagging. If the node is deposed, waiting output is discarded: the
 //! gateway dismisses its connections with a final message that does not depend on the log:
 //!
-//! | the client                           | a leader can be named | none can  |
-//! |--------------------------------------|-----------------------|-----------|
-//! | speaks version 2, and was served     | NewLeaderEvent        | Terminate |
-//! | speaks version 2, and was not served | Redirect              | Terminate |
-//! | speaks an older one, or has not said | Terminate             | Terminate |
+//! | client                                | leader known   | leader unknown |
+//! |---------------------------------------|----------------|----------------|
+//! | schema version 2, session established | NewLeaderEvent | Terminate      |
+//! | schema version 2, no session yet      | Redirect       | Terminate      |
+//! | older or unknown schema version       | Terminate      | Terminate      |
 //!
 //! Inputs -> outputs: [`Standing`], first records of terms, the lease -> what is live, the log's
 //! term runs, deadlines.
-//! Invariants: a change of standing is processed before the reports released under it.
+//! Invariants: a leadership change is processed before the reports released after it.
 //! Limits: [`RUNS_KEPT`].
 //! Not here: elections; dismissing connections (the gateway).
 
@@ -30,13 +30,13 @@ use gavel_types::{ConnId, Index, Nanos, NodeId, SessionUuid, Term, TerminationCo
 use gavel_wire::numbers::Numbers;
 use gavel_wire::server::{self, Primary, TERM_RUNS_MAX, TermRun, generation_of};
 
-/// Term runs that are kept: twice as many as a client is told, so that they are moved seldom.
+/// Term runs kept: twice as many as are sent to a client, so that trimming the list is rare.
 const RUNS_KEPT: usize = 2 * TERM_RUNS_MAX;
 
-// What clients make of a term is what the cluster does.
+// Clients and the cluster must derive the same generation from a term.
 const _: () = assert!(server::TERMS_PER_GENERATION == gavel_raft::limits::TERMS_PER_GENERATION);
 
-/// No record is live.
+/// The value of `live_from` when no record is live.
 pub(super) const NOTHING: Index = Index(u64::MAX);
 
 /// The links from which egress learns leadership and the lease.
@@ -46,11 +46,11 @@ pub struct SpeakerLinks {
     pub standing: Reader<Standing>,
     /// From the sequencer: the first record of each term.
     pub runs: Reader<TermRun>,
-    /// Until when this node may speak.
+    /// Until when this node may send to clients.
     pub lease: Lease,
     /// How far the log is committed.
     pub commit: Watermark,
-    /// How far it is on one disk and in the memories of a majority.
+    /// How far the log is on one disk and in the memory of a majority.
     pub held: Watermark,
 }
 
@@ -82,14 +82,14 @@ impl<P: Port> Egress<P> {
         }
     }
 
-    /// The terms of a state that was restored.
+    /// Adds the term runs of a restored state.
     pub(crate) fn restore_runs(&mut self, runs: &[TermRun]) {
         let newest = &runs[runs.len().saturating_sub(TERM_RUNS_MAX)..];
         let known = newest.iter().copied();
         self.start.term_runs.extend(known);
     }
 
-    /// The node leads alone from here on.
+    /// Starts the term in which a former member runs as a single node.
     pub(crate) fn lead_alone(&mut self, run: TermRun) {
         self.start.sender_term = run.term;
         if self.start.term_runs.last().is_none_or(|last| last.term < run.term) {
@@ -97,7 +97,8 @@ impl<P: Port> Egress<P> {
         }
     }
 
-    /// The log's terms, up to the newest record that the executor was given at least.
+    /// Takes new term runs from the sequencer. They then cover at least every record given to the
+    /// executor.
     pub(super) fn hear_runs(&mut self) {
         let Some(speaker) = &mut self.links.speaker else { return };
         while let Some(run) = speaker.runs.pop() {
@@ -118,13 +119,13 @@ impl<P: Port> Egress<P> {
         }
     }
 
-    /// True if this node may say nothing now.
+    /// True if this node has no valid lease and so must not send.
     pub(super) fn is_mute(&self, now: Nanos) -> bool {
         matches!(self.deadline(), Deadline::At(until) if now >= until)
     }
 
-    /// A connection's turn while there is no lease. That it takes nothing is not its client's
-    /// doing.
+    /// Handles a connection's turn while there is no lease. The delay does not count against the
+    /// client's timeouts or lag limit.
     pub(super) fn await_lease(&mut self, at: u32, now: Nanos) -> Left {
         let link = &mut self.conns[at as usize];
         link.moved_at = now;
@@ -141,8 +142,8 @@ impl<P: Port> Egress<P> {
         Some(Primary { address: member.orders, term, generation: generation_of(term) })
     }
 
-    /// Lets a connection go without a word that depends on the log: `past` is the newest reign of
-    /// this node that is over, which the gateway may have heard first.
+    /// Closes a connection with a final message that does not depend on the log. `past` is the last
+    /// term in which this node led; the gateway may learn of its end before egress does.
     pub(super) fn dismiss(
         &mut self,
         (conn, uuid): (ConnId, SessionUuid),

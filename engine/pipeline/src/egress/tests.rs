@@ -1,5 +1,5 @@
-//! Egress beside a real report store: what clients receive, byte by byte, whatever they read and
-//! whatever falls out of the windows meanwhile.
+//! Tests of egress with a real report store: the exact bytes that clients receive at any reading
+//! speed, while reports drop out of the windows.
 
 use super::*;
 use crate::shadow::store::{Found, ReportStore};
@@ -27,7 +27,7 @@ fn conn_of(session: u64) -> ConnId {
     ConnId(1 << 32 | session)
 }
 
-/// What one client's socket takes, and has taken.
+/// A fake socket: how many more bytes it accepts, and the bytes sent so far.
 #[derive(Clone, Debug, Default)]
 struct Socket {
     room: usize,
@@ -49,7 +49,7 @@ impl Port for Wire {
     fn finish(&mut self, _: ConnId) {}
 }
 
-/// What a client was sent, in order.
+/// A decoded message that a client received.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Got {
     Report { number: u64, resent: bool },
@@ -71,14 +71,14 @@ struct Bench {
     fetched: Writer<Fetched>,
     files: MemoryFiles,
     store: ReportStore,
-    /// By session: the next number.
+    /// The next report number of each session.
     next: Vec<u64>,
     index: u64,
     now: Nanos,
 }
 
 impl Bench {
-    /// Windows of 16 KiB a session at least, hundreds of reports; the store as the plan says.
+    /// Each session's window holds at least 16 KiB (hundreds of reports); `plan` sizes the store.
     fn new(plan: &Plan) -> Self {
         let (reports, reports_out) = ring(4_096);
         let (requests, requests_out) = ring(64);
@@ -148,7 +148,7 @@ impl Bench {
         while self.cycle() > 0 {}
     }
 
-    /// The machine says so much to a session; the shadow hears it too.
+    /// Produces `count` reports for a session, and passes them to egress and the report store.
     fn tell(&mut self, session: u64, count: u64) {
         for _ in 0..count {
             let stamp = self.stamp();
@@ -157,7 +157,7 @@ impl Bench {
             if let Ok(ReportBody::New(ExecNew { order, exec_id })) = report.parse()
                 && self.index.is_multiple_of(5)
             {
-                // Its length depends on the version.
+                // A report whose length depends on the schema version.
                 let body = ExecRestated { order: *order, exec_id: *exec_id };
                 report = Report::exec_restated(stamp, slot, &body);
             }
@@ -176,14 +176,14 @@ impl Bench {
         self.release.raise(LogPosition { generation: 0, index: Index(self.index) });
     }
 
-    /// A turn; returns how much there was to do.
+    /// Runs one duty cycle and returns its work count.
     fn cycle(&mut self) -> usize {
         self.release();
         self.now.0 += MS;
         self.egress.duty_cycle(Now { mono: self.now, utc: self.now })
     }
 
-    /// The shadow's turn: it fills every page that it was sent.
+    /// Acts as the shadow: fills every requested page.
     fn shadow(&mut self) -> usize {
         let mut pages = 0;
         while let Some(mut fetch) = self.fetches.pop() {
@@ -214,7 +214,7 @@ impl Bench {
         self.wire.0.lock().unwrap()[session as usize].room += bytes;
     }
 
-    /// Turns for all, until nothing moves any more.
+    /// Runs egress and the shadow until both are idle.
     fn settle(&mut self) {
         for session in 0..SESSIONS {
             self.give_room(session, 1 << 30);
@@ -222,7 +222,7 @@ impl Bench {
         while self.cycle() + self.shadow() > 0 {}
     }
 
-    /// What the client was sent so far; it forgets it.
+    /// Takes and decodes the messages sent to the client so far.
     fn got(&mut self, session: u64) -> Vec<Got> {
         let bytes = std::mem::take(&mut self.wire.0.lock().unwrap()[session as usize].bytes);
         let mut rest = &bytes[..];
@@ -271,7 +271,7 @@ fn small() -> Plan {
 }
 
 #[test]
-fn what_the_window_lost_comes_out_of_the_store_and_the_rest_out_of_the_window() {
+fn a_retransmission_reads_old_reports_from_the_store_and_new_ones_from_the_window() {
     let mut bench = Bench::new(&small());
     bench.tell(0, 5_000);
     bench.settle();
@@ -285,7 +285,7 @@ fn what_the_window_lost_comes_out_of_the_store_and_the_rest_out_of_the_window() 
     expected.extend(reports(1, 5_001, true));
     expected.push(Got::Sequence { next: 5_001 });
     assert_eq!(bench.got(0), expected);
-    // And the live flow goes on.
+    // Live reports continue after the retransmission.
     bench.tell(0, 3);
     bench.settle();
     assert_eq!(bench.got(0), reports(5_001, 5_004, false).collect::<Vec<_>>());
@@ -293,7 +293,7 @@ fn what_the_window_lost_comes_out_of_the_store_and_the_rest_out_of_the_window() 
 }
 
 #[test]
-fn too_old_is_answered_with_the_oldest_number_that_there_is() {
+fn a_request_for_evicted_reports_is_rejected_with_the_oldest_available_number() {
     let mut plan = small();
     plan.reports.bytes_max = 256 << 10;
     let mut bench = Bench::new(&plan);
@@ -321,7 +321,7 @@ fn too_old_is_answered_with_the_oldest_number_that_there_is() {
 }
 
 #[test]
-fn without_a_store_the_window_is_all_there_is() {
+fn without_a_store_only_reports_in_the_window_can_be_retransmitted() {
     let mut plan = small();
     plan.reports.bytes_max = 0;
     let mut bench = Bench::new(&plan);
@@ -337,7 +337,7 @@ fn without_a_store_the_window_is_all_there_is() {
 }
 
 #[test]
-fn a_live_flow_that_had_to_wait_goes_on_without_a_gap_although_the_window_lost_it() {
+fn delayed_live_reports_have_no_gap_after_they_left_the_window() {
     let mut bench = Bench::new(&small());
     bench.tell(0, 3_000);
     bench.establish(0);
@@ -348,7 +348,7 @@ fn a_live_flow_that_had_to_wait_goes_on_without_a_gap_although_the_window_lost_i
     bench.cycle();
     bench.shadow();
     bench.cycle();
-    // It reads slowly, and meanwhile it is told far more than the windows hold.
+    // The client reads slowly, while far more reports are produced than the windows hold.
     for _ in 0..40 {
         bench.give_room(0, 2_000);
         bench.tell(0, 200);
@@ -365,7 +365,7 @@ fn a_live_flow_that_had_to_wait_goes_on_without_a_gap_although_the_window_lost_i
     expected.extend(reports(3_001, 11_001, false));
     assert_eq!(got.len(), expected.len());
     assert!(got == expected, "every report once, in order");
-    // It has caught up: from here on it is held to its lag again.
+    // The client has caught up, so the lag limit applies again.
     assert!(!bench.egress.conns[0].is_catching_up || bench.egress.conns[0].behind.is_none());
     bench.tell(0, 1);
     bench.settle();
@@ -373,7 +373,7 @@ fn a_live_flow_that_had_to_wait_goes_on_without_a_gap_although_the_window_lost_i
 }
 
 #[test]
-fn who_reads_nothing_is_cut_off_catching_up_or_not() {
+fn a_client_that_reads_nothing_is_disconnected_even_while_catching_up() {
     let mut bench = Bench::new(&small());
     bench.tell(0, 3_000);
     bench.establish(0);
@@ -385,7 +385,7 @@ fn who_reads_nothing_is_cut_off_catching_up_or_not() {
     bench.ask(0, 1, 3_000);
     bench.cycle();
     bench.shadow();
-    // Session 1 is told more than its lag may be; session 0 waits for its resend.
+    // Session 1 exceeds the lag limit; session 0 waits for its retransmission.
     bench.tell(1, 600);
     for _ in 0..3 {
         bench.cycle();
@@ -417,13 +417,13 @@ fn a_slow_reader_gets_the_rest_of_its_frame_and_the_reason() {
         bench.wire.0.lock().unwrap()[session as usize].room = taken_bytes;
         bench.tell(session, 5);
         bench.cycle();
-        // The frame that was begun leaves the window.
+        // The partly sent frame leaves the window.
         bench.tell(session, 3_000);
         bench.settle();
         assert!(bench.is_cut_off(session));
         let (conn, code) = (conn_of(session), TerminationCode::SlowReader);
         bench.requests.push(ToEgress::Close { conn, uuid: uuid(session), code });
-        // It reads again after three seconds, a few bytes at a time.
+        // The client resumes reading after three seconds, a few bytes at a time.
         for cycle in 0..3_200 {
             bench.give_room(session, if cycle < 3_000 { 0 } else { 9 });
             bench.cycle();
@@ -436,7 +436,7 @@ fn a_slow_reader_gets_the_rest_of_its_frame_and_the_reason() {
 }
 
 #[test]
-fn who_does_not_read_his_page_gives_it_to_those_who_do() {
+fn a_stalled_client_loses_its_page_to_a_client_that_reads() {
     let mut plan = small();
     plan.reports.pages = 1;
     let mut bench = Bench::new(&plan);
@@ -454,7 +454,7 @@ fn who_does_not_read_his_page_gives_it_to_those_who_do() {
     bench.shadow();
     bench.cycle();
     bench.ask(1, 1, 3_000);
-    // Session 0 stands in the middle of a frame, with the only page.
+    // Session 0 stalls in the middle of a frame while it holds the only page.
     bench.give_room(0, 1_001);
     for _ in 0..400 {
         bench.give_room(1, 100_000);
@@ -471,7 +471,7 @@ fn who_does_not_read_his_page_gives_it_to_those_who_do() {
 }
 
 #[test]
-fn a_connection_that_is_let_go_gives_back_its_page_wherever_it_is() {
+fn a_released_connection_returns_its_page_whether_held_or_being_filled() {
     for held in [false, true] {
         let mut bench = Bench::new(&small());
         bench.tell(0, 3_000);
@@ -506,7 +506,7 @@ fn a_heartbeat_goes_out_while_old_reports_are_looked_for() {
     bench.got(0);
     bench.ask(0, 1, 10);
     bench.cycle();
-    // The shadow takes its time.
+    // The shadow does not answer for a long time.
     bench.now.0 += 1_000_000 * MS;
     for _ in 0..10 {
         bench.cycle();
@@ -519,10 +519,10 @@ fn a_heartbeat_goes_out_while_old_reports_are_looked_for() {
     assert_eq!(bench.got(0).len(), 12);
 }
 
-/// Random readers, random requests, a random shadow: each client gets its live flow once and in
-/// order, and each retransmission whole, in order, and marked; or it is cut off.
+/// With random reads, requests and shadow delays, each client is either disconnected or gets its
+/// live reports once and in order, and each retransmission complete, in order and flagged.
 #[test]
-fn every_byte_comes_once_and_in_its_place_whatever_is_read_when() {
+fn reports_arrive_once_and_in_order_under_random_reads_and_requests() {
     for seed in 0..150 {
         let mut random = Random::new(seed);
         let mut plan = small();
@@ -545,7 +545,7 @@ fn every_byte_comes_once_and_in_its_place_whatever_is_read_when() {
                     bench.tell(session, count);
                 }
                 1 if asked[at].is_none() => {
-                    // Of what was there when it connected: it was sent, if not on this one.
+                    // Request only reports from before this connection; they count as sent.
                     let end = first[at];
                     let from = 1 + random.below(end as usize) as u64;
                     let count = random.below((end - from + 1) as usize) as u64;
@@ -566,7 +566,7 @@ fn every_byte_comes_once_and_in_its_place_whatever_is_read_when() {
         for session in 0..SESSIONS {
             let at = session as usize;
             if bench.egress.conns[at].state != LinkState::Open {
-                continue; // It was cut off: in the middle of a frame that the window lost.
+                continue; // Disconnected, because a partly sent frame left the window.
             }
             let got = bench.got(session);
             let live: Vec<Got> = got

@@ -1,7 +1,7 @@
-//! The rest of a frame of which a socket took only the beginning.
+//! The unsent rest of a partly sent frame.
 //!
-//! A connection that is given up must still end with whole frames. By then the frame may have left
-//! its window, so its rest is copied when the socket refuses it.
+//! An abandoned connection must still end with whole frames. By then the frame may have left its
+//! window, so the rest is copied at the time of the short write.
 
 use super::window::frame_length;
 use core::ops::Range;
@@ -18,12 +18,13 @@ pub(super) struct Unfinished {
 impl Unfinished {
     pub(super) const NONE: Self = Self { unsent: 0..0, bytes: [0; MAX_SERVER_FRAME_BYTES] };
 
-    /// Empty between two frames.
+    /// The unsent bytes; empty at a frame boundary.
     pub(super) fn rest(&self) -> &[u8] {
         &self.bytes[self.unsent.clone()]
     }
 
-    /// The socket took `sent` bytes of `offered`, which is the rest and then whole frames.
+    /// Records that the socket accepted `sent` bytes of `offered`, which holds the unsent rest
+    /// followed by whole frames.
     #[inline]
     pub(super) fn follow(&mut self, offered: &[u8], sent: usize) {
         if sent == offered.len() {
@@ -43,7 +44,7 @@ impl Unfinished {
         self.bytes[..end - sent].copy_from_slice(&offered[sent..end]);
     }
 
-    /// The socket took so many bytes of the rest itself.
+    /// Records that the socket accepted `sent` bytes of [`Unfinished::rest`].
     pub(super) fn advance(&mut self, sent: usize) {
         self.unsent.start += sent;
     }

@@ -1,4 +1,4 @@
-//! The newest reports of every session, encoded, in one bounded pool.
+//! The retransmission windows: each session's newest reports, encoded, in one bounded pool.
 //!
 //! ```text
 //! pool    | chunk 0 | chunk 1 | chunk 2 | chunk 3 | ...        equal chunks, all taken at start
@@ -6,15 +6,15 @@
 //! session B:  oldest -> 1 <- tail
 //! ```
 //!
-//! A connection sends straight out of the pool: it is a [`Cursor`] into its session's chain, and
-//! retransmission is another. When the pool is empty, the session that holds most gives its oldest
-//! chunk, so a busy session cannot take a quiet one's history.
+//! A connection sends straight from the pool, using one [`Cursor`] into its session's chain for
+//! live reports and another for a retransmission. When no chunk is free, the session with the most
+//! chunks loses its oldest, so a busy session cannot evict a quiet one's history.
 //!
 //! Inputs -> outputs: whole frames, in order of their numbers -> bytes at a cursor.
-//! Invariants: numbers along a chain are consecutive; a cursor whose chunk was taken is found out
-//! by the chunk's epoch and never reads another session's bytes.
+//! Invariants: numbers along a chain are consecutive; the chunk's epoch exposes a cursor whose
+//! chunk was evicted, so a cursor never reads another session's bytes.
 //! Limits: the pool; a frame is at most `frame_bytes_max`.
-//! Not here: what a frame says, beyond the length in its first four bytes (SOFH).
+//! Not here: a frame's content, beyond the length in its first four bytes (SOFH).
 
 use crate::stored_pages::Page;
 use alloc::vec;
@@ -24,7 +24,7 @@ use gavel_types::{ReportNo, SessionSlot};
 
 const NONE: u32 = u32::MAX;
 
-/// Cache lines of the frame that is written some reports from now.
+/// Offsets ahead of the write position that are prefetched, for a frame a few reports later.
 const PREFETCH_BYTES: [usize; 3] = [1_024, 1_088, 1_152];
 
 #[derive(Clone, Copy, Debug)]
@@ -32,7 +32,7 @@ struct Chunk {
     next: u32,
     used_bytes: u32,
     first: ReportNo,
-    /// Counts how often the chunk changed hands.
+    /// Incremented whenever the chunk is freed or reused.
     epoch: u32,
 }
 
@@ -46,10 +46,10 @@ struct Chain {
     total_bytes: u64,
 }
 
-/// A place in a session's flow: the next byte to send.
+/// A position in a session's reports: the next byte to send.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Cursor {
-    /// Number of the frame that it stands at or in.
+    /// The report number of the current frame.
     pub(super) number: ReportNo,
     /// Bytes of that frame that are sent already.
     pub(super) into_bytes: u32,
@@ -61,23 +61,23 @@ pub(super) struct Cursor {
 }
 
 impl Cursor {
-    /// A cursor at a number that is not here: its bytes come out of pages.
+    /// A cursor at a report that is not in the window and must be sent from pages.
     pub(super) const fn outside(number: ReportNo) -> Self {
         Self { number, into_bytes: 0, chunk: NONE, epoch: 0, offset_bytes: 0, passed_bytes: 0 }
     }
 
-    /// True in the middle of a frame that came out of a page. The rest of it does too: stamps in
-    /// the window's copy of it may differ.
+    /// True in the middle of a frame sent from a page. Its rest must come from a page too, because
+    /// the window's copy may have other stamps.
     pub(super) const fn is_in_page(&self) -> bool {
         self.into_bytes > 0 && self.chunk == NONE
     }
 
-    /// True if the page goes on where the cursor is.
+    /// True if the page's unsent frames begin at the cursor.
     pub(super) fn is_at(&self, page: &Page) -> bool {
         page.first == self.number && page.from_bytes < page.to_bytes
     }
 
-    /// Moves over bytes of the page that were sent, and the page's beginning with it.
+    /// Advances the cursor and the page's start past `bytes` sent bytes.
     pub(super) fn pass(&mut self, page: &mut Page, bytes: usize) {
         assert!(self.is_at(page), "a page goes on where the cursor is");
         self.passed_bytes += bytes as u64;
@@ -115,7 +115,7 @@ pub(super) struct Windows {
 }
 
 impl Windows {
-    /// Takes and touches all memory.
+    /// Allocates and pre-faults all memory.
     ///
     /// # Panics
     /// If the pool has fewer than two chunks a session, or a frame does not fit in a chunk.
@@ -141,7 +141,7 @@ impl Windows {
         }
     }
 
-    /// Bytes held.
+    /// Allocated memory in bytes.
     pub(super) fn memory_bytes(&self) -> usize {
         self.pool.capacity()
             + self.chunks.capacity() * size_of::<Chunk>()
@@ -159,7 +159,7 @@ impl Windows {
         if chain.head == NONE { chain.next } else { self.chunks[chain.head as usize].first }
     }
 
-    /// Begins a session's flow at `next`: what was here under its slot is gone.
+    /// Discards the slot's frames and restarts its numbering at `next`.
     pub(super) fn begin(&mut self, slot: SessionSlot, next: ReportNo) {
         let chain = &mut self.chains[slot.0 as usize];
         let mut head = chain.head;
@@ -174,7 +174,7 @@ impl Windows {
         }
     }
 
-    /// Appends the session's next frame, which `encode` writes and measures.
+    /// Appends the session's next frame. `encode` writes it and returns its length.
     pub(super) fn append(
         &mut self,
         slot: SessionSlot,
@@ -189,7 +189,7 @@ impl Windows {
         let tail = if room { chain.tail } else { self.grow(slot, number) };
         let start = tail as usize * self.chunk_bytes;
         let used = self.chunks[tail as usize].used_bytes as usize;
-        // The pool is larger than any cache.
+        // Prefetch, because the pool is larger than any CPU cache.
         for ahead in PREFETCH_BYTES {
             gavel_simd::prefetch(&self.pool, start + used + ahead);
         }
@@ -232,7 +232,7 @@ impl Windows {
         self.free = taken;
     }
 
-    /// A cursor at the end: what comes next is live.
+    /// A cursor at the session's next report.
     pub(super) fn end(&self, slot: SessionSlot) -> Cursor {
         let chain = &self.chains[slot.0 as usize];
         let (epoch, offset_bytes) = match chain.tail {
@@ -249,7 +249,7 @@ impl Windows {
         }
     }
 
-    /// A cursor at `number`, or none if it is not (or no longer) here.
+    /// A cursor at `number`, or None if the window does not hold that report.
     pub(super) fn seek(&self, slot: SessionSlot, number: ReportNo) -> Option<Cursor> {
         if number < self.oldest(slot) || number >= self.next(slot) {
             return None;
@@ -306,9 +306,9 @@ impl Windows {
         Some(&frames[cursor.into_bytes as usize..])
     }
 
-    /// Whole frames from the start of the one that the cursor stands at or in: those of its chunk
-    /// with numbers below `until`, at most `bytes_max`, but always one if there is one. None as for
-    /// [`Windows::pending`].
+    /// Returns whole frames of the cursor's chunk, from the start of the cursor's frame and with
+    /// numbers below `until`. Returns at most `bytes_max` bytes, but at least one frame if there is
+    /// one. None if the cursor fell out of the window.
     pub(super) fn frames(
         &self,
         slot: SessionSlot,
@@ -385,8 +385,8 @@ impl Windows {
         cursor.into_bytes = left as u32;
     }
 
-    /// Moves the cursor over bytes that were sent of `copy`: the frames that it stands at or in, as
-    /// its client reads them, which may be longer or shorter than here.
+    /// Advances the cursor past `bytes` sent bytes of `copy`. `copy` holds the frames from the
+    /// cursor on in the client's schema, so their lengths may differ from those in the window.
     pub(super) fn advance_copy(
         &self,
         slot: SessionSlot,
@@ -434,7 +434,7 @@ mod tests {
         Windows::new(&plan, 2, 24)
     }
 
-    /// A frame of `bytes` bytes that holds its number.
+    /// Appends a frame of `bytes` bytes, filled with its report number.
     fn put(windows: &mut Windows, slot: SessionSlot, bytes: usize) {
         let number = windows.next(slot);
         windows.append(slot, number, |into| {
@@ -484,7 +484,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flow_that_begins_anew_has_its_own_numbers_and_gives_back_its_memory() {
+    fn resetting_a_window_restarts_its_numbering_and_frees_its_chunks() {
         let mut windows = windows(4);
         for _ in 0..5 {
             put(&mut windows, A, 24);
@@ -504,7 +504,7 @@ mod tests {
     }
 
     #[test]
-    fn the_richest_session_gives_its_oldest_chunk() {
+    fn a_full_pool_evicts_from_the_session_with_the_most_chunks() {
         let mut windows = windows(4);
         put(&mut windows, B, 24);
         for _ in 0..20 {
@@ -529,12 +529,13 @@ mod tests {
             put(&mut windows, A, 24);
         }
         assert!(windows.pending(A, &mut behind).is_none());
-        // This one had left its chunk before the chunk was taken; its number is gone too by now.
+        // This cursor was at the end of a chunk when that was evicted; its report is gone too by
+        // now.
         assert_eq!(windows.pending(A, &mut at_end), None);
     }
 
     #[test]
-    fn a_cursor_whose_chunk_changed_hands_goes_on_in_the_next_one() {
+    fn a_cursor_at_the_end_of_an_evicted_chunk_continues_in_the_next_one() {
         let mut windows = windows(4);
         put(&mut windows, A, 24);
         put(&mut windows, A, 24);

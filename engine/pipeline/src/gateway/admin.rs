@@ -7,7 +7,6 @@ use gavel_types::{Command, ConnId, DisconnectCause, TerminationCode};
 use gavel_wire::acceptor::Close;
 
 impl<P: Ingress> Gateway<P> {
-    /// The counters.
     #[must_use]
     #[inline]
     pub fn counts(&self) -> GatewayCounts {

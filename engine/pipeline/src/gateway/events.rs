@@ -8,7 +8,7 @@ use gavel_wire::acceptor::Close;
 use gavel_wire::frame::EXACT_CODES_VERSION;
 
 impl Conn {
-    /// The most exact code that its client knows.
+    /// The most specific termination code that the client's schema version has.
     pub(super) fn code_of(&self, close: Close) -> TerminationCode {
         if self.version >= EXACT_CODES_VERSION { close.code } else { close.older_code() }
     }
@@ -60,7 +60,7 @@ impl<P: Ingress> Gateway<P> {
         taken
     }
 
-    /// The connection is over; the first reason stands.
+    /// Marks a connection as ended. The first reason given is kept.
     pub(super) fn lose(&mut self, id: ConnId, close: Close) {
         if let Some(conn) = self.conn(id)
             && !conn.is_told
@@ -70,15 +70,17 @@ impl<P: Ingress> Gateway<P> {
         }
     }
 
-    /// Tells the log, or egress if the log knows nothing of it, that the connection is over.
+    /// Reports a connection's end to the log, or directly to egress if the log does not know the
+    /// connection.
     pub(super) fn tell(&mut self, conn: &mut Conn, close: Close) -> Turn {
         if conn.acceptor.is_negotiating() {
-            // The answer is on its way to egress, which must not have let go before it comes.
+            // Wait: egress must not release the connection before the answer to Negotiate arrives.
             return Turn::Rest;
         }
         let (id, uuid) = (conn.acceptor.conn(), conn.acceptor.uuid());
-        // A node that ends with a full disk cannot wait for the log; the next start's first record
-        // says that every session is disconnected. Where an answer is on its way, the log it is.
+        // A node that stops with a full disk cannot wait for the log, and the next start's first
+        // record disconnects every session anyway. A connection that awaits an answer still goes
+        // through the log.
         let at_once = self.is_stopping && self.intake_stopped && conn.acceptor.slot().is_some();
         let code = conn.code_of(close);
         match conn.acceptor.on_gone(close).filter(|_| !at_once) {
@@ -93,8 +95,8 @@ impl<P: Ingress> Gateway<P> {
         self.discard(conn)
     }
 
-    /// Throws away what a slow reader still sends. A client that is blocked in a write would never
-    /// come to read why its connection ends.
+    /// Discards a slow reader's further input. A client blocked in a write would otherwise never
+    /// read its Terminate.
     pub(super) fn discard(&mut self, conn: &Conn) -> Turn {
         let is_slow = conn.gone.is_some_and(|close| close.cause == DisconnectCause::SlowReader);
         match is_slow.then(|| self.port.recv(conn.acceptor.conn(), &mut self.scratch)) {

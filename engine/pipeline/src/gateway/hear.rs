@@ -10,7 +10,7 @@ use gavel_wire::frame::Frame;
 use gavel_wire::numbers::Numbers;
 
 impl<P: Ingress> Gateway<P> {
-    /// The message; None if it makes no sense.
+    /// Decodes a frame; None if it is invalid.
     pub(super) fn hear(&mut self, conn: &mut Conn, frame: &Frame<'_>) -> Option<ClientMessage> {
         let message = client::decode(frame).ok()?;
         let numbers = frame.numbers();
@@ -20,13 +20,13 @@ impl<P: Ingress> Gateway<P> {
             conn.version = frame.version;
         }
         if opens && numbers != conn.numbers {
-            // Such a message may take two places downstream: it is longer than two preambles.
+            // This message may use two ring slots, because it is longer than two preambles.
             conn.numbers = numbers;
             self.links.requests.push(ToEgress::Reads { conn: conn.acceptor.conn(), numbers });
         }
         Some(match numbers {
             Numbers::Standard => client::check_form(message),
-            // Older clients know the machine's answer to that.
+            // Older clients expect the machine, not the gateway, to reject a malformed message.
             Numbers::Early => message,
         })
     }

@@ -1,10 +1,10 @@
 //! The gateway in a cluster: only the leader serves clients.
 //!
-//! | a connection                          | while this node does not lead             |
-//! |---------------------------------------|-------------------------------------------|
-//! | opens, and keys are asked for         | hears Challenge: its version is not known |
-//! | says its first message                | is dismissed                              |
-//! | was there when the node lost the lead | is dismissed, whatever it awaits          |
+//! | a connection that                 | while this node does not lead             |
+//! |-----------------------------------|-------------------------------------------|
+//! | opens while keys are required     | gets a Challenge (its version is unknown) |
+//! | sends its first message           | is dismissed                              |
+//! | was open when leadership was lost | is dismissed, even if it awaits an answer |
 //!
 //! A *dismissed* connection gets the leader's address, or Terminate, and is closed without a log
 //! record. Clients resend unanswered messages to the new leader under the same sequence numbers,
@@ -13,8 +13,8 @@
 //! An election takes a few milliseconds. A client that understands redirects is dismissed once the
 //! new leader is known, or [`HEARSAY_NS`] after the old one was lost.
 //!
-//! Inputs -> outputs: [`Standing`] -> dismissals; to the sequencer, the reign of what follows.
-//! Invariants: a command that was taken in one reign is never stamped in another.
+//! Inputs -> outputs: [`Standing`] -> dismissals; to the sequencer, the term of later commands.
+//! Invariants: a command accepted in one term is never stamped in another.
 //! Limits: [`HEARSAY_NS`].
 //! Not here: elections; the final message (egress/standing.rs).
 
@@ -33,8 +33,8 @@ use gavel_wire::numbers::Numbers;
 /// How long a client is kept waiting for a redirect after the leader became unknown (ns).
 const HEARSAY_NS: u64 = 20_000_000;
 
-/// What a client hears where no leader can be named. Clients of every schema know it, and take it
-/// for a reason to connect elsewhere, or again.
+/// The close reason when there is no leader to redirect to. Clients of every schema version know
+/// it, and react by reconnecting here or elsewhere.
 const NOT_LEADING: Close = Close::of(TerminationCode::ShuttingDown, DisconnectCause::ShuttingDown);
 
 /// The gateway's view of the cluster's leadership.
@@ -42,13 +42,13 @@ const NOT_LEADING: Close = Close::of(TerminationCode::ShuttingDown, DisconnectCa
 pub(super) struct Place {
     /// None on a single node.
     standing: Option<Reader<Standing>>,
-    /// The reign that this node is in, if it leads; the only one of a single node.
+    /// The term in which this node leads, if it does. Always set on a single node.
     leads: Option<Term>,
-    /// Its newest reign that is over; 0 if there was none.
+    /// The last term in which this node led and has since stepped down; 0 if none.
     past: Term,
     /// The leader and its term, if known.
     leader: Option<(NodeId, Term)>,
-    /// Until when clients wait to hear that, while it is not (monotone).
+    /// While the leader is unknown, the time until which clients wait for a redirect (monotone).
     hearsay_until: Nanos,
 }
 
@@ -94,7 +94,7 @@ impl<P: Ingress> Gateway<P> {
         }
     }
 
-    /// Every connection is to go, those included whose end the log was to be told.
+    /// Marks every connection for dismissal, including those whose close was about to be logged.
     fn dismiss_all(&mut self) {
         for at in 0..self.conns.len() {
             let Some(conn) = &mut self.conns[at] else { continue };
@@ -112,11 +112,12 @@ impl<P: Ingress> Gateway<P> {
         conn.is_dismissed = true;
     }
 
-    /// Lets egress say the last word and let go. There is room for that.
+    /// Tells egress to send a redirect or Terminate and release the connection. The caller has
+    /// checked that the ring has space.
     #[cold]
     pub(super) fn dismiss(&mut self, conn: &mut Conn, now: Nanos) -> Turn {
         let close = conn.gone.unwrap_or(NOT_LEADING);
-        // A connection that ends for a reason of its own hears that.
+        // A connection that is closing for another reason gets that reason, not a redirect.
         let is_sent_on = close == NOT_LEADING && conn.numbers == Numbers::Standard;
         let leader = self.place.leader.filter(|_| is_sent_on);
         let may_hear = leader.is_none() && now < self.place.hearsay_until;
@@ -124,7 +125,7 @@ impl<P: Ingress> Gateway<P> {
             return Turn::Again;
         }
         let (id, uuid) = (conn.acceptor.conn(), conn.acceptor.uuid());
-        // The log is not this node's to write to: what it would be told is dropped.
+        // Only the leader may write to the log, so drop the disconnect command.
         let _ = conn.acceptor.on_gone(close);
         let (code, past) = (conn.code_of(close), self.place.past);
         self.links.requests.push(ToEgress::Dismiss { conn: id, uuid, code, leader, past });

@@ -1,4 +1,4 @@
-//! A gateway alone: clients before it, and rings that the test empties.
+//! Tests of the gateway alone, with fake clients and rings that the test drains.
 
 use super::*;
 use crate::testing::Net;

@@ -1,6 +1,6 @@
 //! Connection handling that no input triggers: keep-alive timeouts, shutdown, a full disk.
 //!
-//! Not here: how long a client may be silent (the acceptor knows).
+//! Not here: the keep-alive rules (the acceptor).
 
 use super::Gateway;
 use crate::connection::ToEgress;
@@ -8,7 +8,7 @@ use gavel_contract::Ingress;
 use gavel_types::{DisconnectCause, Nanos, TerminationCode};
 use gavel_wire::acceptor::Close;
 
-/// Connections whose time is checked in one duty cycle.
+/// Connections whose timers are checked in one duty cycle.
 const TIMERS_PER_CYCLE: usize = 8;
 
 /// After a pause between two cycles, one connection is checked for each such interval (ns), up to
@@ -24,7 +24,7 @@ impl<P: Ingress> Gateway<P> {
         for _ in 0..due.clamp(TIMERS_PER_CYCLE, TIMERS_PER_CYCLE_MAX).min(count) {
             let at = self.timer_cursor;
             self.timer_cursor = if at + 1 == count { 0 } else { at + 1 };
-            // A look at an unused slot would be a cache miss.
+            // Skip slots that were never used: reading one would be a cache miss.
             let Some(Some(conn)) = self.conns[..self.slots_used].get_mut(at) else { continue };
             if self.is_stopping && conn.gone.is_none() && !conn.is_told {
                 let id = conn.acceptor.conn();
@@ -39,7 +39,7 @@ impl<P: Ingress> Gateway<P> {
         }
     }
 
-    /// Follows the journal's word on whether there is room for more.
+    /// Stops or resumes intake when the journal's disk-full flag changes.
     pub(super) fn follow_intake(&mut self, now: Nanos) {
         let stopped = self.links.intake.is_set();
         if stopped == self.intake_stopped || !self.links.requests.has_room(1) {

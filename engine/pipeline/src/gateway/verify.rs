@@ -19,7 +19,7 @@ pub struct AuthenticatorRings {
 }
 
 impl<P: Ingress> Gateway<P> {
-    /// Hears the authenticator, as long as what its answers come to has room.
+    /// Handles the authenticator's answers while the outgoing rings have space.
     pub(super) fn take_answers(&mut self) -> usize {
         let mut taken = 0;
         while self.room() > 0 {
@@ -51,12 +51,12 @@ impl<P: Ingress> Gateway<P> {
     fn carry_out_verified(&mut self, id: ConnId, verdict: Verdict) {
         let at = id.0 as u32 as usize;
         let mut conn = self.conns[at].take().expect("an answered connection exists");
-        // No message of the flow, so its throttle is not asked what time it is.
+        // The time is only used by the throttle, which ignores session messages.
         self.carry_out(&mut conn, Nanos(0), verdict);
         self.conns[at] = Some(conn);
     }
 
-    /// Asks the authenticator what there is to ask. False if it has no room for that.
+    /// Sends the connection's pending requests to the authenticator. False if its ring is full.
     pub(super) fn ask_authenticator(&mut self, conn: &mut Conn) -> bool {
         let Some(rings) = &mut self.links.authenticator else { return true };
         let id = conn.acceptor.conn();

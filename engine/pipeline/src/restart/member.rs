@@ -1,16 +1,16 @@
 //! Recovery of a cluster member. It applies committed records only; later ones may still be
-//! truncated, so they are kept unapplied.
+//! truncated, so they are kept unapplied. A node without a vote file was never a member.
 //!
-//! | its vote             | the log                   | then                                    |
-//! |----------------------|---------------------------|-----------------------------------------|
-//! | was written once     | whole                     | applied up to its highest `commit`      |
-//! | was written once     | damaged                   | it ends there, and is unsure (SAFETY 3) |
-//! | none: never a member | empty, or a single node's | all of it counts: it was acknowledged   |
-//! | none: never a member | damaged                   | refused, as for a single node           |
+//! | vote file | log                       | result                                       |
+//! |-----------|---------------------------|----------------------------------------------|
+//! | exists    | intact                    | applied up to its highest `commit`           |
+//! | exists    | damaged                   | ends at the damage, marked unsure (SAFETY 3) |
+//! | missing   | empty, or a single node's | applied in full: it was all acknowledged     |
+//! | missing   | damaged                   | refused, as for a single node                |
 //!
 //! Inputs -> outputs: files, a log, the vote's durable mark -> a machine, the unapplied records,
 //! the journal's write position.
-//! Not here: the vote itself; what others have of the log.
+//! Not here: the vote itself; the other members' copies of the log.
 
 use super::{Loaded, StartRefusal, admit, try_limits};
 use crate::batch::Batch;
@@ -34,12 +34,12 @@ pub struct Vouched {
     pub mark: DurableMark,
     /// The newest term that the node knew of.
     pub term: Term,
-    /// The history that it belonged to.
+    /// The cluster generation (history) that the node belonged to.
     pub generation: ClusterGeneration,
 }
 
 impl Vouched {
-    /// Reads a vote's body. None if this build cannot.
+    /// Parses a vote's body. None if this build cannot read it.
     #[must_use]
     pub fn of(mark: DurableMark, body: &[u8]) -> Option<Self> {
         let (hard, _) = member_state(body)?;
@@ -51,21 +51,21 @@ impl Vouched {
 #[derive(Clone, Debug)]
 pub(crate) struct MemberLog {
     pub(crate) recovered: Recovered,
-    /// How far it is decided, and applied.
+    /// How far the log is committed, and therefore applied.
     pub(crate) commit: Index,
     pub(crate) applied: Stamp,
-    /// What lies behind that.
+    /// The records after `commit`, not yet applied.
     pub(crate) tail: VecDeque<LogRecord>,
-    /// The newest records of all, as many as were asked for.
+    /// The last records of the log, up to `newest_max` of them.
     pub(crate) newest: VecDeque<LogRecord>,
-    /// The configurations of the cluster among those that were read.
+    /// The cluster configurations found in the records that were read.
     pub(crate) configs: Vec<ConfigAt>,
-    /// It may have reached up to here before some of it was damaged; the beginning if nothing was.
+    /// If the log is damaged, the highest position that it may have reached; otherwise the origin.
     pub(crate) unsure: LogId,
 }
 
 impl MemberLog {
-    /// Where the journal goes on.
+    /// The position at which the journal continues writing.
     ///
     /// # Errors
     /// As [`Recovered::start`].
@@ -77,7 +77,7 @@ impl MemberLog {
     }
 }
 
-/// Takes a member's log apart into what is decided and what is not.
+/// Applies a member's committed records, and collects the uncommitted ones.
 struct Reading<'a, M, O> {
     machine: &'a mut Sessioned<M>,
     out: &'a mut O,
@@ -89,7 +89,7 @@ struct Reading<'a, M, O> {
     newest_max: usize,
     configs: Vec<ConfigAt>,
     refusal: Option<StartRefusal>,
-    /// A truncation takes back what is decided, or speaks of a snapshot that is not here.
+    /// Set if a truncation removes committed records, or refers to a snapshot that is missing.
     is_broken: bool,
 }
 
@@ -128,9 +128,9 @@ impl<M: Machine, O: Outbox> Reading<'_, M, O> {
 }
 
 impl<M: Machine> Loaded<M> {
-    /// Applies what is decided of the log behind the snapshot, or all of it if the node goes on
-    /// alone; `out` is never full, and takes the reports that are made again. Of all records the
-    /// newest are kept, at most so many and one at least.
+    /// Applies the committed records after the snapshot, or all records if the node is to run
+    /// alone. `out` receives the regenerated reports, and must never be full. The last `newest_max`
+    /// records (at least 1) are also returned.
     ///
     /// # Errors
     /// [`StartRefusal`].
@@ -182,7 +182,8 @@ impl<M: Machine> Loaded<M> {
         }
         try_limits(&given, &mut self.machine)?;
         self.restart.times.replaying = Nanos(clock.now().mono.since(began));
-        // What the blocks do not tell is not before anything that was ever acknowledged.
+        // If damage hides the log's end, assume the highest position, which covers everything ever
+        // acknowledged.
         let term = vote.map_or(Term(0), |vote| vote.term);
         let most = LogId { term, index: LogPosition::INDEX_MAX };
         let floor =

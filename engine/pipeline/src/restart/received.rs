@@ -1,12 +1,12 @@
 //! Installs a snapshot received from another node, if the log ends with a truncation to it.
 //!
-//! | the log from the newest snapshot on     | that snapshot | then                        |
-//! |-----------------------------------------|---------------|-----------------------------|
-//! | ends with a truncation behind a snapshot      | came          | is the newest               |
-//! | ends with a truncation behind a snapshot      | is not there  | refused, as a hole is       |
-//! | ends otherwise                          | anything      | left: the rest is fetched   |
+//! | the log ends with          | snapshot file | result                               |
+//! |----------------------------|---------------|--------------------------------------|
+//! | a truncation to a snapshot | received      | installed as the newest snapshot     |
+//! | a truncation to a snapshot | missing       | the start is refused, as for a gap   |
+//! | anything else              | any           | the file stays; its transfer resumes |
 //!
-//! Inputs -> outputs: files, a log -> the files, with one snapshot in the place of the older ones.
+//! Inputs -> outputs: files, a log -> the files, with the received snapshot replacing older ones.
 //! Invariants: nothing is changed unless the log records that the snapshot replaces its prefix.
 //! Limits: the log after the newest snapshot is read once more, and only if a snapshot was
 //! received.
@@ -20,10 +20,10 @@ use gavel_journal::format::DurableMark;
 use gavel_journal::recovery::{Step, scan_member};
 use gavel_types::Index;
 
-/// Takes over the snapshot that the log goes on behind, if there is one.
+/// Installs the received snapshot from which the log continues, if there is one.
 ///
 /// # Errors
-/// [`StartRefusal`] if it cannot be read or written.
+/// [`StartRefusal`] if the snapshot cannot be read or written.
 pub(crate) fn take_received(
     plan: &Plan,
     files: &mut impl FileStore,

@@ -15,9 +15,9 @@
 //! A new leader executes its whole tail, but logs its first record without waiting for that.
 //! Nothing is released before that record commits, so waiting on a full executor would deadlock.
 //!
-//! Inputs -> outputs: as the single node's sequencer, and what the replicator says, in log order
+//! Inputs -> outputs: as the single node's sequencer, plus the replicator's messages in log order
 //! (SAFETY 5) -> records for the journal, the executor and the replicator; truncations of the log;
-//! how far it is decided.
+//! the commit position.
 //! Invariants: a record reaches the executor only if this node leads or `commit` has passed it.
 //! `commit` applies only after all earlier replicator inputs, or it could cover records about to be
 //! truncated. A leader's first record comes from the replicator. A command is stamped only in the
@@ -38,33 +38,34 @@ use gavel_replication::{END_OF_TERM, FromReplicator, SequencerEnds};
 use gavel_types::{Command, Index, LogRecord, Stamp, Term};
 use gavel_wire::server::TermRun;
 
-/// A member's further links.
+/// The additional links of a cluster member's sequencer.
 #[derive(Debug)]
 pub struct MemberLinks {
     /// To and from the replicator.
     pub replicator: SequencerEnds,
-    /// To the journal: where the log goes on from another place than its end.
+    /// To the journal: truncations of the log.
     pub truncations: Writer<LogTruncation>,
-    /// To egress: the first record of each term, before the executor has it.
+    /// To egress: the start of each term, sent before the executor gets the term's first record.
     pub runs: Writer<TermRun>,
-    /// How far the log is decided, in its generation: `commit`, as ordered with the records.
+    /// The commit index with the log's generation. Raised only after all earlier records and
+    /// truncations have been taken.
     pub decided: WatermarkWriter,
-    /// Its index is that of a [`RestartCause`] once the process must start anew.
+    /// Raised to a [`RestartCause`] when the process must restart.
     pub must_restart: CounterWriter,
 }
 
-/// Why a member's process has to start anew.
+/// Why a member's process must restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RestartCause {
-    /// It has executed records that are not part of the log any more.
+    /// The node has executed records that were since truncated.
     Executed = 1,
-    /// A snapshot of another member stands for the log.
+    /// A snapshot from another member replaces the log.
     Snapshot = 2,
     /// Executor and shadow differ.
     Diverged = 3,
 }
 
-/// The sequencer's request that the process start anew.
+/// The sequencer's request that the process restart.
 #[derive(Clone, Debug)]
 pub struct RestartRequest(Counter);
 
@@ -74,7 +75,7 @@ impl RestartRequest {
         (writer, Self(reader))
     }
 
-    /// None until it is made.
+    /// The reason for the restart; None while none is requested.
     #[must_use]
     pub fn cause(&self) -> Option<RestartCause> {
         use RestartCause::{Diverged, Executed, Snapshot};
@@ -83,39 +84,38 @@ impl RestartRequest {
     }
 }
 
-/// What a start found of a member's log, beside its end.
+/// The recovered state of a member's log that the sequencer starts from.
 #[derive(Clone, Debug)]
 pub struct MemberTail {
     /// The last record that the machine has applied.
     pub applied: Stamp,
-    /// What lies behind it.
+    /// The records after `applied`.
     pub records: VecDeque<LogRecord>,
     /// The log's generation.
     pub generation: u32,
-    /// How far it is committed.
+    /// How far the log is committed.
     pub commit: Index,
-    /// How much may be undecided.
     pub limits: TailLimits,
 }
 
-/// How much of a log may be undecided.
+/// Bounds on the uncommitted part of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TailLimits {
-    /// A leader with so many records above `commit` takes no commands of clients: they wait where
-    /// they are, up to the clients' own sockets.
+    /// A leader with this many records above `commit` stops taking client commands, and the
+    /// back-pressure reaches the clients' sockets.
     pub uncommitted_max: u64,
     /// Most records that wait for the executor.
     pub tail_max: usize,
 }
 
 impl TailLimits {
-    /// For a replicator that keeps so many records for others, half as many of them uncommitted at
-    /// most, and whose ring to the sequencer has so many slots.
+    /// The limits for a replication window of `window_records`, at most half of them uncommitted,
+    /// and a ring of `inputs_slots` from the replicator to the sequencer.
     ///
-    /// What a follower knows of `commit` is older than the leader's by what is under way, which is
-    /// within the window as well; and while it takes what was said before, a ring full more comes.
-    /// Were there room for less, a follower could wait for a `commit` that waits for it, and a new
-    /// leader could not bring its first record to one that has none of those before.
+    /// A follower's `commit` lags the leader's by the records in flight, which fit in the window.
+    /// Another full ring can arrive while the follower takes earlier inputs. With a smaller tail, a
+    /// follower could deadlock on a `commit` that needs it to take more records, and a new leader
+    /// could not deliver its first record to a follower that lacks the preceding ones.
     #[must_use]
     pub const fn new(window_records: usize, inputs_slots: usize) -> Self {
         let uncommitted_max = window_records as u64 / 2;
@@ -126,41 +126,41 @@ impl TailLimits {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Role {
     Follows,
-    /// The first record of the reign is to come.
+    /// Elected, and waiting for the replicator to propose the term's first record.
     Begins,
     Leads,
 }
 
-/// What the sequencer of a member knows beside the log's end.
+/// The state that only a cluster member's sequencer has.
 #[derive(Debug)]
 pub(super) struct Member {
     links: MemberLinks,
     role: Role,
-    /// Term of the last reign of this node.
+    /// The latest term in which this node was leader.
     led: Term,
-    /// The reign for which the gateway takes commands.
+    /// The term in which the gateway accepted the commands now arriving.
     spoken_for: Term,
-    /// The newest records of the log: those that the executor was not given.
+    /// The newest records of the log, not yet given to the executor.
     tail: VecDeque<LogRecord>,
-    /// The last that it was given.
+    /// The last record given to the executor.
     pub(super) given: Stamp,
     /// Records that were put into the journal's ring.
     journaled: u64,
     limits: TailLimits,
     generation: u32,
-    /// How far the log is committed, as far as that counts.
+    /// The commit index in effect: all replicator inputs that preceded it have been taken.
     commit: Index,
-    /// What was read of `commit`, and how many inputs that were said before are still to be taken.
+    /// A newer commit index, and how many earlier inputs must be taken before it takes effect.
     heard: Option<(Index, usize)>,
     is_over: bool,
-    /// As leader it lets records be executed before they commit.
+    /// Whether this node, as leader, executes records before they commit.
     pub(super) executes_ahead: bool,
 }
 
 impl Member {
     pub(super) fn new(links: MemberLinks, found: MemberTail) -> Self {
         let MemberTail { applied, records: mut tail, generation, commit, limits } = found;
-        // What recovery found may be more than there is room for later on; it is never less.
+        // The recovered tail may exceed `tail_max`; the capacity is at least `tail_max` either way.
         tail.reserve(limits.tail_max.saturating_sub(tail.len()));
         Self {
             links,
@@ -183,7 +183,7 @@ impl Member {
         self.role == Role::Follows
     }
 
-    /// One duty cycle; `log` is the sequencer that this belongs to.
+    /// Runs one duty cycle; `log` is the sequencer that owns this state.
     pub(super) fn take_part(&mut self, log: &mut Sequencer) -> usize {
         if self.is_over {
             return 0;
@@ -247,7 +247,7 @@ impl Member {
         taken
     }
 
-    /// Room for whatever one input comes to.
+    /// True if every output has space for the effects of one replicator input.
     fn has_room(&self, log: &Sequencer) -> bool {
         log.links.journal.has_room(1)
             && self.links.replicator.records.has_room(1)
@@ -255,13 +255,13 @@ impl Member {
             && self.tail.len() < self.limits.tail_max
     }
 
-    /// A record of another leader, as it stands in that one's log.
+    /// Appends a record received from the leader, unchanged.
     fn append(&mut self, record: LogRecord, log: &mut Sequencer) {
         let Stamp { index, term, time } = record.stamp;
         assert!(self.role == Role::Follows, "a leader's log grows by what it stamps");
         assert!(index == log.end.next, "indexes have no gap");
         log.end = NextRecord { next: index.next(), term, time };
-        // Were this node to lead, its records would not be older (SAFETY 21).
+        // If this node becomes leader, its timestamps must not go backwards (SAFETY 21).
         log.time = log.time.max(time);
         log.links.journal.push(record);
         self.journaled += 1;
@@ -287,7 +287,8 @@ impl Member {
         log.end = NextRecord { next: keep.next(), term: last.term, time: last.time };
     }
 
-    /// The log goes on behind a snapshot. Nothing of it comes to this process any more.
+    /// Truncates the log to continue from a received snapshot. This process takes no further
+    /// records; it restarts to load the snapshot.
     fn restore(&mut self, last: Stamp, generation: u32) {
         assert!(self.role == Role::Follows, "a leader never gives up its own log");
         assert!(generation == self.generation + 1, "journal and core count the same truncations");
@@ -301,7 +302,7 @@ impl Member {
         self.links.must_restart.raise(cause as u64);
     }
 
-    /// Gives the executor what it may have of the tail, as far as there is room.
+    /// Moves executable records from the tail to the executor, while its ring has space.
     fn give(&mut self, log: &mut Sequencer) -> usize {
         let limit = match self.role {
             Role::Begins | Role::Leads if self.executes_ahead => LogPosition::INDEX_MAX,
@@ -389,8 +390,8 @@ impl Member {
         waiting - log.links.gateway.waiting().min(waiting)
     }
 
-    /// The gateway's next command for the present reign. Those for reigns that are over are
-    /// discarded on the way; one that is to come is waited for.
+    /// The gateway's next command for the current term. Commands accepted in earlier terms are
+    /// dropped; those of a term that has not begun here stay queued.
     fn hear_gateway(&mut self, log: &mut Sequencer) -> Option<Command> {
         for _ in 0..COMMANDS_PER_CYCLE {
             let next = log.links.gateway.peek()?;

@@ -4,7 +4,7 @@
 //! close markets for good. The monotone clock says how much time can have passed. A cluster's
 //! leader also needs the delay to learn from pings that its clock is the wrong one.
 //!
-//! Inputs -> outputs: both clocks -> UTC, as if it had not stepped ahead in the last moments.
+//! Inputs -> outputs: both clocks -> UTC without any recent forward step.
 //! Invariants: the result is never ahead of the clock. A clock that was set back for a moment is
 //! followed at once when it returns.
 //! Limits: [`STEP_MAX_NS`], [`HOLD_NS`].
@@ -18,7 +18,7 @@ use gavel_types::Nanos;
 const STEP_MAX_NS: u64 = 500_000_000;
 /// How long a larger step must last.
 const HOLD_NS: u64 = 10_000_000_000;
-/// In a cluster it must also last so many heartbeats.
+/// In a cluster, a large step must also last this many heartbeat intervals.
 const HOLD_HEARTBEATS: u64 = 500;
 
 /// Decides which UTC the log's time follows.
@@ -27,7 +27,7 @@ pub struct StepGuard {
     step_max_ns: u64,
     hold_ns: u64,
     accepted: Option<Now>,
-    /// The first reading after the newest step that is held back. Each step gets a whole hold.
+    /// The first reading after the latest step that is held back. Each new step restarts the hold.
     held: Option<Now>,
 }
 
@@ -48,12 +48,12 @@ impl StepGuard {
         Self { step_max_ns, hold_ns, ..Self::default() }
     }
 
-    /// Takes this reading for right, so that a clock that is ahead of it counts as having stepped.
+    /// Accepts this reading as correct. Later steps are measured against it.
     pub fn trust(&mut self, now: Now) {
         (self.accepted, self.held) = (Some(now), None);
     }
 
-    /// The clock's UTC, less a forward step that has not lasted yet.
+    /// The clock's UTC, minus a forward step that has not lasted long enough yet.
     #[inline]
     pub fn utc(&mut self, now: Now) -> Nanos {
         let expected = |before: Now| before.utc.0 + now.mono.since(before.mono);
@@ -74,7 +74,7 @@ impl StepGuard {
 mod tests {
     use super::*;
 
-    /// Each reading is monotone time, the clock's UTC, and the UTC that is taken.
+    /// Each reading is (monotone time, the clock's UTC, the expected result).
     fn check(readings: &[(u64, u64, u64)]) {
         let mut guard = StepGuard { step_max_ns: 5, hold_ns: 100, ..StepGuard::default() };
         for &(mono, utc, taken) in readings {
@@ -90,7 +90,7 @@ mod tests {
             (20, 900, 95),
             (30, 105, 105),
             (129, 990, 204),
-            // A second step, just before the first would count.
+            // A second step, just before the first would be accepted.
             (228, 5_000, 303),
             (327, 5_099, 402),
             (328, 5_100, 5_100),

@@ -1,4 +1,4 @@
-//! What each kind of record does: dispatch, the client's numbers, application messages.
+//! Applies records to the session layer: dispatch by kind, client sequence numbers, permissions.
 
 use super::numbering::Numbering;
 use super::timers::Pause;
@@ -53,7 +53,7 @@ impl<M: Machine> Machine for Sessioned<M> {
     }
 
     /// # Panics
-    /// Always: time passes by records, or their replay would not.
+    /// Always: time may only advance through records, so that replay reproduces it.
     fn advance(&mut self, _stamp: Stamp, _out: &mut impl Outbox) -> StepResult {
         panic!("time passes by records")
     }
@@ -76,7 +76,7 @@ impl<M: Machine> Machine for Sessioned<M> {
     }
 
     /// # Panics
-    /// Always: only a Tick record cancels a session's orders, or its replay would not.
+    /// Always: only a Tick record may cancel a session's orders, so that replay reproduces it.
     fn cancel_session(
         &mut self,
         _stamp: Stamp,
@@ -92,7 +92,7 @@ impl<M: Machine> Machine for Sessioned<M> {
     }
 
     /// # Panics
-    /// Always: a session is forgotten by a record.
+    /// Always: only a record may remove a session.
     fn forget_session(&mut self, _session: SessionSlot) {
         panic!("a session is forgotten by a record")
     }
@@ -131,16 +131,17 @@ fn parse(command: &Command) -> Body<'_> {
 /// The permission that a client's message needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Right {
-    /// To ask.
+    /// To query market data and order status.
     Ask,
-    /// To enter, change and end orders.
+    /// To enter, change and cancel orders.
     Trade,
     /// To change symbols, phases and limits.
     Steer,
 }
 
 impl Right {
-    /// The right that a message needs which is the machine's to answer; none if it is not.
+    /// The right that a message for the inner machine needs; None for records that the session
+    /// layer handles.
     #[inline]
     fn of(body: &Body<'_>) -> Option<Self> {
         match body {
@@ -172,7 +173,7 @@ impl Right {
 }
 
 impl<M: Machine> Sessioned<M> {
-    /// True if the machine will be shown the record: then it looks itself at what is due.
+    /// True if the record will reach the inner machine, which then fires its own due timers.
     #[inline]
     fn enters(&self, command: &Command, body: &Body<'_>) -> bool {
         let Some(right) = Right::of(body) else { return false };
@@ -200,7 +201,8 @@ impl<M: Machine> Sessioned<M> {
         self.handle_with_room(record, body, out)
     }
 
-    /// Handles a record before which others were told something: it wants room as if it came alone.
+    /// Handles a record after timers have produced reports. Pauses until a full burst of slots is
+    /// free.
     fn handle_with_room(
         &mut self,
         record: &LogRecord,
@@ -286,8 +288,8 @@ impl<M: Machine> Sessioned<M> {
         StepResult::Done
     }
 
-    /// Takes the client's number. False if it was taken before, a duplicate, or lies beyond the end
-    /// of the flow: it does nothing.
+    /// Consumes the record's client sequence number. Returns false and changes nothing for a
+    /// duplicate, or if the client has finished sending.
     #[inline]
     fn take_seq(&mut self, record: &LogRecord, out: &mut impl Outbox) -> bool {
         let (slot, seq) = (record.command.session, record.command.client_seq);
@@ -320,7 +322,7 @@ impl<M: Machine> Sessioned<M> {
         Numbering { out, sessions: &mut self.sessions }.push(report);
     }
 
-    /// A message that the machine answers, if the session's key may send it.
+    /// Passes an application message to the machine, if the session's key may send it.
     #[inline]
     fn application(
         &mut self,

@@ -15,12 +15,12 @@ use gavel_types::{
 
 /// Bit of a cancel-on-disconnect type: the connection was lost.
 const COD_ON_DISCONNECT: u8 = 1;
-/// Bit of a cancel-on-disconnect type: the client said Terminate.
+/// Bit of a cancel-on-disconnect type: the client sent Terminate.
 const COD_ON_TERMINATE: u8 = 2;
 
 impl<M: Machine> Sessioned<M> {
-    /// A new leader has no connections: whatever the log says of them is over, and every time that
-    /// a client has to return begins now (SAFETY 21).
+    /// Handles AdminStart. A new leader has no connections, so every session is disconnected, and
+    /// all cancel-on-disconnect and expiry timers restart (SAFETY 21).
     pub(super) fn start(&mut self, stamp: Stamp, start: &AdminStart) -> StepResult {
         self.note_who_is_away(stamp, start);
         self.idle_expiry_ns = start.idle_expiry_ms.saturating_mul(1_000_000);
@@ -45,14 +45,14 @@ impl<M: Machine> Sessioned<M> {
         StepResult::Done
     }
 
-    /// The limits and rules of this start; and since when each session has been away by them.
+    /// Applies the AdminStart's limits and rules, and sets each session's `away_since` under them.
     fn note_who_is_away(&mut self, stamp: Stamp, start: &AdminStart) {
         let was_kept = self.gives_way();
         let is_said = start.regime.rules != RulesVersion::default();
         let rules = if is_said { start.regime.rules } else { RulesVersion::FIRST };
         if self.take_regime(&Regime { rules, ..start.regime }).is_err() {
-            // A symbol that was listed after the limits were configured does not go with them.
-            // Every node finds the same, and keeps the limits that it has.
+            // The new limits conflict with a symbol that was listed after they were configured.
+            // Every node reaches the same result, and keeps its current limits.
             let kept = self.take_regime(&Regime { rules, ..self.regime });
             kept.expect("the limits in force fit the state");
         }
@@ -91,10 +91,10 @@ impl<M: Machine> Sessioned<M> {
         StepResult::Done
     }
 
-    /// Gives a new session a slot; there is room.
+    /// Creates a session. The caller has checked that a slot is available.
     pub(super) fn create(&mut self, stamp: Stamp, ask: &NegotiateSession, out: &mut impl Outbox) {
         let NegotiateSession { uuid, conn, timestamp, .. } = *ask;
-        // Others may have given way.
+        // Search again, because evictions may have shifted the position.
         let at = self.find(&uuid).expect_err("a session that is new is not known");
         let slot = self.insert(uuid, at);
         self.machine.begin_session(slot);
@@ -141,7 +141,8 @@ impl<M: Machine> Sessioned<M> {
         StepResult::Done
     }
 
-    /// The session, or why not, with the session whose numbers the client may be told.
+    /// Returns the session's slot, or the reject code and, if its sequence numbers may be
+    /// disclosed, the session.
     fn may_establish(
         &self,
         ask: &EstablishSession,
@@ -208,7 +209,8 @@ impl<M: Machine> Sessioned<M> {
             },
         ));
         if session.is_finished {
-            // The client may have missed it, and nothing else tells that its flow is over.
+            // Repeat FinishedReceiving: the client may have missed it, and has no other way to
+            // know.
             self.say_finished(stamp, slot, ask.uuid, out);
         } else {
             self.burn_until(stamp, slot, ask.next_seq, out);
@@ -247,7 +249,8 @@ impl<M: Machine> Sessioned<M> {
         StepResult::Done
     }
 
-    /// FIXP FinishedSending: what never came of the flow is burnt, and the flow is over.
+    /// Handles FIXP FinishedSending: reports missing messages as NotApplied, and ends the client's
+    /// flow.
     pub(super) fn finish_sending(
         &mut self,
         stamp: Stamp,
@@ -281,7 +284,8 @@ impl<M: Machine> Sessioned<M> {
         out.push(Report::flow_finished(stamp, slot, &FlowFinished { conn, uuid, next_number }));
     }
 
-    /// Numbers below `until` that were not applied never will be: FIXP NotApplied.
+    /// Skips the client's sequence numbers below `until` for good, and reports them as FIXP
+    /// NotApplied.
     pub(super) fn burn_until(
         &mut self,
         stamp: Stamp,

@@ -1,19 +1,19 @@
-//! `Sessioned<M>`: session state is machine state.
+//! `Sessioned<M>`: the session layer, as part of the replicated state machine.
 //!
 //! Wraps a machine and owns all session state: which sessions exist, their connections, keys and
 //! roles, duplicate and skipped sequence numbers, report numbers, cancel-on-disconnect and expiry.
 //! All of it is derived from the log.
 //!
-//! | a session | is so from | to |
-//! |---|---|---|
-//! | negotiated | Negotiate | expiry |
-//! | connected | Establish | Disconnect, AdminStart |
-//! | finished | FinishedSending, for ever | expiry |
-//! | about to lose its orders | a loss that its type covers | Establish, or a Tick after it |
-//! | about to be forgotten | being away | Establish, or a Tick past its time with nothing live |
+//! | session state  | starts with                  | ends with                                    |
+//! |----------------|------------------------------|----------------------------------------------|
+//! | negotiated     | Negotiate                    | expiry                                       |
+//! | connected      | Establish                    | Disconnect or AdminStart                     |
+//! | finished       | FinishedSending              | expiry                                       |
+//! | cancel pending | a disconnect its type covers | Establish, or the Tick that cancels          |
+//! | expiry pending | having no connection         | Establish, or a due Tick with no live orders |
 //!
-//! **Cancel-on-disconnect** (B3's types): 0 never, 1 when the connection is lost, 2 when the client
-//! says Terminate, 3 either. It spares no order: Day and Gtc alike are cancelled.
+//! **Cancel-on-disconnect** (the types of the B3 exchange): 0 never, 1 when the connection is lost,
+//! 2 when the client sends Terminate, 3 both. It cancels all orders, Day and Gtc alike.
 //!
 //! **Expiry.** A disconnected session without live orders expires after the time given by the last
 //! AdminStart; one with live orders is checked again after the same time. A finished session
@@ -61,18 +61,17 @@ use gavel_types::{
 use timers::{Deadlines, Pause};
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 
-/// Most terms of the log's history that are told apart; the oldest become one.
+/// Most terms tracked in the log's history; beyond that the oldest are merged.
 pub const TERM_RUNS_MAX: usize = 4_096;
 
-/// A finished session without connection and live orders is forgotten after so long (ns), or after
-/// the configured time if that is shorter.
+/// A finished session without connection and live orders expires after this long (ns), or after the
+/// configured idle time if that is shorter.
 pub const LINGER_NS: u64 = 60_000_000_000;
 
-/// A session whose client has not been there yet does not give way for so long (ns): its Establish
-/// is on the way.
+/// How long a negotiated session that awaits its first Establish is safe from eviction (ns).
 pub const AWAITED_NS: u64 = 10_000_000_000;
 
-/// A time that does not come.
+/// The deadline of a timer that is not set.
 pub const NEVER: Nanos = Nanos(u64::MAX);
 
 /// The replicated state of one session.
@@ -82,13 +81,13 @@ pub struct Session {
     pub uuid: SessionUuid,
     /// Stands for the session in digests: a hash of `uuid`.
     pub key: u64,
-    /// The connection that carries it, if one does.
+    /// The session's connection, if it is connected.
     pub conn: Option<ConnId>,
-    /// The next number to be applied of the client's flow.
+    /// The next sequence number expected from the client.
     pub expected_seq: SeqNo,
-    /// The next number of the server's flow.
+    /// The number of the session's next report.
     pub next_number: ReportNo,
-    /// Key that negotiated it, 0 if none was asked for.
+    /// The key that negotiated the session; 0 if no keys were required.
     pub key_id: u64,
     /// What that key may do, as of the last Establish.
     pub role: KeyRole,
@@ -98,13 +97,13 @@ pub struct Session {
     pub cod_type: u8,
     /// Cancel-on-disconnect window of the last Establish (ns).
     pub cod_window_ns: u64,
-    /// When its orders are cancelled (log time), or [`NEVER`].
+    /// When cancel-on-disconnect fires (log time), or [`NEVER`].
     pub cod_at: Nanos,
-    /// When it is to be forgotten (log time), or [`NEVER`].
+    /// When the session expires (log time), or [`NEVER`].
     pub expire_at: Nanos,
     /// Log time of the last disconnect; 0 while connected, and under rules without eviction.
     pub away_since: Nanos,
-    /// It was negotiated, and its client has not been there yet.
+    /// The session was negotiated, but not yet established.
     pub is_awaited: bool,
 }
 
@@ -117,7 +116,7 @@ impl Session {
         next_number: ReportNo(1),
         key_id: 0,
         role: KeyRole::Trade,
-        // So that a stray message finds no flow to enter.
+        // Marked as finished, so that a stray message for a free slot is ignored.
         is_finished: true,
         cod_type: 0,
         cod_window_ns: 0,
@@ -127,7 +126,7 @@ impl Session {
         is_awaited: false,
     };
 
-    /// True if a client has it.
+    /// True if this slot holds a session.
     #[must_use]
     pub fn is_negotiated(&self) -> bool {
         self.uuid != SessionUuid::default()
@@ -143,7 +142,7 @@ impl Session {
         }
     }
 
-    /// When a timer of it is due.
+    /// When the session's earliest timer is due.
     fn due(&self) -> Nanos {
         self.cod_at.min(self.expire_at)
     }
@@ -159,15 +158,15 @@ pub struct Sessioned<M> {
     /// Free slots, descending, so that the lowest is used first.
     free: Vec<SessionSlot>,
     deadlines: Deadlines,
-    /// Places that there is memory for.
+    /// The number of session slots allocated.
     places: u32,
-    /// Most sessions that may be known now, but for operators'.
+    /// The current limit on sessions, not counting the slots reserved for operators.
     sessions_max: u32,
-    /// What the log says that records are answered under now.
+    /// The limits and rules in force, as set by the log.
     regime: Regime,
-    /// As the last AdminStart says; 0 = never.
+    /// The idle expiry time from the last AdminStart; 0 = never.
     idle_expiry_ns: u64,
-    /// The cluster's rule of acknowledgement, if the log ever said one.
+    /// The cluster's acknowledgement rule, if the log has set one.
     ack: Option<CopyRuleAt>,
     moves: moves::Moves,
     term_runs: Vec<TermRun>,
@@ -214,7 +213,7 @@ impl<M: Machine> Sessioned<M> {
         &self.term_runs
     }
 
-    /// Index of the last record applied whole.
+    /// Index of the last fully applied record.
     #[must_use]
     pub fn applied(&self) -> Index {
         self.applied
@@ -243,8 +242,8 @@ impl<M: Machine> Sessioned<M> {
         &mut self.machine
     }
 
-    /// The book digest: equal for two runs of the same commands, and silent on whatever differs
-    /// between them (index, term, time, OrderID).
+    /// The book digest. It is equal for two runs of the same commands, because it omits what
+    /// differs between runs (index, term, time, OrderID).
     #[must_use]
     pub fn book_digest(&self) -> u64 {
         self.machine.digest(&|slot| self.sessions.get(slot.0 as usize).map_or(0, |s| s.key))
@@ -260,8 +259,8 @@ impl<M: Machine> Sessioned<M> {
         hash.digest()
     }
 
-    /// True if the log has a record of `term` at `index` (SAFETY 19). Of terms so old that they are
-    /// not told apart any more, any counts as there.
+    /// True if the log has a record of `term` at `index` (SAFETY 19). Within the oldest, merged
+    /// terms, any of those terms matches.
     #[must_use]
     pub fn holds(&self, term: Term, index: Index) -> bool {
         let after = self.term_runs.partition_point(|run| run.first_index <= index);
@@ -271,13 +270,13 @@ impl<M: Machine> Sessioned<M> {
         term == known || (is_of_many && term < known)
     }
 
-    /// Plants a bug of the rules.
+    /// Plants a bug in the session rules.
     #[cfg(feature = "mutate")]
     pub fn plant(&mut self, mutation: crate::Mutation) {
         self.mutation = Some(mutation);
     }
 
-    /// A planted bug: every session begins its numbers anew.
+    /// A planted bug: every session's expected sequence number is reset to 1.
     #[cfg(feature = "mutate")]
     pub(crate) fn forget_sequences(&mut self) {
         for session in &mut self.sessions {
@@ -324,7 +323,7 @@ impl<M: Machine> Sessioned<M> {
         }
     }
 
-    /// Changes a session together with its place among the deadlines.
+    /// Changes a session, and updates its entry in the deadline queue.
     fn change(&mut self, slot: SessionSlot, change: impl FnOnce(&mut Session)) {
         let session = &mut self.sessions[slot.0 as usize];
         let before = session.due();

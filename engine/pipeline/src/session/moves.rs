@@ -31,7 +31,7 @@ use gavel_wire::client::refusal;
 use table::Entry;
 
 impl<M: Machine> Sessioned<M> {
-    /// True if the rules in force know moves.
+    /// True if the matching rules in force support moves.
     #[must_use]
     pub fn has_moves(&self) -> bool {
         self.regime.rules >= RulesVersion::SYMBOLS_MOVE
@@ -43,7 +43,7 @@ impl<M: Machine> Sessioned<M> {
         self.moves.find(symbol).map_or((MoveState::Open, 0), |entry| (entry.state, entry.number))
     }
 
-    /// The outcome of the last request's steps so far.
+    /// The outcome so far of the steps of the latest admin request.
     #[must_use]
     pub fn move_receipt(&self) -> MoveReceipt {
         self.moves.receipt
@@ -56,7 +56,8 @@ impl<M: Machine> Sessioned<M> {
         Some((first.thaw_at, MoveCommand::new(first.symbol, first.number, MoveStep::Thaw, 0)))
     }
 
-    /// The reject for a request whose symbol is not open to its session.
+    /// Returns the rejection for a request whose symbol has moved, is moving, or is fenced for its
+    /// session.
     #[inline(never)]
     pub(super) fn check_route(&mut self, record: &LogRecord) -> Option<RejectedMessage> {
         let (body, slot) = (record.command.parse().ok()?, record.command.session.0 as usize);
@@ -68,7 +69,7 @@ impl<M: Machine> Sessioned<M> {
             (self.moves.find(symbol_of(&body)?)?, self.moves.sessions[slot].synced);
         let ref_tag = match entry.state {
             MoveState::Open if synced == Index(0) || synced > entry.opened => return None,
-            // It could overtake an earlier request that was rejected during the move.
+            // Fenced: this request could overtake an earlier one that was rejected during the move.
             MoveState::Open => routing::TAG_FENCED,
             _ => routing::TAG_MOVED,
         };
@@ -78,7 +79,8 @@ impl<M: Machine> Sessioned<M> {
         })
     }
 
-    /// Takes a step, then the phase changes that waited for it. Called again after each pause.
+    /// Applies a step of a move, then the phase changes deferred during the move. Called again
+    /// after each pause.
     #[cold]
     pub(super) fn move_step(
         &mut self,
@@ -119,7 +121,8 @@ impl<M: Machine> Sessioned<M> {
         }
         let state = next_state(self.move_state(symbol), command)?;
         if step == MoveStep::Discard && number > self.move_state(symbol).1 {
-            // There is no copy to delete. A full table refuses the late one too.
+            // No copy has arrived, so only record the number. If the table is full, a late copy is
+            // refused anyway.
             if let Ok(entry) = self.moves.entry(symbol) {
                 self.moves.store(Entry { state, number, ..entry });
             }
@@ -183,7 +186,7 @@ fn next_state(
     })
 }
 
-/// The symbol that a request is for. Kill switches pass the gate, so they have none here.
+/// The symbol that a request is for. None for kill switches, which a move never blocks.
 fn symbol_of(body: &Body<'_>) -> Option<SymbolId> {
     Some(match body {
         Body::NewOrder(it) => it.symbol,

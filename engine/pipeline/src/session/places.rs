@@ -3,8 +3,8 @@
 //! Inputs -> outputs: a Negotiate -> whether a slot is free after eviction.
 //! Invariants: a session with a connection or a live order is never evicted; none is evicted unless
 //! that makes room; reserved slots go to operators only.
-//! Limits: a look at every session, and only when all places are taken.
-//! Not here: what expires by itself (timers.rs).
+//! Limits: scans every session, but only when all slots are taken.
+//! Not here: expiry by timer (timers.rs).
 
 use super::{AWAITED_NS, Session, Sessioned};
 use gavel_contract::{BadState, Machine};
@@ -13,12 +13,12 @@ use gavel_types::{
 };
 
 impl<M: Machine> Sessioned<M> {
-    /// True if sessions give way by the rules that hold now.
+    /// True if the rules in force allow eviction.
     pub(super) fn gives_way(&self) -> bool {
         self.regime.rules >= RulesVersion::SESSIONS_GIVE_WAY
     }
 
-    /// Other limits and rules from the next record on.
+    /// Switches to new limits and rules, from the next record on.
     pub(super) fn take_regime(&mut self, regime: &Regime) -> Result<(), BadState> {
         let has_room = !regime.has_limits() || regime.places() <= self.places;
         if !has_room {
@@ -33,14 +33,14 @@ impl<M: Machine> Sessioned<M> {
         Ok(())
     }
 
-    /// Limits that hold as long as the log says no others: those that it was written under before
-    /// it said any.
+    /// Sets the limits for a log or snapshot that does not record its own. They apply until the log
+    /// sets others.
     pub(crate) fn assume(&mut self, limits: VenueLimits) -> Result<(), BadState> {
         let rules = self.regime.rules;
         self.take_regime(&Regime { limits, rules })
     }
 
-    /// True if there is a place for the session that is asked for; others may have given way.
+    /// True if a slot is available for the requested session, after evicting others if necessary.
     pub(super) fn finds_room(&mut self, now: Nanos, ask: &NegotiateSession) -> bool {
         let (known, most) = (self.by_uuid.len(), self.sessions_max as usize);
         if known < most {
@@ -51,7 +51,7 @@ impl<M: Machine> Sessioned<M> {
         }
         let idle = self.idle(now).count();
         let who = Identity { key_id: ask.key_id, role: ask.role };
-        // More than one, if operators have places beyond the others'.
+        // More than one eviction is needed if operators' sessions have exceeded the ordinary limit.
         let needed = known + 1 - most;
         let leave = if idle >= needed {
             needed
@@ -74,13 +74,13 @@ impl<M: Machine> Sessioned<M> {
         true
     }
 
-    /// Places that there are now, those for operators included.
+    /// The current number of slots, including those reserved for operators.
     fn places_now(&self) -> usize {
         let limits = VenueLimits { sessions_max: self.sessions_max, ..self.regime.limits };
         Regime { limits, rules: self.regime.rules }.places() as usize
     }
 
-    /// Sessions that could give way.
+    /// The sessions that may be evicted.
     fn idle(&self, now: Nanos) -> impl Iterator<Item = (SessionSlot, &Session)> {
         let slots = (0..).map(SessionSlot);
         slots.zip(&self.sessions).filter(move |(slot, session)| {
@@ -90,8 +90,8 @@ impl<M: Machine> Sessioned<M> {
         })
     }
 
-    /// Since when a session has been away, as a log can say that did not keep it: from when it is
-    /// to be forgotten.
+    /// Derives a session's disconnect time from its expiry time, for older rules that did not track
+    /// it.
     pub(super) fn was_away_since(&self, session: &Session) -> Nanos {
         let patience_ns = self.patience_ns(session).unwrap_or(0);
         match session.expire_at {

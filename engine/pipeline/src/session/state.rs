@@ -1,7 +1,7 @@
-//! The sessions as a snapshot holds them.
+//! The snapshot format of the session state.
 //!
 //! ```text
-//! | head | sessions, by slot | term runs | regime, who is away since when | ack | the machine's |
+//! | head | sessions, by slot | term runs | regime, disconnect times | ack | inner machine |
 //! ```
 //!
 //! All little endian. Version 1, the first release's format and digest, has no regime and no times.
@@ -26,11 +26,11 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
 /// "GVSESS" and the version of this layout.
 const MAGIC: u64 = u64::from_le_bytes(*b"GVSESS\0\x03");
-/// Of the layouts that say less.
+/// The magic numbers of older layout versions.
 const MAGIC_2: u64 = u64::from_le_bytes(*b"GVSESS\0\x02");
 const MAGIC_1: u64 = u64::from_le_bytes(*b"GVSESS\0\x01");
 
-/// No connection.
+/// The saved value for a session without a connection.
 const NO_CONN: u64 = u64::MAX;
 const COD_TYPE_MAX: u8 = 3;
 
@@ -68,7 +68,7 @@ struct SavedRun {
     first: u64,
 }
 
-/// Since when a session has been away.
+/// A session's disconnect time, and whether it awaits its first Establish.
 #[derive(Clone, Copy, FromBytes, IntoBytes, Immutable, KnownLayout)]
 #[repr(C)]
 struct SavedAbsence {
@@ -76,7 +76,7 @@ struct SavedAbsence {
     is_awaited: u64,
 }
 
-/// The rule of acknowledgement, and the record that it begins with.
+/// The acknowledgement rule, and the index of the record that set it.
 #[derive(Clone, Copy, FromBytes, IntoBytes, Immutable, KnownLayout)]
 #[repr(C)]
 struct SavedAck {
@@ -89,7 +89,7 @@ struct SavedAck {
 const _: () = assert!(size_of::<Head>() == 32);
 const _: () = assert!(size_of::<SavedSession>() == 80);
 
-/// A digest of what is saved.
+/// A sink that hashes the saved bytes.
 pub(super) struct Digest<'a>(pub(super) &'a mut Xxh3Default);
 
 impl StateSink for Digest<'_> {
@@ -102,7 +102,7 @@ fn bad(what: &'static str) -> BadState {
     BadState::new(what)
 }
 
-/// Refuses unless the rule holds.
+/// Returns the error `what` unless `holds` is true.
 fn need(holds: bool, what: &'static str) -> Result<(), BadState> {
     if holds { Ok(()) } else { Err(bad(what)) }
 }
@@ -294,7 +294,7 @@ impl<M: Machine> Sessioned<M> {
         need(is_whole, "the terms do not cover the log")
     }
 
-    /// Orders belong to sessions.
+    /// Checks that no free session slot has live orders.
     pub(super) fn check_machine(&self) -> Result<(), BadState> {
         let slots = (0..self.places).map(SessionSlot);
         let mut free_slots = slots

@@ -1,5 +1,5 @@
-//! The session rules, with a machine that answers every order by as many New reports as it asks
-//! for.
+//! Tests of the session rules, with a fake machine that answers an order of quantity n with n New
+//! reports.
 
 mod echo;
 mod expiry;
@@ -166,7 +166,7 @@ impl Bench {
         self.apply(disconnect(conn, DisconnectCause::PeerClosed))
     }
 
-    /// A Tick so many milliseconds later.
+    /// Advances time by `ms` milliseconds and applies a Tick.
     fn tick_after(&mut self, ms: u64) -> Vec<Report> {
         self.now += ms * MS;
         self.apply(Command::tick())
@@ -177,7 +177,7 @@ fn order(slot: u32, seq: u64, reports: u64) -> Command {
     order_until(slot, seq, reports, 0)
 }
 
-/// An order that ends by itself at this time of the log, if it is not 0.
+/// An order that expires at log time `expire_time`; never if that is 0.
 fn order_until(slot: u32, seq: u64, reports: u64, expire_time: u64) -> Command {
     let body = NewOrder {
         cl_ord_id: ClOrdId(seq),
@@ -247,7 +247,7 @@ fn a_number_is_applied_once_and_reports_are_numbered_without_a_gap() {
 }
 
 #[test]
-fn a_gap_is_burnt_for_ever() {
+fn skipped_sequence_numbers_are_never_applied_later() {
     let mut bench = established();
     bench.order(0, 1, 1);
     let reports = bench.order(0, 5, 1);
@@ -280,7 +280,7 @@ fn a_session_resumes_on_another_connection_where_it_stopped() {
 }
 
 #[test]
-fn a_client_that_knows_more_than_the_log_is_told_so() {
+fn establish_is_refused_if_the_client_is_ahead_of_the_log() {
     let mut bench = established();
     bench.order(0, 1, 3);
     bench.disconnect(1);

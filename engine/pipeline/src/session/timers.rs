@@ -2,8 +2,8 @@
 //! (see `apply`).
 //!
 //! Inputs -> outputs: Tick records -> Canceled reports, freed slots.
-//! Invariants: nothing is due before its time or without a Tick; a sweep that pauses is finished
-//! before another record enters.
+//! Invariants: a timer fires only on a Tick, and never early; a Tick that pauses is finished before
+//! the next record is applied.
 //! Limits: one deadline a session; a Tick is wanted at most once in [`TICK_NS`].
 //! Not here: the clock (the sequencer logs a Tick when [`Sessioned::tick_at`] has come).
 
@@ -14,26 +14,26 @@ use gavel_contract::{Machine, Outbox, StepResult};
 use gavel_types::limits::BURST;
 use gavel_types::{CancelReason, LogRecord, Nanos, SessionSlot, Stamp};
 
-/// Deadlines are met on multiples of this (ns): many sessions that leave together cost few Ticks.
+/// Deadlines are rounded up to a multiple of this (ns), so that many disconnects need few Ticks.
 pub const TICK_NS: u64 = 10_000_000;
 
-/// Where a record goes on that paused.
+/// Where a paused record resumes.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Pause {
-    /// Inside the machine.
+    /// The inner machine is applying the record.
     Machine,
-    /// Inside the machine, which ends what is due before this record is looked at.
+    /// The inner machine is firing its due timers before this record is handled.
     Ending(LogRecord),
-    /// Before this record, which waits for room of its own.
+    /// This record is waiting for free outbox slots.
     Waiting(LogRecord),
-    /// Inside the machine, in the sweep of a Tick.
+    /// The inner machine is cancelling a session's orders during a Tick.
     Cancelling(Stamp),
-    /// Between two sessions of the sweep of a Tick.
+    /// A Tick is between two sessions whose timers are due.
     Sweep(Stamp),
 }
 
-/// Every session's deadline, ascending. A sorted row: what is inserted mostly belongs at its end,
-/// and it is changed when connections come and go, not when orders do.
+/// Every session's deadline, ascending. A sorted vector is enough: most inserts are at the end, and
+/// it changes with connections, not with orders.
 #[derive(Debug)]
 pub(super) struct Deadlines(Vec<(Nanos, SessionSlot)>);
 
@@ -61,7 +61,7 @@ impl Deadlines {
         }
     }
 
-    /// Makes the row anew.
+    /// Rebuilds the deadlines from the sessions.
     pub(super) fn rebuild(&mut self, sessions: &[Session]) {
         self.0.clear();
         let slots = (0..).map(SessionSlot);
@@ -74,21 +74,21 @@ impl Deadlines {
         self.0.first().filter(|(due, _)| *due <= now).map(|(_, slot)| *slot)
     }
 
-    /// The first of them, or [`NEVER`].
+    /// The earliest deadline, or [`NEVER`].
     pub(super) fn due(&self) -> Nanos {
         self.0.first().map_or(NEVER, |(due, _)| *due)
     }
 }
 
 impl<M: Machine> Sessioned<M> {
-    /// When a Tick is wanted (log time), or [`NEVER`]: no later than [`TICK_NS`] after something of
-    /// a session or of the machine becomes due.
+    /// When a Tick is wanted (log time), or [`NEVER`]: at most [`TICK_NS`] after the earliest timer
+    /// of a session or of the inner machine.
     #[must_use]
     pub fn tick_at(&self) -> Nanos {
         Nanos(self.due().0.div_ceil(TICK_NS).saturating_mul(TICK_NS))
     }
 
-    /// How long a session may be away and have nothing live (ns), or none for ever.
+    /// How long a disconnected session without live orders is kept (ns); None for no limit.
     pub(super) fn patience_ns(&self, session: &Session) -> Option<u64> {
         match (self.idle_expiry_ns, session.is_finished) {
             (0, false) => None,
@@ -98,20 +98,20 @@ impl<M: Machine> Sessioned<M> {
         }
     }
 
-    /// When a session that is away from `now` on is to be forgotten.
+    /// When a session that disconnects at `now` expires.
     pub(super) fn expiry(&self, slot: SessionSlot, now: Nanos) -> Nanos {
         let patience_ns = self.patience_ns(&self.sessions[slot.0 as usize]);
         patience_ns.map_or(NEVER, |ns| Nanos(now.0.saturating_add(ns)))
     }
 
-    /// Does what is due.
+    /// Fires all due session timers.
     pub(super) fn tick(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
         while let Some(slot) = self.deadlines.first(stamp.time) {
             if self.sessions[slot.0 as usize].cod_at > stamp.time {
                 self.expire(slot, stamp.time);
                 continue;
             }
-            // The machine is entered as with a record of its own: with room for a burst.
+            // As for any record, the inner machine needs a full burst of free slots.
             if out.free() < BURST {
                 self.pause = Some(Pause::Sweep(stamp));
                 return StepResult::Paused;

@@ -25,7 +25,7 @@ const FINDINGS_MAX: usize = 8;
 struct Pending {
     digest: SliceDigest,
     orders: Vec<AuditedOrder>,
-    /// Of all state, at the last slice.
+    /// The digest of the whole state; set for a round's last slice.
     node_digest: Option<u64>,
 }
 
@@ -36,25 +36,25 @@ pub(crate) struct Auditor {
     /// How often the replicator asked for a snapshot, for a member that is rebuilt.
     pub(super) snapshots_asked: Counter<u64>,
     outvoted: Reader<Index>,
-    /// The executor saw no marker up to here: recovery applied them.
+    /// Recovery applied the log up to this index, so the executor reported no markers up to it.
     recovered: Index,
     pending: VecDeque<Pending>,
-    /// The slice that continues an unbroken round.
+    /// The slice expected next if the round has no gaps.
     next_slice: u32,
-    /// The newest of each slice that was compared, to locate a difference between nodes.
+    /// The latest compared digest of each slice, kept to locate a difference between nodes.
     compared: Vec<Pending>,
     own_slices: Writer<SliceSums>,
     peer_slices: Reader<(NodeId, SliceSums)>,
-    /// Those of them that are still to be sent.
+    /// The positions in `compared` that are still to be sent to peers.
     unsent: core::ops::Range<usize>,
     findings: usize,
-    /// The shadow may be the one that is wrong, and must write no snapshot.
+    /// The shadow's state may be the wrong one, so the shadow must not write snapshots.
     pub(super) is_in_doubt: bool,
     pub(super) scrub: ScrubEnds,
 }
 
 impl Auditor {
-    /// Returns the executor's end too.
+    /// Returns the auditor, and the executor's ring to the replicator.
     pub(crate) fn new(
         from_executor: Reader<SliceDigest>,
         ends: VerifyEnds,
@@ -79,22 +79,22 @@ impl Auditor {
         (auditor, ends.slices)
     }
 
-    /// The executor goes on from the shadow's state after this record. `compare` leaves a slot
-    /// for this verdict.
+    /// Reports that the executor continues from the shadow's state at `index`. `compare` leaves a
+    /// ring slot free for this verdict.
     pub(super) fn on_repaired(&mut self, index: Index) {
         self.pending.clear();
         (self.next_slice, self.is_in_doubt) = (0, false);
         self.verdicts.push(Verdict::Repaired(index));
     }
 
-    /// The shadow stops at a block that it cannot read.
+    /// Reports that the shadow stopped at a block that it cannot read.
     pub(super) fn on_unreadable_log(&mut self) {
         if self.verdicts.has_room(1) {
             self.verdicts.push(Verdict::LogUnreadable);
         }
     }
 
-    /// The shadow has applied a marker.
+    /// Computes a slice's digest after the shadow has applied its marker.
     pub(super) fn on_marker<M: Machine>(&mut self, machine: &Sessioned<M>, slice: u32) {
         if machine.applied() <= self.recovered {
             return;
@@ -108,7 +108,8 @@ impl Auditor {
         self.pending.push_back(Pending { digest, orders, node_digest });
     }
 
-    /// Compares the slices that both have read. A difference is told before it is acted on.
+    /// Compares the slices that both executor and shadow have digested. A difference is reported to
+    /// the operator before the replicator acts on it.
     pub(super) fn compare(&mut self, mut tell: impl FnMut(ShadowNews)) {
         if let Some(index) = self.outvoted.pop() {
             self.unsent = 0..self.compared.len();

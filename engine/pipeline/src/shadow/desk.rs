@@ -4,7 +4,7 @@
 //! Invariants: every page is returned exactly once. A request waits only until the shadow has
 //! applied the record that released the wanted reports. It is never answered from an earlier
 //! session with the same id.
-//! Limits: as many pages as there are.
+//! Limits: one request per page.
 
 use super::store::{Found, ReportStore};
 use super::{FETCHES_PER_CYCLE, Rim};
@@ -18,9 +18,9 @@ use gavel_types::Index;
 pub(super) struct Desk {
     fetches: Reader<Fetch>,
     fetched: Writer<Fetched>,
-    /// For what the shadow has not come to.
+    /// Requests for records that the shadow has not applied yet.
     waiting: Vec<Fetch>,
-    /// A planted bug.
+    /// A planted bug: every page skips its first report.
     #[cfg(feature = "mutate")]
     pub(super) skips_one: bool,
 }
@@ -37,7 +37,7 @@ impl Desk {
         }
     }
 
-    /// Answers what can be answered, in order; returns how much that was.
+    /// Answers the requests that are ready, in order. Returns how many it served.
     pub(super) fn serve<F: FileStore, C: Codec>(
         &mut self,
         store: &mut ReportStore,
@@ -111,7 +111,7 @@ impl Desk {
         self.fetched.push(Fetched { conn, flow, page, answer });
     }
 
-    /// Answers that there is nothing, for a shadow that has stopped.
+    /// Answers every request with Gone. Used once the shadow has stopped.
     pub(super) fn refuse_all(&mut self) -> usize {
         let mut refused = 0;
         while let Some(fetch) = self.waiting.pop().or_else(|| self.fetches.pop()) {

@@ -1,4 +1,4 @@
-//! A shadow that follows the log.
+//! The running shadow: applies the log, stores reports, and writes and prunes snapshots.
 
 use super::desk::Desk;
 use super::kept::{Kept, KeptList};
@@ -27,18 +27,18 @@ use gavel_types::{Index, LogRecord, Nanos, Regime, Report, ReportBody, RulesVers
 /// Longest time between two attempts at a snapshot (ns).
 const RETRY_NS_MAX: u64 = 300_000_000_000;
 
-/// Where a shadow begins.
+/// The inputs from which a shadow starts.
 pub(super) struct Origin<R> {
     pub(super) log: R,
     /// The snapshot that recovery began with.
     pub(super) snapshot: Option<Index>,
-    /// How far the log is decided.
+    /// How far the log is committed.
     pub(super) decided: Watermark,
-    /// Of a member's log.
+    /// The links for following truncations; set for a cluster member's log.
     pub(super) truncation: Option<TruncationLinks>,
 }
 
-/// A log that is followed.
+/// The reader that tails the log of a single node or of a cluster member.
 enum Source<R> {
     Alone(Tail<R>),
     Member { tail: Box<DecidedTail<R>>, points: Writer<LogPoint>, segment_bytes: u64 },
@@ -79,8 +79,8 @@ impl<R: LogReader> Source<R> {
         }
     }
 
-    /// Takes the next block, if all of it is at or below `limit`, which a member's log knows
-    /// itself.
+    /// Reads the next block if all its records are at or below `limit`. A member's reader ignores
+    /// `limit` and tracks the commit position itself.
     fn next(&mut self, limit: Index, visit: &mut impl FnMut(&LogRecord)) -> Result<bool, Refusal> {
         match self {
             Self::Alone(tail) => tail.next(limit, visit).map(|block| block.is_some()),
@@ -108,17 +108,17 @@ pub(super) struct Following<M, R> {
     /// A start could still replay the log from its first record.
     has_origin: bool,
     scrubber: Scrubber,
-    /// Requests of the operator that were heard.
+    /// The number of snapshot requests taken so far.
     asked: u64,
-    /// How far the log was durable when the last one was heard, if it is not met: what the operator
-    /// saw acknowledged is to be in the snapshot, however far behind the shadow is.
+    /// For a pending snapshot request, how far the log was durable when it arrived. The snapshot
+    /// must include everything that the operator saw acknowledged, however far the shadow lags.
     wanted: Option<Index>,
-    /// No snapshot is tried before (monotone), after so many failures in a row.
+    /// The earliest time for the next snapshot attempt (monotone); it backs off with `failures`.
     retry_at: Nanos,
     failures: u32,
 }
 
-/// Takes the reports that the machine makes again.
+/// An outbox that passes the shadow machine's reports to the report store.
 struct Gather<'a, F, C> {
     store: &'a mut ReportStore,
     files: &'a mut F,
@@ -143,7 +143,7 @@ impl<M: Machine, R: LogReader> Following<M, R> {
     /// Restores the snapshot that recovery began with, and opens the store as it was then.
     ///
     /// # Errors
-    /// What went wrong, for the operator.
+    /// A message for the operator.
     pub(super) fn begin<F: FileStore, C: Codec>(
         mut origin: Origin<R>,
         new_machine: &mut impl FnMut() -> M,
@@ -160,7 +160,7 @@ impl<M: Machine, R: LogReader> Following<M, R> {
         let sessions = machine.sessions();
         let store = ReportStore::open(sizes.reports, &mut rim.files, sessions, reports_file);
         let store = store.map_err(text)?;
-        // What was found may have been renamed or removed a moment before a crash.
+        // Make durable any rename or removal that the previous process did just before it crashed.
         rim.files.sync_directory().map_err(text)?;
         let tail = Source::new(origin, sizes.segment_bytes, point);
         let mut following = Self {
@@ -193,7 +193,7 @@ impl<M: Machine, R: LogReader> Following<M, R> {
     /// Applies the next blocks, all of them at or below `limit`; returns how many.
     ///
     /// # Errors
-    /// What is wrong with the log, for the operator.
+    /// A message for the operator if the log is damaged.
     pub(super) fn follow<F: FileStore, C: Codec>(
         &mut self,
         limit: Index,
@@ -254,7 +254,8 @@ impl<M: Machine, R: LogReader> Following<M, R> {
         }
     }
 
-    /// Reads a part of the kept snapshots and of the log again, if that is due. True if it did.
+    /// Scrubs the next part of the kept snapshots or the log, if that is due. True if it read
+    /// anything.
     pub(super) fn scrub<F: FileStore, C: Codec>(&mut self, now: Now, rim: &mut Rim<F, C>) -> bool {
         let oldest = self.kept.all().last().filter(|_| !self.has_origin);
         let log = (oldest.map_or(LogPoint::ORIGIN, |it| it.point), self.tail.point());
@@ -262,8 +263,8 @@ impl<M: Machine, R: LogReader> Following<M, R> {
         self.scrubber.step(now.mono, files, rim)
     }
 
-    /// Writes a snapshot if one is due, asked for, or needed in the place of damaged files. It
-    /// stands between two blocks.
+    /// Writes a snapshot if one is due, requested, or needed to replace damaged files. Called only
+    /// between two blocks.
     pub(super) fn keep<F: FileStore, C: Codec>(
         &mut self,
         now: Now,
@@ -273,7 +274,7 @@ impl<M: Machine, R: LogReader> Following<M, R> {
         desk: &mut Desk,
     ) {
         let newest = self.kept.newest();
-        // One after the other: a later wish does not put off an earlier one.
+        // Take one request at a time, so that a later one does not postpone an earlier one.
         if self.wanted.is_none() && asked > self.asked {
             self.asked = asked;
             self.wanted = Some(limit);
@@ -396,8 +397,8 @@ impl<M: Machine, R: LogReader> Following<M, R> {
         }
     }
 
-    /// Removes the snapshots that are not kept, unless a member is fetching one and all is sound.
-    /// Only once the newest is durable by name.
+    /// Removes the snapshots that are no longer kept. One that a member is fetching stays, unless
+    /// damage was found. Call it only once the newest snapshot's name is durable.
     fn prune<F: FileStore, C: Codec>(&mut self, rim: &mut Rim<F, C>) {
         let outcome = snapshot::list(&mut rim.files).and_then(|found| {
             let needed = rim.needed.as_ref().filter(|_| self.scrubber.damage().is_none());
@@ -407,12 +408,12 @@ impl<M: Machine, R: LogReader> Following<M, R> {
             spare.try_for_each(|index| rim.files.remove(FileName::Snapshot(*index)))
         });
         if let Err(fault) = outcome {
-            // It costs room, nothing else; the next one tries again.
+            // A leftover file only costs disk space; the next snapshot tries again.
             rim.links.tell(ShadowNews::Litter { what: fault.facts });
         }
     }
 
-    /// Tells others what stands now.
+    /// Publishes the log's floor and the index of the newest snapshot.
     fn publish<F, C>(&mut self, rim: &mut Rim<F, C>) {
         let floor = self.kept.floor();
         #[cfg(feature = "mutate")]
@@ -438,8 +439,8 @@ impl<M: Machine, R: LogReader> Following<M, R> {
         rim: &mut Rim<F, C>,
     ) {
         let index = self.applied();
-        // Whatever there is of it is of no use, and may be in the way. What cannot be removed is
-        // tried again by the next start.
+        // Remove the failed snapshot's files, which are useless and take space. The next start
+        // retries any removal that fails.
         let _ = rim.files.remove(FileName::SnapshotHalf(index));
         if !self.kept.contains(index) {
             let _ = rim.files.remove(FileName::Snapshot(index));
@@ -453,7 +454,7 @@ impl<M: Machine, R: LogReader> Following<M, R> {
         rim.links.tell(ShadowNews::GaveUp { index, why, retry_ms });
     }
 
-    /// Bugs that strike before a snapshot is written.
+    /// Planted bugs that take effect before a snapshot is written.
     #[cfg(feature = "mutate")]
     fn err_before<F, C>(&mut self, rim: &mut Rim<F, C>, kept: Kept) {
         if rim.errs(crate::Mutation::SessionsNotSaved) {

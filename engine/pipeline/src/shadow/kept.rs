@@ -1,8 +1,8 @@
 //! Which snapshots are kept, and so which part of the log.
 //!
-//! Inputs -> outputs: the snapshots that there are -> those to be kept, the first segment needed.
-//! Invariants: the newest `keep` that are known to be good are kept. The log is needed from the
-//! oldest of them on, and all of it while there are fewer.
+//! Inputs -> outputs: the existing snapshots -> those to keep, and the first segment needed.
+//! Invariants: the newest `keep` valid snapshots are kept. The log is needed from the oldest of
+//! them on, or from its start while there are fewer than `keep`.
 //! Not here: files.
 
 use alloc::vec::Vec;
@@ -10,11 +10,11 @@ use gavel_contract::SegmentNo;
 use gavel_journal::LogPoint;
 use gavel_types::Index;
 
-/// A snapshot that is durable, name and all, and whose log is needed.
+/// A kept snapshot. Its content and name are durable, and the log after it is needed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Kept {
     pub(super) index: Index,
-    /// Where its log goes on.
+    /// The point at which the log continues after the snapshot.
     pub(super) point: LogPoint,
 }
 
@@ -34,24 +34,24 @@ impl KeptList {
         Self { keep, list: found }
     }
 
-    /// Index of the newest; 0 if there is none.
+    /// Index of the newest snapshot; 0 if there is none.
     pub(super) fn newest(&self) -> Index {
         self.list.first().map_or(Index(0), |kept| kept.index)
     }
 
-    /// A new one is durable.
+    /// Adds a new durable snapshot, dropping the oldest if there are too many.
     pub(super) fn add(&mut self, kept: Kept) {
         assert!(kept.index > self.newest(), "a newer snapshot is of a later record");
         self.list.insert(0, kept);
         self.list.truncate(self.keep);
     }
 
-    /// Newest first.
+    /// The kept snapshots, newest first.
     pub(super) fn all(&self) -> &[Kept] {
         &self.list
     }
 
-    /// Gives up those that do not match.
+    /// Drops the snapshots whose index does not satisfy `matches`.
     pub(super) fn retain(&mut self, matches: impl Fn(Index) -> bool) {
         self.list.retain(|kept| matches(kept.index));
     }
@@ -60,13 +60,13 @@ impl KeptList {
         self.list.iter().any(|kept| kept.index == index)
     }
 
-    /// The first segment of the log that is still needed, once enough snapshots stand behind it.
+    /// The first log segment that is still needed; None until `keep` snapshots exist.
     pub(super) fn floor(&self) -> Option<SegmentNo> {
         let oldest = self.list.last().filter(|_| self.list.len() == self.keep)?;
         Some(oldest.point.end.segment)
     }
 
-    /// A planted bug: the first segment that the newest needs.
+    /// A planted bug: the first segment that the newest snapshot needs.
     #[cfg(feature = "mutate")]
     pub(super) fn floor_of_newest(&self) -> Option<SegmentNo> {
         self.list.first().map(|kept| kept.point.end.segment)
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn more_than_enough_at_start_are_too_many() {
+    fn surplus_snapshots_found_at_start_are_not_kept() {
         let list = KeptList::new(1, [kept(30, 9), kept(20, 5)].into());
         assert_eq!(list.floor(), Some(SegmentNo(9)));
         assert!(!list.contains(Index(20)));

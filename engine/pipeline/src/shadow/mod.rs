@@ -1,5 +1,5 @@
-//! The shadow: a second machine that follows the log on the disk, behind the hot path. It writes
-//! snapshots, keeps the report store, and says which part of the log is still needed.
+//! The shadow: a second machine that follows the log on disk, off the hot path. It writes
+//! snapshots, keeps the report store, and publishes which part of the log is still needed.
 //!
 //! ```text
 //! the log's files --> machine --> reports --> report store --pages--> egress
@@ -7,16 +7,15 @@
 //!                                     snapshot every so many records --> `floor` --> journal
 //! ```
 //!
-//! Inputs -> outputs: the log, read from the disk block by block; `durable`, `commit`; requests of
-//! the operator and of egress -> snapshots, stored reports, `floor`, pages, news for the operator.
-//! Invariants: it applies only what is durable and committed (SAFETY 2). `floor` is never above the
-//! oldest snapshot that is kept, rises only when as many are kept as the Plan asks for, and only
-//! after their names are durable: whatever happens to the newest, an older one and the log behind
-//! it are there. A snapshot that cannot be written is given up, never the node; nothing here holds
-//! back an order.
+//! Inputs -> outputs: the log, read from disk block by block; `durable`, `commit`; requests of the
+//! operator and of egress -> snapshots, stored reports, `floor`, pages, events for the operator.
+//! Invariants: it applies only durable and committed records (SAFETY 2). `floor` never passes the
+//! oldest kept snapshot, and rises only once the Plan's number of snapshots exist with durable
+//! names. If the newest is damaged, an older one and its log therefore remain. A failed snapshot is
+//! abandoned and the node keeps running; nothing here delays an order.
 //! Limits: [`BLOCKS_PER_CYCLE`], [`FETCHES_PER_CYCLE`]; one machine of the Plan's size, the store's
 //! bounds.
-//! Not here: a hot tile (it blocks in its ports, and allocates); what a restart does with all this.
+//! Not here: running on a hot tile (the shadow blocks and allocates); recovery (restart.rs).
 
 mod auditor;
 mod desk;
@@ -50,7 +49,7 @@ use gavel_types::{Index, NodeId};
 pub const BLOCKS_PER_CYCLE: usize = 16;
 /// Most pages filled in one duty cycle, and between two chunks of a snapshot.
 pub const FETCHES_PER_CYCLE: usize = 16;
-/// News that wait to be told, most; newer ones are dropped then.
+/// Most queued events for the operator; further ones are dropped.
 pub const NEWS_MAX: usize = 64;
 
 /// Events that the shadow reports to the operator.
@@ -58,9 +57,9 @@ pub const NEWS_MAX: usize = 64;
 pub enum ShadowNews {
     /// Verification found this node's state wrong.
     Diverged {
-        /// After this record.
+        /// The record at which the states differ.
         index: Index,
-        /// What was found.
+        /// A description of the difference.
         what: String,
     },
     /// The state of another node, which was outvoted, differs from this one's in `what`.
@@ -72,35 +71,35 @@ pub enum ShadowNews {
         /// Which file, where and how.
         what: String,
     },
-    /// A snapshot of this record has taken the place of what was damaged.
+    /// A new snapshot at this record has replaced the damaged files.
     DamageRepaired { index: Index },
     /// A snapshot is durable.
     Snapshot {
-        /// Of the state after this record.
+        /// The snapshot's last record.
         index: Index,
         /// Bytes of the state.
         raw_bytes: u64,
         /// Bytes of the file.
         file_bytes: u64,
     },
-    /// One was asked for, and the newest is as new as can be.
+    /// A snapshot was requested, but the newest one is already current.
     AlreadyThere { index: Index },
-    /// A snapshot could not be written. The node goes on, and so does its log.
+    /// A snapshot could not be written. The node keeps running and keeps its log.
     GaveUp {
-        /// The record after which it was to be.
+        /// The record at which the snapshot was attempted.
         index: Index,
         why: String,
-        /// It is tried again after so long (ms).
+        /// The delay until the next attempt (ms).
         retry_ms: u64,
     },
     /// Stored reports are lost: some sessions cannot ask for their older reports any more.
     ReportsLost { sessions: u64, why: String },
     /// A file beside the log could not be removed, or is damaged. Nothing depends on it.
     Litter {
-        /// Which, and why.
+        /// The file and the error.
         what: String,
     },
-    /// The shadow has stopped: no more snapshots, no stored reports. Orders go on.
+    /// The shadow has stopped: no more snapshots or stored reports. Trading continues.
     Stopped { why: String },
 }
 
@@ -109,7 +108,7 @@ pub enum ShadowNews {
 pub struct ShadowCounts {
     /// Snapshots written.
     pub snapshots: u64,
-    /// Snapshots given up.
+    /// Snapshot attempts that failed.
     pub snapshots_given_up: u64,
     /// Blocks of the log applied.
     pub blocks: u64,
@@ -131,9 +130,9 @@ pub struct TruncationLinks {
 pub struct ShadowLinks {
     /// How far the log is durable.
     pub durable: Watermark,
-    /// How far it is committed.
+    /// How far the log is committed.
     pub commit: Watermark,
-    /// Of a member's log, which is truncated.
+    /// Set for a cluster member, whose log can be truncated.
     pub truncation: Option<TruncationLinks>,
     /// First segment of the log that is still needed.
     pub floor: CounterWriter<SegmentNo>,
@@ -141,9 +140,9 @@ pub struct ShadowLinks {
     pub asked: Counter,
     /// From egress: pages to fill.
     pub fetches: Reader<Fetch>,
-    /// To egress.
+    /// To egress: filled pages.
     pub fetched: Writer<Fetched>,
-    /// How far it has come.
+    /// How far the shadow has applied the log.
     pub shadowed: WatermarkWriter,
     /// Index of the newest snapshot whose name is durable.
     pub snapshot: WatermarkWriter,
@@ -161,14 +160,14 @@ struct Sizes {
     given: Given,
 }
 
-/// Everything that outlives a state.
+/// The ports, links and counters that the shadow has in every [`State`].
 #[derive(Debug)]
 struct Rim<F, C> {
     files: F,
     codec: C,
     links: Outgoing,
     counts: ShadowCounts,
-    /// In a cluster.
+    /// Verification; None on a single node.
     auditor: Option<Auditor>,
     /// In a cluster: the snapshots that other members are fetching.
     needed: Option<Needed>,
@@ -176,7 +175,7 @@ struct Rim<F, C> {
     mutation: Option<crate::Mutation>,
 }
 
-/// Links on which the shadow speaks.
+/// The shadow's outgoing links.
 #[derive(Debug)]
 struct Outgoing {
     floor: CounterWriter<SegmentNo>,
@@ -207,7 +206,8 @@ impl<F, C> Rim<F, C> {
 }
 
 enum State<M, R> {
-    /// Its first duty cycle makes the machine and restores it, so that a restart does not wait.
+    /// Not started. The first duty cycle builds and restores the machine, so that the node's
+    /// startup does not wait for that.
     Fresh(Origin<R>),
     Following(alloc::boxed::Box<Following<M, R>>),
     Stopped,
@@ -246,7 +246,7 @@ pub struct ShadowPorts<R, F, C> {
     pub log: R,
     /// Files beside the log.
     pub files: F,
-    /// Packs them.
+    /// Compresses those files.
     pub codec: C,
 }
 
@@ -303,8 +303,8 @@ where
         }
     }
 
-    /// Once it has caught up with the log it pauses this long before it reads on. Without a pause,
-    /// every write of the log is followed by a read that competes with the next write.
+    /// Sets a pause between reads once the shadow has caught up with the log. Without one, every
+    /// write of the log is followed by a read that competes with the next write.
     #[must_use]
     pub fn with_read_pause(self, read_pause_ns: u64) -> Self {
         Self { read_pause_ns, ..self }
@@ -315,13 +315,13 @@ where
         self.rim.counts
     }
 
-    /// True if it has given up: an operator is told why.
+    /// True if the shadow has stopped after an error, which was reported to the operator.
     #[must_use]
     pub fn is_stopped(&self) -> bool {
         matches!(self.state, State::Stopped)
     }
 
-    /// The machine as far as it has come, once it follows the log.
+    /// The shadow's machine, while the shadow is running.
     #[must_use]
     pub fn machine(&self) -> Option<&Sessioned<M>> {
         match &self.state {
@@ -330,7 +330,7 @@ where
         }
     }
 
-    /// Plants a bug.
+    /// Plants a bug, to test the simulator's checkers.
     #[cfg(feature = "mutate")]
     pub fn plant(&mut self, mutation: crate::Mutation) {
         self.rim.mutation = Some(mutation);
@@ -351,7 +351,8 @@ where
 
     fn follow(&mut self, now: Now) -> usize {
         let State::Following(following) = &mut self.state else { return 0 };
-        // Read first: what was durable when it was asked for is at or below the limit then.
+        // Read the request count before `limit`, so that `limit` covers everything durable at the
+        // time of the request.
         let mut asked = self.asked.read();
         if let Some(auditor) = &mut self.rim.auditor {
             asked += auditor.snapshots_asked.read();
@@ -362,7 +363,7 @@ where
                 self.rim.links.tell(ShadowNews::Repaired { index: following.applied() });
             }
         }
-        // SAFETY 2: what could still be lost, or truncated, is not looked at.
+        // SAFETY 2: never apply records that could still be lost or truncated.
         let limit = self.durable.read().index.min(self.commit.read().index);
         #[cfg(feature = "mutate")]
         let limit = match self.rim.mutation {
@@ -407,7 +408,7 @@ where
         "shadow"
     }
 
-    /// Unlike a hot agent's, it may block and allocate: it runs on a housekeeping thread.
+    /// Unlike a hot agent, the shadow may block and allocate: it runs on a housekeeping thread.
     fn duty_cycle(&mut self, now: Now) -> usize {
         match &self.state {
             State::Fresh(_) => {

@@ -1,16 +1,16 @@
-//! Scrubbing: reads the kept snapshots and the log behind them again, so that damage is found
-//! before a start or a joining member needs those files.
+//! Scrubbing: re-reads the kept snapshots and the log after them, so that damage is found before a
+//! start or a joining member needs those files.
 //!
-//! The repair is a new snapshot: the shadow applied the records while they were sound. It takes the
-//! place of a damaged snapshot, or of all of the log before it. Not chosen: fetching the damaged
-//! block from another member. Each node cuts its log into other blocks, and a single node has no
+//! The repair is a new snapshot, because the shadow applied the records while they were intact. It
+//! replaces a damaged snapshot, or all of the log before it. Fetching the damaged block from
+//! another member would not work: block boundaries differ between nodes, and a single node has no
 //! peer.
 //!
 //! Inputs -> outputs: the kept files, requests of the replicator -> damage for the shadow to
-//! repair, news for the operator.
-//! Invariants: the reader of the log is put back where it was.
-//! Limits: the Plan's pace, [`LOG_STEP_BYTES`], [`REST_NS`]. A pass that was asked for is not
-//! paced.
+//! repair, events for the operator.
+//! Invariants: the log reader's position is restored after each step.
+//! Limits: the Plan's read rate, [`LOG_STEP_BYTES`], [`REST_NS`]. A requested pass is not
+//! rate-limited.
 //! Not here: writing the snapshot (following.rs); stored reports, whose damage loses no state.
 
 use super::kept::Kept;
@@ -23,20 +23,20 @@ use gavel_contract::{Codec, FileName, FileStore, LogReader};
 use gavel_journal::{LogPoint, Tail};
 use gavel_types::{Index, Nanos};
 
-/// How much of the log one step reads, and one block more at most.
+/// Log bytes read in one step; exceeded by at most one block.
 const LOG_STEP_BYTES: u64 = 256 << 10;
 
-/// Between two passes.
+/// The pause between two passes (ns).
 const REST_NS: u64 = 10_000_000_000;
 
-/// What has to be replaced.
+/// The damaged data that a new snapshot must replace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Damage {
     Snapshot(Index),
     Log,
 }
 
-/// What is to be read.
+/// The files to scrub.
 pub(super) struct Files<'a, R> {
     pub(super) snapshots: &'a [Kept],
     /// The first and the last point of the log that a start could read.
@@ -44,14 +44,14 @@ pub(super) struct Files<'a, R> {
     pub(super) tail: &'a mut Tail<R>,
 }
 
-/// One reading of all files that were kept when it began.
+/// One pass over all files that were kept when the pass began.
 #[derive(Debug)]
 struct Pass {
-    /// The snapshots that are left; the last is being read.
+    /// The snapshots still to be read; the last entry is the current one.
     snapshots: Vec<Index>,
     progress: Option<Progress>,
     at: LogPoint,
-    /// The number of the block behind the last one to read.
+    /// The number of the block after the last one to read.
     until_block: u64,
     /// The last step failed. It is tried once more, since a read may fail by chance.
     has_failed: bool,
@@ -78,7 +78,7 @@ impl Scrubber {
         self.damage
     }
 
-    /// A snapshot of this record is durable.
+    /// Called when a new snapshot is durable. It repairs any damage found so far.
     pub(super) fn on_snapshot<F, C>(&mut self, index: Index, rim: &mut Rim<F, C>) {
         if self.damage.take().is_some() {
             rim.auditor.iter_mut().for_each(|auditor| auditor.scrub.repaired.add(1));
@@ -118,7 +118,7 @@ impl Scrubber {
                 }
             }
             Err(_) if !pass.has_failed => self.pass = Some(Pass { has_failed: true, ..pass }),
-            // Another pass follows the repair: there may be more.
+            // Another pass follows the repair, in case there is more damage.
             Err((damage, what)) => {
                 self.damage = Some(damage);
                 rim.auditor.iter_mut().for_each(|auditor| auditor.scrub.found.add(1));
@@ -170,7 +170,7 @@ impl Pass {
         &mut self,
         Files { log: (oldest, _), tail, .. }: Files<'_, R>,
     ) -> Result<Option<u64>, (Damage, String)> {
-        // The part of the log that the pass had reached may have been given up meanwhile.
+        // The part of the log that the pass had reached may have been discarded meanwhile.
         if self.at.end.block_seq < oldest.end.block_seq {
             self.at = oldest;
         }

@@ -1,4 +1,4 @@
-//! What a shadow finds at its start: the state to begin with, and the snapshots that are kept.
+//! The shadow's startup: restores its initial state, and selects the snapshots to keep.
 
 use super::kept::{Kept, KeptList};
 use super::{NoTime, Rim, ShadowNews, Sizes};
@@ -15,12 +15,13 @@ pub(super) struct Restored<M> {
     pub(super) machine: Sessioned<M>,
     pub(super) point: LogPoint,
     pub(super) reports_file: u64,
-    /// The snapshot that it is; None for the log's beginning.
+    /// The snapshot that was restored; None if the shadow starts at the log's beginning.
     pub(super) snapshot: Option<Index>,
 }
 
-/// Restores the snapshot that recovery took, if there was one. Should that have become unreadable
-/// since, an older one, or the log's beginning: behind the oldest that is kept the log is there.
+/// Restores the snapshot that recovery used, if any. If that has become unreadable since, falls
+/// back to an older one or to the log's beginning; the log is complete from the oldest kept
+/// snapshot on.
 pub(super) fn restore<M: Machine, F: FileStore, C: Codec>(
     taken: Option<Index>,
     new_machine: &mut impl FnMut() -> M,
@@ -47,11 +48,11 @@ pub(super) fn restore<M: Machine, F: FileStore, C: Codec>(
     Ok(Restored { machine, point, reports_file: 0, snapshot: None })
 }
 
-/// Removes what an earlier life left half-written, and looks which snapshots stand: the one that
-/// was taken, and older ones. Newer ones are damaged, or they would have been taken. Older ones
-/// may be, too: one that an earlier start passed over, and whose removal a crash undid, would
-/// count for a good one, and the log be given up that the last good one needs. So they are read
-/// through, as many as are kept. Also says whether the log before the oldest is of no use.
+/// Removes half-written snapshots, and selects those to keep: `taken`, and older valid ones. Newer
+/// ones are damaged, or they would have been taken. Older ones are verified in full, because a
+/// crash can undo the removal of a damaged one; counting it as valid could discard log that the
+/// last valid snapshot needs. Also returns whether the log before the oldest kept snapshot is
+/// unusable.
 pub(super) fn clean_up<F: FileStore, C: Codec>(
     rim: &mut Rim<F, C>,
     sizes: &Sizes,
@@ -75,7 +76,8 @@ pub(super) fn clean_up<F: FileStore, C: Codec>(
             checked.map(|contents| contents.header)
         };
         match header {
-            // Recovery has held this log against what was given: older ones of it are ours, too.
+            // No configuration check is needed: recovery has checked this log, and these snapshots
+            // come from it.
             Ok(header) => {
                 begins_log = header.begins_log;
                 kept.push(Kept { index, point: header.point });

@@ -1,4 +1,4 @@
-//! The shadow behind a real journal on a simulated disk.
+//! Tests of the shadow following a real journal on a simulated disk.
 
 use super::*;
 use crate::snapshot::{self, Plain};
@@ -64,7 +64,8 @@ fn assert_snapshots_true(rig: &LogRig) {
     }
 }
 
-/// Asks for a session's reports until its end; returns how many came, from which number on.
+/// Fetches all reports of a session. Returns their count or, if some are gone, the oldest stored
+/// number.
 fn fetch_all(rig: &mut LogRig, slot: u32) -> Result<usize, ReportNo> {
     let end = rig.truth.sessions()[slot as usize].next_number;
     let released = rig.durable.read().index;
@@ -98,7 +99,7 @@ fn fetch_all(rig: &mut LogRig, slot: u32) -> Result<usize, ReportNo> {
 }
 
 #[test]
-fn it_follows_the_log_and_has_the_same_state() {
+fn the_shadow_follows_the_log_and_reaches_the_same_state() {
     let mut rig = rig_of(plan());
     orders(&mut rig, 50);
     let machine = rig.shadow.machine().unwrap();
@@ -108,7 +109,7 @@ fn it_follows_the_log_and_has_the_same_state() {
 }
 
 #[test]
-fn it_looks_at_nothing_that_is_not_durable() {
+fn the_shadow_applies_only_durable_records() {
     let mut rig = rig_of(plan());
     orders(&mut rig, 10);
     rig.disk.set_stalled(true);
@@ -124,7 +125,7 @@ fn it_looks_at_nothing_that_is_not_durable() {
 }
 
 #[test]
-fn snapshots_come_when_due_are_true_and_the_newest_are_kept() {
+fn correct_snapshots_are_written_when_due_and_the_newest_are_kept() {
     let mut rig = rig_of(plan());
     for round in 1..=6 {
         orders(&mut rig, 110);
@@ -138,7 +139,7 @@ fn snapshots_come_when_due_are_true_and_the_newest_are_kept() {
 }
 
 #[test]
-fn the_log_is_given_up_behind_the_oldest_kept_and_not_before_there_are_enough() {
+fn the_floor_follows_the_oldest_kept_snapshot_once_there_are_enough() {
     let mut rig = rig_of(plan());
     let mut last_floor = 0;
     for round in 1..=8 {
@@ -159,7 +160,7 @@ fn the_log_is_given_up_behind_the_oldest_kept_and_not_before_there_are_enough() 
 }
 
 #[test]
-fn an_operator_gets_a_snapshot_when_he_asks_and_hears_if_there_is_one() {
+fn a_requested_snapshot_is_written_unless_the_newest_is_current() {
     let mut plan = plan();
     plan.snapshot.every_records = 0;
     let mut rig = rig_of(plan);
@@ -232,12 +233,13 @@ fn a_restart_goes_on_from_the_snapshot_with_all_reports() {
     }
 }
 
-/// A snapshot that recovery has read may be unreadable when the shadow comes to it.
+/// A snapshot that recovery has read may be unreadable by the time the shadow starts.
 #[test]
-fn a_snapshot_that_rots_before_the_shadow_reads_it_costs_nothing_but_an_older_one() {
+fn the_shadow_falls_back_if_its_snapshot_is_damaged_after_recovery() {
     for rotten in 1..=2 {
         let mut rig = rig_of(plan());
-        // With one snapshot the log is whole; with two, the older of them leads to its end.
+        // With one snapshot the log is still complete; with two, it is complete from the older one
+        // on.
         orders(&mut rig, if rotten == 1 { 450 } else { 150 });
         let kept = snapshots(&rig);
         assert_eq!(kept.len(), if rotten == 1 { 2 } else { 1 });
@@ -258,9 +260,9 @@ fn a_snapshot_that_rots_before_the_shadow_reads_it_costs_nothing_but_an_older_on
     }
 }
 
-// Found by the simulator: one that a start had passed over was removed, and a crash undid that.
+// A crash can undo the removal of a damaged snapshot that an earlier start skipped.
 #[test]
-fn an_older_snapshot_that_rotted_does_not_count_for_a_kept_one() {
+fn a_damaged_older_snapshot_does_not_count_as_kept() {
     let mut rig = rig_of(plan());
     orders(&mut rig, 550);
     let kept = snapshots(&rig);
@@ -293,13 +295,13 @@ fn a_restart_without_snapshots_makes_all_reports_again() {
     rig.settle();
     let said = rig.truth.sessions()[1].next_number.0 as usize - 1;
     assert_eq!(fetch_all(&mut rig, 1), Ok(said));
-    // The damaged ones go once good ones stand in their place.
+    // The damaged snapshots are removed once valid ones replace them.
     orders(&mut rig, 250);
     assert_snapshots_true(&rig);
 }
 
 #[test]
-fn who_asks_for_what_the_shadow_has_not_come_to_is_answered_when_it_has() {
+fn a_fetch_ahead_of_the_shadow_waits_until_it_has_caught_up() {
     let mut rig = rig_of(plan());
     orders(&mut rig, 10);
     rig.log(order(0, rig.truth.sessions()[0].expected_seq.0, 3));
@@ -319,14 +321,15 @@ fn who_asks_for_what_the_shadow_has_not_come_to_is_answered_when_it_has() {
         page: Page::new(),
     };
     assert_eq!(rig.durable.read().index, rig.truth.applied());
-    // Served before the log is followed, so in its first turn the shadow has not come to it.
+    // Fetches are served before the log is read, so the first turn cannot answer this one.
     rig.fetches.push(fetch(rig.truth.applied()));
     rig.turn();
     assert!(rig.fetched.pop().is_none());
     rig.turn();
     let fetched = rig.fetched.pop().unwrap();
     assert_eq!((fetched.answer, fetched.page.end), (Answer::Filled, end));
-    // Numbers of an earlier session of that name are not those of one that began since.
+    // A fetch waits for the session's first record, so that it never gets the reports of an earlier
+    // session with the same id.
     orders(&mut rig, 10);
     rig.log(order(0, rig.truth.sessions()[0].expected_seq.0, 3));
     rig.journal();
@@ -365,15 +368,15 @@ fn a_log_that_is_damaged_live_stops_the_shadow_and_nothing_else() {
     assert_eq!(fetch_all(&mut rig, 0), Err(rig.truth.sessions()[0].next_number));
 }
 
-/// Whichever call to a file fails, at whatever moment: the node goes on, no snapshot is false, the
-/// floor is never above what the snapshots that stand need, and the next start finds its way.
+/// Whichever file operation fails, the node keeps running, no snapshot is wrong, the floor never
+/// passes a kept snapshot, and the next start recovers.
 #[test]
-fn whichever_call_fails_the_shadow_goes_on_and_nothing_false_stands() {
+fn any_failed_file_call_leaves_the_shadow_running_and_its_snapshots_correct() {
     for kind in [StoreFaultKind::Full, StoreFaultKind::Io] {
         let mut calls = 0;
         loop {
             let mut rig = rig_of(plan());
-            rig.turn(); // its first calls are those of a start
+            rig.turn(); // the first turn runs the shadow's startup
             let before = rig.disk.file_calls();
             rig.disk.fail_file_call_after(calls, kind);
             orders(&mut rig, 360);
@@ -404,7 +407,7 @@ fn whichever_call_fails_the_shadow_goes_on_and_nothing_false_stands() {
     }
 }
 
-/// A start whose files cannot be used serves without a shadow.
+/// If the shadow cannot use its files at startup, the node runs without it.
 #[test]
 fn whichever_call_of_a_start_fails_orders_go_on() {
     for calls in 0..12 {
@@ -424,10 +427,10 @@ fn whichever_call_of_a_start_fails_orders_go_on() {
     }
 }
 
-/// Crashes of the host, at any moment: of the snapshots that are found, the newest that is good
-/// leads to the log's state, and so does the one that was durable last.
+/// After a host crash at any moment, the last durable snapshot is still valid, and the newest valid
+/// snapshot plus the log give the right state.
 #[test]
-fn after_any_crash_the_snapshots_that_were_durable_stand() {
+fn durable_snapshots_survive_any_crash() {
     for seed in 0..60 {
         let mut random = Random::new(seed);
         let mut rig = rig_of(plan());

@@ -1,4 +1,4 @@
-//! The file's parts as bytes.
+//! The on-disk layout of a snapshot file's header and chunk marks.
 
 use super::read::BadSnapshot;
 use gavel_journal::recovery::{LogPoint, LogPointBytes};
@@ -6,22 +6,22 @@ use gavel_types::{Index, Stamp};
 use zerocopy::little_endian::{U32, U64};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 
-/// Version of the file's form that this build writes and reads.
+/// The file format version that this build writes and reads.
 pub const FORMAT_VERSION: u32 = 1;
 
-/// Newest version of a machine whose state this build writes and reads (SAFETY 22): one that says
-/// the cluster's rule of acknowledgement. A state without one is of version 2, for builds that know
-/// no other.
+/// The newest machine state version that this build writes and reads (SAFETY 22). It includes the
+/// cluster's acknowledgement rule. A state without that rule is written as version 2, so that older
+/// builds can read it.
 pub const MACHINE_VERSION: u32 = 3;
-/// The version of a state that says under which limits and rules it came to be, and no more.
+/// The state version that records limits and matching rules, but no acknowledgement rule.
 pub const MACHINE_VERSION_2: u32 = 2;
-/// The version that says neither.
+/// The state version that records no limits, matching rules or acknowledgement rule.
 pub const MACHINE_VERSION_1: u32 = 1;
 
-/// Raw bytes of every chunk but the last, which may have fewer.
+/// The uncompressed size of every chunk but the last, which may be smaller.
 pub const CHUNK_BYTES: usize = 1 << 20;
 
-/// Most packed bytes of a chunk: no codec makes much more of what it cannot pack.
+/// The largest compressed chunk; it allows for a codec's overhead on incompressible data.
 pub(super) const PACKED_BYTES_MAX: usize = CHUNK_BYTES + CHUNK_BYTES / 16;
 
 const MAGIC: [u8; 8] = *b"GVLSNAP\n";
@@ -31,27 +31,27 @@ pub(super) const END_TAG: [u8; 4] = *b"DONE";
 /// A snapshot's header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Header {
-    /// Version of the machine whose state it is.
+    /// The version of the machine state.
     pub machine: u32,
-    /// Digest of what the machine's answers depend on beside the log: of instruments and
-    /// conventions; in machine version 1 of the limits as well.
+    /// The digest of the configured instruments and conventions. In machine version 1 it covers the
+    /// limits as well.
     pub configuration: u64,
-    /// Of the last record that the state holds.
+    /// The node digest of the saved state.
     pub node_digest: u64,
     /// The book digest of that state.
     pub book_digest: u64,
-    /// Where the log goes on.
+    /// The point at which the log continues after the snapshot.
     pub point: LogPoint,
     /// The last file of stored reports that is complete with this snapshot; 0 if there is none.
     pub reports_file: u64,
-    /// Live orders, for people.
+    /// The number of live orders; informational.
     pub live_orders: u64,
-    /// Sessions, for people.
+    /// The number of session slots; informational.
     pub sessions: u32,
-    /// How the chunks are packed.
+    /// The id of the codec that compressed the chunks.
     pub codec: u8,
-    /// The log before it is of no use: the snapshot came from another node, or replaces records
-    /// that are damaged.
+    /// True if the log before this snapshot is unusable: the snapshot came from another node, or
+    /// replaces damaged records.
     pub begins_log: bool,
 }
 
@@ -62,20 +62,21 @@ impl Header {
         self.point.last
     }
 
-    /// Index of that record: the snapshot's name.
+    /// Index of the state's last record, which also names the file.
     #[must_use]
     pub const fn index(&self) -> Index {
         self.point.last.index
     }
 }
 
-/// The same for every version: so that a newer one can be told from a damaged one.
+/// The file's prefix. It is the same in every version, so that a newer format can be told from a
+/// damaged file.
 #[derive(FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
 #[repr(C)]
 struct Head {
     magic: [u8; 8],
     version: U32,
-    /// CRC32C of what is before it.
+    /// CRC32C of the preceding bytes.
     crc: U32,
 }
 
@@ -96,7 +97,7 @@ pub(super) struct HeaderBytes {
     codec: u8,
     begins_log: u8,
     reserved: [u8; 6],
-    /// CRC32C of what is before it.
+    /// CRC32C of the preceding header bytes.
     crc: U32,
 }
 
@@ -130,7 +131,7 @@ impl HeaderBytes {
         bytes
     }
 
-    /// The values, if they are those of a snapshot that this build reads.
+    /// Parses and validates a header.
     pub(super) fn read(bytes: &[u8]) -> Result<Header, BadSnapshot> {
         let damaged = |what| Err(BadSnapshot::Damaged { what, offset_bytes: 0 });
         let Ok((head, _)) = Head::ref_from_prefix(bytes) else {
@@ -173,20 +174,20 @@ impl HeaderBytes {
     }
 }
 
-/// Before each chunk, and, with another tag, behind the last.
+/// The header of a chunk or, with `END_TAG`, the file's trailer.
 #[derive(Clone, Copy, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
 #[repr(C)]
 pub(super) struct Mark {
     pub(super) tag: [u8; 4],
-    /// Of the packed bytes; at the end: of all chunks' CRCs.
+    /// CRC32C of the compressed bytes; in the trailer, of all chunks' CRCs.
     pub(super) body_crc: U32,
-    /// Raw bytes; at the end: of all chunks.
+    /// The uncompressed size; in the trailer, the total.
     pub(super) raw_bytes: U64,
-    /// Packed bytes; at the end: of all chunks.
+    /// The compressed size; in the trailer, the total.
     pub(super) packed_bytes: U64,
-    /// Number of the chunk, from 0; at the end: how many there are.
+    /// The chunk's number, from 0; in the trailer, the number of chunks.
     pub(super) chunk: U32,
-    /// CRC32C of what is before it.
+    /// CRC32C of the mark's preceding bytes.
     crc: U32,
 }
 
@@ -213,7 +214,7 @@ impl Mark {
         mark
     }
 
-    /// None if the bytes are none, or damaged.
+    /// Parses a mark. None if `bytes` is too short or the checksum is wrong.
     pub(super) fn read(bytes: &[u8]) -> Option<Self> {
         let (mark, _) = Self::read_from_prefix(bytes).ok()?;
         let good = mark.crc.get() == crc32c::crc32c(&bytes[..MARK_BYTES - CRC_BYTES]);

@@ -5,14 +5,14 @@
 //!            \ raw and packed length, CRC32C              \ chunks, raw bytes, CRC of the CRCs
 //! ```
 //!
-//! Inputs -> outputs: a machine and where the log goes on -> a file; a file -> that machine, or why
-//! it is none.
-//! Invariants: a file has its name only when all of it is durable. A state is taken from a file
-//! only if every checksum is good, nothing is missing or left over, and the state's digest is the
-//! one that the header names. No length in a file is believed before it is checked.
-//! Limits: one chunk in memory, raw and packed, whatever the file's length.
-//! Not here: when one is written and which are kept (the shadow), what a state is made of (the
-//! machine), how bytes are packed (the codec).
+//! Inputs -> outputs: a machine and its log position -> a file; a file -> that machine, or an
+//! error.
+//! Invariants: a file gets its final name only when all of it is durable. A state is accepted only
+//! if every checksum is right, no bytes are missing or left over, and its digest matches the
+//! header. Every length in a file is checked before it is used.
+//! Limits: one chunk in memory, raw and compressed, whatever the file's length.
+//! Not here: when snapshots are written and which are kept (the shadow), the content of the state
+//! (the machine), compression (the codec).
 
 mod format;
 mod read;
@@ -33,7 +33,7 @@ use alloc::vec::Vec;
 use gavel_contract::{BadState, Codec, FileName, FileStore, StoreFault};
 use gavel_types::Index;
 
-/// The codec that packs nothing.
+/// The codec that does not compress.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Plain;
 
@@ -61,7 +61,7 @@ impl Codec for Plain {
     }
 }
 
-/// The snapshots that there are, newest first.
+/// Lists the snapshots, newest first.
 ///
 /// # Errors
 /// [`StoreFault`] if the files cannot be listed.

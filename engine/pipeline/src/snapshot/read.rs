@@ -13,45 +13,42 @@ use gavel_contract::{
 };
 use gavel_types::{Index, Nanos};
 
-/// Why a file gives no state.
+/// Why a snapshot file cannot be restored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BadSnapshot {
-    /// It cannot be read.
+    /// Reading the file failed.
     Fault(StoreFault),
-    /// Its bytes are not those that were written.
+    /// The file is corrupt or truncated.
     Damaged {
         /// What is wrong.
         what: &'static str,
         offset_bytes: u64,
     },
-    /// The checksums are good, and yet it is no state.
+    /// The checksums are right, but the content is not a valid state.
     State(BadState),
-    /// The state that came of it is not the one that the header names.
+    /// The restored state's digest differs from the header's.
     Digest {
-        /// By the header.
+        /// The digest in the header.
         named: u64,
-        /// Of the state.
+        /// The digest of the restored state.
         found: u64,
     },
-    /// It has another format than this build reads.
+    /// Unsupported file format version.
     Format { version: u32 },
-    /// It is of another machine than this build has.
+    /// Unsupported machine state version.
     Machine { version: u32 },
-    /// Its chunks are packed as this build cannot.
+    /// Unsupported compression codec.
     Codec {
         /// The codec's number.
         codec: u8,
     },
-    /// It was taken under what this start was not given.
-    Configuration {
-        /// What differs.
-        difference: Difference,
-    },
+    /// The snapshot was written under an incompatible configuration.
+    Configuration { difference: Difference },
 }
 
 impl BadSnapshot {
-    /// True if an older one may serve instead; false if it is whole, and meant for another build or
-    /// configuration.
+    /// True if the file is damaged, so that an older snapshot may be used instead. False if it is
+    /// intact but for another build or configuration.
     #[must_use]
     pub const fn is_damage(&self) -> bool {
         matches!(self, Self::Fault(_) | Self::Damaged { .. } | Self::State(_) | Self::Digest { .. })
@@ -91,7 +88,7 @@ impl core::fmt::Display for BadSnapshot {
 
 impl core::error::Error for BadSnapshot {}
 
-/// What a snapshot that was read through holds.
+/// The header and totals of a snapshot that was read completely.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Contents {
     pub header: Header,
@@ -99,18 +96,16 @@ pub struct Contents {
     pub file_bytes: u64,
     /// Bytes of the state.
     pub raw_bytes: u64,
-    /// Chunks.
     pub chunks: u32,
 }
 
-/// What a restored snapshot holds, and what it cost.
+/// The result of restoring a snapshot, with timings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Read {
-    /// What it holds.
     pub contents: Contents,
-    /// Time for reading, checking and unpacking.
+    /// Time for reading, checking and decompressing.
     pub reading: Nanos,
-    /// Time for making a state of it.
+    /// Time for rebuilding the machine's state.
     pub restoring: Nanos,
 }
 
@@ -137,7 +132,7 @@ pub(super) fn header_of(
     Ok(header)
 }
 
-/// Reads a snapshot through and checks every checksum, without making a state of it.
+/// Reads a whole snapshot and verifies every checksum, without restoring it.
 ///
 /// # Errors
 /// [`BadSnapshot`].
@@ -160,8 +155,9 @@ pub(super) fn check_file<F: FileStore, C: Codec>(
     source.finish()
 }
 
-/// Makes a snapshot's state the machine's, which was just made for what is `given`: the same
-/// instruments and conventions, and limits that are no smaller. `clock` tells what it cost.
+/// Restores a snapshot into `machine`, which must be newly built for `given`. The snapshot must
+/// have the same instruments and conventions, and limits that are no larger. `clock` is used for
+/// timings.
 ///
 /// # Errors
 /// [`BadSnapshot`]; the machine is to be thrown away then.
@@ -182,7 +178,7 @@ pub fn restore<M: Machine, F: FileStore, C: Codec>(
         if source.bad.is_none() {
             given.compare(&machine.regime().limits).map_err(differs)?;
         }
-        // What the source found is nearer to the cause than what the machine made of it.
+        // Prefer the file's error: it is closer to the cause than the machine's.
         return Err(source.bad.unwrap_or(BadSnapshot::State(bad)));
     }
     if source.raw_used < source.raw.len() {
@@ -202,8 +198,8 @@ pub fn restore<M: Machine, F: FileStore, C: Codec>(
     Ok(Read { contents, reading, restoring })
 }
 
-/// Looks whether the state that a header tells of is one of what is given. A state of before states
-/// said their limits is restored under those that its header's digest stands for.
+/// Checks the header's configuration against `given`. A version 1 state does not record its limits,
+/// so they are recovered from the header's digest and set on the machine.
 fn prepare<M: Machine>(
     header: &Header,
     given: &Given,
@@ -236,7 +232,7 @@ impl Default for Progress {
     }
 }
 
-/// One step of [`check`]: reads the chunk at `progress`. None if the file ends there, as it should.
+/// One step of [`check`]: reads the chunk at `progress`. Returns None at a valid end of file.
 ///
 /// # Errors
 /// [`BadSnapshot`].
@@ -348,7 +344,7 @@ impl<'a, F: FileStore, C: Codec> Source<'a, F, C> {
         Ok(true)
     }
 
-    /// Checks that the file ends as it should, and that all of the state was taken.
+    /// Checks the end mark's totals, and that no data follows it.
     fn finish(mut self) -> Result<Contents, BadSnapshot> {
         let end = self.mark()?;
         let right = end.tag == END_TAG

@@ -1,14 +1,14 @@
 //! Adopts a snapshot received from another node.
 //!
 //! ```text
-//! snap-<index>.gvs.part   as it came: its header says where *that* node's log goes on
-//!   -> checked -> this node's log is truncated behind it -> restart -> snap-<index>.gvs
+//! snap-<index>.gvs.part   as received: its header has a position in the *sender's* log
+//!   -> checked -> the local log is truncated to it -> restart -> snap-<index>.gvs
 //! ```
 //!
 //! Inputs -> outputs: a received file -> whether it is complete and matches this configuration; a
 //! position in this node's log -> the same state under a local header.
-//! Invariants: a file has its name only when all of it is durable; a crash at any moment leaves
-//! either the part, from which the same is done again, or the snapshot.
+//! Invariants: a file gets its final name only when all of it is durable. A crash at any moment
+//! leaves either the finished snapshot, or the `.part` file from which adoption is repeated.
 //! Limits: [`CHUNK_BYTES`] in memory.
 //! Not here: stored reports, which are not transferred. A request for older reports is rejected
 //! with the oldest available number.
@@ -22,7 +22,7 @@ use gavel_journal::LogPoint;
 use gavel_types::Index;
 use zerocopy::IntoBytes;
 
-/// Reads what came through, and looks whether this node may have it.
+/// Verifies a received snapshot's checksums, and that it matches this node's configuration.
 ///
 /// # Errors
 /// [`BadSnapshot`].
@@ -34,7 +34,7 @@ pub(crate) fn check_received<F: FileStore, C: Codec>(
 ) -> Result<Header, BadSnapshot> {
     let header = check_file(files, codec, FileName::SnapshotPart(index), index)?.header;
     let (logged, given) = (header.configuration, given.instruments());
-    // Before states said their limits they were part of the digest: a start looks closer.
+    // A version 1 digest also covers the limits, so it is left for recovery to check.
     if header.machine != MACHINE_VERSION_1 && logged != given {
         let difference = Difference::Configuration { logged, given };
         return Err(BadSnapshot::Configuration { difference });
@@ -42,8 +42,8 @@ pub(crate) fn check_received<F: FileStore, C: Codec>(
     Ok(header)
 }
 
-/// Gives this node the snapshot that came: its log goes on at this point, and has nothing before.
-/// Older snapshots go: the log does not lead from them to here.
+/// Installs the received snapshot as the start of this node's log, which continues at `point`.
+/// Removes the older snapshots, because the log no longer connects them to this one.
 ///
 /// # Errors
 /// [`BadSnapshot`] if the file cannot be read or written.

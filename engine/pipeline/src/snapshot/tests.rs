@@ -1,4 +1,4 @@
-//! The file, byte by byte; and a disk that fails.
+//! Tests of snapshot files: round trips, corruption of any byte, and a failing disk.
 
 use super::format::{HEADER_BYTES, Mark};
 use super::*;
@@ -12,7 +12,7 @@ use gavel_journal::recovery::LogPoint;
 use gavel_types::{Command, LogRecord, Nanos, Stamp, Term};
 use zerocopy::IntoBytes;
 
-/// A machine whose state is about so many words.
+/// A machine whose state is about `words` 8-byte words long.
 fn machine(words: usize) -> Sessioned<Tally> {
     let orders = (0..words as u64).map(|n| n.wrapping_mul(0x9E37_79B9_7F4A_7C15)).collect();
     let mut machine = Sessioned::new(&plan().session, Tally { orders, ..Tally::default() });
@@ -61,8 +61,8 @@ fn restored(disk: &MemoryDisk) -> Result<Sessioned<Tally>, BadSnapshot> {
 }
 
 #[test]
-fn a_state_comes_back_whatever_its_length() {
-    // Less than a chunk, about one, several: the sessions' part makes up the odd bytes.
+fn a_state_of_any_length_round_trips_through_a_snapshot() {
+    // Less than a chunk, about one, and several. The session state adds a few more bytes.
     let chunk = CHUNK_BYTES / 8;
     for words in [0, 1, 100, chunk - 8, chunk - 4, chunk - 3, chunk, 3 * chunk + 17] {
         let machine = machine(words);
@@ -78,7 +78,7 @@ fn a_state_comes_back_whatever_its_length() {
 }
 
 #[test]
-fn no_bit_can_turn() {
+fn any_flipped_bit_in_a_snapshot_is_detected() {
     let disk = written(&machine(40));
     let bytes = disk.file_bytes(NAME).unwrap();
     for bit in 0..bytes.len() * 8 {
@@ -125,14 +125,14 @@ fn a_chunk_can_be_neither_left_out_nor_swapped() {
     let shorter: Vec<u8> = [head, parts[0], parts[1], parts[3]].concat();
     disk.put_file(NAME, shorter);
     restored(&disk).map(|_| ()).expect_err("a chunk is missing");
-    // The last one, so that every chunk that is there has its number.
+    // Leave out the last chunk, so that the remaining ones are still numbered correctly.
     let end = &bytes[bytes.len() - size_of::<Mark>()..];
     disk.put_file(NAME, [head, parts[0], parts[1], parts[2], end].concat());
     check(&mut disk.files(), &mut Plain, Index(7)).expect_err("the last chunk is missing");
 }
 
 #[test]
-fn lengths_of_a_forger_are_not_believed() {
+fn invalid_chunk_lengths_are_refused_despite_valid_checksums() {
     // Invalid chunk headers with valid checksums.
     let disk = written(&machine(40));
     let bytes = disk.file_bytes(NAME).unwrap();
@@ -146,7 +146,7 @@ fn lengths_of_a_forger_are_not_believed() {
 }
 
 #[test]
-fn what_is_whole_but_not_ours_is_not_called_damaged() {
+fn a_snapshot_of_another_configuration_or_format_is_not_reported_as_damaged() {
     let machine = machine(5);
     let disk = written(&machine);
     let mut other = plan();
@@ -190,7 +190,7 @@ fn another_machine_or_codec_is_named_and_not_called_damaged() {
 }
 
 #[test]
-fn a_state_that_is_not_the_one_named_is_refused() {
+fn a_state_that_does_not_match_its_header_is_refused() {
     let machine = machine(5);
     let disk = MemoryDisk::new(4_096);
     let good = header_of(&machine);
@@ -210,7 +210,7 @@ fn a_state_that_is_not_the_one_named_is_refused() {
 }
 
 #[test]
-fn another_snapshots_file_under_this_name_is_not_it() {
+fn a_snapshot_under_the_wrong_file_name_is_refused() {
     let disk = written(&machine(5));
     let bytes = disk.file_bytes(NAME).unwrap();
     disk.put_file(FileName::Snapshot(Index(9)), bytes);
@@ -219,7 +219,7 @@ fn another_snapshots_file_under_this_name_is_not_it() {
 }
 
 #[test]
-fn whichever_call_fails_there_is_no_snapshot_of_that_name() {
+fn a_failed_write_leaves_no_file_under_the_snapshots_final_name() {
     let machine = machine(2 * CHUNK_BYTES / 8);
     for kind in [StoreFaultKind::Full, StoreFaultKind::Io] {
         let mut failed = 0;

@@ -19,7 +19,7 @@ pub(crate) struct Written {
 /// does not starve other work.
 ///
 /// # Errors
-/// [`StoreFault`]: what there is of it then is to be removed.
+/// [`StoreFault`]; the caller must then remove the partial file.
 pub(crate) fn write<F: FileStore, C: Codec>(
     files: &mut F,
     codec: &mut C,
@@ -52,7 +52,7 @@ pub(crate) fn write<F: FileStore, C: Codec>(
     Ok(Written { file_bytes, ..written })
 }
 
-/// Takes a state, chunk by chunk. After a fault it takes nothing more.
+/// Compresses and writes a state, chunk by chunk. After a fault it ignores further input.
 pub(crate) struct Sink<'a, F, C> {
     files: &'a mut F,
     codec: &'a mut C,

@@ -1,10 +1,10 @@
-//! Compaction waits for members that are behind, within a bound.
+//! Delays log compaction for lagging members, within a bound.
 //!
-//! Inputs -> outputs: the first segment that snapshots need, the one that members need -> the
-//! first segment that the journal keeps.
-//! Invariants: that never falls, and is never above what snapshots need.
-//! Limits: `retain_bytes`, but for a member that catches up by a snapshot. A restart gives up what
-//! was kept for members.
+//! Inputs -> outputs: the first segment that snapshots need, the one that members need -> the first
+//! segment that the journal keeps.
+//! Invariants: the first kept segment never falls, and is never above what snapshots need.
+//! Limits: `retain_bytes`, except for a member that catches up from a snapshot. A restart releases
+//! the segments that were kept for members.
 
 use gavel_contract::{ClusterPlan, Plan, SegmentNo};
 use gavel_link::{Counter, CounterWriter, counter};
@@ -16,7 +16,7 @@ pub(crate) struct Retention {
 }
 
 impl Retention {
-    /// Puts itself between the shadow and the journal's `floor`.
+    /// Inserts retention between the shadow and the journal, by replacing the journal's `floor`.
     pub(crate) fn before(floor: &mut Counter<SegmentNo>, plan: &Plan, of: &ClusterPlan) -> Self {
         let (writer, reader) = counter();
         let segments_max = of.retain_bytes / plan.journal.segment_bytes;
@@ -28,7 +28,8 @@ impl Retention {
         self.floor.at()
     }
 
-    /// `needed` is kept within the bound, and `held` in any case.
+    /// Raises the floor. Segments from `needed` on are kept within the bound, and those from `held`
+    /// on regardless of it.
     pub(super) fn keep_from(&mut self, needed: SegmentNo, held: Option<SegmentNo>) {
         let most = self.of_snapshots.read().0;
         let floor = SegmentNo(needed.0.clamp(most.saturating_sub(self.segments_max), most));

@@ -4,8 +4,8 @@
 //! once it is complete, whether it is valid for this node.
 //! Invariants: a snapshot is reported complete only when it is durable, its checksums are right and
 //! its configuration matches. A transfer resumes after a restart.
-//! Limits: one snapshot from elsewhere at a time; one part in memory.
-//! Not here: what is fetched from whom (replication); how the log is truncated (its journal).
+//! Limits: one incoming snapshot at a time; one part in memory.
+//! Not here: choosing the snapshot and the peer (replication); truncating the log (the journal).
 
 use crate::configuration::Given;
 use crate::snapshot;
@@ -24,17 +24,17 @@ pub(super) struct Snapshots<F, C> {
     codec: C,
     links: SnapshotEnds,
     given: Given,
-    /// The newest of this node's own whose name is durable.
+    /// The index of this node's newest durable snapshot.
     newest: Watermark,
-    /// That, and where the log begins, as they were told.
+    /// The newest snapshot and the log's base, as last reported to the replicator.
     told: (Index, Index),
-    /// The last that was handed out, and its length.
+    /// The index and file length of the snapshot last served to a peer.
     handed: (Index, u64),
-    /// The last one that was suspected.
+    /// The last snapshot suspected of damage, so that each is reported once.
     repeated: Index,
     /// The files may be damaged, and the replicator has not been told.
     pub(super) is_suspect: bool,
-    /// What comes, and how much of it is here.
+    /// The index of the incoming snapshot, and the bytes received so far.
     coming: Option<(Index, u64)>,
 }
 
@@ -61,20 +61,20 @@ impl<F: FileStore, C: Codec> Snapshots<F, C> {
         }
     }
 
-    /// Does what is asked for; the log can be read from behind `base` on.
+    /// Handles the replicator's requests. The log is readable after `base`.
     pub(super) fn cycle(&mut self, base: Stamp) -> usize {
         self.tell_kept(base);
         if self.links.news.has_room(3) && core::mem::take(&mut self.is_suspect) {
             self.links.news.push(SnapshotNews::Suspect);
         }
         let mut work = 0;
-        // An ask may have two answers.
+        // One request may produce two answers.
         while work < PARTS_PER_CYCLE && self.links.news.has_room(2) {
             let Some(ask) = self.links.asks.pop() else { break };
             work += 1;
             match ask {
                 SnapshotAsk::Read(to, mut part) => {
-                    // What cannot be read is as good as gone.
+                    // An unreadable file is reported as missing.
                     if self.read(&mut part).is_err() {
                         part.file_bytes = 0;
                         part.bytes.clear();
@@ -107,7 +107,7 @@ impl<F: FileStore, C: Codec> Snapshots<F, C> {
                 self.links.news.push(SnapshotNews::Kept { snapshot, base });
                 self.told = now;
             }
-            // It is tried again in the next cycle, after a repair if need be.
+            // The next cycle retries, after a repair if need be.
             Err(_) => self.is_suspect |= core::mem::replace(&mut self.repeated, now.0) != now.0,
         }
     }
@@ -135,7 +135,8 @@ impl<F: FileStore, C: Codec> Snapshots<F, C> {
         Ok(())
     }
 
-    /// How much of a snapshot is here. What there is of others goes.
+    /// Returns how many bytes of this snapshot were already received. Removes partial files of
+    /// other snapshots.
     fn resume(&mut self, index: Index) -> Result<u64, StoreFault> {
         self.coming = None;
         let mut bytes = 0;
@@ -164,7 +165,7 @@ impl<F: FileStore, C: Codec> Snapshots<F, C> {
         self.links.news.push(match verdict {
             Some(last) if last.term == mark.term => SnapshotNews::Whole(last),
             _ => {
-                // It is begun anew, or another one is.
+                // Remove the file: the transfer restarts, with this snapshot or another.
                 let _ = self.files.remove(FileName::SnapshotPart(mark.index));
                 SnapshotNews::Failed(mark)
             }
@@ -185,7 +186,7 @@ impl<F: FileStore, C: Codec> Snapshots<F, C> {
         Ok(())
     }
 
-    /// All of it is here: the last record that it holds, if it is what it should be.
+    /// Syncs and verifies a completely received snapshot. Returns its last record if it is valid.
     fn settle(&mut self, index: Index) -> Option<Stamp> {
         self.files.sync(FileName::SnapshotPart(index)).ok()?;
         self.files.sync_directory().ok()?;

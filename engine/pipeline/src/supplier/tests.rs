@@ -1,5 +1,5 @@
-//! A snapshot from one member to another, as their replicators carry it; and what a start makes of
-//! it, whatever fails on the way.
+//! Tests of a snapshot's transfer between members, and of its installation at the next start, with
+//! faults along the way.
 
 use crate::testing::{MemberRig, negotiate, order};
 use crate::{RestartCause, StartRefusal};
@@ -40,7 +40,7 @@ fn ask(rig: &mut MemberRig, ask: SnapshotAsk) -> SnapshotNews {
     rig.member.links.snapshots.news.pop().expect("each ask has its answer")
 }
 
-/// Carries the snapshot over; what the receiver makes of it.
+/// Transfers the snapshot, and returns the receiver's verdict.
 fn carry(from: &mut MemberRig, to: &mut MemberRig, mark: LogId, damages: bool) -> SnapshotNews {
     let SnapshotNews::Resumed(_, mut offset_bytes) = ask(to, SnapshotAsk::Resume(mark)) else {
         panic!("it says how much there is")
@@ -64,7 +64,7 @@ fn carry(from: &mut MemberRig, to: &mut MemberRig, mark: LogId, damages: bool) -
     }
 }
 
-/// The log is truncated behind a snapshot that is here.
+/// Truncates the log to the received snapshot, and requests the restart.
 fn truncate(rig: &mut MemberRig, last: Stamp) {
     let generation = rig.member.found.generation + 1;
     rig.input(FromReplicator::Restore { last, generation });
@@ -77,9 +77,9 @@ fn truncate(rig: &mut MemberRig, last: Stamp) {
 }
 
 #[test]
-fn a_member_goes_on_behind_another_ones_snapshot() {
+fn a_member_continues_from_a_received_snapshot() {
     let (mut from, mark) = giver();
-    // One has nothing, the other the beginning, of which the end is not decided.
+    // The receiver's log is empty, or has a prefix whose end is uncommitted.
     for own in [0, 25] {
         let mut to = MemberRig::new();
         to.append(&records(1, own + 1));
@@ -108,13 +108,13 @@ fn a_member_goes_on_behind_another_ones_snapshot() {
 }
 
 #[test]
-fn what_is_damaged_on_its_way_is_no_snapshot() {
+fn a_snapshot_damaged_in_transfer_is_refused() {
     let (mut from, mark) = giver();
     let mut to = MemberRig::new();
     assert_eq!(carry(&mut from, &mut to, mark, true), SnapshotNews::Failed(mark));
     assert!(!to.disk.file_names().contains(&FileName::SnapshotPart(mark.index)));
     assert!(matches!(carry(&mut from, &mut to, mark, false), SnapshotNews::Whole(_)));
-    // The log was not truncated: the next start has what it had, and what came.
+    // The log was not truncated, so a restart keeps the old state and the received file.
     let mut to = to.restart(2);
     assert_eq!(to.applied(), 0);
     let resumed = ask(&mut to, SnapshotAsk::Resume(mark));
@@ -122,7 +122,7 @@ fn what_is_damaged_on_its_way_is_no_snapshot() {
 }
 
 #[test]
-fn a_start_that_fails_on_the_way_is_gone_on_with_by_the_next() {
+fn an_interrupted_snapshot_installation_is_completed_by_the_next_start() {
     let (mut from, mark) = giver();
     let mut to = MemberRig::new();
     let SnapshotNews::Whole(last) = carry(&mut from, &mut to, mark, false) else { panic!("whole") };

@@ -24,7 +24,7 @@ use gavel_types::{
 const SEGMENT_BYTES: u64 = 32 << 10;
 const BLOCK_BYTES: usize = 4 << 10;
 
-/// A plan with small everything.
+/// A plan with small limits.
 pub(crate) fn plan() -> Plan {
     let keepalive_ms = (100, 60_000);
     Plan {
@@ -84,7 +84,7 @@ pub(crate) fn negotiate(n: u64) -> Command {
     Command::negotiate(SessionSlot::NONE, SeqNo(0), &body)
 }
 
-/// An order that is answered by so many reports.
+/// An order that the test machine answers with `reports` reports.
 pub(crate) fn order(slot: u32, seq: u64, reports: u64) -> Command {
     let body = NewOrder {
         cl_ord_id: ClOrdId(u64::from(slot) << 32 | seq),
@@ -110,7 +110,7 @@ pub(crate) fn order(slot: u32, seq: u64, reports: u64) -> Command {
 
 type ShadowOf = Shadow<Tally, MemoryReader, MemoryFiles, Plain, fn() -> Tally>;
 
-/// Hears nothing.
+/// An outbox that discards all reports.
 pub(crate) struct Deaf;
 
 impl Outbox for Deaf {
@@ -121,7 +121,7 @@ impl Outbox for Deaf {
     fn push(&mut self, _report: Report) {}
 }
 
-/// A log, the machine that it stands for, and a shadow.
+/// A journal on a simulated disk, a reference machine, and a shadow.
 pub(crate) struct LogRig {
     pub(crate) plan: Plan,
     pub(crate) disk: MemoryDisk,
@@ -143,14 +143,15 @@ pub(crate) struct LogRig {
 }
 
 impl LogRig {
-    /// A new disk.
+    /// A rig on an empty disk.
     pub(crate) fn new(plan: Plan) -> Self {
         let disk = MemoryDisk::new(plan.journal.segment_bytes);
         disk.set_pace(Pace::AtOnce);
         Self::over(plan, disk, 1, None, Sessioned::new(&super::plan().session, Tally::default()))
     }
 
-    /// Goes on where the log ends. The truth is not taken from the disk.
+    /// A rig that continues the log on `disk`. The reference machine `truth` is passed in, not
+    /// recovered.
     fn over(
         plan: Plan,
         disk: MemoryDisk,
@@ -223,7 +224,7 @@ impl LogRig {
         }
     }
 
-    /// The process ends, and another one goes on with the disk as a crash of the host leaves it.
+    /// Simulates a host crash and a restart.
     pub(crate) fn restart(self, snapshot: Option<Index>) -> Self {
         let disk = self.disk.crash(1);
         self.restart_on(disk, snapshot)
@@ -255,7 +256,7 @@ impl LogRig {
         self.records.push(record);
     }
 
-    /// Gives the journal its turns until it rests.
+    /// Runs the journal for enough duty cycles to become idle.
     pub(crate) fn journal(&mut self) {
         for _ in 0..50 {
             self.now.0 += 10_000;
@@ -264,12 +265,12 @@ impl LogRig {
         assert!(self.journal.fault().is_none());
     }
 
-    /// Gives the shadow one turn.
+    /// Runs one duty cycle of the shadow.
     pub(crate) fn turn(&mut self) -> usize {
         self.shadow.duty_cycle(Now { mono: self.now, utc: self.now })
     }
 
-    /// Until all that was logged is durable, and the shadow has come as far.
+    /// Runs until everything logged is durable and the shadow has applied it.
     pub(crate) fn settle(&mut self) {
         for _ in 0..10_000 {
             self.journal();
@@ -281,7 +282,7 @@ impl LogRig {
         panic!("it never settles");
     }
 
-    /// Everything that the shadow had to say.
+    /// Takes the shadow's queued events.
     pub(crate) fn news(&mut self) -> Vec<ShadowNews> {
         core::iter::from_fn(|| self.news.pop()).collect()
     }

@@ -30,7 +30,7 @@ impl Clock for Still {
     }
 }
 
-/// Three voters, of which this is one.
+/// The plan for member `node` in a cluster of three voters.
 pub(crate) fn cluster(node: u8) -> ClusterPlan {
     let member = |node| MemberPlan {
         node: NodeId(node),
@@ -51,7 +51,7 @@ pub(crate) fn cluster(node: u8) -> ClusterPlan {
     }
 }
 
-/// Where clients find a member.
+/// A member's order entry address.
 pub(crate) fn orders(node: u8) -> SocketAddr {
     SocketAddr::from(([10, 0, 0, node], 9_010))
 }
@@ -87,7 +87,7 @@ pub(crate) fn alone(
     }
 }
 
-/// So many turns for all agents of a node, a millisecond each.
+/// Runs `count` duty cycles of all agents of a node, a millisecond apart.
 pub(crate) fn turns(node: &mut Node, count: u64) {
     for ms in 1..=count {
         let now = Nanos(ms * 1_000_000);
@@ -116,13 +116,13 @@ pub(crate) struct MemberRig {
 }
 
 impl MemberRig {
-    /// On a new disk.
+    /// A member on an empty disk.
     pub(crate) fn new() -> Self {
         let disk = MemoryDisk::new(plan().journal.segment_bytes);
         Self::on(disk, 1, None).expect("a new disk is served")
     }
 
-    /// On a new disk, and its clients need keys.
+    /// A member on an empty disk that requires client keys.
     pub(crate) fn guarded() -> Self {
         let mut plan = member_plan();
         plan.session.needs_credentials = true;
@@ -130,7 +130,7 @@ impl MemberRig {
         Self::under(&plan, disk, 1, None).expect("a new disk is served")
     }
 
-    /// On this disk.
+    /// A member recovered from `disk`.
     pub(crate) fn on(
         disk: MemoryDisk,
         incarnation: u64,
@@ -163,7 +163,7 @@ impl MemberRig {
         Ok(Self { node, member, net, disk, now: Nanos(0), term: Term(0) })
     }
 
-    /// The process ends, and another one begins on the disk as a crash of the host leaves it.
+    /// Simulates a host crash and a restart.
     pub(crate) fn restart(self, incarnation: u64) -> Self {
         let disk = self.disk.crash(1);
         let vote = Some(self.vote());
@@ -171,13 +171,13 @@ impl MemberRig {
         Self::on(disk, incarnation, vote).expect("what was durable is served")
     }
 
-    /// A vote that is written now.
+    /// The content that a vote written now would have.
     pub(crate) fn vote(&self) -> Vouched {
         let mark = DurableMark::told(self.member.marks.read());
         Vouched { mark, term: self.term, generation: Default::default() }
     }
 
-    /// Turns for all agents until nothing moves.
+    /// Runs all agents until they are idle.
     pub(crate) fn settle(&mut self) {
         let mut still = 0;
         for _ in 0..100_000 {
@@ -186,7 +186,7 @@ impl MemberRig {
             let now = Now { mono: self.now, utc: self.now };
             let work = work(&mut self.node, now) + self.member.supplier.duty_cycle(now);
             still = if work == 0 { still + 1 } else { 0 };
-            // Longer than a log is idle before it is sealed.
+            // Wait longer than the idle time after which the journal seals the log.
             if still > 10 {
                 return;
             }
@@ -198,7 +198,7 @@ impl MemberRig {
         self.hear(term, leads_from.map(|_| NodeId(0)), leads_from);
     }
 
-    /// It hears that another node leads.
+    /// Tells the node that `leader` leads in `term`.
     pub(crate) fn hear_of(&mut self, term: u64, leader: u8) {
         self.hear(term, Some(NodeId(leader)), None);
     }
@@ -210,7 +210,7 @@ impl MemberRig {
         self.member.links.to_gateway.push(standing);
     }
 
-    /// It is elected, and says its first record.
+    /// Makes the node leader in `term`, and proposes its first record.
     pub(crate) fn lead(&mut self, term: u64, last: u64) {
         self.stand(term, Some(Index(last + 1)));
         self.input(FromReplicator::Lead { term: Term(term) });
@@ -229,14 +229,14 @@ impl MemberRig {
         self.member.links.inputs.push(input);
     }
 
-    /// All up to here is committed, and may be said.
+    /// Commits and releases the log up to `index`.
     pub(crate) fn commit(&mut self, index: u64) {
         let at = LogPosition { generation: 0, index: Index(index) };
         self.member.links.commit.raise(at);
         self.member.links.release.raise(at);
     }
 
-    /// All up to `held` is on a disk and in a majority's memories; up to `index` it may be said.
+    /// Releases the log up to `index`, and marks it as held by a majority up to `held`.
     pub(crate) fn release(&mut self, index: u64, held: u64) {
         let at = |index| LogPosition { generation: 0, index: Index(index) };
         self.member.links.held.raise(at(held));
@@ -247,7 +247,7 @@ impl MemberRig {
         self.member.links.lease.hold_until(Nanos(self.now.0 + ns));
     }
 
-    /// What it stamped as leader since the last call.
+    /// The records that the node stamped as leader since the last call.
     pub(crate) fn stamped(&mut self) -> Vec<LogRecord> {
         let records = core::iter::from_fn(|| self.member.links.records.pop());
         records.filter(|record| *record != END_OF_TERM).collect()

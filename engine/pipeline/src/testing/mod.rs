@@ -12,7 +12,7 @@ pub(crate) use tally::{Tally, report};
 
 use gavel_types::SessionUuid;
 
-/// A session's name.
+/// The id of test session `n`.
 pub(crate) fn uuid(n: u64) -> SessionUuid {
     let mut bytes = [0x5E; 16];
     bytes[..8].copy_from_slice(&n.to_le_bytes());

@@ -9,10 +9,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 const ESTABLISH_BYTES: usize = PREAMBLE_BYTES + 165;
-/// Where a frame names the version of its schema.
+/// The offset of the schema version in a frame.
 const VERSION_AT: usize = 12;
 
-/// What a client was told, as far as tests ask.
+/// A message that a client received, reduced to the fields that tests check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Heard {
     Negotiated,
@@ -41,7 +41,7 @@ struct State {
     opened: u64,
 }
 
-/// Both ports, and the clients.
+/// A fake network: a node's ingress and egress ports, and the clients' ends.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Net(Arc<Mutex<State>>);
 
@@ -54,7 +54,7 @@ impl Net {
         self.lock().now = now;
     }
 
-    /// A client connects, in this slot.
+    /// Opens a client connection in this slot.
     pub(crate) fn connect(&self, slot: u32) -> ConnId {
         let mut state = self.lock();
         state.opened += 1;
@@ -96,7 +96,7 @@ impl Net {
         self.say(conn, |out| client::encode_establish(&message, out));
     }
 
-    /// The same, from a client that was generated from version 1.
+    /// Sends Establish as a client of schema version 1.
     pub(crate) fn establish_early(&self, conn: ConnId, session: u64) {
         self.establish(conn, session, 1, LastReport::default());
         let mut state = self.lock();
@@ -115,8 +115,8 @@ impl Net {
         self.lock().pipes[&conn.0].is_finished
     }
 
-    /// What the client's reports since the last call say of their records: which, how far the log
-    /// was committed, and which rule was met.
+    /// The record index, commit index and acknowledgement rule of each report received since the
+    /// last call.
     pub(crate) fn met(&self, conn: ConnId) -> Vec<(u64, u64, AckRule)> {
         let told = std::mem::take(&mut self.lock().pipes.get_mut(&conn.0).unwrap().told);
         let mut rest = &told[..];
@@ -131,7 +131,7 @@ impl Net {
         met
     }
 
-    /// What the client was told since the last call; whole frames only.
+    /// The messages that the client received since the last call. They must be whole frames.
     pub(crate) fn heard(&self, conn: ConnId) -> Vec<Heard> {
         let told = std::mem::take(&mut self.lock().pipes.get_mut(&conn.0).unwrap().told);
         let mut rest = &told[..];

@@ -1,5 +1,5 @@
-//! A machine that remembers every order, and answers each by as many reports as it asks for, two
-//! in a turn: it pauses whatever room there is, as a machine may.
+//! A fake machine that remembers every order and answers one of quantity n with n reports. It
+//! pauses after every two reports even if the outbox has space, as any machine may.
 
 use core::cell::RefCell;
 use gavel_contract::{BadState, Machine, Outbox, StateSink, StateSource, StepResult};
@@ -9,20 +9,20 @@ use gavel_types::{
 };
 use xxhash_rust::xxh3::Xxh3Default;
 
-/// Its state grows by a word an order.
+/// The fake machine. Its state grows by 8 bytes per order.
 #[derive(Debug, Default)]
 pub(crate) struct Tally {
     pub(crate) orders: Vec<u64>,
-    /// Reports that are owed, and of which order.
+    /// The paused order's stamp and session, and the number of reports still to produce.
     pub(crate) owed: Option<(Stamp, SessionSlot, u64)>,
-    /// Records that it was shown before they were its turn.
+    /// The records that were passed to `prefetch`.
     pub(crate) shown: RefCell<Vec<Index>>,
 }
 
-/// Reports that are made in one turn.
+/// Reports produced between two pauses.
 const TURN: u64 = 2;
 
-/// A report of this many bytes on the wire as any other New.
+/// A New report for the order `name`. All such reports have the same encoded length.
 pub(crate) fn report(stamp: Stamp, session: SessionSlot, name: u64) -> Report {
     let order = OrderState {
         order_id: OrderId(name),

@@ -98,12 +98,12 @@ pub(crate) fn phase(phase: TradingPhase) -> SetPhase {
     SetPhase { request_id: 1, reference: Price::NULL, symbol: SYMBOL, phase, reserved: [0; 3] }
 }
 
-/// A body of which every field may be zero.
+/// A command body with every field zero.
 pub(crate) fn zeroed<T: TryFromBytes>() -> T {
     T::try_read_from_prefix(&Command::new_zeroed().body).ok().unwrap().0
 }
 
-/// Reports, and the room for more.
+/// An outbox with limited space: the reports so far, and the free slots.
 struct Narrow(Vec<Report>, usize);
 
 impl Outbox for Narrow {
@@ -177,7 +177,7 @@ impl Cluster {
         self.reports.extend(reports.into_iter().filter(Report::is_sequenced).map(client));
     }
 
-    /// Goes on from a snapshot.
+    /// Restarts from a snapshot of the current state.
     pub(crate) fn restart(&mut self) {
         self.fast.machine().verify();
         restart(&mut self.fast, Book::new(&self.plan));
@@ -236,7 +236,8 @@ impl Cluster {
         self.fast.move_state(SYMBOL)
     }
 
-    /// `between` runs wherever the executor would apply other records.
+    /// Exports the symbol as commands. `between` runs wherever the executor would apply other
+    /// records.
     pub(crate) fn export(
         &mut self,
         mut between: impl FnMut(&mut Self),

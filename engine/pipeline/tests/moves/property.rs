@@ -1,5 +1,5 @@
-//! Movers that race, pause, repeat steps and die, and three clusters that restart and lose rows,
-//! against a cluster whose symbol never moves.
+//! Property tests of moves. Movers race, pause, repeat steps and die, while three clusters restart
+//! and lose rows. The results must match those of a cluster whose symbol never moves.
 
 use crate::cluster::*;
 use gavel_contract::MoveRefusal as No;
@@ -14,11 +14,12 @@ struct Mover {
     number: u32,
     from: usize,
     to: usize,
-    /// The map's revision when the number was chosen.
+    /// The symbol map's revision when the move's number was chosen.
     assigned_at: u32,
-    /// Of its record; 0 until that is written.
+    /// The revision of the move's record in the directory; 0 until that is written.
     revision: u32,
-    /// `Definition` stands for the export, `Seal` for the import, `None` for the map.
+    /// The next step. `Definition` stands for the export, `Seal` for the import, and `None` for
+    /// updating the symbol map.
     next: Option<MoveStep>,
     copy: Vec<MoveCommand>,
     has_moved: bool,
@@ -28,13 +29,14 @@ struct World {
     seed: u64,
     clusters: [Cluster; 3],
     still: Cluster,
-    /// The directory: the map, and the recorded move.
+    /// A model of the directory, with the next three fields: the symbol's owner and the recorded
+    /// move.
     owner: usize,
     assigned_at: u32,
     revision: u32,
     record: Option<Mover>,
     movers: Vec<Mover>,
-    /// What the clients of the clusters were told.
+    /// The reports that the three clusters sent to clients.
     told: Vec<String>,
     names: u64,
     page_rows: usize,
@@ -43,7 +45,7 @@ struct World {
     has_lost_rows: bool,
 }
 
-/// A report of the symbol without the ids that a cluster gives.
+/// Formats a report about the moving symbol, without the ids that differ between clusters.
 fn tell((client, report): (u8, Report)) -> Option<String> {
     let (order, fill) = match report.parse().unwrap() {
         ReportBody::New(ExecNew { order, .. })
@@ -93,7 +95,8 @@ impl World {
         self.seed % end
     }
 
-    /// A name decides its client and side, so that requests often find their order.
+    /// A random order. Its ClOrdID determines client and side, so that later requests often match
+    /// it.
     fn order(&mut self) -> (u8, NewOrder) {
         self.names += 1;
         let (name, better) = (self.names, 2 - self.below(6) as i64);
@@ -188,7 +191,7 @@ impl World {
         }
     }
 
-    /// Begins a move, or settles the recorded one.
+    /// Begins a new move, or recovers the recorded one.
     fn start_mover(&mut self) {
         let (from, to) = (self.owner, (self.owner + 1 + self.below(2) as usize) % 3);
         self.movers.push(self.record.clone().unwrap_or(Mover {
@@ -236,7 +239,7 @@ impl World {
                 let page: Vec<_> =
                     mover.copy.drain(..mover.copy.len().min(self.page_rows)).collect();
                 let staged = target.steps(&page[..(page.len() - usize::from(is_lossy)).max(1)]);
-                // Any other refusal ends the command instead of starting it over.
+                // Any other refusal would make the real mover abort instead of retry.
                 let may_retry = matches!(staged, Ok(()) | Err(No::Damaged | No::OutOfTurn));
                 self.has_lost_rows |= is_lossy;
                 assert!(may_retry || self.has_lost_rows, "{staged:?}");
@@ -273,7 +276,7 @@ impl World {
         match self.below(100) {
             0..30 if movers > 0 => self.advance(any, true),
             30 if movers > 0 => drop(self.movers.remove(any)),
-            // Its steps come twice, and late.
+            // Duplicate a mover, so that its steps arrive twice, and late.
             31 if movers > 0 => self.movers.push(self.movers[any].clone()),
             32 => self.start_mover(),
             33..36 if movers == 0 => self.start_mover(),
@@ -305,7 +308,7 @@ impl World {
         }
     }
 
-    /// A turn in which little is traded, so that faults meet every step.
+    /// One random action with little trading, so that faults hit every step of a move.
     fn disturb(&mut self) {
         let (cluster, movers) = (self.below(3) as usize, self.movers.len());
         let any = self.below(movers.max(1) as u64) as usize;
@@ -331,7 +334,8 @@ impl World {
             _ => self.advance(movers - 1, false),
         }
         self.listen();
-        // Recovery goes by the record, so nothing may be left to do without one.
+        // Recovery relies on the recorded move, so without one no cluster may be in the middle of a
+        // move.
         for (at, cluster) in self.clusters.iter().enumerate().filter(|_| self.record.is_none()) {
             match (cluster.state().0, at == self.owner) {
                 (MoveState::Open, _) | (MoveState::Released | MoveState::Discarded, false) => {}

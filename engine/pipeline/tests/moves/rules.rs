@@ -151,7 +151,8 @@ fn a_long_export_is_whole_although_other_orders_end_meanwhile() {
     target.steps(&source.export(|it| assert_eq!(it.enter(2, sweep), None)).unwrap()).unwrap();
     target.step(Open, 1).unwrap();
     assert_eq!((target.book(), target.reports.len()), (source.book(), 182));
-    // The history of client 1 has wrapped, and loses the symbol's entries only.
+    // Client 1's order history has wrapped around; the move removes only the moved symbol's
+    // entries.
     source.step(Thaw, 1).unwrap();
     source.send(1, cancel_all(MassActionScope::Security));
     source.step(Freeze, 2).and(source.step(Release, 2)).unwrap();

@@ -1,4 +1,4 @@
-//! Members as whole nodes: what they execute, what they say, and what they find at their start.
+//! Tests of a whole cluster member: what it executes, sends to clients and recovers at startup.
 
 use crate::Vouched;
 use crate::testing::{Heard, MemberRig, alone, negotiate, order, turns};
@@ -41,7 +41,7 @@ fn a_follower_executes_what_is_committed_and_makes_all_durable_at_once() {
 
 // SAFETY 4.
 #[test]
-fn a_start_applies_what_blocks_say_is_committed_and_keeps_the_rest() {
+fn recovery_applies_committed_records_and_keeps_the_rest_unapplied() {
     let mut rig = MemberRig::new();
     rig.append(&records(1, 6, 2));
     rig.settle();
@@ -54,7 +54,7 @@ fn a_start_applies_what_blocks_say_is_committed_and_keeps_the_rest() {
     let newest: Vec<u64> = rig.member.found.newest.iter().map(|r| r.stamp.index.0).collect();
     assert_eq!(newest, (1..=8).collect::<Vec<_>>());
     assert_eq!(rig.member.found.runs, [TermRun { term: Term(2), first_index: Index(1) }]);
-    // Another leader has other records from 7 on.
+    // A new leader replaces the records from index 7 on.
     rig.input(FromReplicator::Cut { keep: Index(6), generation: rig.member.found.generation + 1 });
     rig.append(&records(7, 10, 3));
     rig.commit(9);
@@ -73,9 +73,9 @@ fn a_start_applies_what_blocks_say_is_committed_and_keeps_the_rest() {
     assert_eq!(rig.member.found.runs, [run(2, 1), run(3, 7)]);
 }
 
-// SAFETY 4: there is no way back from what was executed.
+// SAFETY 4: executed records cannot be undone in place.
 #[test]
-fn who_must_cut_what_it_executed_starts_anew_and_is_right_then() {
+fn a_node_that_must_truncate_executed_records_restarts_and_recovers() {
     let mut rig = MemberRig::new();
     rig.append(&records(1, 4, 1));
     rig.commit(3);
@@ -100,7 +100,7 @@ fn who_must_cut_what_it_executed_starts_anew_and_is_right_then() {
 }
 
 #[test]
-fn a_damaged_log_is_unsure_for_a_member_and_refused_by_who_never_was_one() {
+fn a_damaged_log_is_marked_unsure_with_a_vote_and_refused_without_one() {
     let mut rig = MemberRig::new();
     for until in [4, 7, 10] {
         rig.append(&records(until - 3, until, 2));
@@ -111,7 +111,7 @@ fn a_damaged_log_is_unsure_for_a_member_and_refused_by_who_never_was_one() {
     let vote = rig.vote();
     let disk = rig.disk.crash(1);
     drop(rig);
-    // In the second block of records: blocks are units of 4 KiB here.
+    // Corrupt the second block of records; blocks are 4 KiB here.
     disk.flip_bit(gavel_contract::SegmentNo(1), 2 * 4_096 + 200, 0);
     let refused = MemberRig::on(disk.crash(1), 2, None).map(|_| ()).expect_err("it may be lost");
     assert!(matches!(refused, crate::StartRefusal::Log(Refusal::Corrupt { .. })), "{refused}");
@@ -125,7 +125,7 @@ fn a_damaged_log_is_unsure_for_a_member_and_refused_by_who_never_was_one() {
     assert_eq!((rig.applied(), rig.durable().generation), (9, found.generation));
 }
 
-/// What a client needs: a session on the first node, which leads in term 2.
+/// A node that leads in term 2, and a client with an established session.
 fn trading() -> (MemberRig, gavel_types::ConnId) {
     let mut rig = MemberRig::new();
     rig.lead(2, 0);
@@ -164,7 +164,7 @@ fn a_new_leader_has_every_report_of_the_one_before_and_sends_each_once() {
     second.settle();
     assert_eq!(second.applied(), 5, "connections of another node are nothing to it");
 
-    // The first one is gone; the client had one report.
+    // The first leader fails after the client has received one report.
     second.lead(3, 6);
     second.settle();
     second.hold_lease(3_600 * SECOND);
@@ -190,14 +190,14 @@ fn a_new_leader_has_every_report_of_the_one_before_and_sends_each_once() {
 
 // SAFETY 10.
 #[test]
-fn without_a_lease_nothing_leaves_and_with_the_next_one_all_does() {
+fn reports_wait_without_a_lease_and_are_sent_once_it_is_renewed() {
     let (mut rig, conn) = trading();
     rig.member.links.lease.void();
     new_order(&rig, conn, 1);
     rig.settle();
     rig.commit(4);
     rig.settle();
-    // Longer than a client may take nothing for, were it its own doing.
+    // Longer than the timeout for a client that does not read.
     rig.now.0 += 30 * SECOND;
     rig.settle();
     assert_eq!(rig.net.heard(conn), []);
@@ -207,7 +207,7 @@ fn without_a_lease_nothing_leaves_and_with_the_next_one_all_does() {
 }
 
 #[test]
-fn who_loses_the_lead_dismisses_its_clients_and_says_nothing_of_the_log() {
+fn a_deposed_leader_disconnects_its_clients_without_sending_reports() {
     let (mut rig, conn) = trading();
     let late = rig.net.connect(1);
     rig.net.negotiate(late, 1);
@@ -235,7 +235,7 @@ fn who_loses_the_lead_dismisses_its_clients_and_says_nothing_of_the_log() {
     rig.net.establish(next, 0, 1, LastReport::default());
     rig.settle();
     assert_eq!(rig.net.heard(next), [Heard::Terminated(code)]);
-    // And is served by the same node when that leads again.
+    // The same node serves clients once it leads again.
     rig.lead(4, 5);
     rig.settle();
     rig.hold_lease(3_600 * SECOND);
@@ -248,7 +248,7 @@ fn who_loses_the_lead_dismisses_its_clients_and_says_nothing_of_the_log() {
 }
 
 #[test]
-fn peers_are_supplied_with_what_is_decided_over_segments_and_cuts() {
+fn peers_get_committed_records_across_segments_and_truncations() {
     let mut rig = MemberRig::new();
     for from in (1..2_001).step_by(100) {
         rig.append(&records(from, from + 100, 2));
@@ -265,7 +265,7 @@ fn peers_are_supplied_with_what_is_decided_over_segments_and_cuts() {
         records.map(|record| (record.stamp.index.0, record.stamp.term.0)).collect::<Vec<_>>()
     };
     let expected: Vec<_> = (1_940..1_951).map(|i| (i, 2)).chain([(1_951, 3)]).collect();
-    // A block is supplied once all of it is decided.
+    // A block is supplied once all its records are committed.
     rig.commit(2_000);
     rig.settle();
     assert_eq!(ask(&mut rig, 1_940, 12), expected);
@@ -277,7 +277,7 @@ fn peers_are_supplied_with_what_is_decided_over_segments_and_cuts() {
 }
 
 #[test]
-fn a_single_nodes_log_is_decided_whole() {
+fn a_single_nodes_whole_log_counts_as_committed_in_a_member() {
     let mut rig = crate::testing::LogRig::new(crate::testing::plan());
     rig.log(negotiate(0));
     for seq in 1..=20 {
@@ -292,7 +292,7 @@ fn a_single_nodes_log_is_decided_whole() {
 
 // SAFETY 16.
 #[test]
-fn a_members_log_is_no_single_nodes_unless_that_is_asked_for() {
+fn a_members_log_starts_as_a_single_node_only_on_request() {
     let mut rig = MemberRig::new();
     assert_eq!(
         rig.member.found.term,
@@ -346,11 +346,11 @@ fn a_report_says_which_rule_its_record_met() {
     rig.settle();
     let expected = [(6, 5, AckRule::Local), (7, 5, AckRule::Held), (8, 8, AckRule::Quorum)];
     assert_eq!(rig.net.met(conn), expected);
-    // What is sent again says what is so by now.
+    // Retransmitted reports carry the rule and commit index that hold now.
     rig.net.ask_again(conn, 0, 1, 3);
     rig.settle();
     assert_eq!(rig.net.met(conn), [6, 7, 8].map(|index| (index, 8, AckRule::Quorum)));
-    // Clients of the first schemas know one rule.
+    // Clients of the earliest schema versions know only the `local` rule.
     let command = order(1, 1, 1);
     let Ok(gavel_types::Body::NewOrder(body)) = command.parse() else { panic!("it is an order") };
     rig.net.say(early, |out| encode_new_order(body, Nanos(0), out));

@@ -28,7 +28,7 @@ fn establish(rig: &MemberRig, conn: ConnId, session: u64, is_early: bool) {
     }
 }
 
-/// Leads in term 2, and serves a client of today's schema and one of version 1.
+/// A node that leads in term 2, with one client of the current schema and one of version 1.
 fn trading() -> (MemberRig, ConnId, ConnId) {
     let mut rig = MemberRig::new();
     rig.lead(2, 0);
@@ -53,7 +53,7 @@ fn wait(rig: &mut MemberRig) {
 }
 
 #[test]
-fn clients_that_were_served_hear_of_the_new_leader_if_they_know_the_word() {
+fn established_clients_get_the_new_leader_if_their_schema_supports_it() {
     let (mut rig, conn, early) = trading();
     rig.follow(3);
     rig.settle();
@@ -68,7 +68,7 @@ fn clients_that_were_served_hear_of_the_new_leader_if_they_know_the_word() {
 }
 
 #[test]
-fn nobody_waits_long_for_an_election() {
+fn clients_are_terminated_if_an_election_takes_too_long() {
     let (mut rig, conn, _) = trading();
     rig.follow(3);
     rig.settle();
@@ -81,7 +81,7 @@ fn nobody_waits_long_for_an_election() {
 }
 
 #[test]
-fn who_is_elected_again_sends_its_clients_to_itself() {
+fn a_reelected_leader_redirects_its_clients_to_itself() {
     let (mut rig, conn, _) = trading();
     rig.follow(3);
     rig.settle();
@@ -92,7 +92,7 @@ fn who_is_elected_again_sends_its_clients_to_itself() {
 }
 
 #[test]
-fn who_comes_to_a_standby_is_sent_on_if_it_knows_the_word() {
+fn a_standby_redirects_clients_whose_schema_supports_it() {
     let mut rig = MemberRig::new();
     let term = 2 * TERMS_PER_GENERATION + 7;
     rig.hear_of(term, 1);
@@ -106,7 +106,7 @@ fn who_comes_to_a_standby_is_sent_on_if_it_knows_the_word() {
     assert_eq!(rig.net.heard(conn), [Heard::Redirected(to)]);
     assert_eq!(rig.net.heard(early), [TERMINATED]);
     assert!(rig.net.is_finished(conn) && rig.net.is_finished(early));
-    // A member that was added later is in no configuration.
+    // A member added later has no configured address to redirect to.
     rig.hear_of(term + 1, 9);
     let conn = rig.net.connect(0);
     rig.net.negotiate(conn, 0);
@@ -116,7 +116,7 @@ fn who_comes_to_a_standby_is_sent_on_if_it_knows_the_word() {
 
 /// The client must sign a challenge before it can be redirected.
 #[test]
-fn a_client_with_a_key_is_sent_on_as_well() {
+fn a_standby_challenges_and_then_redirects_a_client_with_a_key() {
     let mut rig = MemberRig::guarded();
     rig.hear_of(2, 1);
     let conn = rig.net.connect(0);

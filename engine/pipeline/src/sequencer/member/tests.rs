@@ -1,4 +1,4 @@
-//! The sequencer's two mouths, ring by ring.
+//! Tests of a member's sequencer as leader and as follower, through its rings.
 
 use super::*;
 use crate::connection::speak_for;
@@ -7,7 +7,7 @@ use gavel_contract::{Agent, Now};
 use gavel_link::{Reader, ring, watermark};
 use gavel_types::{AdminStart, Nanos, SeqNo, SessionSlot};
 
-/// A command that can be told from others.
+/// A command that is identified by `name`.
 fn command(name: u64) -> Command {
     let regime = gavel_types::Regime::default();
     let start = AdminStart { incarnation: name, configuration: 0, idle_expiry_ms: 0, regime };
@@ -19,7 +19,7 @@ fn record(index: u64, term: u64) -> LogRecord {
     LogRecord { stamp, command: command(index) }
 }
 
-/// A leader may have so many records that are not committed.
+/// The leader's limit on uncommitted records.
 const UNCOMMITTED: u64 = 512;
 /// Slots of the ring from the replicator.
 const INPUTS: usize = 2_048;
@@ -41,7 +41,7 @@ struct Rig {
 }
 
 impl Rig {
-    /// A member with an empty log, whose executor has this much room.
+    /// A member with an empty log, and a ring of `executor_depth` slots to the executor.
     fn new(executor_depth: usize) -> Self {
         let (control_in, control) = ring(4);
         let (gateway_in, gateway) = ring(1 << 16);
@@ -129,7 +129,7 @@ fn a_follower_writes_verbatim_and_executes_once_committed() {
 }
 
 #[test]
-fn a_cut_takes_back_what_was_not_executed_and_truncates_the_journal() {
+fn a_truncation_removes_unexecuted_records_and_reaches_the_journal() {
     let mut rig = Rig::new(64);
     (1..=5).for_each(|index| rig.inputs.push(FromReplicator::Append(record(index, 2))));
     rig.committed(2);
@@ -146,14 +146,14 @@ fn a_cut_takes_back_what_was_not_executed_and_truncates_the_journal() {
     assert_eq!(stamps(&mut rig.executor), [(1, 2), (2, 2), (3, 2), (4, 3)]);
 }
 
-// SAFETY 1: it would execute records that are in no log any more.
+// SAFETY 1: otherwise the follower would execute records that are about to be truncated.
 #[test]
-fn commit_counts_only_once_the_cut_that_stands_before_it_was_taken() {
+fn commit_takes_effect_only_after_an_earlier_truncation() {
     let mut rig = Rig::new(1_024);
     let many = COMMANDS_PER_CYCLE as u64;
     (1..=many).for_each(|index| rig.inputs.push(FromReplicator::Append(record(index, 2))));
     rig.cycle();
-    // More than one duty cycle takes, the cut last.
+    // More inputs than one duty cycle takes, with the truncation last.
     for index in many + 1..=2 * many {
         rig.inputs.push(FromReplicator::Append(record(index, 2)));
     }
@@ -167,7 +167,7 @@ fn commit_counts_only_once_the_cut_that_stands_before_it_was_taken() {
 }
 
 #[test]
-fn a_cut_below_what_was_executed_ends_it() {
+fn truncating_executed_records_requests_a_restart() {
     let mut rig = Rig::new(64);
     rig.inputs.push(FromReplicator::Lead { term: Term(2) });
     (1..=3).for_each(|name| rig.inputs.push(FromReplicator::Propose(command(name))));
@@ -183,7 +183,7 @@ fn a_cut_below_what_was_executed_ends_it() {
     assert_eq!(stamps(&mut rig.journal).len(), 3, "nothing follows");
 }
 
-// Its reports wait for a release, which waits for that record.
+// Waiting would deadlock: the executor's reports need `release`, which needs that record.
 #[test]
 fn a_new_leaders_first_record_does_not_wait_for_the_executor() {
     let mut rig = Rig::new(4);
@@ -204,7 +204,7 @@ fn a_new_leaders_first_record_does_not_wait_for_the_executor() {
 }
 
 #[test]
-fn a_command_is_stamped_in_its_own_reign_or_never() {
+fn a_command_is_stamped_only_in_the_term_that_accepted_it() {
     let mut rig = Rig::new(64);
     rig.inputs.push(FromReplicator::Lead { term: Term(2) });
     rig.gateway.push(speak_for(Term(2)));
@@ -216,13 +216,13 @@ fn a_command_is_stamped_in_its_own_reign_or_never() {
     rig.inputs.push(FromReplicator::Follow);
     rig.inputs.push(FromReplicator::Lead { term: Term(5) });
     rig.inputs.push(FromReplicator::Propose(command(2)));
-    // The gateway hears of it late.
+    // The gateway learns of term 5 late.
     rig.gateway.push(command(21));
     rig.settle();
     rig.gateway.push(command(22));
     rig.gateway.push(speak_for(Term(5)));
     rig.gateway.push(command(50));
-    // And of the next reign early.
+    // The gateway learns of term 7 before the sequencer does.
     rig.gateway.push(speak_for(Term(7)));
     rig.gateway.push(command(70));
     rig.settle();
@@ -255,9 +255,9 @@ fn a_leader_that_nobody_follows_holds_back_its_clients() {
     assert_eq!(stamps(&mut rig.stamped).len(), 5, "nothing was dropped");
 }
 
-// Else it waits for a `commit` that waits for it.
+// With too small a tail, the follower would deadlock waiting for `commit`.
 #[test]
-fn a_follower_that_is_sent_much_that_is_committed_does_not_stand_still() {
+fn a_follower_with_a_lagging_commit_index_does_not_deadlock() {
     let mut rig = Rig::new(1 << 15);
     let mut last = 0;
     for _ in 0..10 {
@@ -265,7 +265,7 @@ fn a_follower_that_is_sent_much_that_is_committed_does_not_stand_still() {
             last += 1;
             rig.inputs.push(FromReplicator::Append(record(last, 2)));
         }
-        // As far behind as it may be.
+        // `commit` lags by the most that is possible.
         rig.committed(last.saturating_sub(2 * UNCOMMITTED));
         for _ in 0..3 {
             rig.cycle();

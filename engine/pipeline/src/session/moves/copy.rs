@@ -1,4 +1,4 @@
-//! A symbol's copy as commands, and the sessions that come with it.
+//! Encodes a moving symbol's state as commands, and imports the sessions that own its orders.
 //!
 //! Invariants: an order keeps its session's id and key. A row that is lost, repeated or refused
 //! changes the checksum, so such a copy cannot be sealed.
@@ -31,7 +31,7 @@ struct SessionRow {
 
 const _: () = assert!(size_of::<SessionRow>() == SESSION_BYTES.end - SESSION_BYTES.start);
 
-/// A row with its owner as every cluster knows it.
+/// An exported row, with its owner identified by session id instead of by slot.
 #[derive(Clone, Copy, Debug)]
 pub struct ExportedRow {
     row: MoveRow,
@@ -65,7 +65,8 @@ fn checksum(before: u64, command: &MoveCommand) -> u64 {
 }
 
 impl<M: Machine> Sessioned<M> {
-    /// Completes a row of the machine. `None` for the history of a session that cannot ask for it.
+    /// Adds the session's data to a row that the machine exported. Returns `None` for a finished
+    /// session's row that no live order depends on.
     #[must_use]
     pub fn export_row(&self, row: &MoveRow) -> Option<ExportedRow> {
         let mut row = *row;
@@ -90,7 +91,8 @@ impl<M: Machine> Sessioned<M> {
         Some(ExportedRow { row, session: session.uuid, key_id: Some(session.key_id) })
     }
 
-    /// Counts a command into the entry and makes its row. False if the machine has nothing to do.
+    /// Adds a command to the entry's checksum and builds its row. Returns false if there is nothing
+    /// to pass to the machine.
     pub(super) fn take_row(
         &mut self,
         stamp: Stamp,
@@ -143,7 +145,7 @@ impl<M: Machine> Sessioned<M> {
         let is_protected = own.is_protected && !is_optional(row);
         self.moves.sessions[slot.0 as usize].is_protected |= is_protected;
         if session.conn.is_none() {
-            // The next session's row must not evict it.
+            // Protect the session from eviction by the next imported session.
             (session.away_since, session.is_awaited) = (stamp.time, true);
             if is_protected {
                 session.cod_window_ns = own.cod_window_ns;
@@ -152,7 +154,8 @@ impl<M: Machine> Sessioned<M> {
         Ok(())
     }
 
-    /// Starts cancel-on-disconnect for the clients that have not followed their orders yet.
+    /// Ends an import. On Open, starts cancel-on-disconnect for the imported sessions whose clients
+    /// have not connected to this cluster yet.
     pub(super) fn end_arrival(&mut self, stamp: Stamp, step: MoveStep) {
         let has_staged = self.moves.has_staged();
         for at in 0..self.sessions.len() {

@@ -11,21 +11,21 @@ use zerocopy::{FromZeros, Immutable, IntoBytes, TryFromBytes};
 /// Most symbols that ever moved to or from one cluster.
 pub const SYMBOLS_MAX: usize = 16_384;
 
-/// Where a symbol's last move stands in this cluster. The values are saved.
+/// The state of a symbol's last move in this cluster. The discriminants are stored in snapshots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, FromZeros, IntoBytes, Immutable)]
 #[repr(u8)]
 pub enum MoveState {
-    /// Its requests reach the book.
+    /// Requests for the symbol reach the book.
     Open = 0,
-    /// It is being copied to another cluster.
+    /// The symbol is being copied to another cluster.
     Frozen = 1,
-    /// It has left.
+    /// The symbol has moved to another cluster.
     Released = 2,
-    /// Its copy is arriving.
+    /// The symbol's copy is being imported.
     Importing = 3,
-    /// Its copy is complete.
+    /// The imported copy is complete.
     Sealed = 4,
-    /// Its copy was deleted.
+    /// The imported copy was deleted.
     Discarded = 5,
 }
 
@@ -34,14 +34,14 @@ pub enum MoveState {
 pub(super) struct Entry {
     pub(super) symbol: SymbolId,
     pub(super) number: u32,
-    /// The record that last opened it.
+    /// The record that last opened the symbol.
     pub(super) opened: Index,
     pub(super) state: MoveState,
-    /// During the move a trading day has ended; one has begun.
+    /// Phase changes deferred during the move: a trading day's end, and a trading day's start.
     pub(super) deferred: [bool; 2],
     pub(super) reserved: [u8; 5],
     pub(super) thaw_at: Nanos,
-    /// Of the rows that were accepted.
+    /// The running checksum of the accepted rows.
     pub(super) checksum: u64,
     /// The second half of the next row.
     pub(super) extension: [u8; MoveCommand::PAYLOAD_BYTES],
@@ -50,9 +50,9 @@ pub(super) struct Entry {
 #[derive(Clone, Copy, Debug, FromZeros, IntoBytes, Immutable)]
 #[repr(C)]
 pub(super) struct SessionEntry {
-    /// The record of its last `routing::SYNC`; 0 if it is not fenced.
+    /// The record of the session's last `routing::SYNC`; 0 if the session does not use fencing.
     pub(super) synced: Index,
-    /// Staged orders of it were under cancel-on-disconnect at the source.
+    /// The session's imported orders were under cancel-on-disconnect at the source.
     pub(super) is_protected: bool,
     reserved: [u8; 7],
 }
@@ -62,13 +62,13 @@ const _: () = assert!(size_of::<Entry>() == 96 && size_of::<SessionEntry>() == 1
 /// The outcome of the steps of one admin request. It is not saved.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MoveReceipt {
-    /// From the commands.
+    /// The request id in the steps' commands.
     pub request_id: u32,
-    /// How many of them were applied.
+    /// The number of steps processed.
     pub steps: usize,
-    /// The first that was refused, counted from 0, and why.
+    /// The first refused step, counted from 0, and the reason.
     pub refused: Option<(usize, MoveRefusal)>,
-    /// The record of the last.
+    /// The record of the latest step.
     pub index: Index,
 }
 
@@ -85,9 +85,9 @@ impl MoveReceipt {
 pub(crate) struct Moves {
     /// Ascending by symbol.
     entries: Vec<Entry>,
-    /// How many of them are Frozen.
+    /// The number of Frozen entries.
     frozen: usize,
-    /// By slot.
+    /// Indexed by session slot.
     pub(super) sessions: Vec<SessionEntry>,
     pub(super) receipt: MoveReceipt,
 }
@@ -102,7 +102,8 @@ impl Moves {
         }
     }
 
-    /// False for every order of a cluster that never took part in a move.
+    /// A fast check whether the routing check is needed. False for every order in a cluster that
+    /// never took part in a move.
     #[inline]
     pub(crate) fn may_concern(&self, command: &Command) -> bool {
         !self.entries.is_empty() || command.kind == CommandKind::MarketData.code()
@@ -118,7 +119,7 @@ impl Moves {
         self.place(symbol).ok().map(|at| &self.entries[at])
     }
 
-    /// The symbol's entry, or a new one that there is room to store.
+    /// The symbol's entry, or a new one if the table has space for it.
     pub(super) fn entry(&self, symbol: SymbolId) -> Result<Entry, MoveRefusal> {
         let new =
             (self.entries.len() < SYMBOLS_MAX).then(|| Entry { symbol, ..Entry::new_zeroed() });

@@ -1,5 +1,5 @@
-//! A machine that answers every order by as many New reports as it asks for, and keeps its name as
-//! a live order, until its ExpireTime if it has one.
+//! A fake machine. It answers an order of quantity n with n New reports, and keeps the order live
+//! until it is cancelled or its ExpireTime passes.
 
 use gavel_contract::{BadState, Machine, Outbox, StateSink, StateSource, StepResult};
 use gavel_types::{
@@ -8,12 +8,12 @@ use gavel_types::{
     SteeringResult, SymbolId,
 };
 
-/// What is left to be said of the record that paused.
+/// The remaining work of a paused record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Left {
     News(LogRecord, u64),
     Cancels(Stamp, SessionSlot, CancelReason),
-    /// What is due ends, then the record is applied, if there is one.
+    /// Expire the due orders, then apply the record, if there is one.
     Ends(Stamp, Option<LogRecord>),
 }
 
@@ -21,11 +21,10 @@ enum Left {
 struct Live {
     session: SessionSlot,
     name: ClOrdId,
-    /// The highest time there is if it has none.
+    /// The expiry time; the maximum time if the order has none.
     until: Nanos,
 }
 
-/// The machine.
 #[derive(Debug, Default)]
 pub(super) struct Echo {
     live: Vec<Live>,
@@ -54,7 +53,7 @@ impl Echo {
         Some(self.live.remove(at))
     }
 
-    /// The record itself, when nothing is due any more.
+    /// Applies the record, after all due orders have expired.
     fn enter(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         let session = record.command.session;
         match record.command.parse() {

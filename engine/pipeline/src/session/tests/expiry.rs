@@ -8,7 +8,7 @@ use gavel_types::{
     BusinessRejectReason, CancelReason, Kill, KillAction, KillScope, RejectedMessage,
 };
 
-/// Sessions 7 and 8 in slots 0 and 1, on connections 1 and 2; 8 has an order that ends at `at_ms`.
+/// Sessions 7 and 8 in slots 0 and 1, on connections 1 and 2. An order of 8 expires at `at_ms`.
 fn dated(at_ms: u64) -> Bench {
     let mut bench = Bench::new(4);
     for (uuid, conn) in [(7, 1), (8, 2)] {
@@ -20,7 +20,7 @@ fn dated(at_ms: u64) -> Bench {
     bench
 }
 
-/// Number, session and name of each order that the reports begin with the end of.
+/// The report number, session slot and ClOrdID of each expiry report at the start of `reports`.
 fn expired(reports: &[Report]) -> Vec<(u64, u32, u64)> {
     let ended = |report: &Report| match report.parse() {
         Ok(ReportBody::Canceled(body)) if body.order.detail == CancelReason::Expired.code() => {
@@ -32,7 +32,7 @@ fn expired(reports: &[Report]) -> Vec<(u64, u32, u64)> {
 }
 
 #[test]
-fn a_tick_is_asked_for_in_time_and_ends_what_is_due() {
+fn a_tick_is_requested_in_time_and_expires_due_orders() {
     for at_ms in [15, 20, 1_000] {
         let mut bench = dated(at_ms);
         let tick_at = bench.machine.tick_at();
@@ -50,7 +50,7 @@ fn a_tick_is_asked_for_in_time_and_ends_what_is_due() {
 }
 
 #[test]
-fn the_first_of_all_that_is_due_decides_when_a_tick_is_wanted() {
+fn the_earliest_timer_decides_when_a_tick_is_requested() {
     let mut bench = dated(500);
     bench.disconnect(1);
     assert_eq!(bench.machine.tick_at(), Nanos(500 * MS), "no session ends by itself");
@@ -71,7 +71,7 @@ fn rejected(slot: u32, seq: u64) -> Command {
     Command::rejected(SessionSlot(slot), SeqNo(seq), &body)
 }
 
-/// Every record that the machine is not shown, and how many reports answer it.
+/// Every kind of record that does not reach the inner machine, and how many reports answer it.
 fn handled_here() -> Vec<(&'static str, Command, usize)> {
     let establish = establish(9, 3, 1);
     let skip = SkipSequence { until: SeqNo(5) };
@@ -91,7 +91,7 @@ fn handled_here() -> Vec<(&'static str, Command, usize)> {
 }
 
 #[test]
-fn every_record_ends_what_is_due_before_it_is_handled() {
+fn due_orders_expire_before_any_record_is_handled() {
     for (name, command, answers) in handled_here() {
         let mut bench = dated(1_000);
         bench.now = 1_000 * MS;
@@ -100,7 +100,7 @@ fn every_record_ends_what_is_due_before_it_is_handled() {
         assert_eq!(reports.len(), 1 + answers, "{name}: and then it is handled");
         assert_eq!(bench.machine.live_orders(SessionSlot(1)), 0, "{name}");
     }
-    // The machine itself ends it before a record that it is shown, and once.
+    // For a record that reaches the inner machine, that machine expires the order, exactly once.
     let mut bench = dated(1_000);
     bench.now = 1_000 * MS;
     let reports = bench.apply(order(1, 2, 2));
@@ -109,7 +109,7 @@ fn every_record_ends_what_is_due_before_it_is_handled() {
 }
 
 #[test]
-fn what_a_key_may_not_do_ends_what_is_due() {
+fn due_orders_also_expire_before_an_unauthorized_message() {
     let mut bench = dated(1_000);
     bench.apply(negotiate(9, Who { key_id: 5, role: KeyRole::Read }));
     bench.ask(EstablishSession { key_id: 5, role: KeyRole::Read, ..establish(9, 3, 1) });
@@ -120,8 +120,8 @@ fn what_a_key_may_not_do_ends_what_is_due() {
     assert_eq!(numbers(&reports), [2, 1], "each in its own flow");
 }
 
-/// More orders end than the outbox has room for, before each kind of record: the same reports as
-/// with all the room there is, in the same order, and the same state after them.
+/// Before each kind of record, more orders expire than fit in the outbox. The reports, their order
+/// and the final state must be the same as with a large outbox.
 #[test]
 fn a_pause_before_a_record_loses_and_doubles_nothing() {
     for (name, command, answers) in handled_here() {
@@ -129,7 +129,7 @@ fn a_pause_before_a_record_loses_and_doubles_nothing() {
             let mut bench = dated(1_000);
             let orders = 3 * BURST as u64 + 5;
             (2..orders).for_each(|seq| drop(bench.apply(order_until(1, seq, 0, 900 * MS + seq))));
-            // The last one asks for its cancel on disconnect, so that a Tick has its own sweep.
+            // Reconnect with cancel-on-disconnect, so that a Tick also has orders to cancel.
             bench.apply(disconnect(2, DisconnectCause::PeerClosed));
             bench.ask(EstablishSession { cod_type: 1, ..establish(8, 2, orders) });
             (0..3).for_each(|n| drop(bench.apply(order(1, orders + n, 0))));
@@ -161,9 +161,9 @@ fn a_pause_before_a_record_loses_and_doubles_nothing() {
     }
 }
 
-/// The record that waits gets the room that it would have alone.
+/// After expiries, a record waits until a full burst of outbox slots is free.
 #[test]
-fn a_record_waits_for_room_after_what_was_due() {
+fn a_record_waits_for_outbox_space_after_expiries() {
     let mut bench = dated(1_000);
     bench.now = 1_000 * MS;
     bench.out.room = BURST;
@@ -187,9 +187,9 @@ fn kill(slot: u32, seq: u64) -> Command {
 }
 
 #[test]
-fn who_may_steer_the_venue() {
+fn only_admin_keys_or_keyless_sessions_may_administer_the_venue() {
     for (key_id, role, may) in [
-        (0, KeyRole::Trade, true), // no keys are configured, so everybody is somebody
+        (0, KeyRole::Trade, true), // without configured keys, every session may administer
         (5, KeyRole::Trade, false),
         (5, KeyRole::Read, false),
         (5, KeyRole::Admin, true),

@@ -16,12 +16,12 @@ fn is_accepted(reports: &[Report]) -> bool {
     }
 }
 
-/// Names of the sessions that are known, ascending.
+/// The ids of the existing sessions, ascending.
 fn known(bench: &Bench) -> Vec<u8> {
     bench.machine.by_uuid.iter().map(|(uuid, _)| uuid.0[0]).collect()
 }
 
-/// A session that was there, and went.
+/// Negotiates, establishes and disconnects a session.
 fn came_and_went(bench: &mut Bench, uuid: u8) {
     assert!(is_accepted(&bench.negotiate(uuid)));
     bench.establish(uuid, uuid.into(), 1, (0, 0));
@@ -29,7 +29,7 @@ fn came_and_went(bench: &mut Bench, uuid: u8) {
     bench.now += SECOND;
 }
 
-/// Three places: 1, 2 and 3 came and went, in this order.
+/// All three slots are taken by sessions 1, 2 and 3, which disconnected in that order.
 fn full() -> Bench {
     let mut bench = Bench::new(3);
     (1..=3).for_each(|uuid| came_and_went(&mut bench, uuid));
@@ -37,9 +37,9 @@ fn full() -> Bench {
 }
 
 #[test]
-fn who_has_been_away_longest_gives_way_and_is_not_known_any_more() {
+fn the_session_disconnected_longest_is_evicted() {
     let mut bench = full();
-    // 1 was there again a moment ago.
+    // Session 1 reconnects briefly, so 2 is now the one disconnected longest.
     bench.establish(1, 9, 1, (0, 0));
     bench.disconnect(9);
     assert!(is_accepted(&bench.negotiate(4)));
@@ -61,7 +61,7 @@ fn a_thousand_clients_one_after_the_other_all_find_room() {
 }
 
 #[test]
-fn a_finished_session_gives_way_before_one_that_has_been_away_for_longer() {
+fn a_finished_session_is_evicted_before_one_disconnected_longer() {
     let mut bench = full();
     bench.establish(3, 9, 1, (0, 0));
     bench.apply(finish(2, 9, 0));
@@ -71,7 +71,7 @@ fn a_finished_session_gives_way_before_one_that_has_been_away_for_longer() {
 }
 
 #[test]
-fn whoever_is_there_or_has_an_order_or_is_about_to_come_stays() {
+fn a_session_that_is_connected_has_orders_or_is_new_is_not_evicted() {
     let mut bench = full();
     bench.establish(1, 9, 1, (0, 0));
     bench.establish(2, 8, 1, (0, 0));
@@ -86,7 +86,7 @@ fn whoever_is_there_or_has_an_order_or_is_about_to_come_stays() {
 }
 
 #[test]
-fn operators_find_room_when_everybody_is_there() {
+fn operators_get_reserved_slots_when_all_sessions_are_connected() {
     let mut operator = SessionUuid([9; 16]);
     operator.0[..8].copy_from_slice(&SessionUuid::OPERATOR);
     let mut bench = full();
@@ -95,7 +95,7 @@ fn operators_find_room_when_everybody_is_there() {
     }
     assert!(!is_accepted(&bench.negotiate(4)));
     assert!(!is_accepted(&bench.apply(negotiate(4, Who { key_id: 5, role: KeyRole::Trade }))));
-    // By its key; and where there are no keys, by what it says.
+    // An operator is recognized by the key's role or, without keys, by the session id's prefix.
     let ask = |uuid, key_id, role| {
         let (conn, timestamp, reserved) = (ConnId(50), Nanos(0), [0; 7]);
         let body = NegotiateSession { uuid, conn, timestamp, key_id, role, reserved };
@@ -120,9 +120,9 @@ fn start_under(regime: Regime) -> Command {
     Command::admin_start(SessionSlot::NONE, SeqNo(0), &body)
 }
 
-/// A client was told that there is no room, by the rules of then: a replay says the same.
+/// A Negotiate that was refused under the old rules must be refused again on replay.
 #[test]
-fn by_the_first_rules_nobody_gives_way_and_the_new_ones_hold_from_their_start_on() {
+fn eviction_begins_only_with_the_start_that_upgrades_the_rules() {
     let mut bench = Bench::new(3);
     bench.apply(start_under(Regime::default()));
     (1..=3).for_each(|uuid| came_and_went(&mut bench, uuid));
@@ -134,9 +134,10 @@ fn by_the_first_rules_nobody_gives_way_and_the_new_ones_hold_from_their_start_on
     assert_eq!(known(&bench).len(), 3);
 }
 
-/// The state of a log that said nothing has no times; what follows from it is the same.
+/// A state saved under the first rules has no disconnect times, yet evicts the same session as a
+/// replay of its log.
 #[test]
-fn a_state_of_the_first_rules_goes_on_as_its_log_does() {
+fn a_state_restored_from_the_first_rules_evicts_like_the_original() {
     let mut bench = Bench::new(3);
     bench.apply(start(3_600_000));
     (1..=3).for_each(|uuid| came_and_went(&mut bench, uuid));

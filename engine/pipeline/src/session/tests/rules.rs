@@ -1,5 +1,4 @@
-//! What ends a session's flow, its orders and the session: FinishedSending, cancel-on-disconnect,
-//! expiry; and what a key may do.
+//! Tests of FinishedSending, cancel-on-disconnect, session expiry and key permissions.
 
 use super::*;
 use gavel_types::{
@@ -29,7 +28,7 @@ fn canceled(reports: &[Report]) -> Vec<(u64, u64)> {
 }
 
 #[test]
-fn finished_sending_burns_what_never_came_and_ends_the_flow() {
+fn finished_sending_skips_missing_numbers_and_ends_the_flow() {
     let mut bench = established();
     bench.order(0, 1, 1);
     let reports = bench.apply(finish(0, 1, 3));
@@ -46,7 +45,7 @@ fn finished_sending_burns_what_never_came_and_ends_the_flow() {
 }
 
 #[test]
-fn a_finished_session_comes_back_and_is_told_so() {
+fn a_finished_session_can_reconnect_and_is_told_that_it_finished() {
     let mut bench = established();
     bench.order(0, 1, 1);
     bench.apply(finish(0, 1, 1));
@@ -59,7 +58,7 @@ fn a_finished_session_comes_back_and_is_told_so() {
 }
 
 #[test]
-fn each_type_covers_its_own_kind_of_loss() {
+fn each_cancel_on_disconnect_type_fires_for_its_own_causes() {
     use DisconnectCause as Cause;
     for cod_type in 0..=3_u8 {
         for cause in Cause::ALL.iter().copied() {
@@ -84,13 +83,13 @@ fn a_session_that_is_back_in_time_keeps_its_orders() {
     bench.ask(EstablishSession { cod_type: 1, cod_window_ms: 7, ..establish(7, 2, 2) });
     assert_eq!(bench.machine.tick_at(), NEVER, "no Tick is wanted any more");
     assert_eq!(bench.tick_after(5_000), []);
-    // What holds now is what was asked for last.
+    // The cancel-on-disconnect settings of the latest Establish apply.
     bench.apply(disconnect(2, DisconnectCause::Terminated));
     assert_eq!(bench.tick_after(5_000), []);
 }
 
 #[test]
-fn only_a_tick_lets_time_pass() {
+fn session_timers_fire_only_on_a_tick() {
     let mut bench = covered(1, 0);
     bench.disconnect(1);
     bench.now += 3_600_000 * MS;
@@ -98,9 +97,9 @@ fn only_a_tick_lets_time_pass() {
     assert_eq!(canceled(&bench.tick_after(0)), [(2, 1)]);
 }
 
-/// SAFETY 21: after a start the window begins anew, so that clients have it to return.
+/// SAFETY 21: a start restarts the cancel-on-disconnect window, so that clients can reconnect.
 #[test]
-fn a_start_begins_every_window_anew() {
+fn a_start_restarts_every_cancel_on_disconnect_window() {
     let mut away = covered(1, 100);
     away.disconnect(1);
     let mut held = covered(1, 100);
@@ -142,7 +141,7 @@ fn a_sweep_over_several_sessions_pauses_and_cancels_each_order_once() {
         assert_eq!(bench.machine.applied(), before, "it is not applied before its end");
         progress = bench.machine.resume(&mut bench.out);
     }
-    // Inside a session's orders, and between two sessions.
+    // Pauses occur both within a session's orders and between two sessions.
     assert!(pauses >= 4, "{pauses} pauses");
     let expected: Vec<_> =
         (0..3).flat_map(|slot| (81..=160).map(move |number| (slot, number))).collect();
@@ -152,7 +151,7 @@ fn a_sweep_over_several_sessions_pauses_and_cancels_each_order_once() {
 }
 
 #[test]
-fn a_session_that_is_away_and_has_nothing_live_is_forgotten() {
+fn a_disconnected_session_without_live_orders_expires() {
     let mut bench = Bench::new(2);
     bench.apply(start(1_000));
     bench.negotiate(7);
@@ -188,7 +187,7 @@ fn a_session_that_is_away_and_has_nothing_live_is_forgotten() {
 }
 
 #[test]
-fn a_slot_is_given_again_and_its_numbers_begin_anew() {
+fn a_reused_slot_numbers_its_reports_from_one() {
     let mut bench = Bench::new(2);
     bench.apply(start(1_000));
     let slot_of = |reports: &[Report]| match reports[0].parse().unwrap() {
@@ -208,7 +207,7 @@ fn a_slot_is_given_again_and_its_numbers_begin_anew() {
 }
 
 #[test]
-fn a_finished_session_lingers_a_moment_and_goes() {
+fn a_finished_session_expires_after_the_linger_time() {
     let mut bench = established();
     bench.apply(finish(0, 1, 0));
     bench.disconnect(1);
@@ -219,7 +218,7 @@ fn a_finished_session_lingers_a_moment_and_goes() {
 }
 
 #[test]
-fn an_expiry_of_the_configuration_holds_from_the_start_on() {
+fn a_configured_idle_expiry_applies_from_its_admin_start() {
     let mut bench = Bench::new(2);
     bench.negotiate(7);
     assert_eq!(bench.machine.tick_at(), NEVER, "an old log says nothing: never");
@@ -247,7 +246,7 @@ fn a_session_is_established_by_the_key_that_negotiated_it() {
 }
 
 #[test]
-fn a_reader_asks_and_does_not_trade() {
+fn a_read_key_may_query_but_not_trade() {
     let mut bench = Bench::new(2);
     bench.apply(negotiate(7, Who { key_id: 5, role: KeyRole::Read }));
     bench.ask(EstablishSession { key_id: 5, role: KeyRole::Read, ..establish(7, 1, 1) });
@@ -266,13 +265,13 @@ fn a_reader_asks_and_does_not_trade() {
     };
     assert_eq!(bench.apply(Command::order_status(SessionSlot(0), SeqNo(2), &query)), []);
     bench.disconnect(1);
-    // The key's role is that of the configuration, as the newest Establish says.
+    // The role follows the configuration: each Establish carries the key's current role.
     bench.ask(EstablishSession { key_id: 5, role: KeyRole::Admin, ..establish(7, 2, 3) });
     assert_eq!(bench.order(0, 3, 2).len(), 2);
 }
 
 #[test]
-fn a_refused_establish_tells_where_both_flows_stand() {
+fn a_refused_establish_carries_both_next_sequence_numbers() {
     let mut bench = established();
     bench.order(0, 1, 3);
     bench.disconnect(1);
@@ -285,7 +284,7 @@ fn a_refused_establish_tells_where_both_flows_stand() {
 
 // SAFETY 19: each election of a cluster begins a term.
 #[test]
-fn terms_without_end_are_told_apart_as_far_as_they_are_kept() {
+fn the_term_history_is_bounded_and_merges_its_oldest_terms() {
     let mut bench = Bench::new(2);
     let terms = TERM_RUNS_MAX as u64 + 10;
     for n in 1..=terms {

@@ -1,4 +1,4 @@
-//! A machine that was saved and restored answers as the one that was saved.
+//! Tests that a saved and restored machine behaves like the original.
 
 use super::*;
 use gavel_contract::{BadState, CopyRule, CopyRuleAt, Machine, StateSink, StateSource};
@@ -40,7 +40,7 @@ pub(super) fn restored(bytes: &[u8], sessions_max: u32) -> Result<Sessioned<Echo
     if rest.0.is_empty() { Ok(machine) } else { Err(BadState::new("it goes on")) }
 }
 
-/// One record, and how much later than the one before.
+/// A random command, and the time since the previous one.
 fn record() -> impl Strategy<Value = (Command, u64)> {
     let (uuid, slot, conn) = (0..6_u8, 0..5_u32, 1..6_u64);
     let who = (0..2_u64, proptest::sample::select(KeyRole::ALL));
@@ -80,7 +80,7 @@ fn run(bench: &mut Bench, records: &[(Command, u64)]) -> Vec<Report> {
     said
 }
 
-/// Rules that hold after any records.
+/// Asserts the invariants that hold after any sequence of records.
 fn check(machine: &Sessioned<Echo>) {
     let sessions = machine.sessions();
     let mut conns: Vec<_> = sessions.iter().filter_map(|session| session.conn).collect();
@@ -100,7 +100,7 @@ fn check(machine: &Sessioned<Echo>) {
     }
 }
 
-/// A connection that carries a session does not carry another: the gateway sees to that.
+/// Drops each Establish on a connection that already has a session, as the gateway would.
 fn plausible(records: Vec<(Command, u64)>) -> Vec<(Command, u64)> {
     let mut carried = Vec::new();
     let mut kept = Vec::new();
@@ -143,7 +143,7 @@ proptest! {
     }
 
     #[test]
-    fn spoilt_bytes_are_refused_or_a_state_that_may_be(
+    fn corrupted_state_bytes_are_refused_or_restore_a_valid_state(
         records in vec(record(), 0..60),
         changes in vec((any::<u16>(), any::<u8>()), 1..4),
         cut in any::<Option<u16>>(),
@@ -168,7 +168,7 @@ proptest! {
     }
 
     #[test]
-    fn noise_is_no_state(bytes in vec(any::<u8>(), 0..400)) {
+    fn random_bytes_are_refused_as_a_session_state(bytes in vec(any::<u8>(), 0..400)) {
         prop_assert!(restored(&bytes, 4).is_err());
     }
 }

@@ -1,4 +1,4 @@
-//! The head of a chunk of stored reports.
+//! The header of a chunk of stored reports.
 
 use gavel_types::{Index, ReportNo, SessionSlot, SessionUuid};
 use zerocopy::little_endian::{U32, U64};
@@ -7,22 +7,22 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 const MAGIC: [u8; 4] = *b"GVR1";
 const CRC_BYTES: usize = 4;
 
-/// Reports of one session, whole frames, number by number.
+/// Describes a chunk: consecutive reports of one session, as whole frames.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Chunk {
     pub(super) uuid: SessionUuid,
     pub(super) slot: SessionSlot,
     /// Number of the first report.
     pub(super) first: ReportNo,
-    /// Reports, at least 1.
+    /// The number of reports, at least 1.
     pub(super) count: u32,
     /// Record of the first report.
     pub(super) first_index: Index,
-    /// Record of the last one.
+    /// Record of the last report.
     pub(super) last_index: Index,
     pub(super) raw_bytes: u32,
     pub(super) packed_bytes: u32,
-    /// Of the packed bytes.
+    /// CRC32C of the compressed body.
     pub(super) body_crc: u32,
     pub(super) codec: u8,
 }
@@ -42,11 +42,11 @@ pub(super) struct ChunkBytes {
     body_crc: U32,
     codec: u8,
     reserved: [u8; 3],
-    /// CRC32C of what is before it.
+    /// CRC32C of the preceding header bytes.
     crc: U32,
 }
 
-/// Bytes before the packed ones.
+/// The size of the header that precedes a chunk's compressed body.
 pub(super) const CHUNK_HEAD_BYTES: usize = size_of::<ChunkBytes>();
 const _: () = assert!(CHUNK_HEAD_BYTES == 72);
 
@@ -71,7 +71,7 @@ impl ChunkBytes {
         bytes
     }
 
-    /// None if the bytes are no head of a chunk: the file ends here, or is damaged.
+    /// Parses a header. None if it is invalid, because the file ends here or is damaged.
     pub(super) fn read(bytes: &[u8]) -> Option<Chunk> {
         let (head, _) = Self::ref_from_prefix(bytes).ok()?;
         let crc = crc32c::crc32c(&bytes[..CHUNK_HEAD_BYTES - CRC_BYTES]);
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn a_head_comes_back_as_it_was_and_no_bit_of_it_can_turn() {
+    fn a_chunk_header_round_trips_and_any_flipped_bit_is_detected() {
         let bytes = ChunkBytes::of(&chunk());
         assert_eq!(ChunkBytes::read(bytes.as_bytes()), Some(chunk()));
         for bit in 0..CHUNK_HEAD_BYTES * 8 {
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn lengths_are_not_believed() {
+    fn a_chunk_header_with_invalid_lengths_is_refused() {
         let too_long = Chunk { raw_bytes: super::super::PAGE_BYTES as u32 + 1, ..chunk() };
         let empty = Chunk { count: 0, ..chunk() };
         let endless = Chunk { first: ReportNo(u64::MAX), ..chunk() };

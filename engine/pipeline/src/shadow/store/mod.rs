@@ -4,7 +4,7 @@
 //! reports -> gathered, a session at a time -> chunk -> Reports(n), Reports(n + 1), ...
 //!                                              | chunk of A | chunk of C | chunk of A | ...
 //! snapshot: every chunk written, every file synced, then the snapshot; then a new file begins
-//! start:    files behind the snapshot's are removed: their reports are made again from the log
+//! start:    files newer than the snapshot are removed; the log regenerates their reports
 //! ```
 //!
 //! Inputs -> outputs: the shadow's reports, encoded as egress encodes them -> pages of whole
@@ -12,8 +12,8 @@
 //! Invariants: a session's stored reports have consecutive numbers and end with its newest report.
 //! For every kept snapshot the store holds all reports up to it, except the oldest ones dropped by
 //! the size limit or a reported fault.
-//! Limits: `bytes_max` on the disk, where a chunk counts for [`CHUNK_WEIGHT_MIN`] at least, so that
-//! the index in memory is bounded too; `gather_bytes_max` in memory; [`PAGE_BYTES`] a chunk.
+//! Limits: `bytes_max` on disk, where a chunk counts as at least [`CHUNK_WEIGHT_MIN`] so that the
+//! index in memory is bounded too; `gather_bytes_max` in memory; [`PAGE_BYTES`] a chunk.
 //! Not here: which connection is served when (egress), when a snapshot is due.
 
 mod chunk;
@@ -36,16 +36,16 @@ use gavel_wire::server::{self, Envelope, MAX_SERVER_FRAME_BYTES};
 pub(crate) use serve::Found;
 use zerocopy::IntoBytes;
 
-/// What a chunk counts for on the disk, at least.
+/// The minimum size that a chunk counts as against `bytes_max`.
 const CHUNK_WEIGHT_MIN: u64 = 4_096;
-/// A file is followed by another when it has this share of the bound: the oldest file goes whole.
+/// A new file is started at `bytes_max` divided by this, because eviction removes whole files.
 const FILES_IN_BOUND: u64 = 8;
-/// Most bytes of a packed chunk.
+/// Most bytes of a compressed chunk.
 const PACKED_BYTES_MAX: usize = PAGE_BYTES + PAGE_BYTES / 16;
 
 const _: () = assert!(PAGE_BYTES >= 2 * MAX_SERVER_FRAME_BYTES);
 
-/// Where a chunk lies.
+/// An index entry: a chunk's position on disk and its report numbers.
 #[derive(Clone, Copy, Debug)]
 struct ChunkAt {
     file: u64,
@@ -72,7 +72,7 @@ impl ChunkAt {
         }
     }
 
-    /// Number behind its last.
+    /// The number after the chunk's last report.
     const fn end(&self) -> ReportNo {
         ReportNo(self.first.0 + self.count as u64)
     }
@@ -84,9 +84,9 @@ struct History {
     uuid: SessionUuid,
     /// Number of the session's next report.
     next: ReportNo,
-    /// On the disk, oldest first.
+    /// The chunks on disk, oldest first.
     chunks: VecDeque<ChunkAt>,
-    /// Whole frames, not yet on the disk: the newest reports.
+    /// The newest reports, as whole frames that are not yet written.
     gathered: Vec<u8>,
     gathered_count: u32,
     gathered_from: Index,
@@ -116,7 +116,7 @@ impl History {
     }
 }
 
-/// A file, as long as it is kept.
+/// A report file that the store keeps.
 #[derive(Clone, Copy, Debug)]
 struct StoredFile {
     number: u64,
@@ -124,7 +124,7 @@ struct StoredFile {
     weight_bytes: u64,
 }
 
-/// The store.
+/// The index and write buffers of the report store.
 #[derive(Debug)]
 pub(crate) struct ReportStore {
     plan: ReportStorePlan,
@@ -135,7 +135,7 @@ pub(crate) struct ReportStore {
     /// Number of the file that the next chunk goes to.
     number: u64,
     is_begun: bool,
-    /// Files with something that is not yet durable.
+    /// The files with data that is not yet durable.
     unsynced: Vec<u64>,
     gathered_bytes: usize,
     parts: Vec<Report>,
@@ -196,7 +196,7 @@ impl ReportStore {
         self.gathered_bytes -= old.gathered.len();
     }
 
-    /// Takes in the next report of a session. Chunks that are full are written.
+    /// Buffers a session's next report, and writes any chunk that is full.
     pub(crate) fn gather(
         &mut self,
         report: &Report,
@@ -210,7 +210,7 @@ impl ReportStore {
         if !report.is_last_part() {
             return;
         }
-        // What is stamped when it is sent is stamped again then.
+        // The envelope is a placeholder: it is stamped again when the report is sent.
         let envelope = Envelope {
             sender_term: report.stamp.term,
             commit: report.stamp.index,
@@ -233,7 +233,7 @@ impl ReportStore {
         history.next = ReportNo(history.next.0 + 1);
         self.gathered_bytes += bytes;
         if self.gathered_bytes > self.plan.gather_bytes_max {
-            // All of them, so that what this costs is spread over as many bytes.
+            // Flush all sessions, so that the cost is amortized over a full buffer.
             self.flush_all(files, codec);
         }
     }
@@ -244,8 +244,8 @@ impl ReportStore {
         }
     }
 
-    /// Writes what is gathered of a session as a chunk. If that fails, the session's history begins
-    /// anew: a row with a gap in it would be worse than none.
+    /// Writes a session's buffered reports as a chunk. If that fails, the session's stored history
+    /// is dropped, because it must not have a gap.
     fn flush(&mut self, slot: SessionSlot, files: &mut impl FileStore, codec: &mut impl Codec) {
         let history = &mut self.histories[slot.0 as usize];
         if history.gathered_count == 0 {
@@ -281,7 +281,8 @@ impl ReportStore {
         self.evict(files);
     }
 
-    /// Appends the chunk whose packed bytes are at hand. Without room, the oldest file makes some.
+    /// Appends the chunk whose body is in `self.packed`. If the disk is full, removes the oldest
+    /// file and retries once.
     fn append(&mut self, chunk: &Chunk, files: &mut impl FileStore) -> Result<ChunkAt, StoreFault> {
         self.whole.clear();
         self.whole.extend_from_slice(ChunkBytes::of(chunk).as_bytes());
@@ -299,7 +300,7 @@ impl ReportStore {
             .begin_file(files)
             .and_then(|()| files.append(FileName::Reports(self.number), &self.whole));
         if let Err(fault) = written {
-            // Where that file ends is not known any more.
+            // The file's length is unknown after a failed write, so switch to a new file.
             self.drop_if_empty(files);
             self.turn_page();
             return Err(fault);
@@ -314,12 +315,12 @@ impl ReportStore {
         Ok(at)
     }
 
-    /// A file that nothing got into is not left lying, nor held open.
+    /// Removes the current file if nothing was written to it, which also closes it.
     fn drop_if_empty(&mut self, files: &mut impl FileStore) {
         if !self.is_begun || self.files.back().is_none_or(|file| file.bytes > 0) {
             return;
         }
-        // What cannot be removed is found by the next start.
+        // If the removal fails, the next start finds the file.
         let _ = files.remove(FileName::Reports(self.number));
         self.files.pop_back();
         self.unsynced.retain(|number| *number != self.number);
@@ -359,7 +360,7 @@ impl ReportStore {
             return false;
         }
         if let Err(fault) = files.remove(FileName::Reports(oldest.number)) {
-            // It is given up all the same; the next start finds it, and may remove it.
+            // Drop the file from the index anyway; the next start finds it and may remove it.
             self.fault = Some(fault.facts);
         }
         self.files.pop_front();
@@ -372,11 +373,12 @@ impl ReportStore {
         true
     }
 
-    /// Makes all that was gathered durable, before a snapshot is. Returns the last file of it.
+    /// Writes and syncs all buffered reports, before a snapshot. Returns the number of the last
+    /// file.
     ///
     /// # Errors
-    /// [`StoreFault`] if a sync failed. What it was to cover may or may not be on the disk, so the
-    /// histories that reach into it begin anew.
+    /// [`StoreFault`] if a sync failed. The unsynced data may or may not be on disk, so the
+    /// sessions that have chunks in it lose their stored history.
     pub(super) fn settle(
         &mut self,
         files: &mut impl FileStore,
@@ -396,7 +398,7 @@ impl ReportStore {
         synced.map(|()| last)
     }
 
-    /// The last file that there is, or was.
+    /// The number of the last file, even if it has since been removed.
     pub(super) fn last_file(&self) -> u64 {
         if self.is_begun { self.number } else { self.number - 1 }
     }
@@ -421,7 +423,7 @@ impl ReportStore {
         }
         while self.files.back().is_some_and(|file| file.number >= first) {
             let file = self.files.pop_back().expect("there is a last one");
-            // If it stays, the next start finds that it does not follow.
+            // If the removal fails, the next start detects the gap in report numbers.
             let _ = files.remove(FileName::Reports(file.number));
         }
     }

@@ -1,4 +1,4 @@
-//! The index of what is stored, made again at start from the heads of the chunks.
+//! Rebuilds the report store's index at startup from the chunk headers.
 
 use super::chunk::{CHUNK_HEAD_BYTES, Chunk, ChunkBytes};
 use super::{CHUNK_WEIGHT_MIN, ChunkAt, History, ReportStore, StoredFile};
@@ -8,8 +8,8 @@ use alloc::vec::Vec;
 use gavel_contract::{FileInfo, FileName, FileStore, ReportStorePlan, StoreFault};
 
 impl ReportStore {
-    /// Opens what is stored up to file `last`, which a snapshot of these sessions names. Files
-    /// behind it are removed: their reports are made again.
+    /// Opens the store up to file `last`, as recorded by the snapshot that `sessions` come from.
+    /// Later files are removed; replay regenerates their reports.
     ///
     /// # Errors
     /// [`StoreFault`] if the files cannot be listed, or one cannot be removed.
@@ -35,7 +35,8 @@ impl ReportStore {
             }
         }
         for (history, session) in store.histories.iter_mut().zip(sessions) {
-            // What does not end where the session is belongs to an earlier life of its name.
+            // Chunks that do not end at the session's next number belong to an earlier session with
+            // the same id.
             if history.chunks.back().is_some_and(|chunk| chunk.end() != session.next_number) {
                 history.chunks.clear();
             }
@@ -44,7 +45,7 @@ impl ReportStore {
         Ok(store)
     }
 
-    /// Takes in a file's chunks, up to its end or to the first that is damaged.
+    /// Indexes a file's chunks, up to its end or to the first damaged one.
     fn scan(&mut self, files: &mut impl FileStore, sessions: &[Session], number: u64, bytes: u64) {
         let mut file = StoredFile { number, bytes, weight_bytes: 0 };
         let mut at = 0;
@@ -77,8 +78,9 @@ impl ReportStore {
 }
 
 impl History {
-    /// A chunk written later says the same of its numbers as an earlier one, or belongs to a later
-    /// life of the session's name: either way it stands, and what does not lead up to it goes.
+    /// Adds a chunk to the index. A later chunk wins, since it either repeats the same reports or
+    /// belongs to a later session with the same id. Earlier chunks that do not lead up to it are
+    /// dropped.
     fn take_in(&mut self, chunk: &Chunk, file: u64, offset_bytes: u64) {
         while self.chunks.back().is_some_and(|known| known.first >= chunk.first) {
             self.chunks.pop_back();

@@ -1,4 +1,4 @@
-//! A file of stored reports from front to back, for tools.
+//! Reads a file of stored reports sequentially, for tools.
 
 use super::chunk::{CHUNK_HEAD_BYTES, ChunkBytes};
 use alloc::vec::Vec;
@@ -7,8 +7,8 @@ use gavel_types::SessionSlot;
 use gavel_wire::frame::split_server;
 use gavel_wire::server::{self, Sequenced, ServerMessage};
 
-/// Hands out the reports of file `number`, each session's in order. None if the file cannot be read
-/// to its end.
+/// Calls `visit` for each report in file `number`, in order within each session. None if the file
+/// cannot be read to its end.
 pub fn scan_reports(
     files: &mut impl FileStore,
     codec: &mut impl Codec,

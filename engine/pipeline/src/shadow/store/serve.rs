@@ -1,4 +1,4 @@
-//! Pages filled from what is stored.
+//! Fills egress's pages from the report store.
 
 use super::{ChunkAt, PAGE_BYTES, ReportStore};
 use crate::stored_pages::{Fetch, Flow, Page};
@@ -16,14 +16,14 @@ use gavel_wire::server::{self, MAX_SERVER_FRAME_BYTES, RETOLD_GROWTH_MAX, Stamps
 pub(crate) enum Found {
     /// The page is filled.
     Filled,
-    /// Nothing of that session under that number.
+    /// The store does not know the session, or has not reached the requested number.
     Unknown,
-    /// The numbers wanted are gone; the oldest that is not.
+    /// The requested reports are gone. Holds the oldest number still stored.
     Gone(ReportNo),
 }
 
 impl ReportStore {
-    /// Fills the page with whole frames from the number wanted on, as many as one chunk has.
+    /// Fills the page with whole frames from `fetch.from` on, out of at most one chunk.
     pub(crate) fn fill(
         &mut self,
         fetch: &mut Fetch,
@@ -88,7 +88,7 @@ impl ReportStore {
         Ok(())
     }
 
-    /// A chunk cannot be read: what is older is of no use without it.
+    /// Drops an unreadable chunk and all older ones, because a history must not have a gap.
     fn lose_up_to(&mut self, slot: usize, chunk: usize, why: String) -> Found {
         let history = &mut self.histories[slot];
         let lost = history.chunks.len().min(chunk + 1);
@@ -99,7 +99,7 @@ impl ReportStore {
     }
 }
 
-/// How a client is told what is stored.
+/// How stored frames are rewritten for the receiving client.
 struct Encoding {
     stamps: Stamps,
     resent: bool,
@@ -107,9 +107,9 @@ struct Encoding {
 }
 
 impl Page {
-    /// Keeps the frames from `from` to before `until`, as many as still fit, stamped and in the
-    /// numbers wanted. `first` names the first frame of the page as it was read. False if the bytes
-    /// are no such frames. `kept` is any memory.
+    /// Reduces the page to the frames from `from` up to but excluding `until`, as many as fit after
+    /// restamping and conversion to the client's schema. On entry `self.first` is the number of the
+    /// page's first frame. Returns false if the frames are invalid. `kept` is a scratch buffer.
     fn cut(
         &mut self,
         from: ReportNo,
@@ -124,7 +124,7 @@ impl Page {
             number.0 += 1;
         }
         self.first = number;
-        // Reports that an older version stored may grow, and the last ones not fit any more.
+        // Frames stored by an older version may grow in conversion, so the last ones may not fit.
         kept.clear();
         kept.extend_from_slice(&self.bytes[at..]);
         self.bytes.clear();
@@ -150,7 +150,7 @@ impl Page {
 
 #[cfg(feature = "mutate")]
 impl Page {
-    /// A planted bug: the page begins with the frame after the one that it says.
+    /// A planted bug: skips the page's first frame without changing `first`.
     pub(in crate::shadow) fn skip_one(&mut self) {
         if self.end.0 - self.first.0 > 1 {
             self.from_bytes += frame_bytes(self.frames()).unwrap_or(0);
@@ -158,7 +158,7 @@ impl Page {
     }
 }
 
-/// Length of the frame at the front: SOFH's first field. None if it cannot be one.
+/// The length of the first frame, from its SOFH header. None if that length is invalid.
 fn frame_bytes(bytes: &[u8]) -> Option<usize> {
     let length = u32::from_be_bytes(*bytes.first_chunk::<4>()?) as usize;
     let bounded = length > PREAMBLE_BYTES && length <= MAX_SERVER_FRAME_BYTES;

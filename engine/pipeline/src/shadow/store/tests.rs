@@ -1,4 +1,4 @@
-//! The store beside a model: every frame that a session was ever told, in a list.
+//! Tests of the report store against a model: a list of every frame of each session.
 
 use super::serve::Found;
 use super::*;
@@ -14,7 +14,7 @@ use gavel_wire::server::Stamps;
 const PLAN: ReportStorePlan =
     ReportStorePlan { bytes_max: 1 << 30, gather_bytes_max: 1 << 20, pages: 1 };
 
-/// A store, what it was told, and the sessions' table as a machine would have it.
+/// A store, the model of its content, and the session table that a machine would have.
 struct Bench {
     disk: MemoryDisk,
     files: MemoryFiles,
@@ -36,7 +36,7 @@ impl Bench {
         Self { disk, files, store, sessions, said, index: 0, page: Some(Page::new()) }
     }
 
-    /// The session is told something.
+    /// Produces one report for the session.
     fn tell(&mut self, slot: usize) {
         self.index += 1;
         let stamp = Stamp { index: Index(self.index), term: Term(1), time: Nanos(self.index) };
@@ -78,7 +78,7 @@ impl Bench {
         (found, bytes)
     }
 
-    /// Fetches all that there is of a session, page by page; returns the oldest number.
+    /// Fetches all stored reports of a session, page by page; returns the oldest number.
     fn fetch_all(&mut self, slot: usize) -> u64 {
         let next = self.sessions[slot].next_number.0;
         let oldest = self.store.histories[slot].oldest().0;
@@ -104,7 +104,7 @@ impl Bench {
         self.store.settle(&mut self.files, &mut Plain).unwrap()
     }
 
-    /// Another process opens the store as it was with a snapshot of `sessions`.
+    /// Reopens the store as after a restart from a snapshot of `sessions`.
     fn reopen(&mut self, sessions: Vec<Session>, last: u64) {
         for (said, session) in self.said.iter_mut().zip(&sessions) {
             said.truncate(session.next_number.0 as usize - 1);
@@ -118,7 +118,7 @@ impl Bench {
 const STAMPS: Stamps = Stamps { sender_term: Term(3), commit: Index(1_000_000), held: None };
 
 #[test]
-fn all_that_was_said_is_there_on_the_disk_or_not_yet() {
+fn every_report_can_be_fetched_from_disk_or_from_the_buffer() {
     let mut bench = Bench::new(PLAN, 3);
     for n in 0..3_000 {
         bench.tell(if n % 10 == 0 { 1 } else { 0 });
@@ -136,7 +136,7 @@ fn all_that_was_said_is_there_on_the_disk_or_not_yet() {
 }
 
 #[test]
-fn a_start_finds_what_the_snapshot_names_and_no_more() {
+fn reopening_the_store_removes_files_newer_than_the_snapshot() {
     let mut bench = Bench::new(PLAN, 2);
     for _ in 0..1_000 {
         bench.tell(0);
@@ -153,7 +153,7 @@ fn a_start_finds_what_the_snapshot_names_and_no_more() {
     assert_eq!((bench.fetch_all(0), bench.fetch_all(1)), (1, 1));
     let names = bench.disk.file_names();
     assert!(names.iter().all(|name| *name <= FileName::Reports(last)), "{names:?}");
-    // And goes on as if nothing had been.
+    // The reopened store accepts new reports without a gap.
     for _ in 0..500 {
         bench.tell(0);
     }
@@ -161,7 +161,7 @@ fn a_start_finds_what_the_snapshot_names_and_no_more() {
 }
 
 #[test]
-fn the_oldest_go_first_and_the_bound_holds() {
+fn the_store_evicts_its_oldest_reports_to_stay_within_its_size_limit() {
     let plan = ReportStorePlan { bytes_max: 400_000, ..PLAN };
     let mut bench = Bench::new(plan, 2);
     bench.tell(1);
@@ -202,13 +202,13 @@ fn many_quiet_sessions_are_bounded_in_memory_and_on_the_disk() {
 }
 
 #[test]
-fn another_life_of_a_name_or_a_slot_has_a_history_of_its_own() {
+fn a_renegotiated_session_does_not_inherit_stored_reports() {
     let mut bench = Bench::new(PLAN, 2);
     for _ in 0..100 {
         bench.tell(0);
     }
     bench.settle();
-    // The session expires, and the same name is negotiated again.
+    // The session expires, and the same id is negotiated again.
     bench.sessions[0].next_number = ReportNo(1);
     bench.said[0].clear();
     bench.store.begin(SessionSlot(0), uuid(0));
@@ -226,7 +226,7 @@ fn another_life_of_a_name_or_a_slot_has_a_history_of_its_own() {
 }
 
 #[test]
-fn a_damaged_chunk_is_found_out_and_takes_what_is_older_with_it() {
+fn a_damaged_chunk_is_detected_and_dropped_with_all_older_ones() {
     let mut bench = Bench::new(PLAN, 1);
     for _ in 0..5_000 {
         bench.tell(0);
@@ -244,7 +244,7 @@ fn a_damaged_chunk_is_found_out_and_takes_what_is_older_with_it() {
 }
 
 #[test]
-fn no_room_costs_the_oldest_first_and_then_whoever_is_told_something() {
+fn a_full_disk_drops_the_oldest_file_first_and_then_new_reports() {
     let plan = ReportStorePlan { bytes_max: 1 << 20, ..PLAN };
     let mut bench = Bench::new(plan, 1);
     for _ in 0..8_000 {
@@ -252,13 +252,13 @@ fn no_room_costs_the_oldest_first_and_then_whoever_is_told_something() {
     }
     assert!(bench.store.files.len() >= 6);
     let oldest = bench.store.histories[0].oldest();
-    // One failure: the oldest file makes room.
+    // The disk is full once: removing the oldest file frees space.
     bench.disk.fail_file_call_after(0, StoreFaultKind::Full);
     bench.store.flush_all(&mut bench.files, &mut Plain);
     assert!(bench.store.histories[0].oldest() > oldest);
     assert_eq!(bench.store.take_fault(), None);
     bench.fetch_all(0);
-    // For good: what cannot be written is lost, and said to be.
+    // The disk stays full: unwritten reports are lost, and the loss is reported.
     bench.disk.set_files_full(true);
     for _ in 0..2_000 {
         bench.tell(0);
@@ -277,7 +277,7 @@ fn no_room_costs_the_oldest_first_and_then_whoever_is_told_something() {
 }
 
 #[test]
-fn what_a_failed_sync_was_for_is_not_trusted() {
+fn reports_covered_by_a_failed_sync_are_dropped() {
     let mut bench = Bench::new(PLAN, 2);
     for _ in 0..1_000 {
         bench.tell(0);
@@ -298,18 +298,17 @@ fn what_a_failed_sync_was_for_is_not_trusted() {
     assert_eq!((bench.fetch_all(0), bench.fetch_all(1)), (2_001, 1));
 }
 
-/// Everything at once: sessions told at random, snapshots, crashes of the host, every kind of fault
-/// at any call. What is fetched is always what was said, in one row up to the newest; and with no
-/// fault since the first snapshot, it is complete.
+/// Random reports, snapshots, host crashes and faults at any call. Fetched reports always match the
+/// model and run without a gap up to the newest. Without faults they are complete.
 #[test]
-fn what_is_fetched_is_what_was_said_whatever_happens() {
+fn fetched_reports_match_the_model_under_random_faults_and_crashes() {
     for seed in 0..150 {
         let mut random = Random::new(seed);
         let faulty = random.one_in(2);
         let bytes_max = if random.one_in(2) { 150_000 } else { 1 << 30 };
         let gather_bytes_max = if random.one_in(2) { 5_000 } else { 1 << 20 };
         let mut bench = Bench::new(ReportStorePlan { bytes_max, gather_bytes_max, pages: 1 }, 3);
-        // Snapshots that stand: the sessions then, and the last file.
+        // The durable snapshots: their sessions and their last report file.
         let mut snapshots = vec![(bench.sessions.clone(), 0)];
         for _ in 0..12 {
             if faulty && random.one_in(2) {
@@ -326,7 +325,7 @@ fn what_is_fetched_is_what_was_said_whatever_happens() {
                 snapshots.push((bench.sessions.clone(), last));
             }
             for slot in 0..3 {
-                // A fault may strike while it is read, too.
+                // Do not fetch in runs with faults, which could also hit a read.
                 let fetchable = !faulty;
                 let complete = bytes_max > 1 << 20 && fetchable;
                 if fetchable {
@@ -337,7 +336,7 @@ fn what_is_fetched_is_what_was_said_whatever_happens() {
             if random.one_in(3) {
                 bench.disk.fail_file_call_after(u64::MAX, StoreFaultKind::Io);
                 bench.disk = bench.disk.crash(random.word());
-                // The newest snapshot, or an older one; the newer ones are never seen again.
+                // Restart from the newest snapshot or an older one; any newer ones are discarded.
                 let at = snapshots.len() - 1 - random.below(snapshots.len().min(2));
                 snapshots.truncate(at + 1);
                 let (sessions, last) = snapshots[at].clone();
