@@ -1,10 +1,10 @@
-//! Until when something may be done: a moment that its writer moves on, or takes back.
+//! A shared deadline until which a primary may answer clients. Its writer extends or revokes it.
 
 use alloc::sync::Arc;
 use core::sync::atomic::{AtomicU64, Ordering};
 use gavel_types::Nanos;
 
-/// Its own pair of cache lines, as a watermark's.
+/// Aligned to a pair of cache lines, so that polling it does not disturb neighbouring data.
 #[derive(Debug)]
 #[repr(align(128))]
 struct Line(AtomicU64);
@@ -16,20 +16,20 @@ pub fn lease() -> (LeaseWriter, Lease) {
     (LeaseWriter { line: Arc::clone(&line) }, Lease { line })
 }
 
-/// The one writer.
+/// The only writer of a [`Lease`].
 #[derive(Debug)]
 pub struct LeaseWriter {
     line: Arc<Line>,
 }
 
 impl LeaseWriter {
-    /// Another reader of it.
+    /// Makes another reader of this lease.
     #[must_use]
     pub fn reader(&self) -> Lease {
         Lease { line: Arc::clone(&self.line) }
     }
 
-    /// The lease holds until then (monotone time).
+    /// Sets the lease's deadline (monotone time).
     #[inline]
     pub fn hold_until(&mut self, until: Nanos) {
         self.line.0.store(until.0, Ordering::Release);
@@ -42,7 +42,7 @@ impl LeaseWriter {
     }
 }
 
-/// A reader. Clone it freely.
+/// Reads a lease's deadline. Clone it freely.
 #[derive(Clone, Debug)]
 pub struct Lease {
     line: Arc<Line>,
@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lease_moves_on_and_can_be_taken_back() {
+    fn a_lease_can_be_extended_and_revoked() {
         let (mut writer, reader) = lease();
         assert_eq!(reader.until(), Nanos(0));
         writer.hold_until(Nanos(7));

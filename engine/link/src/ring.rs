@@ -13,8 +13,8 @@ pub fn ring<T>(depth_slots: usize) -> (Writer<T>, Reader<T>) {
     (Writer { producer }, Reader { consumer })
 }
 
-/// Makes a ring whose every slot has been written once, so that no page is touched first on the hot
-/// path (a first touch costs far more than a push).
+/// Makes a ring with pre-faulted memory by writing every slot once. A page fault on the hot path
+/// costs far more than a push.
 ///
 /// # Panics
 /// As [`ring`].
@@ -35,14 +35,14 @@ pub struct Writer<T> {
 }
 
 impl<T> Writer<T> {
-    /// Free slots, at least; the reader may free more at any time.
+    /// A lower bound on the free slots; the reader may free more at any time.
     #[inline]
     pub fn free(&self) -> usize {
         self.producer.slots()
     }
 
-    /// True if at least `slots` are free. Cheaper than [`Writer::free`] while that is known from
-    /// the last look.
+    /// True if at least `slots` are free. Cheaper than [`Writer::free`] when the cached count
+    /// suffices.
     #[inline]
     pub fn has_room(&self, slots: usize) -> bool {
         self.producer.cached_slots() >= slots || self.producer.slots() >= slots
@@ -51,7 +51,8 @@ impl<T> Writer<T> {
     /// Appends a value, visible to the reader at once.
     ///
     /// # Panics
-    /// If the ring is full: writers look before they take input (ARCHITECTURE.md, invariant 3).
+    /// If the ring is full: writers check for space before they take input (ARCHITECTURE.md,
+    /// invariant 3).
     #[inline(always)]
     pub fn push(&mut self, value: T) {
         let pushed = self.producer.push(value).is_ok();
@@ -64,7 +65,7 @@ impl<T> Writer<T> {
         self.depth() * size_of::<T>()
     }
 
-    /// Slots of the ring.
+    /// The ring's capacity in slots.
     #[must_use]
     pub fn depth(&self) -> usize {
         self.producer.buffer().capacity()
@@ -78,14 +79,14 @@ pub struct Reader<T> {
 }
 
 impl<T> Reader<T> {
-    /// The oldest value, left where it is.
+    /// The oldest value, without removing it.
     #[inline]
     pub fn peek(&self) -> Option<&T> {
         self.consumer.peek().ok()
     }
 
-    /// Shows the oldest values, at most so many, where they are: in one slice or, where the ring
-    /// begins again, two. Returns how many.
+    /// Calls `to` with up to `most` of the oldest values, without removing them: as one slice, or
+    /// two where the ring wraps around. Returns how many values there were.
     #[inline]
     pub fn peek_many(&mut self, most: usize, mut to: impl FnMut(&[T])) -> usize {
         let count = self.consumer.slots().min(most);
@@ -102,7 +103,7 @@ impl<T> Reader<T> {
         self.consumer.pop().ok()
     }
 
-    /// Values that wait, at least.
+    /// A lower bound on the queued values; the writer may add more at any time.
     #[inline]
     pub fn waiting(&self) -> usize {
         self.consumer.slots()
@@ -133,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_shown_where_they_are_and_stay() {
+    fn peek_many_shows_values_without_removing_them() {
         let (mut writer, mut reader) = ring::<u32>(4);
         let mut seen = Vec::new();
         assert_eq!(reader.peek_many(3, |slice| seen.push(slice.to_vec())), 0);
@@ -149,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn a_touched_ring_is_empty_and_whole() {
+    fn a_touched_ring_starts_empty_with_its_full_capacity() {
         let (mut writer, mut reader) = touched_ring(4, 9_u32);
         assert_eq!((writer.free(), reader.pop(), writer.memory_bytes()), (4, None, 16));
         for i in 0..4 {

@@ -6,7 +6,7 @@ use gavel_types::{Index, LogPosition};
 
 const INDEX_BITS: u32 = LogPosition::INDEX_BITS;
 const INDEX_MASK: u64 = LogPosition::INDEX_MAX.0;
-/// Of a generation, what the word holds beside the index.
+/// The low bits of the generation, which are packed into the word beside the index.
 const GENERATION_MASK: u32 = (1 << (u64::BITS - INDEX_BITS)) - 1;
 
 fn pack(at: LogPosition) -> u64 {
@@ -14,13 +14,14 @@ fn pack(at: LogPosition) -> u64 {
     u64::from(at.generation) << INDEX_BITS | at.index.0
 }
 
-/// Its own pair of cache lines: readers poll it while the writer's neighbours are written.
+/// The shared state, aligned to a pair of cache lines to avoid false sharing.
 ///
-/// An index and a whole generation do not fit in one word. The word holds the generation's low 12
-/// bits, and `newest` all of it, written first: so it is the word's or a newer one, and the word's
-/// is the newest at or below it that ends in those bits. That is exact unless 4,096 truncations
-/// pass between the two loads of one read. (Not chosen: a lock for the pair, which a reader would
-/// wait for; fewer bits for indexes, which would end a log instead.)
+/// An index and a whole generation do not fit in one atomic word. `word` holds the index and the
+/// generation's low 12 bits. `newest` holds the whole generation and is written first, so a reader
+/// sees the generation of `word` or a newer one. The reader takes the highest generation at or
+/// below `newest` that ends in those 12 bits. That is exact unless 4,096 truncations happen between
+/// its two loads. A lock would make readers wait, and fewer index bits would limit the log's
+/// length.
 #[derive(Debug)]
 #[repr(align(128))]
 struct Line {
@@ -37,7 +38,7 @@ impl Line {
     }
 }
 
-/// Makes a watermark that stands at `start`.
+/// Makes a watermark at position `start`.
 #[must_use]
 pub fn watermark(start: LogPosition) -> (WatermarkWriter, Watermark) {
     let newest = AtomicU32::new(start.generation);
@@ -45,7 +46,7 @@ pub fn watermark(start: LogPosition) -> (WatermarkWriter, Watermark) {
     (WatermarkWriter { line: Arc::clone(&line), at: start }, Watermark { line })
 }
 
-/// The one writer.
+/// The only writer of a [`Watermark`].
 #[derive(Debug)]
 pub struct WatermarkWriter {
     line: Arc<Line>,
@@ -67,7 +68,7 @@ impl WatermarkWriter {
         self.line.word.store(pack(to), Ordering::Release);
     }
 
-    /// Where it stands.
+    /// The position last written.
     #[must_use]
     #[inline]
     pub fn at(&self) -> LogPosition {
@@ -75,14 +76,14 @@ impl WatermarkWriter {
     }
 }
 
-/// A reader. Clone it freely.
+/// Reads a position that never falls. Clone it freely.
 #[derive(Clone, Debug)]
 pub struct Watermark {
     line: Arc<Line>,
 }
 
 impl Watermark {
-    /// Where it stands now.
+    /// The current position.
     #[must_use]
     #[inline]
     pub fn read(&self) -> LogPosition {
@@ -107,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn the_largest_position_survives_the_word() {
+    fn the_largest_position_round_trips_through_a_watermark() {
         let (mut writer, reader) = watermark(at(0, 0));
         writer.raise(at(u32::MAX, LogPosition::INDEX_MAX.0));
         assert_eq!(reader.read(), at(u32::MAX, LogPosition::INDEX_MAX.0));
@@ -115,7 +116,7 @@ mod tests {
 
     // A log can be truncated more than 4,095 times.
     #[test]
-    fn generations_go_on_beyond_what_the_word_holds() {
+    fn generations_beyond_twelve_bits_are_read_correctly() {
         let (mut writer, reader) = watermark(at(0, 7));
         for generation in 1..=3 * (GENERATION_MASK + 1) {
             writer.raise(at(generation, 5));
@@ -124,10 +125,10 @@ mod tests {
     }
 
     #[test]
-    fn a_word_read_before_the_generation_rose_is_of_the_older_one() {
+    fn a_read_during_a_generation_change_returns_the_older_position() {
         let (mut writer, reader) = watermark(at(0, 0));
         writer.raise(at(GENERATION_MASK, 9));
-        // As a reader meets it between the two stores of the next raise.
+        // Simulate a read between the two stores of the next `raise`.
         writer.line.newest.store(GENERATION_MASK + 1, Ordering::Relaxed);
         assert_eq!(reader.read(), at(GENERATION_MASK, 9));
     }

@@ -1,18 +1,18 @@
-//! What a processor can do that safe Rust has no word for: so far, to fetch memory ahead.
+//! Processor features that safe Rust does not offer: so far, only memory prefetching.
 //!
-//! Inputs -> outputs: a place in a slice -> nothing; its cache line is on its way.
-//! Invariants: nothing changes that a program could see but its time.
-//! Limits: a line that is asked for may be gone again before it is used; a processor has some ten
-//! such requests under way and lets the next wait.
-//! Not here: comparing several numbers at one time (crate `wide`, which needs no unsafe of ours).
+//! Inputs -> outputs: an element of a slice -> nothing; its cache line starts loading.
+//! Invariants: a prefetch has no visible effect except on timing.
+//! Limits: a prefetched line may be evicted before it is used; a processor has about ten prefetches
+//! in flight, and further ones wait.
+//! Not here: vector comparisons (crate `wide`, which needs no unsafe code of ours).
 #![no_std]
 #![allow(clippy::inline_always, reason = "each is one instruction")]
 
-/// What a processor fetches at a time.
+/// The size of a cache line.
 const LINE_BYTES: usize = 64;
 
-/// Asks for the cache line in which an element begins. Unlike a load it does not hold up what comes
-/// after it. Beyond the end of the slice nothing useful happens, and nothing bad.
+/// Prefetches the cache line in which element `at` begins. Unlike a load, it does not stall later
+/// instructions. An index beyond the end of the slice is harmless.
 #[inline(always)]
 pub fn prefetch<T>(items: &[T], at: usize) {
     prefetch_line(items.as_ptr().wrapping_add(at).cast());
@@ -31,7 +31,7 @@ fn prefetch_line(place: *const u8) {
     let _ = place;
 }
 
-/// The same of all lines of an element, wherever in a line it begins.
+/// Prefetches every cache line of element `at`, whatever its alignment.
 #[inline(always)]
 pub fn prefetch_whole<T>(items: &[T], at: usize) {
     let begins = items.as_ptr().wrapping_add(at).cast::<u8>();
@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn any_place_may_be_asked_for_and_nothing_changes() {
+    fn prefetching_any_index_is_harmless() {
         let items = [[1_u64; 8]; 4];
         for at in [0, 3, 4, 1 << 40, usize::MAX / 64, usize::MAX] {
             prefetch(&items, at);

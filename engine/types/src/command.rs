@@ -1,8 +1,8 @@
 //! What enters the log: commands, 104 bytes each, one body layout per kind.
 //!
 //! A command is what a client (or the node itself) asked for, before it has an index or a time.
-//! Whatever consumes a client or server sequence number is a command (SAFETY 17), so rejects by
-//! form and skipped numbers are commands too.
+//! Everything that consumes a client or server sequence number is a command (SAFETY 17), so
+//! rejected malformed messages and skipped numbers are commands too.
 
 use crate::limits::COMMAND_BODY_BYTES;
 use crate::order::code;
@@ -15,7 +15,7 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, TryFromBytes};
 code! {
     /// Kind of a command. Values are part of the log format: never reuse one.
     CommandKind {
-        /// A leader begins: every session is disconnected (SAFETY 21).
+        /// A node starts or becomes leader: every session is disconnected (SAFETY 21).
         AdminStart = 1,
         /// FIXP Negotiate.
         Negotiate = 2,
@@ -23,15 +23,15 @@ code! {
         Establish = 3,
         /// The session lost its connection.
         Disconnect = 4,
-        /// The client skipped numbers: answered by NotApplied.
+        /// The client skipped sequence numbers: answered by NotApplied.
         Skip = 5,
         /// An application message that the gateway refused: answered by BusinessMessageReject.
         Rejected = 6,
-        /// Time passes: drives timers when nothing else does.
+        /// Advances log time, so that timers fire when no other command arrives.
         Tick = 7,
-        /// FIXP FinishedSending: the client's flow is over.
+        /// FIXP FinishedSending: the client will send no more application messages.
         Finish = 8,
-        /// A cluster's rule of acknowledgement is another one from here on.
+        /// Changes the cluster's acknowledgement rule.
         SetAck = 9,
         /// NewOrderSingle.
         NewOrder = 16,
@@ -66,19 +66,19 @@ code! {
     }
 }
 
-/// One command. `client_seq` is 0 for kinds that consume no client number.
+/// One command. `client_seq` is 0 for kinds that consume no client sequence number.
 #[derive(Clone, Copy, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout)]
 #[repr(C)]
 pub struct Command {
-    /// Session that it belongs to, or [`SessionSlot::NONE`].
+    /// The command's session, or [`SessionSlot::NONE`].
     pub session: SessionSlot,
     /// A [`CommandKind`] code.
     pub kind: u8,
-    /// Zero.
+    /// Must be zero.
     pub reserved: u8,
-    /// Bytes of `body` that mean something; the rest is zero.
+    /// The used bytes of `body`; the rest is zero.
     pub len: u16,
-    /// Number in the client's flow.
+    /// The client's sequence number.
     pub client_seq: SeqNo,
     /// One of the body structs of this module.
     pub body: [u8; COMMAND_BODY_BYTES],
@@ -87,7 +87,7 @@ pub struct Command {
 const _: () = assert!(size_of::<Command>() == 104);
 const _: () = assert!(align_of::<Command>() == 8);
 
-/// A command whose bytes have no meaning: an unknown kind or a field outside its enumeration.
+/// The error for an invalid command: an unknown kind or a field outside its enumeration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BadCommand {
     /// The kind's code as found.
@@ -125,151 +125,152 @@ pub use symbol_move::{MoveCommand, MoveStep, routing};
 body! {
     /// NewOrderSingle (D).
     NewOrder {
-        /// Tag 11.
+        /// ClOrdID (FIX tag 11).
         cl_ord_id: ClOrdId,
-        /// Tag 44; [`Price::NULL`] for a market order.
+        /// Price (FIX tag 44); [`Price::NULL`] for a market order.
         price: Price,
-        /// Tag 38.
+        /// OrderQty (FIX tag 38).
         qty: Qty,
-        /// Tag 110; 0 if none.
+        /// MinQty (FIX tag 110); 0 if none.
         min_qty: Qty,
-        /// Tag 1138; 0 if the whole order is displayed.
+        /// DisplayQty (FIX tag 1138); 0 if the whole order is displayed.
         display_qty: Qty,
-        /// Tag 99; [`Price::NULL`] if none.
+        /// StopPx (FIX tag 99); [`Price::NULL`] if none.
         stop_px: Price,
-        /// Tag 126; 0 if none.
+        /// ExpireTime (FIX tag 126); 0 if none.
         expire_time: Nanos,
-        /// Tag 2362; 0 if none.
+        /// SelfMatchPreventionID (FIX tag 2362); 0 if none.
         stp_id: u64,
-        /// Tag 48.
+        /// SecurityID (FIX tag 48).
         symbol: SymbolId,
-        /// Tag 1.
+        /// Account (FIX tag 1).
         account: Account,
-        /// Tag 54.
+        /// Side (FIX tag 54).
         side: Side,
-        /// Tag 40.
+        /// OrdType (FIX tag 40).
         ord_type: OrdType,
-        /// Tag 59.
+        /// TimeInForce (FIX tag 59).
         time_in_force: TimeInForce,
-        /// Tag 2964.
+        /// SelfMatchPreventionInstruction (FIX tag 2964).
         stp: StpInstruction,
-        /// Tag 18: bit set of our own ([`crate::exec_inst`]), 0 if none.
+        /// ExecInst (FIX tag 18): a set of [`crate::exec_inst`] bits, 0 if none.
         exec_inst: u8,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 3],
-        /// Tag 152 (CashOrderQty) of a fill-or-kill market order: the most that a buy may cost, the
-        /// least that a sale must bring, in units of 10^-9 of the quote currency; 0 if none.
+        /// CashOrderQty (FIX tag 152) of a fill-or-kill market order: the most that a buy may cost,
+        /// the least that a sale must bring, in units of 10^-9 of the quote currency; 0 if none.
         budget: u64,
     }
 }
 body! {
     /// OrderCancelRequest (F). Names the order by OrderID if not 0, else by OrigClOrdID.
     CancelOrder {
-        /// Tag 11: name of this request.
+        /// ClOrdID (FIX tag 11): the id of this request.
         cl_ord_id: ClOrdId,
-        /// Tag 41.
+        /// OrigClOrdID (FIX tag 41).
         orig_cl_ord_id: ClOrdId,
-        /// Tag 37; 0 if the order is named by `orig_cl_ord_id`.
+        /// OrderID (FIX tag 37); 0 if the order is named by `orig_cl_ord_id`.
         order_id: OrderId,
-        /// Tag 48.
+        /// SecurityID (FIX tag 48).
         symbol: SymbolId,
-        /// Tag 54.
+        /// Side (FIX tag 54).
         side: Side,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 3],
     }
 }
 body! {
-    /// OrderCancelReplaceRequest (G). `qty` is FIX's total: what has filled is included.
+    /// OrderCancelReplaceRequest (G). As in FIX, `qty` is the total, including the filled quantity.
     ReplaceOrder {
-        /// Tag 11: the order's name from here on.
+        /// ClOrdID (FIX tag 11): the order's new id.
         cl_ord_id: ClOrdId,
-        /// Tag 41.
+        /// OrigClOrdID (FIX tag 41).
         orig_cl_ord_id: ClOrdId,
-        /// Tag 37; 0 if the order is named by `orig_cl_ord_id`.
+        /// OrderID (FIX tag 37); 0 if the order is named by `orig_cl_ord_id`.
         order_id: OrderId,
-        /// Tag 44.
+        /// Price (FIX tag 44).
         price: Price,
-        /// Tag 38.
+        /// OrderQty (FIX tag 38).
         qty: Qty,
-        /// Tag 48.
+        /// SecurityID (FIX tag 48).
         symbol: SymbolId,
-        /// Tag 54.
+        /// Side (FIX tag 54).
         side: Side,
-        /// Tag 59.
+        /// TimeInForce (FIX tag 59).
         time_in_force: TimeInForce,
-        /// Tag 18: [`crate::exec_inst::REQUEUE`] or 0.
+        /// ExecInst (FIX tag 18): [`crate::exec_inst::REQUEUE`] or 0.
         exec_inst: u8,
-        /// Zero.
+        /// Must be zero.
         reserved: u8,
-        /// Tag 99 of a stop order that was not triggered; 0 leaves it as it is.
+        /// StopPx (FIX tag 99): the new stop price of an untriggered stop order; 0 keeps the old
+        /// one.
         stop_px: Price,
     }
 }
 body! {
-    /// OrderReduceRequest: less of an order is left from here on; it keeps its place. Names the
+    /// OrderReduceRequest: lowers an order's open quantity and keeps its time priority. Names the
     /// order by OrderID if not 0, else by OrigClOrdID.
     ReduceOrder {
-        /// Tag 11: name of this request.
+        /// ClOrdID (FIX tag 11): the id of this request.
         cl_ord_id: ClOrdId,
-        /// Tag 41.
+        /// OrigClOrdID (FIX tag 41).
         orig_cl_ord_id: ClOrdId,
-        /// Tag 37; 0 if the order is named by `orig_cl_ord_id`.
+        /// OrderID (FIX tag 37); 0 if the order is named by `orig_cl_ord_id`.
         order_id: OrderId,
-        /// By how much; what is not left any more cannot be taken away.
+        /// The quantity to remove; at most the open quantity is removed.
         by: Qty,
-        /// Tag 48.
+        /// SecurityID (FIX tag 48).
         symbol: SymbolId,
-        /// Tag 54.
+        /// Side (FIX tag 54).
         side: Side,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 3],
     }
 }
 body! {
     /// MarketDataRequest (V): the top of one book at this point of the log.
     MarketDataQuery {
-        /// Tag 262.
+        /// MDReqID (FIX tag 262).
         md_req_id: MdReqId,
-        /// Tag 48.
+        /// SecurityID (FIX tag 48).
         symbol: SymbolId,
-        /// Tag 264: levels a side, 1 to 64.
+        /// MarketDepth (FIX tag 264): levels per side, 1 to 64.
         depth: u8,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 3],
     }
 }
 body! {
-    /// OrderMassActionRequest (CA): cancels the session's live orders that it names.
+    /// OrderMassActionRequest (CA): cancels the session's live orders that match its fields.
     MassAction {
-        /// Tag 11: name of this request.
+        /// ClOrdID (FIX tag 11): the id of this request.
         cl_ord_id: ClOrdId,
-        /// Tag 48; looked at only if the scope asks for one symbol.
+        /// SecurityID (FIX tag 48); used only if the scope is one symbol.
         symbol: SymbolId,
-        /// Tag 1; 0 for every account.
+        /// Account (FIX tag 1); 0 for every account.
         account: Account,
-        /// Tag 1373.
+        /// MassActionType (FIX tag 1373).
         action: MassActionType,
-        /// Tag 1374.
+        /// MassActionScope (FIX tag 1374).
         scope: MassActionScope,
-        /// Tag 54: a [`Side`] code; 0 for both sides.
+        /// Side (FIX tag 54): a [`Side`] code; 0 for both sides.
         side: u8,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 5],
     }
 }
 body! {
     /// OrderStatusRequest (H). Names the order by OrderID if not 0, else by ClOrdID.
     OrderStatusQuery {
-        /// Tag 11.
+        /// ClOrdID (FIX tag 11).
         cl_ord_id: ClOrdId,
-        /// Tag 37; 0 if the order is named by `cl_ord_id`.
+        /// OrderID (FIX tag 37); 0 if the order is named by `cl_ord_id`.
         order_id: OrderId,
-        /// Tag 48.
+        /// SecurityID (FIX tag 48).
         symbol: SymbolId,
-        /// Tag 54.
+        /// Side (FIX tag 54).
         side: Side,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 3],
     }
 }
@@ -277,7 +278,7 @@ body! {
 /// A command's body, typed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Body<'a> {
-    /// A leader begins.
+    /// A node starts or becomes leader.
     AdminStart(&'a AdminStart),
     /// FIXP Negotiate.
     Negotiate(&'a NegotiateSession),
@@ -285,15 +286,15 @@ pub enum Body<'a> {
     Establish(&'a EstablishSession),
     /// The connection is gone.
     Disconnect(&'a DisconnectSession),
-    /// The client's flow is over.
+    /// FIXP FinishedSending.
     Finish(&'a FinishSending),
-    /// The rule of acknowledgement is another one.
+    /// A change of the acknowledgement rule.
     SetAck(&'a SetAck),
-    /// Numbers were skipped.
+    /// The client skipped sequence numbers.
     Skip(&'a SkipSequence),
-    /// A message was refused by its form.
+    /// The gateway refused a message.
     Rejected(&'a RejectedMessage),
-    /// Time passes.
+    /// Advances log time.
     Tick,
     /// NewOrderSingle.
     NewOrder(&'a NewOrder),
@@ -341,7 +342,7 @@ macro_rules! constructors {
 }
 
 constructors! {
-    /// A leader begins.
+    /// A node starts or becomes leader.
     admin_start(AdminStart, AdminStart),
     /// FIXP Negotiate.
     negotiate(Negotiate, NegotiateSession),
@@ -349,11 +350,11 @@ constructors! {
     establish(Establish, EstablishSession),
     /// The connection is gone.
     disconnect(Disconnect, DisconnectSession),
-    /// The client's flow is over.
+    /// FIXP FinishedSending.
     finish(Finish, FinishSending),
-    /// Numbers were skipped.
+    /// The client skipped sequence numbers.
     skip(Skip, SkipSequence),
-    /// A message was refused by its form.
+    /// The gateway refused a message.
     rejected(Rejected, RejectedMessage),
     /// NewOrderSingle.
     new_order(NewOrder, NewOrder),
@@ -382,13 +383,13 @@ constructors! {
 }
 
 impl Command {
-    /// Time passes.
+    /// A command that only advances log time.
     #[must_use]
     pub fn tick() -> Self {
         Self::from_parts(CommandKind::Tick, SessionSlot::NONE, SeqNo(0), &[])
     }
 
-    /// The rule of acknowledgement is another one from here on.
+    /// A command that changes the acknowledgement rule.
     #[must_use]
     pub fn set_ack(body: &SetAck) -> Self {
         Self::from_parts(CommandKind::SetAck, SessionSlot::NONE, SeqNo(0), body.as_bytes())
@@ -406,10 +407,10 @@ impl Command {
         Self::from_parts(CommandKind::Move, SessionSlot::NONE, SeqNo(0), body.as_bytes())
     }
 
-    /// The next bytes of a stream.
+    /// A command that carries the next bytes of a byte stream.
     ///
     /// # Panics
-    /// If they are more than [`COMMAND_BODY_BYTES`].
+    /// If `bytes` is longer than [`COMMAND_BODY_BYTES`].
     #[must_use]
     pub fn fragment(bytes: &[u8]) -> Self {
         Self::from_parts(CommandKind::Fragment, SessionSlot::NONE, SeqNo(0), bytes)

@@ -11,21 +11,21 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, TryFromBytes};
 code! {
     /// What happened.
     EventKind {
-        /// An order came to rest at its price, `qty` of it displayed: in front of the order
-        /// `other`, or at the end of the queue if that is 0.
+        /// An order was added to the book with `qty` displayed: in front of the order `other`, or
+        /// at the end of the queue if that is 0.
         Add = b'A',
-        /// A resting order traded: `qty` of what it displays is gone, at `price`; `other` is the
-        /// match.
+        /// A resting order traded `qty` of its displayed quantity at `price`; `other` is the match
+        /// id.
         Execute = b'E',
-        /// A resting order displays `qty` less; it keeps its place.
+        /// A resting order's displayed quantity fell by `qty`; it keeps its time priority.
         Reduce = b'X',
-        /// A resting order is gone, with the `qty` that it displayed.
+        /// A resting order was removed; `qty` is what it displayed.
         Delete = b'D',
-        /// A resting order leaves its place under other terms, with the `qty` that it displayed; an
-        /// Add under the same OrderID follows if it comes to rest again.
+        /// A resting order was replaced and left its queue; `qty` is what it displayed. An Add with
+        /// the same OrderID follows if it rests again.
         Replace = b'U',
-        /// A match: `qty` at `price`; `other` is the match, `flags` a Side code of the aggressor,
-        /// or 0 in an auction.
+        /// A trade of `qty` at `price`; `other` is the match id, and `flags` the aggressor's Side
+        /// code, or 0 in an auction.
         Trade = b'P',
         /// The symbol's phase: `flags` is a TradingPhase code.
         Phase = b'H',
@@ -45,9 +45,9 @@ code! {
 )]
 #[repr(C)]
 pub struct Event {
-    /// Index, term and time of the record that it comes from.
+    /// Index, term and time of the record that caused the event.
     pub stamp: Stamp,
-    /// The order, 0 if it is about none.
+    /// The order; 0 if the event concerns no order.
     pub order_id: OrderId,
     /// See [`EventKind`].
     pub price: Price,
@@ -55,15 +55,15 @@ pub struct Event {
     pub qty: Qty,
     /// See [`EventKind`].
     pub other: u64,
-    /// Tag 48.
+    /// SecurityID (FIX tag 48).
     pub symbol: SymbolId,
     /// An [`EventKind`] code.
     pub kind: u8,
-    /// A [`crate::Side`] code, 0 if it is about none.
+    /// A [`crate::Side`] code; 0 if the event has no side.
     pub side: u8,
     /// See [`EventKind`].
     pub flags: u8,
-    /// Zero.
+    /// Must be zero.
     pub reserved: u8,
 }
 

@@ -1,8 +1,9 @@
 //! The types that Gavel's crates share: numbers, orders, commands, reports and log records.
 //!
-//! Inputs -> outputs: none; this crate only names things.
-//! Invariants: a newtype for every number that could be swapped for another; whatever lies in a
-//! ring, on a wire or on a disk has a fixed layout, checked at compile time; little endian only.
+//! Inputs -> outputs: none; this crate only defines types.
+//! Invariants: a newtype for every number that could be mistaken for another; every type that goes
+//! into a ring, onto the wire or to disk has a fixed layout, checked at compile time; little endian
+//! only.
 //! Limits: see [`limits`].
 //! Not here: behaviour. No matching, no encoding, no I/O, no clock.
 //! Source: FIX 5.0 SP2 for order terms and code values; the Raft paper for index and term.

@@ -1,11 +1,11 @@
-//! Limits that more than one room depends on. Each is a bound that something enforces.
+//! Limits that more than one crate depends on. Each is enforced in code.
 
-/// Most reports that one agent step may produce before it must look at its output again (slots).
-/// A sweep longer than this pauses between fills and resumes.
+/// Most reports that one agent step may produce before it must check its output for space again. A
+/// longer sweep of the book pauses between fills and resumes.
 pub const BURST: usize = 64;
 
-/// Free slots that the gateway wants in each ring that it writes to before it reads a client; such
-/// a ring is deeper than this, or no client is ever read.
+/// The free slots that the gateway needs in each outgoing ring before it reads from a client. Those
+/// rings must be deeper than this, or no client is ever read.
 pub const GATEWAY_ROOM_MIN: usize = 80;
 
 /// Most levels a side that one market data query may ask for.
@@ -17,8 +17,7 @@ pub const MD_LEVELS_PER_PART: usize = 4;
 /// Most report slots that one market data answer takes.
 pub const MD_PARTS_MAX: usize = (2 * MD_DEPTH_MAX).div_ceil(MD_LEVELS_PER_PART);
 
-/// Most numbers of its flow that a client may skip at once; more is taken for a mistake and
-/// refused.
+/// Most sequence numbers that a client may skip at once; a larger gap is refused as a mistake.
 pub const GAP_MAX: u64 = 1 << 32;
 
 /// Session slots beyond `sessions_max`, reserved for operators.
@@ -27,7 +26,7 @@ pub const OPERATORS_MAX: u32 = 8;
 /// Connections beyond `connections_max`, reserved for operators; other clients get NoRoom.
 pub const SPARE_CONNECTIONS: u32 = 64;
 
-/// Accounts that a kill switch may still name when as many have been named as may have limits.
+/// Account entries beyond `accounts_max`, reserved for accounts that a kill switch targets.
 pub const ACCOUNT_SWITCHES_MAX: usize = 1_024;
 
 /// Bytes of a command's body.

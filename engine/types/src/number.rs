@@ -32,39 +32,39 @@ number! {
     Qty(u64)
 }
 number! {
-    /// Tag 48: the instrument.
+    /// SecurityID (FIX tag 48): the instrument.
     SymbolId(u32)
 }
 number! {
-    /// Tag 1: the account that an order is for, by the venue's numbers; 0 is none.
+    /// Account (FIX tag 1): the venue's number of the account that an order is for; 0 is none.
     Account(u32)
 }
 number! {
-    /// Tag 37: the engine's own name for an order, a handle of (generation << 32 | slot).
+    /// OrderID (FIX tag 37): the engine's id for an order, made of (generation << 32 | slot).
     OrderId(u64)
 }
 number! {
-    /// Tag 11: the client's name for an order; unique per session among live orders.
+    /// ClOrdID (FIX tag 11): the client's id for an order; unique per session among live orders.
     ClOrdId(u64)
 }
 number! {
-    /// Tag 17: counts every execution report of the venue; a function of the log.
+    /// ExecID (FIX tag 17): counts every execution report of the venue; a function of the log.
     ExecId(u64)
 }
 number! {
-    /// Tag 880: one match; both sides' reports carry the same.
+    /// TrdMatchID (FIX tag 880): the id of a match, the same in both sides' reports.
     TrdMatchId(u64)
 }
 number! {
-    /// Tag 262: the client's name for a market data request.
+    /// MDReqID (FIX tag 262): the client's id for a market data request.
     MdReqId(u64)
 }
 number! {
-    /// Number of a message in a client's flow; the first is 1.
+    /// The sequence number of a client's message in its session; the first is 1.
     SeqNo(u64)
 }
 number! {
-    /// Number of a report in a session's server flow; the first is 1, 0 means unsequenced.
+    /// The sequence number of a report in its session; the first is 1, 0 means unsequenced.
     ReportNo(u64)
 }
 number! {
@@ -72,8 +72,8 @@ number! {
     Index(u64)
 }
 number! {
-    /// Raft term; the first is 1. Its upper half is shown as a generation. It leaps when a cluster
-    /// is founded, restored or reduced to one node.
+    /// Raft term; the first is 1. The upper 32 bits are displayed as a generation. The term jumps
+    /// ahead when a cluster is founded, restored or reduced to one node.
     Term(u64) without Display
 }
 
@@ -106,11 +106,11 @@ number! {
     SessionSlot(u32)
 }
 number! {
-    /// One connection in the life of one process: (generation << 32 | slot). Never reused.
+    /// A connection's id, made of (generation << 32 | slot). Never reused within a process.
     ConnId(u64)
 }
 
-/// The client's name for a session (FIXP SessionID): a UUID of the client's making.
+/// The client's id for a session (FIXP SessionID): a UUID that the client generates.
 #[derive(
     Clone,
     Copy,
@@ -134,7 +134,7 @@ impl SessionUuid {
     /// 6f706572-6174-8f72-...
     pub const OPERATOR: [u8; 8] = *b"operat\x8fr";
 
-    /// True if the client says that it steers the venue.
+    /// True if the id has the operator prefix.
     #[must_use]
     pub fn says_operator(&self) -> bool {
         self.0[..8] == Self::OPERATOR
@@ -172,8 +172,8 @@ impl ConnId {
 }
 
 impl Price {
-    /// Price null on the wire (SBE int64 null is its minimum, FIX books use the maximum): market
-    /// orders carry it.
+    /// The null price, which market orders carry. It is the maximum, as in FIX books, although
+    /// SBE's default null for int64 is the minimum.
     pub const NULL: Self = Self(i64::MAX);
 }
 

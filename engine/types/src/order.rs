@@ -37,7 +37,7 @@ macro_rules! code {
 pub(crate) use code;
 
 code! {
-    /// Tag 54.
+    /// Side (FIX tag 54).
     Side {
         /// Buys: rests as a bid.
         Buy = b'1',
@@ -58,7 +58,7 @@ impl Side {
 }
 
 code! {
-    /// Tag 40.
+    /// OrdType (FIX tag 40).
     OrdType {
         /// Trades at any price; never rests.
         Market = b'1',
@@ -72,7 +72,7 @@ code! {
 }
 
 code! {
-    /// Tag 59.
+    /// TimeInForce (FIX tag 59).
     TimeInForce {
         /// Good for the trading day.
         Day = b'0',
@@ -88,7 +88,7 @@ code! {
 }
 
 code! {
-    /// Tag 39.
+    /// OrdStatus (FIX tag 39).
     OrdStatus {
         /// Accepted, nothing traded.
         New = b'0',
@@ -96,57 +96,58 @@ code! {
         PartiallyFilled = b'1',
         /// Traded whole.
         Filled = b'2',
-        /// Gone: cancelled.
+        /// Cancelled, and no longer live.
         Canceled = b'4',
         /// Never accepted.
         Rejected = b'8',
-        /// Gone: its time in force ended.
+        /// No longer live, because its time in force ended.
         Expired = b'C',
     }
 }
 
 code! {
-    /// Tag 2964 (SelfMatchPreventionInstruction), chosen by the aggressor: what happens where it
-    /// would trade with an order of its own.
+    /// SelfMatchPreventionInstruction (FIX tag 2964): what happens when the incoming order would
+    /// trade with a resting order of the same party. The incoming order's instruction applies.
     StpInstruction {
-        /// What the symbol says.
+        /// Use the symbol's configured instruction.
         Default = 0,
-        /// The aggressor's rest is cancelled ("cancel newest").
+        /// The incoming order's remainder is cancelled ("cancel newest").
         CancelAggressor = 1,
         /// The resting order is cancelled ("cancel oldest").
         CancelResting = 2,
-        /// Both are.
+        /// Both orders are cancelled.
         CancelBoth = 3,
-        /// Both are made smaller by what they would have traded.
+        /// Both orders are reduced by the quantity that they would have traded.
         Decrement = 4,
-        /// They trade.
+        /// The two orders trade.
         Allow = 5,
     }
 }
 
-/// Bits of tag 18 (ExecInst), as a set of our own.
+/// ExecInst (FIX tag 18): Gavel's own encoding of the instructions, as bits.
 pub mod exec_inst {
     /// Never trades on entry: refused if it would.
     pub const POST_ONLY: u8 = 1;
     /// Never trades on entry: its price is set one tick short of the other side's best if it would.
     pub const POST_ONLY_SLIDE: u8 = 2;
-    /// Trades whole or not at all, but may wait for it.
+    /// Fills completely or not at all, and may rest until it can.
     pub const ALL_OR_NONE: u8 = 4;
-    /// In a replace: goes to the end of its queue even if it might keep its place.
+    /// In a replace: the order loses its time priority even if it could keep it.
     pub const REQUEUE: u8 = 8;
 }
 
 code! {
-    /// Tag 326 (SecurityTradingStatus): what may happen in a symbol now. FIX's codes where it has
-    /// one.
+    /// SecurityTradingStatus (FIX tag 326): a symbol's trading phase. The values are FIX's where
+    /// FIX has one.
     TradingPhase {
-        /// Orders may only end.
+        /// Trading is halted; orders can only be cancelled or expire.
         Halt = 2,
         /// Continuous trading.
         Continuous = 17,
-        /// Orders may only end; day orders have ended.
+        /// The market is closed: Day orders have expired, and others can only be cancelled or
+        /// expire.
         Closed = 18,
-        /// Orders are collected.
+        /// Orders are collected without trading.
         PreOpen = 21,
         /// Orders are collected for the opening's uncross.
         OpeningAuction = 22,
@@ -166,15 +167,15 @@ impl TradingPhase {
 code! {
     /// What happens when a price leaves its band.
     BandAction {
-        /// What would leave it is refused, or cancelled if it is under way.
+        /// The offending order is refused, or its remainder cancelled if it is already trading.
         Reject = 0,
-        /// That, and the symbol's trading halts.
+        /// As `Reject`, and trading in the symbol halts.
         Halt = 1,
     }
 }
 
 code! {
-    /// Whom limits of risk are for.
+    /// The kind of entity that risk limits apply to.
     RiskScope {
         /// One account.
         Account = 1,
@@ -184,7 +185,7 @@ code! {
 }
 
 code! {
-    /// Whom a kill switch is for.
+    /// The kind of entity that a kill switch applies to.
     KillScope {
         /// The whole venue.
         Venue = 0,
@@ -198,21 +199,21 @@ code! {
 }
 
 code! {
-    /// Tag 2329 (PartyActionType): what a kill switch does.
+    /// PartyActionType (FIX tag 2329): what a kill switch does.
     KillAction {
         /// New orders are refused, and all live ones are cancelled.
         Suspend = 0,
         /// New orders are refused.
         HaltTrading = 1,
-        /// The switch is taken back.
+        /// The kill switch is released.
         Reinstate = 2,
     }
 }
 
 code! {
-    /// How a command that steers the venue was answered.
+    /// The result of an administrative command.
     SteeringResult {
-        /// It was done.
+        /// The command was carried out.
         Done = 0,
         /// There is no such symbol.
         UnknownSymbol = 1,
@@ -220,15 +221,15 @@ code! {
         UnknownSession = 2,
         /// A value is outside its range, or contradicts another one.
         ValueIncorrect = 3,
-        /// What it would change may change only while the symbol has no live order.
+        /// The change is allowed only while the symbol has no live order.
         OrdersLive = 4,
-        /// There is no room for another symbol, or account.
+        /// The limit on symbols or accounts is reached.
         NoRoom = 5,
     }
 }
 
 code! {
-    /// Tag 1373.
+    /// MassActionType (FIX tag 1373).
     MassActionType {
         /// Cancel the orders in scope.
         CancelOrders = 3,
@@ -236,7 +237,7 @@ code! {
 }
 
 code! {
-    /// Tag 1374.
+    /// MassActionScope (FIX tag 1374).
     MassActionScope {
         /// The orders of one symbol.
         Security = 1,
@@ -246,7 +247,7 @@ code! {
 }
 
 code! {
-    /// Tag 1375.
+    /// MassActionResponse (FIX tag 1375).
     MassActionResponse {
         /// Nothing was done.
         Rejected = 0,
@@ -256,9 +257,9 @@ code! {
 }
 
 code! {
-    /// Tag 1376.
+    /// MassActionRejectReason (FIX tag 1376).
     MassActionRejectReason {
-        /// It was not rejected.
+        /// The request was not rejected.
         None = 0,
         /// The symbol is not traded here.
         UnknownSecurity = 1,

@@ -1,4 +1,4 @@
-//! Places in a log: by term, by truncation, and where each term begins.
+//! Positions in a log: an index with its term or with its generation, and the runs of terms.
 
 use crate::{Index, Stamp, Term};
 
@@ -12,7 +12,7 @@ pub struct LogId {
 }
 
 impl LogId {
-    /// Before every record.
+    /// The position before the first record.
     pub const ORIGIN: Self = Self { term: Term(0), index: Index(0) };
 }
 
@@ -22,8 +22,8 @@ impl From<Stamp> for LogId {
     }
 }
 
-/// An index in one version of a log (SAFETY 1). The generation compares first: a completion of an
-/// older generation can never look newer.
+/// An index in one generation of a log (SAFETY 1). The generation compares first, so a write that
+/// completes for an older generation can never look newer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LogPosition {
     /// Raised by every truncation.
@@ -33,7 +33,7 @@ pub struct LogPosition {
 }
 
 impl LogPosition {
-    /// Bits of an index: it shares a word with the low bits of its generation.
+    /// The bits of an index, which shares a 64-bit word with the low bits of its generation.
     pub const INDEX_BITS: u32 = 52;
     /// Largest index of a log.
     pub const INDEX_MAX: Index = Index((1 << Self::INDEX_BITS) - 1);

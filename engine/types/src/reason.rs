@@ -4,17 +4,17 @@ use crate::order::code;
 use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
 code! {
-    /// Tag 103 (OrdRejReason).
+    /// OrdRejReason (FIX tag 103).
     OrderRejectReason {
         /// The symbol is not traded here.
         UnknownSymbol = 1,
-        /// The symbol's phase does not allow it.
+        /// The symbol's trading phase does not allow the order.
         ExchangeClosed = 2,
         /// The order exceeds a limit of the symbol.
         OrderExceedsLimit = 3,
-        /// Its ExpireTime has passed.
+        /// The order's ExpireTime has passed.
         TooLateToEnter = 4,
-        /// No order of the session ever had that name (answers OrderStatusRequest).
+        /// The session never had an order with that id (answers OrderStatusRequest).
         UnknownOrder = 5,
         /// ClOrdID names a live order of this session.
         DuplicateOrder = 6,
@@ -56,11 +56,11 @@ code! {
 }
 
 code! {
-    /// Tag 102 (CxlRejReason).
+    /// CxlRejReason (FIX tag 102).
     CancelRejectReason {
         /// The order ended before the request came.
         TooLateToCancel = 0,
-        /// No live order of this session has that name.
+        /// No live order of this session has that id.
         UnknownOrder = 1,
         /// The new ClOrdID names another live order of this session.
         DuplicateClOrdId = 6,
@@ -70,9 +70,9 @@ code! {
         IncorrectQuantity = 100,
         /// The book has no room for another level.
         BookFull = 101,
-        /// Symbol or side contradicts the order named.
+        /// The request's symbol or side differs from the order's.
         Mismatch = 102,
-        /// The symbol's phase does not allow it.
+        /// The symbol's trading phase does not allow the request.
         ExchangeClosed = 103,
         /// Price is outside the symbol's price band.
         PriceExceedsBand = 104,
@@ -96,7 +96,7 @@ code! {
 }
 
 code! {
-    /// Tag 378 (ExecRestatementReason) of a Canceled report: what ended the order.
+    /// ExecRestatementReason (FIX tag 378) of a Canceled report: what ended the order.
     CancelReason {
         /// The client asked.
         Requested = 0,
@@ -106,37 +106,37 @@ code! {
         ReplacedToFilled = 2,
         /// The client asked for all orders of a kind to be cancelled.
         MassAction = 3,
-        /// The session lost its connection, and had asked for this.
+        /// The session lost its connection and had asked for cancel-on-disconnect.
         CancelOnDisconnect = 4,
-        /// It would have traded with an order of its own.
+        /// Self-trade prevention cancelled the order.
         SelfTrade = 5,
-        /// Its time in force ended (OrdStatus is Expired).
+        /// The order's time in force ended (OrdStatus is Expired).
         Expired = 6,
-        /// A stop order that was triggered could not fill or kill.
+        /// A triggered fill-or-kill stop order could not fill completely.
         FillOrKill = 7,
         /// A stop order that was triggered met an empty book.
         NoLiquidity = 8,
-        /// Its next trade would have left the price band.
+        /// The order's next trade would have been outside the price band.
         PriceBand = 9,
         /// A kill switch.
         Killed = 10,
-        /// A stop order that was triggered found no room to rest.
+        /// A triggered stop order could not rest because the book was full.
         BookFull = 11,
     }
 }
 
 code! {
-    /// Tag 380 (BusinessRejectReason).
+    /// BusinessRejectReason (FIX tag 380).
     BusinessRejectReason {
-        /// None of the others.
+        /// No other reason applies.
         Other = 0,
-        /// The template is not one that a client may send.
+        /// The SBE template is not one that a client may send.
         UnsupportedMessageType = 3,
         /// A required field is absent or null.
         ConditionallyRequiredFieldMissing = 5,
-        /// The session's key may not do this.
+        /// The session's key is not permitted to send this message.
         NotAuthorized = 6,
-        /// The session sends more messages than it may.
+        /// The session exceeds its message rate limit.
         ThrottleLimitExceeded = 8,
         /// A field holds a value that its type does not have.
         ValueIncorrect = 100,
@@ -168,7 +168,7 @@ code! {
         Unnegotiated = 0,
         /// The session is established on another connection.
         AlreadyEstablished = 1,
-        /// This session may not.
+        /// The session is not allowed to be established.
         SessionBlocked = 2,
         /// Keep-alive outside 100 ms to 60 s.
         KeepaliveInterval = 3,
@@ -186,13 +186,13 @@ code! {
 code! {
     /// FIXP Terminate code.
     TerminationCode {
-        /// The end was agreed.
+        /// The connection ends normally.
         Finished = 0,
         /// Unspecified.
         UnspecifiedError = 1,
-        /// A retransmission was asked for of reports that were never sent.
+        /// The client requested retransmission of reports that were never sent.
         ReRequestOutOfBounds = 2,
-        /// A retransmission was asked for while one was under way.
+        /// The client requested a retransmission while one was in progress.
         ReRequestInProgress = 3,
         /// No message within the keep-alive interval.
         KeepaliveTimeout = 100,
@@ -200,13 +200,13 @@ code! {
         Unrecognized = 101,
         /// A session message that this state does not allow.
         InvalidState = 102,
-        /// The connection did not drain; reconnect and ask for retransmission.
+        /// The client read too slowly; it should reconnect and request retransmission.
         SlowReader = 103,
         /// The node is stopping.
         ShuttingDown = 104,
         /// Every connection slot is taken.
         NoRoom = 105,
-        /// The connection's key was removed, or may do less now. Never in the log.
+        /// The connection's key was removed or lost rights. This code is never logged.
         KeyWithdrawn = 106,
         /// An operator ended the connection. Never in the log.
         OperatorRequest = 107,
@@ -224,7 +224,7 @@ code! {
         KeepaliveTimeout = 2,
         /// The client broke the protocol.
         ProtocolError = 3,
-        /// The connection did not drain.
+        /// The client read too slowly.
         SlowReader = 4,
         /// The node is stopping.
         ShuttingDown = 5,

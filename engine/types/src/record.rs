@@ -1,9 +1,9 @@
-//! A command with its place and time in the log.
+//! Log records: a command with its index, term and time.
 
 use crate::{Command, Index, Nanos, Term};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
 
-/// Place and time that the sequencer gave a record.
+/// The index, term and time that the sequencer gave a record.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout,
 )]
@@ -11,9 +11,9 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
 pub struct Stamp {
     /// Position in the log.
     pub index: Index,
-    /// Term in which it was appended.
+    /// Term in which the record was appended.
     pub term: Term,
-    /// UTC, never smaller than the record's before.
+    /// UTC; never earlier than the previous record's time.
     pub time: Nanos,
 }
 

@@ -1,13 +1,13 @@
 //! The regime under which records are applied: the venue's limits and the version of the rules.
 //!
-//! Inputs -> outputs: none; AdminStart carries them, so that a replay answers every record as it
-//! was answered first.
+//! Inputs -> outputs: none; AdminStart records the regime, so that replay produces the same reports
+//! as the original run.
 //! Not here: the rules themselves; the limits that a node was given (the Plan).
 
 use crate::limits::OPERATORS_MAX;
 use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
-/// How much there may be of what the machine holds. From one start to the next they only grow.
+/// The machine's capacity limits. From one start to the next they may only grow.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable, KnownLayout,
 )]
@@ -23,7 +23,7 @@ pub struct VenueLimits {
     pub symbols_max: u32,
     /// Most pages of 64 neighbouring prices.
     pub pages_max: u32,
-    /// Most accounts that have limits of risk.
+    /// Most accounts with risk limits.
     pub accounts_max: u32,
     /// Most positions that are counted.
     pub positions_max: u32,
@@ -33,7 +33,7 @@ pub struct VenueLimits {
 pub type NamedLimit = (&'static str, u32);
 
 impl VenueLimits {
-    /// Each with its key in the configuration.
+    /// Each limit with its key in the configuration.
     #[must_use]
     pub const fn named(&self) -> [NamedLimit; 7] {
         [
@@ -47,7 +47,7 @@ impl VenueLimits {
         ]
     }
 
-    /// The same from values in the order of [`VenueLimits::named`].
+    /// Builds the limits from values in the order of [`VenueLimits::named`].
     #[must_use]
     pub const fn of(values: [u32; 7]) -> Self {
         let [
@@ -70,16 +70,16 @@ impl VenueLimits {
         }
     }
 
-    /// True if none of them is above the other's.
+    /// True if no limit exceeds the corresponding one in `other`.
     #[must_use]
     pub fn fit_in(&self, other: &Self) -> bool {
         self.named().iter().zip(other.named()).all(|((_, here), (_, there))| *here <= there)
     }
 }
 
-/// Version of the rules that turn records into reports. A rule that answers differently from
-/// before gets a version of its own, and asks for it: the records of an older log are answered as
-/// they were, and the new rule holds from the first start of a build that has it.
+/// Version of the rules that turn records into reports. Any change to the reports needs a new
+/// version, which the changed code checks. An older log then replays unchanged, and the new rule
+/// applies from the first start of a build that has it.
 #[derive(
     Clone,
     Copy,
@@ -98,46 +98,46 @@ impl VenueLimits {
 pub struct RulesVersion(pub u32);
 
 impl RulesVersion {
-    /// What logs were written under that do not say.
+    /// The version of logs that do not record one.
     pub const FIRST: Self = Self(1);
-    /// Idle sessions give way to new ones; a session that said good-bye is forgotten at once.
+    /// Idle sessions are evicted for new ones, finished sessions first.
     pub const SESSIONS_GIVE_WAY: Self = Self(2);
     /// Operators get a reserved session slot when all others are taken.
     pub const OPERATORS_FIND_ROOM: Self = Self(2);
-    /// A kill switch finds room for an account when `accounts_max` have been named.
+    /// A kill switch can target a new account even when `accounts_max` is reached.
     pub const SWITCHES_FIND_ROOM: Self = Self(2);
-    /// A reference price is newer than the trades before it, a trading day ends with its last
-    /// trade, and orders that ended are remembered.
+    /// A new reference price supersedes earlier trades, a trading day closes at its last trade's
+    /// price, and finished orders are remembered.
     pub const TRADING_DAYS: Self = Self(2);
     /// Symbols move between clusters.
     pub const SYMBOLS_MOVE: Self = Self(3);
-    /// The newest, which new records are answered under.
+    /// The newest version, used for new records.
     pub const CURRENT: Self = Self(3);
 }
 
-/// What records are answered under from one AdminStart to the next.
+/// The limits and rules in force from one AdminStart to the next.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable, KnownLayout,
 )]
 #[repr(C)]
 pub struct Regime {
-    /// The limits; all 0 where the log does not say: those of before hold on.
+    /// The limits; all 0 if the log does not record them, in which case the previous ones stay.
     pub limits: VenueLimits,
-    /// The rules; 0 where the log does not say: [`RulesVersion::FIRST`].
+    /// The rules version; 0 if the log does not record one, which means [`RulesVersion::FIRST`].
     pub rules: RulesVersion,
 }
 
 const _: () = assert!(size_of::<Regime>() == 32);
 
 impl Regime {
-    /// Places for sessions, those kept for operators included.
+    /// The number of session slots, including those reserved for operators.
     #[must_use]
     pub fn places(&self) -> u32 {
         let has_more = self.rules >= RulesVersion::OPERATORS_FIND_ROOM;
         self.limits.sessions_max.saturating_add(if has_more { OPERATORS_MAX } else { 0 })
     }
 
-    /// True if the limits are said.
+    /// True if the regime includes limits.
     #[must_use]
     pub fn has_limits(&self) -> bool {
         self.limits != VenueLimits::default()
@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn limits_are_named_and_made_in_one_order() {
+    fn named_and_of_list_the_limits_in_the_same_order() {
         let limits = VenueLimits::of([1, 2, 3, 4, 5, 6, 7]);
         assert_eq!(limits.named().map(|(_, value)| value), [1, 2, 3, 4, 5, 6, 7]);
         assert_eq!((limits.orders_max, limits.positions_max), (1, 7));

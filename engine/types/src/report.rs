@@ -25,7 +25,7 @@ code! {
         EstablishmentRefused = 4,
         /// The session's connection ends here.
         ConnectionClosed = 5,
-        /// FinishedReceiving: the client's flow is over.
+        /// FIXP FinishedReceiving: the client has finished sending.
         FlowFinished = 6,
         /// NotApplied.
         NotApplied = 8,
@@ -53,20 +53,20 @@ code! {
         Triggered = 25,
         /// ExecutionReport, ExecType Restated.
         Restated = 26,
-        /// SteeringReport: answers a command that steers the venue.
+        /// SteeringReport: answers an administrative command.
         Steering = 27,
     }
 }
 
-/// One report. All parts of a report in several parts are adjacent and share one number.
+/// One report, or one part of a longer one. Parts are adjacent and share one number.
 #[derive(Clone, Copy, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout)]
 #[repr(C)]
 pub struct Report {
     /// Index, term and time of the record that it answers.
     pub stamp: Stamp,
-    /// Number in the session's server flow, 0 if unsequenced.
+    /// The report's sequence number in its session; 0 if unsequenced.
     pub number: ReportNo,
-    /// Session that it goes to, or [`SessionSlot::NONE`] (then the body names the connection).
+    /// The receiving session, or [`SessionSlot::NONE`] (then the body names the connection).
     pub session: SessionSlot,
     /// A [`ReportKind`] code.
     pub kind: u8,
@@ -74,7 +74,7 @@ pub struct Report {
     pub part: u8,
     /// How many parts there are, at least 1.
     pub parts: u8,
-    /// Zero.
+    /// Must be zero.
     pub reserved: u8,
     /// One of the body structs of this module.
     pub body: [u8; REPORT_BODY_BYTES],
@@ -82,7 +82,7 @@ pub struct Report {
 
 const _: () = assert!(size_of::<Report>() == 128);
 
-/// A report whose bytes have no meaning: a bug.
+/// The error for a report with invalid bytes, which indicates a bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BadReport {
     /// The kind's code as found.
@@ -110,9 +110,9 @@ pub use connection::{
 };
 
 body! {
-    /// Numbers of the client's flow that were never received, and never will be accepted.
+    /// Client sequence numbers that were never received, and never will be accepted.
     NotAppliedRange {
-        /// First of them.
+        /// The first skipped number.
         from: SeqNo,
         count: u64,
     }
@@ -120,45 +120,45 @@ body! {
 body! {
     /// BusinessMessageReject (j).
     BusinessReject {
-        /// Tag 45: the message's number in the client's flow.
+        /// RefSeqNum (FIX tag 45): the rejected message's sequence number.
         ref_seq: SeqNo,
-        /// Tag 379.
+        /// BusinessRejectRefID (FIX tag 379).
         ref_id: u64,
-        /// Tag 371, 0 if none in particular.
+        /// RefTagID (FIX tag 371), 0 if none in particular.
         ref_tag: u32,
-        /// Template that the client sent.
+        /// The SBE template id of the rejected message.
         ref_template: u16,
-        /// Tag 380.
+        /// BusinessRejectReason (FIX tag 380).
         reason: BusinessRejectReason,
-        /// Zero.
+        /// Must be zero.
         reserved: u8,
     }
 }
 body! {
-    /// What every execution report says of its order.
+    /// The order's fields that every execution report carries.
     OrderState {
-        /// Tag 37.
+        /// OrderID (FIX tag 37).
         order_id: OrderId,
-        /// Tag 11.
+        /// ClOrdID (FIX tag 11).
         cl_ord_id: ClOrdId,
-        /// Tag 44; [`Price::NULL`] for a market order.
+        /// Price (FIX tag 44); [`Price::NULL`] for a market order.
         price: Price,
-        /// Tag 38.
+        /// OrderQty (FIX tag 38).
         qty: Qty,
-        /// Tag 151.
+        /// LeavesQty (FIX tag 151).
         leaves_qty: Qty,
-        /// Tag 14.
+        /// CumQty (FIX tag 14).
         cum_qty: Qty,
-        /// Tag 48.
+        /// SecurityID (FIX tag 48).
         symbol: SymbolId,
-        /// Tag 54.
+        /// Side (FIX tag 54).
         side: Side,
-        /// Tag 39.
+        /// OrdStatus (FIX tag 39).
         ord_status: OrdStatus,
-        /// What the kind of report makes of it: AggressorIndicator (b'Y' or b'N') in a Trade, a
+        /// Depends on the report's kind: AggressorIndicator (b'Y' or b'N') in a Trade, a
         /// [`CancelReason`] in a Canceled, an [`OrderRejectReason`] in a Rejected, else 0.
         detail: u8,
-        /// Zero.
+        /// Must be zero.
         reserved: u8,
     }
 }
@@ -166,7 +166,7 @@ body! {
     /// ExecutionReport New.
     ExecNew {
         order: OrderState,
-        /// Tag 17.
+        /// ExecID (FIX tag 17).
         exec_id: ExecId,
     }
 }
@@ -175,35 +175,35 @@ body! {
     ExecTrade {
         /// The order, after the trade.
         order: OrderState,
-        /// Tag 17.
+        /// ExecID (FIX tag 17).
         exec_id: ExecId,
-        /// Tag 31.
+        /// LastPx (FIX tag 31).
         last_px: Price,
-        /// Tag 32.
+        /// LastQty (FIX tag 32).
         last_qty: Qty,
-        /// Tag 880.
+        /// TrdMatchID (FIX tag 880).
         trd_match_id: TrdMatchId,
     }
 }
 body! {
     /// ExecutionReport Canceled.
     ExecCanceled {
-        /// The order, with nothing left.
+        /// The order, with no open quantity.
         order: OrderState,
-        /// Tag 17.
+        /// ExecID (FIX tag 17).
         exec_id: ExecId,
-        /// Tag 11 of the request, or the order's own if there was no request.
+        /// ClOrdID (FIX tag 11) of the request, or the order's own if there was no request.
         request_cl_ord_id: ClOrdId,
     }
 }
 body! {
     /// ExecutionReport Replaced.
     ExecReplaced {
-        /// The order, as it is now; `cl_ord_id` is the new name.
+        /// The order after the replace; `cl_ord_id` is its new id.
         order: OrderState,
-        /// Tag 17.
+        /// ExecID (FIX tag 17).
         exec_id: ExecId,
-        /// Tag 41: the name until now.
+        /// OrigClOrdID (FIX tag 41): the order's previous id.
         orig_cl_ord_id: ClOrdId,
     }
 }
@@ -212,44 +212,45 @@ body! {
     ExecRejected {
         /// The order as asked for; `order_id` is 0.
         order: OrderState,
-        /// Tag 17.
+        /// ExecID (FIX tag 17).
         exec_id: ExecId,
     }
 }
 body! {
     /// OrderCancelReject (9).
     CancelReject {
-        /// Tag 11 of the request.
+        /// ClOrdID (FIX tag 11) of the request.
         cl_ord_id: ClOrdId,
-        /// Tag 41 of the request.
+        /// OrigClOrdID (FIX tag 41) of the request.
         orig_cl_ord_id: ClOrdId,
-        /// Tag 37 of the request, or of the order if it was found.
+        /// OrderID (FIX tag 37) of the request, or of the order if it was found.
         order_id: OrderId,
-        /// Tag 102.
+        /// CxlRejReason (FIX tag 102).
         reason: CancelRejectReason,
-        /// Tag 39 of the order; Rejected if there is none, or it is not known any more.
+        /// OrdStatus (FIX tag 39) of the order; Rejected if there is none, or it is not known any
+        /// more.
         ord_status: OrdStatus,
-        /// Tag 434: b'1' answers a cancel, b'2' a replace.
+        /// CxlRejResponseTo (FIX tag 434): b'1' answers a cancel, b'2' a replace.
         response_to: u8,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 5],
     }
 }
 body! {
     /// One level of a book.
     MdLevel {
-        /// Tag 270.
+        /// MDEntryPx (FIX tag 270).
         price: Price,
-        /// Tag 271.
+        /// MDEntrySize (FIX tag 271).
         qty: Qty,
     }
 }
 body! {
     /// A piece of a MarketDataSnapshotFullRefresh (W): bids best first, then asks best first.
     MarketDataPart {
-        /// Tag 262.
+        /// MDReqID (FIX tag 262).
         md_req_id: MdReqId,
-        /// Tag 48.
+        /// SecurityID (FIX tag 48).
         symbol: SymbolId,
         /// Bids in the whole answer.
         bids: u8,
@@ -257,36 +258,36 @@ body! {
         asks: u8,
         /// Levels in this part.
         levels_used: u8,
-        /// Zero.
+        /// Must be zero.
         reserved: u8,
         /// The levels; those not used are zero.
         levels: [MdLevel; MD_LEVELS_PER_PART],
     }
 }
 body! {
-    /// OrderMassActionReport (BZ): follows the Canceled reports of what it ended.
+    /// OrderMassActionReport (BZ): follows the Canceled reports of the affected orders.
     MassActionReport {
-        /// Tag 11 of the request.
+        /// ClOrdID (FIX tag 11) of the request.
         cl_ord_id: ClOrdId,
-        /// Tag 1369: the venue's name for this answer; counts them from 1.
+        /// MassActionReportID (FIX tag 1369): the venue's id for this report, counted from 1.
         report_id: u64,
-        /// Tag 48 of the request; 0 if it asked for all symbols.
+        /// SecurityID (FIX tag 48) of the request; 0 if it asked for all symbols.
         symbol: SymbolId,
-        /// Tag 1 of the request.
+        /// Account (FIX tag 1) of the request.
         account: Account,
-        /// Tag 533: orders that were cancelled.
+        /// TotalAffectedOrders (FIX tag 533): orders that were cancelled.
         total_affected: u32,
-        /// Tag 1373.
+        /// MassActionType (FIX tag 1373).
         action: MassActionType,
-        /// Tag 1374.
+        /// MassActionScope (FIX tag 1374).
         scope: MassActionScope,
-        /// Tag 1375.
+        /// MassActionResponse (FIX tag 1375).
         response: MassActionResponse,
-        /// Tag 1376.
+        /// MassActionRejectReason (FIX tag 1376).
         reject_reason: MassActionRejectReason,
-        /// Tag 54 of the request; 0 for both sides.
+        /// Side (FIX tag 54) of the request; 0 for both sides.
         side: u8,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 7],
     }
 }
@@ -294,8 +295,8 @@ body! {
     /// ExecutionReport, ExecType Order Status: answers OrderStatusRequest. It is no execution, so
     /// it has no ExecID.
     ExecStatus {
-        /// The order as it is, or as it ended. If there never was one of that name: the names asked
-        /// for, status Rejected, and `detail` says UnknownOrder.
+        /// The order's current or final state. For an unknown order: the requested ids, status
+        /// Rejected, and UnknownOrder in `detail`.
         order: OrderState,
     }
 }
@@ -304,32 +305,30 @@ body! {
     /// ExecutionReport Triggered: a stop order's stop price was reached.
     ExecTriggered {
         order: OrderState,
-        /// Tag 17.
+        /// ExecID (FIX tag 17).
         exec_id: ExecId,
     }
 }
 body! {
-    /// ExecutionReport Restated: there is less of an order than was asked for, since it would have
-    /// traded with one of its own.
+    /// ExecutionReport Restated: self-trade prevention reduced the order's quantity.
     ExecRestated {
         /// The order as it is now.
         order: OrderState,
-        /// Tag 17.
+        /// ExecID (FIX tag 17).
         exec_id: ExecId,
     }
 }
 body! {
-    /// SteeringReport: how a command that steers the venue was answered.
+    /// SteeringReport: the answer to an administrative command.
     SteeringReport {
-        /// The request's name.
+        /// The request's id.
         request_id: u64,
-        /// Orders that ended by it.
+        /// The number of orders that the command ended.
         total_affected: u64,
-        /// A [`crate::CommandKind`] code: what was asked for.
+        /// The [`crate::CommandKind`] code of the request.
         command: u8,
-        /// How it was answered.
         result: SteeringResult,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 6],
     }
 }
@@ -466,8 +465,8 @@ impl Report {
         report
     }
 
-    /// True for reports that take a number of the session's server flow; the others are addressed
-    /// to a connection.
+    /// True for reports that take a sequence number of their session; the others are addressed to a
+    /// connection.
     #[must_use]
     pub fn is_sequenced(&self) -> bool {
         self.kind >= ReportKind::NotApplied.code()
@@ -491,6 +490,6 @@ impl core::fmt::Debug for Report {
     }
 }
 
-/// Keeps the documentation's vocabulary linked to the types that fill [`OrderState::detail`].
+/// Uses the imports that only the doc links of [`OrderState::detail`] need.
 const _: (CancelReason, OrderRejectReason) =
     (CancelReason::Requested, OrderRejectReason::UnknownSymbol);

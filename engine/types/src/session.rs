@@ -1,17 +1,17 @@
-//! Codes that only the session layer says, in the order of FIXP where FIXP has them.
+//! Codes of the session layer, with FIXP's values where FIXP has them.
 
 use crate::SessionUuid;
 use crate::order::code;
 use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
 code! {
-    /// FIXP FlowType: what a sender promises of its flow.
+    /// FIXP FlowType: the delivery guarantee for a sender's messages.
     FlowType {
         /// Exactly once: the receiver can ask for retransmission.
         Recoverable = 0,
         /// Best effort.
         Unsequenced = 1,
-        /// At most once: the receiver says what it missed.
+        /// At most once: the receiver reports what it missed.
         Idempotent = 2,
         /// No application messages.
         None = 3,
@@ -19,11 +19,11 @@ code! {
 }
 
 code! {
-    /// Tag 150 (ExecType).
+    /// ExecType (FIX tag 150).
     ExecType {
         /// The order is accepted.
         New = b'0',
-        /// The order is gone: cancelled.
+        /// The order was cancelled.
         Canceled = b'4',
         /// The order has changed.
         Replaced = b'5',
@@ -31,18 +31,18 @@ code! {
         Rejected = b'8',
         /// The order traded.
         Trade = b'F',
-        /// Nothing happened: how the order stands.
+        /// The answer to a status request; the order is unchanged.
         OrderStatus = b'I',
         /// A stop order's stop price was reached.
         Triggered = b'L',
-        /// There is less of the order than was asked for.
+        /// The engine reduced the order's quantity.
         Restated = b'D',
     }
 }
 
 code! {
-    /// When an order counts as acknowledged; the weakest rule first. The envelope of a report says
-    /// under which one it was sent.
+    /// When an order counts as acknowledged; the weakest rule first. A report's envelope names the
+    /// rule that its record had met when it was sent.
     #[derive(Default, PartialOrd, Ord)]
     AckRule {
         /// Durable on the primary.
@@ -58,11 +58,11 @@ code! {
 code! {
     /// FIXP RetransmitReject code.
     RetransmitRejectCode {
-        /// Some of the numbers are not there: not yet sent, or older than what is kept.
+        /// Some requested reports are unavailable: not yet sent, or no longer kept.
         OutOfRange = 0,
         /// The request names another session.
         InvalidSession = 1,
-        /// More was asked for than one request may.
+        /// The request exceeds the limit on retransmissions.
         RequestLimitExceeded = 2,
     }
 }
@@ -73,16 +73,16 @@ code! {
     KeyRole {
         /// Everything that a trading session does.
         Trade = 0,
-        /// Ask, not trade: MarketDataRequest and OrderStatusRequest.
+        /// Queries only: MarketDataRequest and OrderStatusRequest.
         Read = 1,
-        /// What trade may, and steer the venue: symbols, phases, bands, limits of risk, kill
+        /// Trading, and administering the venue: symbols, phases, bands, risk limits, kill
         /// switches.
         Admin = 2,
     }
 }
 
 impl KeyRole {
-    /// True if it may enter, change and end orders.
+    /// True if this role may enter, change and cancel orders.
     #[must_use]
     pub const fn may_trade(self) -> bool {
         match self {
@@ -91,7 +91,7 @@ impl KeyRole {
         }
     }
 
-    /// True if a key with it may steer the venue.
+    /// True if this role may administer the venue.
     #[must_use]
     pub const fn may_steer(self) -> bool {
         match self {
@@ -113,9 +113,8 @@ impl Identity {
 /// A client's verified key and role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Identity {
-    /// Names the key, not 0.
+    /// The key's id; never 0.
     pub key_id: u64,
-    /// What it may do.
     pub role: KeyRole,
 }
 
@@ -123,7 +122,7 @@ code! {
     /// Whether the engine takes application messages now.
     IntakeState {
         Open = 0,
-        /// It does not, for the reason given: what is sent waits unread.
+        /// Intake is stopped for the reason given; clients' messages wait unread.
         Stopped = 1,
     }
 }
@@ -131,7 +130,7 @@ code! {
 code! {
     /// Why intake stopped.
     IntakeReason {
-        /// It has not stopped.
+        /// Intake is not stopped.
         None = 0,
         /// The log's disk has no room for another segment.
         DiskFull = 1,

@@ -1,23 +1,23 @@
 //! The leading fields that order commands share, readable without branching on the kind.
 //!
-//! Inputs -> outputs: a command -> its kind's rough class and three words of its body, unchecked.
-//! Not here: what a message says (`Command::parse`).
+//! Inputs -> outputs: a command -> its kind's class and the first 24 bytes of its body, unchecked.
+//! Not here: parsing the whole command (`Command::parse`).
 
 use crate::command::{CancelOrder, Command, CommandKind, NewOrder, ReduceOrder, ReplaceOrder};
 use crate::{ClOrdId, OrderId};
 use core::mem::offset_of;
 use zerocopy::{FromBytes, Immutable, KnownLayout};
 
-/// The first words of the body of a cancel, a reduce and a replace; of a new order, its ClOrdID and
-/// two others.
+/// The first three fields of a cancel, a reduce or a replace. For a new order, only `cl_ord_id` is
+/// meaningful.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, FromBytes, Immutable, KnownLayout)]
 #[repr(C)]
 pub struct Opening {
-    /// Tag 11.
+    /// ClOrdID (FIX tag 11).
     pub cl_ord_id: ClOrdId,
-    /// Tag 41.
+    /// OrigClOrdID (FIX tag 41).
     pub orig_cl_ord_id: ClOrdId,
-    /// Tag 37; 0 if the order is named by its ClOrdID.
+    /// OrderID (FIX tag 37); 0 if the order is named by its ClOrdID.
     pub order_id: OrderId,
 }
 
@@ -33,14 +33,14 @@ begins_so!(CancelOrder ReduceOrder ReplaceOrder);
 const _: () = assert!(offset_of!(NewOrder, cl_ord_id) == offset_of!(Opening, cl_ord_id));
 
 impl Command {
-    /// True of NewOrder.
+    /// True for NewOrder.
     #[inline]
     #[must_use]
     pub fn enters(&self) -> bool {
         self.kind == CommandKind::NewOrder.code()
     }
 
-    /// True of the kinds that name a live order and may end it or move it.
+    /// True for Cancel, Reduce and Replace, the kinds that refer to a live order.
     #[inline]
     #[must_use]
     pub fn alters(&self) -> bool {
@@ -50,10 +50,10 @@ impl Command {
         self.kind < 32 && KINDS >> self.kind & 1 == 1
     }
 
-    /// The first words of the body, whatever the kind.
+    /// The leading fields of the body, whatever the kind.
     ///
     /// # Panics
-    /// Never: a body is longer.
+    /// Never: every body is longer than an [`Opening`].
     #[inline]
     #[must_use]
     pub fn opening(&self) -> Opening {
@@ -68,7 +68,7 @@ mod tests {
     use crate::{SeqNo, SessionSlot, Side, SymbolId};
 
     #[test]
-    fn a_cancel_begins_with_its_names() {
+    fn the_opening_of_a_cancel_holds_its_three_ids() {
         let cancel = CancelOrder {
             cl_ord_id: ClOrdId(3),
             orig_cl_ord_id: ClOrdId(5),
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_has_its_class() {
+    fn enters_and_alters_classify_every_command_kind() {
         for kind in CommandKind::ALL {
             let mut command = Command::tick();
             command.kind = kind.code();

@@ -37,9 +37,9 @@ body! {
         collar: Price,
         /// Most live orders.
         orders_max: u32,
-        /// Orders and replaces a second.
+        /// The sustained rate of orders and replaces, per second.
         rate_per_s: u32,
-        /// Orders and replaces at once.
+        /// The largest burst of orders and replaces.
         rate_burst: u32,
         /// Window of the duplicate check (ms).
         duplicate_ms: u32,
@@ -55,11 +55,10 @@ body! {
         limits: RiskLimits,
         /// The account, the session's slot or the symbol; 0 for the venue.
         target: u32,
-        /// What `target` names.
+        /// The kind of entity that `target` identifies.
         scope: KillScope,
-        /// What is done.
         action: OperatorAction,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 2],
     }
 }

@@ -10,15 +10,16 @@ use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 body! {
     /// A leader begins its term on this node.
     AdminStart {
-        /// Process incarnation of the node that began.
+        /// The node's process incarnation.
         incarnation: u64,
-        /// Digest of what the machine's answers depend on beside the log: instruments and sizes. A
-        /// node with another must not replay this log; 0 = not said.
+        /// The digest of the configuration that affects reports: instruments and limits. A node
+        /// with another digest must not replay this log; 0 = not recorded.
         configuration: u64,
-        /// A session without connection and live orders is forgotten after so long (ms); 0 = never.
-        /// From this record on: it is in the log, so that it may change between two starts.
+        /// From this record on, a session without connection and live orders expires after this
+        /// long (ms); 0 = never. It is logged so that it may change between two starts.
         idle_expiry_ms: u64,
-        /// What the records behind this one are answered under. Logs that do not say end before it.
+        /// The limits and rules for the following records. All zero in older logs, whose body ends
+        /// before this field.
         regime: Regime,
     }
 }
@@ -26,33 +27,33 @@ body! {
     /// How many members of the cluster must have an order before its report may leave, from this
     /// record on.
     SetAck {
-        /// On their disks; 0 for a majority.
+        /// Members that must have the order on disk; 0 for a majority.
         durable: u8,
-        /// In their memories, those on whose disks it is included; 0 for a majority.
+        /// Members that must have received it, including those with it on disk; 0 for a majority.
         held: u8,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 6],
     }
 }
 body! {
-    /// FIXP Negotiate: the session id is to be known from here on.
+    /// FIXP Negotiate: creates a session with this id.
     NegotiateSession {
         /// The client's name for the session.
         uuid: SessionUuid,
-        /// Where the answer goes.
+        /// The connection that gets the answer.
         conn: ConnId,
         /// The client's timestamp (UTC), echoed.
         timestamp: Nanos,
         /// Id of the client's verified key; 0 if authentication is off.
         key_id: u64,
-        /// What that key may do.
+        /// The key's role.
         role: KeyRole,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 7],
     }
 }
 body! {
-    /// FIXP Establish: the session is to be bound to this connection.
+    /// FIXP Establish: binds the session to this connection.
     EstablishSession {
         /// The session.
         uuid: SessionUuid,
@@ -72,9 +73,9 @@ body! {
         keepalive_ms: u32,
         /// Cancel-on-disconnect type (0 = off).
         cod_type: u8,
-        /// What the key may do.
+        /// The key's role.
         role: KeyRole,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 2],
         /// Cancel-on-disconnect window (ms).
         cod_window_ms: u64,
@@ -85,15 +86,15 @@ body! {
 body! {
     /// The session's connection is gone.
     DisconnectSession {
-        /// The connection that was bound, or waited to be.
+        /// The connection that was bound to the session, or was awaiting its Establish answer.
         conn: ConnId,
-        /// Why, for the log.
+        /// The cause, as recorded in the log.
         cause: DisconnectCause,
-        /// What the client is told, if it can still be told.
+        /// The Terminate code to send, if the connection still works.
         code: TerminationCode,
-        /// What the client said, if `cause` is that it terminated.
+        /// The code in the client's Terminate, if it sent one.
         said: TerminationCode,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 5],
     }
 }
@@ -102,13 +103,14 @@ body! {
     FinishSending {
         /// The connection that carries the session.
         conn: ConnId,
-        /// Number of the client's last message; those before it that never came are burnt.
+        /// The sequence number of the client's last message. Missing earlier ones are skipped for
+        /// good.
         last_seq: SeqNo,
     }
 }
 body! {
-    /// The client opened its flow beyond the expected number: `client_seq` up to `until` (not
-    /// included) are skipped, and burnt for ever.
+    /// The client skipped the sequence numbers from `client_seq` up to but excluding `until`. They
+    /// can never be used again.
     SkipSequence {
         /// First number that is not skipped.
         until: SeqNo,
@@ -117,15 +119,16 @@ body! {
 body! {
     /// An application message that the gateway could not turn into a command.
     RejectedMessage {
-        /// Template that the client sent.
+        /// The SBE template id of the client's message.
         ref_template: u16,
-        /// Why (tag 380).
+        /// BusinessRejectReason (FIX tag 380).
         reason: BusinessRejectReason,
-        /// Zero.
+        /// Must be zero.
         reserved: u8,
-        /// Tag that is wrong (tag 371), 0 if none in particular.
+        /// RefTagID (FIX tag 371): the tag of the invalid field, 0 if none in particular.
         ref_tag: u32,
-        /// ClOrdID or MDReqID of the message (tag 379), 0 if it could not be read.
+        /// BusinessRejectRefID (FIX tag 379): the message's ClOrdID or MDReqID, 0 if it could not
+        /// be read.
         ref_id: u64,
     }
 }

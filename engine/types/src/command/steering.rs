@@ -11,7 +11,7 @@ body! {
     /// SecurityDefinitionRequest: adds a symbol (Closed at first), or changes one. Tick, lot and
     /// scale of a symbol change only while it has no live order.
     DefineSymbol {
-        /// The request's name.
+        /// The request's id, echoed in the answer.
         request_id: u64,
         /// Smallest price step (units of 10^-9), at least 1.
         tick: Price,
@@ -23,94 +23,95 @@ body! {
         lot: Qty,
         /// Largest quantity of one order.
         qty_max: Qty,
-        /// How far from the other side's best a market order trades (units of 10^-9); 0 for any
-        /// distance.
+        /// How far from the opposite best price a market order may trade (units of 10^-9); 0 for no
+        /// limit.
         protection: Price,
-        /// Tag 48.
+        /// SecurityID (FIX tag 48).
         symbol: SymbolId,
         /// A quantity of 1 is 10^-scale units of the instrument, at most 18.
         qty_scale: u8,
-        /// What an order's [`StpInstruction::Default`] means here; not itself.
+        /// The self-trade prevention for orders that ask for [`StpInstruction::Default`]. Must not
+        /// be `Default` itself.
         stp: StpInstruction,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 2],
     }
 }
 body! {
-    /// SecurityStatusRequest: a symbol's phase from here on.
+    /// SecurityStatusRequest: sets a symbol's trading phase.
     SetPhase {
-        /// The request's name.
+        /// The request's id, echoed in the answer.
         request_id: u64,
         /// Reference price; [`Price::NULL`] leaves it as it is.
         reference: Price,
-        /// Tag 48.
+        /// SecurityID (FIX tag 48).
         symbol: SymbolId,
-        /// Tag 326.
+        /// SecurityTradingStatus (FIX tag 326).
         phase: TradingPhase,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 3],
     }
 }
 body! {
-    /// PriceBandsRequest: a symbol's bands from here on.
+    /// PriceBandsRequest: sets a symbol's price bands.
     SetBands {
-        /// The request's name.
+        /// The request's id, echoed in the answer.
         request_id: u64,
-        /// No limit price below; 0 for none.
+        /// The lowest limit price allowed; 0 for none.
         low: Price,
-        /// No limit price above; [`Price::NULL`] for none.
+        /// The highest limit price allowed; [`Price::NULL`] for none.
         high: Price,
-        /// No trade further from the last one before the command; 0 for none.
+        /// How far a trade may be from the last trade before the incoming command; 0 for no limit.
         dynamic: Price,
-        /// Tag 48.
+        /// SecurityID (FIX tag 48).
         symbol: SymbolId,
-        /// What happens at either.
+        /// What happens when the static or the dynamic band is breached.
         action: BandAction,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 3],
     }
 }
 body! {
-    /// PartyRiskLimitsRequest: limits from here on, instead of those before. 0 is no limit.
+    /// PartyRiskLimitsRequest: replaces the risk limits of an account or a session. 0 is no limit.
     SetRisk {
-        /// The request's name.
+        /// The request's id, echoed in the answer.
         request_id: u64,
         /// Largest quantity of one order.
         qty_max: Qty,
         /// Largest price times quantity of one order (units of 10^-9 of the quote currency).
         notional_max: u64,
-        /// Largest position, long or short, in one symbol, if everything live traded. Accounts
+        /// Largest position, long or short, in one symbol if all live orders filled. For accounts
         /// only.
         position_max: Qty,
         /// Furthest price from the last trade.
         collar: Price,
         /// Most live orders.
         orders_max: u32,
-        /// Orders and replaces a second.
+        /// The sustained rate of orders and replaces, per second.
         rate_per_s: u32,
-        /// Orders and replaces at once, at least 1 if there is a rate.
+        /// The largest burst of orders and replaces; at least 1 if there is a rate.
         rate_burst: u32,
-        /// The same order again within so long is refused (ms).
+        /// An identical order within this time is refused (ms).
         duplicate_ms: u32,
         /// The account, or the session's slot.
         target: u32,
         scope: RiskScope,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 3],
     }
 }
 body! {
     /// PartyActionRequest: a kill switch.
     Kill {
-        /// The request's name.
+        /// The request's id, echoed in the answer.
         request_id: u64,
         /// The account, the session's slot or the symbol; 0 for the venue.
         target: u32,
-        /// Whom it is for.
+        /// The kind of entity that `target` identifies.
         scope: KillScope,
-        /// Tag 2329.
+        /// PartyActionType (FIX tag 2329).
         action: KillAction,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 2],
     }
 }

@@ -6,17 +6,17 @@ use crate::{MdReqId, SessionUuid, SymbolId};
 use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
 code! {
-    /// A step of a move. Values are part of the log format; rows are imported in their order.
+    /// A step of a move. Values are part of the log format; rows are imported in order of value.
     MoveStep {
         /// Source: takes no more requests for the symbol. The payload is a timeout (ms).
         Freeze = 1,
-        /// Source: takes the move back, unless it has released the symbol.
+        /// Source: aborts the move, unless it has released the symbol.
         Thaw = 2,
         /// Source: gives the symbol up. This decides the move.
         Release = 3,
         /// Target: the copy is complete. The payload is its checksum.
         Seal = 4,
-        /// Target: trades the symbol.
+        /// Target: starts trading the symbol.
         Open = 5,
         /// Target: deletes the copy.
         Discard = 6,
@@ -40,7 +40,7 @@ code! {
 }
 
 impl MoveStep {
-    /// True if it carries a part of the copy.
+    /// True if the step carries part of the symbol's copied state.
     #[must_use]
     pub const fn is_row(self) -> bool {
         self.code() >= Self::Extension.code()
@@ -50,19 +50,18 @@ impl MoveStep {
 body! {
     /// One step of a move.
     MoveCommand {
-        /// Tag 48.
+        /// SecurityID (FIX tag 48).
         symbol: SymbolId,
         /// Rises with each move of the symbol, so that a late step of an earlier one is refused.
         number: u32,
         /// Identifies the admin request; no rule reads it.
         request_id: u32,
-        /// What is done.
         step: MoveStep,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 3],
-        /// The owner of a row; otherwise zero.
+        /// The session that owns the row, if any; otherwise zero.
         session: SessionUuid,
-        /// Depends on the step.
+        /// The step's data; its layout depends on `step`.
         payload: [u8; MoveCommand::PAYLOAD_BYTES],
     }
 }
@@ -86,9 +85,10 @@ impl MoveCommand {
     }
 }
 
-/// What a client that follows moves sends and receives (docs/moving-symbols.md).
+/// Constants of the client protocol for following moved symbols (docs/moving-symbols.md).
 pub mod routing {
-    /// MDReqID of the request that switches a session's fence on, and passes it.
+    /// MDReqID of the sync request. It turns on fencing for the session: after a symbol reopens,
+    /// the session's requests for it are rejected until its next sync.
     pub const SYNC: super::MdReqId = super::MdReqId(0xF3A9_6C1D_5359_4E43);
     /// RefTagID (ExDestination) of a reject: the symbol is moving, or is in another cluster.
     pub const TAG_MOVED: u32 = 100;

@@ -1,4 +1,4 @@
-//! Bodies of reports that are addressed to a connection and take no number.
+//! Bodies of reports that are addressed to a connection and have no sequence number.
 
 use crate::limits::REPORT_BODY_BYTES;
 use crate::{
@@ -8,17 +8,17 @@ use crate::{
 use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
 body! {
-    /// The session id is known now.
+    /// The session was created.
     NegotiationAccepted {
         /// The client's name for the session.
         uuid: SessionUuid,
-        /// Where the answer goes.
+        /// The connection that gets the answer.
         conn: ConnId,
         /// The client's timestamp, echoed.
         timestamp: Nanos,
         /// The session's slot. Reports of an earlier session in that slot are discarded.
         slot: SessionSlot,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 4],
     }
 }
@@ -27,12 +27,12 @@ body! {
     NegotiationRefused {
         /// The client's name for the session.
         uuid: SessionUuid,
-        /// Where the answer goes.
+        /// The connection that gets the answer.
         conn: ConnId,
         /// The client's timestamp, echoed.
         timestamp: Nanos,
         code: NegotiationRejectCode,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 7],
     }
 }
@@ -47,15 +47,15 @@ body! {
         timestamp: Nanos,
         /// Number of the next report of the session.
         next_number: ReportNo,
-        /// Number that the machine expects next from the client.
+        /// The sequence number that the machine expects next from the client.
         expected_seq: SeqNo,
-        /// Number with which the client says that it will begin.
+        /// The sequence number with which the client says it will begin.
         client_next_seq: SeqNo,
         /// Keep-alive interval that is in force (ms).
         keepalive_ms: u32,
-        /// 1 if the client's flow is finished: it may fetch reports, and send nothing.
+        /// 1 if the client has finished sending: it may only fetch reports.
         finished: u8,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 3],
     }
 }
@@ -64,40 +64,40 @@ body! {
     EstablishmentRefused {
         /// The client's name for the session.
         uuid: SessionUuid,
-        /// Where the answer goes.
+        /// The connection that gets the answer.
         conn: ConnId,
         /// The client's timestamp, echoed.
         timestamp: Nanos,
         code: EstablishmentRejectCode,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 7],
         /// Number of the session's next report, 0 if there is no such session.
         next_number: ReportNo,
-        /// Number that the machine expects next from the client, 0 if there is no such session.
+        /// The client's next expected sequence number, 0 if there is no such session.
         expected_seq: SeqNo,
-        /// Last record of the log that this answer knows of, 0 if the log was not asked.
+        /// The index of the Establish record; 0 if the gateway refused without logging it.
         log_index: Index,
     }
 }
 body! {
-    /// Whatever the session's connection is still owed ends here.
+    /// The connection is to be closed; it gets no reports after this one.
     ConnectionClosed {
         /// The connection.
         conn: ConnId,
-        /// What the client is told, if it can still be told.
+        /// The Terminate code to send, if the connection still works.
         code: TerminationCode,
-        /// Zero.
+        /// Must be zero.
         reserved: [u8; 7],
     }
 }
 body! {
-    /// The client said that it will send no more, and the log holds that.
+    /// The client's FinishedSending is logged.
     FlowFinished {
         /// The connection.
         conn: ConnId,
         /// The client's name for the session.
         uuid: SessionUuid,
-        /// Number of the session's next report: what comes before it was made before the end.
+        /// The number of the session's next report; all lower ones precede the FinishedSending.
         next_number: ReportNo,
     }
 }
