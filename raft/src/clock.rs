@@ -4,7 +4,7 @@
 //! Invariants: a lease holder counts the greater of two elapsed times, a waiter the lesser
 //! (SAFETY 10); nothing here reads a clock.
 //! Limits: drift of up to [`Timing::drift_ppm`] between any clock and true time.
-//! Not here: whose lease it is (lease.rs).
+//! Not here: which node holds the lease (lease.rs).
 //! Source: thesis 6.4.1; SplitMix64 (Steele, Lea and Flood 2014) for the timeouts.
 
 use gavel_types::Nanos;
@@ -19,7 +19,7 @@ pub struct Now {
 }
 
 impl Now {
-    /// Both clocks show the same.
+    /// Returns a reading in which both clocks show `now`.
     #[must_use]
     pub const fn same(now: Nanos) -> Self {
         Self { boot: now, raw: now }
@@ -39,7 +39,7 @@ impl Now {
         self.boot.since(then.boot).max(self.raw.since(then.raw))
     }
 
-    /// Both clocks, so much later.
+    /// Returns this reading with both clocks advanced by `ns`.
     #[must_use]
     #[inline]
     pub fn after(self, ns: u64) -> Self {
@@ -54,25 +54,26 @@ impl Now {
     }
 }
 
-/// What lasts how long.
+/// The protocol's durations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Timing {
     /// Shortest time without a leader before an election; the longest is twice that (Raft 5.2).
     pub election_ns: u64,
-    /// How far that time may grow while heartbeats come irregularly (see timeout.rs); equal to it,
-    /// and it does not.
+    /// The upper bound of the election timeout, which grows while heartbeats are irregular
+    /// (election_timeout.rs). If equal to `election_ns`, the timeout is fixed.
     pub election_max_ns: u64,
-    /// Between two rounds of heartbeats.
+    /// The interval between two rounds of heartbeats.
     pub heartbeat_ns: u64,
-    /// What a majority's answer to a round is good for. At most [`Timing::election_ns`].
+    /// How long a lease lasts from a heartbeat round that a majority answered. At most
+    /// [`Timing::election_ns`].
     pub lease_ns: u64,
-    /// Most that a clock may go wrong, parts per million.
+    /// The maximum clock drift, in parts per million.
     pub drift_ppm: u64,
-    /// Taken off the holder's lease, for what lies between a check and the wire.
+    /// Subtracted from the holder's lease, to cover the time between checking it and sending.
     pub guard_ns: u64,
-    /// Each step of priority below the highest makes a node wait so much longer.
+    /// The extra election delay for each priority level below the highest.
     pub priority_step_ns: u64,
-    /// On a sign that the leader died, each voter waits so much longer than the one before it.
+    /// The delay between successive voters' campaigns when the leader is suspected dead.
     pub suspect_step_ns: u64,
 }
 
@@ -93,7 +94,7 @@ impl Default for Timing {
 }
 
 impl Timing {
-    /// What the holder may use of a lease.
+    /// The part of a lease that its holder may use, after subtracting drift and guard.
     #[must_use]
     #[inline]
     pub fn held_ns(&self) -> u64 {
@@ -132,7 +133,7 @@ impl Random {
         Self(seed)
     }
 
-    /// A number below `bound`; 0 if `bound` is.
+    /// A number below `bound`; 0 if `bound` is 0.
     pub(crate) fn below(&mut self, bound: u64) -> u64 {
         self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
         let mut mixed = self.0;
@@ -168,7 +169,7 @@ mod tests {
                 let timing =
                     Timing { lease_ns, drift_ppm, election_ns: lease_ns, ..Timing::default() };
                 let (slow, fast) = (1_000_000 - drift_ppm, 1_000_000 + drift_ppm);
-                // True time is the clock's divided by its rate; compared without division.
+                // True time is clock time divided by the clock's rate; cross-multiply to compare.
                 let held = u128::from(timing.held_ns()) * u128::from(fast);
                 let waited = u128::from(timing.waited_ns()) * u128::from(slow);
                 assert!(held <= waited, "{timing:?}");

@@ -2,8 +2,8 @@
 //!
 //! Inputs -> outputs: a configuration, a change -> the next configuration, or why not; values per
 //! node -> the greatest that a majority has reached.
-//! Invariants: a majority is one of all voters of both halves, witnesses among them; learners are
-//! in none; a change of more than one voter goes through both halves.
+//! Invariants: a quorum is a majority of the voters, witnesses included and learners excluded, in
+//! both halves of a joint configuration; changing more than one voter takes a joint configuration.
 //! Limits: [`MEMBERS_MAX`] members.
 //! Not here: when a configuration is in force (membership.rs).
 //! Source: Raft 6; thesis chapter 4.
@@ -23,7 +23,7 @@ impl DiskId {
     pub const NONE: Self = Self(0);
 }
 
-/// Members, and what each of them is.
+/// The cluster's members and their roles.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Config {
     /// The voters; in a joint configuration, the new half.
@@ -45,9 +45,8 @@ pub struct Config {
 /// A configuration and the index of its entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct ConfigAt {
-    /// Where its entry lies; 0 for the one that a cluster begins with.
+    /// The index of the configuration's log entry; 0 for the initial configuration.
     pub index: Index,
-    /// What it says.
     pub config: Config,
 }
 
@@ -63,19 +62,19 @@ pub enum ChangeMode {
     JointExplicit,
 }
 
-/// A wish for other members.
+/// A requested membership change.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Change {
-    /// To be voters.
+    /// Nodes that become voters.
     pub voters: NodeSet,
-    /// To be voters without a copy.
+    /// Nodes that become witnesses: voters without a copy of the log.
     pub witnesses: NodeSet,
-    /// To be learners.
+    /// Nodes that become learners.
     pub learners: NodeSet,
-    /// To go.
+    /// Nodes to remove.
     pub remove: NodeSet,
     pub mode: ChangeMode,
-    /// Disks of those that are added, or that come with another one.
+    /// By node id: the disks of nodes that are added, or that return with another disk.
     pub disks: [DiskId; NODES_MAX],
 }
 
@@ -103,7 +102,7 @@ pub enum ChangeRefusal {
 }
 
 impl Config {
-    /// Voters only, all with this disk.
+    /// A configuration of these voters, all with this disk id.
     #[must_use]
     pub fn of_voters(voters: NodeSet, disk: DiskId) -> Self {
         let mut config = Self { voters, ..Self::default() };
@@ -134,21 +133,21 @@ impl Config {
         self.members().without(self.witnesses)
     }
 
-    /// True while both halves count.
+    /// True for a joint configuration.
     #[must_use]
     #[inline]
     pub fn is_joint(&self) -> bool {
         !self.outgoing.is_empty()
     }
 
-    /// The disk that a member must have; none for strangers.
+    /// The disk that a member must have; [`DiskId::NONE`] for non-members.
     #[must_use]
     #[inline]
     pub fn disk_of(&self, node: NodeId) -> DiskId {
         if self.members().has(node) { self.disks[node.0 as usize] } else { DiskId::NONE }
     }
 
-    /// True if these are a majority, of each half if there are two.
+    /// True if `nodes` include a majority of the voters, in both halves of a joint configuration.
     #[must_use]
     #[inline]
     pub fn is_quorum(&self, nodes: NodeSet) -> bool {
@@ -165,7 +164,7 @@ impl Config {
         if self.outgoing.is_empty() { new } else { new.min(majority_value(self.outgoing, &value)) }
     }
 
-    /// How far a majority is, in memory and on disk, of each half if there are two.
+    /// The indexes that a majority has received and made durable, in both halves if joint.
     #[must_use]
     #[inline]
     pub(crate) fn quorum_progress(&self, copy: impl Fn(NodeId) -> Progress) -> Progress {
@@ -177,7 +176,7 @@ impl Config {
         Progress { received: new.received.min(old.received), durable: new.durable.min(old.durable) }
     }
 
-    /// What comes after a change.
+    /// Returns the configuration after a change.
     ///
     /// # Errors
     /// [`ChangeRefusal`] if it must not be made.
@@ -222,8 +221,8 @@ impl Config {
         for node in change.voters.or(change.witnesses).or(change.learners).iter() {
             let place = node.0 as usize;
             let (old, new) = (self.disk_of(node), change.disks[place]);
-            // SAFETY 15: what a wiped voter promised is forgotten, so that it may not vote again
-            // by a mere change of its disk's name.
+            // SAFETY 15: a wiped voter has forgotten its votes, so it must not keep voting under a
+            // new disk id.
             if self.voters.has(node) && next.voters.has(node) && new != DiskId::NONE && new != old {
                 return Err(ChangeRefusal::DiskOfVoter);
             }
@@ -235,7 +234,7 @@ impl Config {
         Ok(())
     }
 
-    /// What comes after a joint configuration.
+    /// Returns the configuration that follows this joint one.
     ///
     /// # Errors
     /// If it is not joint.
@@ -277,7 +276,7 @@ impl Sorted {
         Self { values: [0; MEMBERS_MAX], len: 0 }
     }
 
-    /// By insertion: there are three or five of them.
+    /// Insertion sort: there are usually three or five values.
     #[inline]
     fn insert(&mut self, value: u64) {
         let mut place = self.len;
@@ -289,7 +288,7 @@ impl Sorted {
         self.len += 1;
     }
 
-    /// What more than half of them have reached.
+    /// The greatest value that more than half of the values reach.
     #[inline]
     fn of_majority(&self) -> u64 {
         self.values[self.len / 2]
@@ -351,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn a_majority_has_reached_the_middle() {
+    fn the_quorum_value_is_the_highest_that_a_majority_has_reached() {
         let reached = |node: NodeId| [0, 9, 5, 7, 3, 1][node.0 as usize];
         assert_eq!(voters(&[1, 2, 3]).quorum_value(reached), 7);
         assert_eq!(voters(&[1, 2, 3, 4]).quorum_value(reached), 5);
@@ -373,9 +372,9 @@ mod tests {
         assert_eq!(joint.left().unwrap(), voters(&[3, 4, 5]));
     }
 
-    // Thesis 4.1: one voter at a time needs no second half, two do.
+    // Thesis 4.1: changing one voter needs no joint configuration; changing two does.
     #[test]
-    fn one_voter_needs_no_second_half() {
+    fn changing_one_voter_needs_no_joint_configuration() {
         let one = Change { voters: NodeSet::of(&[4]), ..change() };
         assert_eq!(voters(&[1, 2, 3]).changed(&one).unwrap(), voters(&[1, 2, 3, 4]));
         let swap = Change { voters: NodeSet::of(&[4]), remove: NodeSet::of(&[1]), ..change() };
@@ -386,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn a_voter_that_is_to_learn_stays_a_voter_until_the_end() {
+    fn a_demoted_voter_votes_until_the_joint_configuration_ends() {
         let demote = Change { learners: NodeSet::of(&[3]), mode: ChangeMode::Joint, ..change() };
         let joint = voters(&[1, 2, 3]).changed(&demote).unwrap();
         assert_eq!(joint.to_string(), "voters=(1 2)&&(1 2 3) learners_next=(3) autoleave");
@@ -407,7 +406,7 @@ mod tests {
     }
 
     #[test]
-    fn what_leaves_nobody_is_refused() {
+    fn an_invalid_membership_change_is_refused() {
         let all = Change { remove: NodeSet::of(&[1]), ..change() };
         assert_eq!(voters(&[1]).changed(&all), Err(ChangeRefusal::NoVoter));
         let witness = Change { witnesses: NodeSet::of(&[1]), ..change() };

@@ -17,8 +17,8 @@ use gavel_types::{LogId, NodeId, Term};
 /// timeout: the others may not have noticed the loss the first time.
 const ASK_AGAIN_STEPS: u64 = 8;
 
-/// With [`crate::Options::ticks_often`], followers miss their leader within this part of a timeout
-/// of each other. The pre-vote breaks ties between them, so the draw need not.
+/// With [`crate::Options::ticks_often`], followers' timeouts differ by at most a timeout divided by
+/// this. The pre-vote breaks ties between them, so the random spread can be small.
 const SPREAD_PART: u64 = 16;
 
 impl Raft {
@@ -32,12 +32,12 @@ impl Raft {
         }
     }
 
-    /// True if a silence of this length does not count yet: the host itself has just stood still.
+    /// True if a silence of this length does not count yet, because this host has just been paused.
     pub(crate) fn excuses(&self, silent_ns: u64) -> bool {
         self.election_timeout.excuses(silent_ns, self.now, &self.options.timing)
     }
 
-    /// A new timeout runs from now on. Raft 5.2: drawn anew each time, from one to two timeouts.
+    /// Restarts the election timer. Raft 5.2: drawn anew each time, from one to two timeouts.
     pub(crate) fn draw_timeout(&mut self) {
         let timing = self.options.timing;
         let below_highest = u64::from(PRIORITY_MAX - self.options.priority);
@@ -49,19 +49,19 @@ impl Raft {
             + below_highest * timing.priority_step_ns;
     }
 
-    /// True if this voter keeps to a leader that it hears (Thesis 4.2.3), or to what an earlier
-    /// life of it may have promised.
+    /// True if this voter must refuse votes: it has recently heard from a leader (Thesis 4.2.3), or
+    /// may have done so before it restarted.
     pub(crate) fn is_promised(&self) -> bool {
-        // SAFETY 26: as long as this voter itself would wait, which did not change since.
+        // SAFETY 26: the promise lasts this voter's election timeout, unchanged since it was made.
         let lasts_ns = self.election_timeout_ns();
         let hears = self.heard.is_some_and(|heard| self.now.least_since(heard) < lasts_ns);
         self.options.check_quorum && (self.role == Role::Leader || hears)
     }
 
-    /// True if this node votes by a configuration that may be the decided one.
+    /// True if this node is a voter in the newest committed configuration or a later one.
     ///
     /// Thesis 4.2.2: a node that the newest configuration leaves out still campaigns until that is
-    /// committed: it may be the only one that has what the others lack.
+    /// committed: it may be the only node with the newest entries.
     fn has_voice(&self) -> bool {
         let id = self.options.id;
         let votes =
@@ -71,12 +71,12 @@ impl Raft {
         newest_first().take(undecided + 1).any(|at| votes(&at.config))
     }
 
-    /// This node, if its vote is one by the configuration in force.
+    /// The set of this node if it is a voter in the configuration in force; else empty.
     fn own_voice(&self) -> NodeSet {
         if self.is_voter() { NodeSet::one(self.options.id) } else { NodeSet::EMPTY }
     }
 
-    /// SAFETY 15: a node that has lost what it promised may have been told so.
+    /// SAFETY 15: true if this node knows that it is barred for having lost durable state.
     fn is_barred(&self) -> bool {
         self.hard.barred.has(self.options.id)
     }
@@ -106,7 +106,7 @@ impl Raft {
             if self.excuses(waited_ns) {
                 return;
             }
-            // Another voter may have heard the leader a little later, and still keep to it.
+            // Another voter may have heard from the leader a little later, and still refuse votes.
             self.asks_again_ns = ASK_AGAIN_STEPS * self.options.timing.suspect_step_ns;
         }
         self.draw_timeout();
@@ -169,7 +169,7 @@ impl Raft {
         }
     }
 
-    /// Raft 5.2: a new term, and a vote for oneself.
+    /// Raft 5.2: starts an election in a new term, voting for this node.
     pub(crate) fn campaign_now(&mut self, is_transfer: bool, out: &mut Output) {
         let term = Term(self.hard.term.0 + 1);
         self.lease_seen = self.lease_term_for_vote();
@@ -192,7 +192,7 @@ impl Raft {
         }
     }
 
-    /// These nodes, without this one.
+    /// Iterates over `nodes`, except this node.
     #[inline]
     pub(crate) fn others(&self, nodes: NodeSet) -> impl Iterator<Item = NodeId> + use<> {
         nodes.without(NodeSet::one(self.options.id)).iter()
@@ -220,20 +220,20 @@ impl Raft {
         }
     }
 
-    /// Planted bugs: a majority that is none.
+    /// Planted bugs: true if the granted votes are wrongly taken for a majority.
     fn wins_falsely(&self) -> bool {
         let config = self.config();
         (planted!(self, HalfOfJoint) && config.voters.has_majority(self.granted))
             || (planted!(self, LearnerCounts) && self.granted.len() * 2 > config.members().len())
     }
 
-    /// Raft 5.4.1: at least as up to date as this node's log. Compared is what was received,
-    /// durable or not (SAFETY 6), and what was damaged since (SAFETY 3).
+    /// Raft 5.4.1: true if a log that ends at `last` is at least as up to date as this node's. That
+    /// includes entries that are not durable yet (SAFETY 6) or were lost to damage (SAFETY 3).
     fn is_up_to_date(&self, last: LogId) -> bool {
         last >= self.log.last().max(self.unsure) || planted!(self, VoteForStaleLog)
     }
 
-    /// A log that is as long again as it may have been votes as any other does.
+    /// Clears `unsure` once the log has regained the length that it may have had before the damage.
     pub(crate) fn settle_unsure(&mut self) {
         if self.log.last() >= self.unsure {
             self.unsure = LogId::default();
@@ -247,7 +247,7 @@ impl Raft {
         last: LogId,
         out: &mut Output,
     ) {
-        // A node that is no voter by its own configuration answers too: the asker's may be newer.
+        // A non-voter answers too, because the candidate's configuration may be newer.
         let may = next_term > self.hard.term
             && !self.is_promised()
             && !self.is_barred()

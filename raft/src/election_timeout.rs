@@ -1,33 +1,33 @@
 //! An election timeout that adapts to the gaps between heartbeats.
 //!
-//! Inputs -> outputs: when the other side was heard -> how long its next silence may last. A
-//! follower hears its leader's heartbeats, a leader the answers of a majority.
-//! Invariants: between [`Timing::election_ns`] and [`Timing::election_max_ns`]; it changes only
-//! when something is heard, so that a promise that begins then lasts as long as was meant
-//! (SAFETY 26).
+//! Inputs -> outputs: arrival times -> the election timeout. A follower measures its leader's
+//! heartbeats, a leader the answers of a majority.
+//! Invariants: the timeout is between [`Timing::election_ns`] and [`Timing::election_max_ns`]. It
+//! changes only when a message arrives, so a promise not to vote that begins then lasts as long as
+//! intended (SAFETY 26).
 //! Limits: one gap is remembered, the longest, and fades.
 //! Not here: leases, which never follow it (lease.rs); the draw that spreads elections
 //! (election.rs).
-//! Source: Raft 5.6: a timeout must be far longer than a message takes, whatever the weather.
+//! Source: Raft 5.6: a timeout must be far longer than the network delay.
 
 use crate::clock::{Now, Timing};
 
-/// A silence may last as long as so many of the longest gap.
+/// The timeout as a multiple of the longest gap.
 const GAPS: u64 = 4;
 
-/// A gap is forgotten within so many times its length.
+/// A gap decays to zero over this multiple of its length.
 const FADES: u64 = 32;
 
-/// A gap between two ticks of so many heartbeat intervals is a pause of this host.
+/// A gap of this many heartbeat intervals between two ticks counts as a pause of this host.
 const PAUSE_HEARTBEATS: u64 = 3;
 
-/// What was heard so far.
+/// The observed gaps between messages, from which the timeout is computed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct ElectionTimeout {
     heard: Option<Now>,
     gap_ns: u64,
     ticked: Option<Now>,
-    /// When this host last went on after a pause.
+    /// When this host last resumed after a pause.
     resumed: Option<Now>,
 }
 
@@ -36,12 +36,12 @@ impl ElectionTimeout {
     /// does not count.
     pub(crate) fn hear(&mut self, now: Now, timing: &Timing) {
         if let Some(heard) = self.heard {
-            // What asks for more than the longest timeout says no more than that.
+            // Cap the gap at the length that already gives the longest timeout.
             let most_ns = timing.election_max_ns.div_ceil(GAPS);
-            // A host that ticks often sends on time, so only the delay says anything.
+            // A host that ticks often sends on time, so only the delay beyond the interval counts.
             let due_ns = if self.ticked.is_some() { timing.heartbeat_ns } else { 0 };
             let gap_ns = now.least_since(heard).min(most_ns + due_ns);
-            // By time and not by count: reads bring heartbeats closer together.
+            // Decay by time and not by count: reads bring heartbeats closer together.
             let faded_ns = self.gap_ns.saturating_sub(gap_ns / FADES);
             self.gap_ns = gap_ns.saturating_sub(due_ns).max(faded_ns);
         }
@@ -61,14 +61,15 @@ impl ElectionTimeout {
         }
     }
 
-    /// A host that stood still sent and read nothing, so the other side gets half a timeout to be
-    /// heard. Never beyond the longest timeout: a host that is starved for good still acts.
+    /// True if a silence is ignored because this host was just paused, and so sent and read
+    /// nothing. The peer gets half a timeout more, but never beyond the longest timeout, so that a
+    /// permanently starved host still acts.
     pub(crate) fn excuses(&self, silent_ns: u64, now: Now, timing: &Timing) -> bool {
         let is_recent = |resumed| now.least_since(resumed) < timing.election_ns / 2;
         self.resumed.is_some_and(is_recent) && silent_ns < timing.election_max_ns
     }
 
-    /// How long the next silence may last.
+    /// The current election timeout.
     pub(crate) fn lasts_ns(&self, timing: &Timing) -> u64 {
         (GAPS * self.gap_ns).clamp(timing.election_ns, timing.election_max_ns)
     }
@@ -82,7 +83,7 @@ mod tests {
 
     const MS: u64 = 1_000_000;
 
-    /// Hears at these times since the beginning.
+    /// Returns the timeout after messages that arrive with these gaps.
     fn after(gaps: impl IntoIterator<Item = u64>, timing: &Timing) -> ElectionTimeout {
         let mut timeout = ElectionTimeout::default();
         let mut now = 0;
@@ -108,16 +109,16 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_in_time_leaves_the_timeout_as_it_was() {
+    fn punctual_heartbeats_leave_the_timeout_unchanged() {
         let timing = Timing::default();
         let calm = after([timing.heartbeat_ns; 100], &timing);
         assert_eq!(calm.lasts_ns(&timing), timing.election_ns);
         assert_eq!(ElectionTimeout::default().lasts_ns(&timing), timing.election_ns);
     }
 
-    // Raft 5.6: longer than the longest gap by far, unless that is beyond the bound.
+    // Raft 5.6: the timeout is several times the longest gap, up to the maximum.
     #[test]
-    fn a_gap_makes_patient_and_fades() {
+    fn a_gap_raises_the_timeout_which_then_decays() {
         let timing = Timing::default();
         let gap = 100 * MS;
         assert_eq!(after([gap], &timing).lasts_ns(&timing), GAPS * gap);
@@ -129,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn hearing_more_often_does_not_forget_sooner() {
+    fn frequent_heartbeats_do_not_speed_up_the_decay() {
         let timing = Timing::default();
         let with = |step: u64| {
             let calm = vec![step; (640 * MS / step) as usize];
@@ -139,9 +140,9 @@ mod tests {
         assert!(with(10 * MS) > 300 * MS && with(MS) < 330 * MS);
     }
 
-    // SAFETY 26: whatever is heard, within the bounds, and never below the last gap as it counts.
+    // SAFETY 26: for any arrival times the timeout is within its bounds, and covers the last gap.
     #[test]
-    fn it_stays_within_its_bounds() {
+    fn the_timeout_stays_within_its_bounds() {
         for seed in 0..200 {
             let mut random = Random::new(seed);
             let floor = 1 + random.below(300 * MS);

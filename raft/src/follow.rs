@@ -27,8 +27,8 @@ impl Raft {
         }
         let is_same = self.holder.term == msg.term && self.holder.incarnation == msg.incarnation;
         if is_same && self.holder.is_gone {
-            // SAFETY 12: what a life that is over had sent is no sign of life. Its entries are as
-            // good as any, and its last words count.
+            // SAFETY 12: a late message from a leader that is gone does not reset the timer. Its
+            // entries and other messages are still valid; only heartbeats are dropped.
             let is_sign = matches!(msg.body, Body::Heartbeat { .. });
             return if is_sign { Err(Dropped::Old) } else { Ok(()) };
         }
@@ -54,7 +54,7 @@ impl Raft {
         }
         // SAFETY 12: only what the holder itself announced, in a heartbeat that was seen here.
         self.holder.was_open |= says_open;
-        // The leader was suspected, and lives; or it comes at other intervals than before.
+        // Redraw the timeout if the leader was suspected but is alive, or the timeout adapted.
         let mut is_new = self.waits_ns < self.options.timing.election_ns;
         if matches!(msg.body, Body::Heartbeat { .. }) {
             self.election_timeout.hear(self.now, &self.options.timing);
@@ -87,8 +87,8 @@ impl Raft {
         if !is_sound {
             return Err(Dropped::Malformed);
         }
-        // Raft 5.3: the consistency check. What is committed here is in every leader's log (Raft
-        // 5.4), so that only what lies behind it needs looking at.
+        // Raft 5.3: the consistency check. Committed entries are in every leader's log (Raft 5.4),
+        // so only later ones need checking.
         let fits = self.log.term_at(prev.index) == Some(prev.term)
             || prev.index < self.commit
             || (planted!(self, PrevUnchecked) && prev.index <= self.log.last().index);
@@ -106,7 +106,8 @@ impl Raft {
         Ok(())
     }
 
-    /// Takes the entries that the log lacks, and answers how far it is the leader's now.
+    /// Accepts the entries that the log lacks. Returns the index up to which it matches the
+    /// leader's.
     fn take(
         &mut self,
         append: &Append,
@@ -147,8 +148,8 @@ impl Raft {
         Ok(taken)
     }
 
-    /// The next entries of the term that the log ends in, as nearly all appends are: well formed,
-    /// and they fit.
+    /// The fast path for nearly all appends: well-formed entries that directly continue the log's
+    /// last term. Returns the new last index, or None if the general path is needed.
     #[inline]
     fn take_next(
         &mut self,
@@ -173,7 +174,7 @@ impl Raft {
         }
     }
 
-    /// The first index, behind what is committed and compacted, at which log and append differ.
+    /// The first index after `prev` and the log's base at which log and append differ.
     fn first_conflict(&self, append: &Append) -> Option<Index> {
         let from = append.prev.index.max(self.log.base().index);
         let mut runs = crate::log::Runs::default();
@@ -188,8 +189,8 @@ impl Raft {
         self.log.conflict(runs.as_slice(), append.last)
     }
 
-    /// Raft 5.3, figure 2: as far as the leader has committed, and as far as this log is known to
-    /// be the leader's.
+    /// Raft 5.3, figure 2: advances to the leader's commit index, as far as this log is known to
+    /// match the leader's.
     pub(crate) fn advance_commit(&mut self, commit: Index) {
         let bound =
             if planted!(self, CommitUnverified) { self.log.last().index } else { self.verified };
@@ -201,7 +202,7 @@ impl Raft {
         Progress { received: self.verified, durable }
     }
 
-    /// Tells the leader how far this node is.
+    /// Reports this node's progress to the leader.
     pub(crate) fn acknowledge(&self, out: &mut Output) {
         if let Some(leader) = self.leader {
             self.say(leader, Body::AppendAck(self.progress()), out);
@@ -220,7 +221,7 @@ impl Raft {
         match self.role {
             Role::Leader if self.is_ahead_of_others() && !planted!(self, WitnessCounts) => {}
             Role::Leader => self.settle_commit(out),
-            // SAFETY 1: the answer says nothing of what lies beyond the leader's own entries.
+            // SAFETY 1: the acknowledgement covers only entries known to match the leader's.
             _ if self.verified > Index(0) => self.acknowledge(out),
             _ => {}
         }
@@ -242,14 +243,14 @@ impl Raft {
         self.say(from, Body::HeartbeatAck { round, progress, last }, out);
     }
 
-    /// Raft 7: the leader has no entries to send, but a snapshot.
+    /// Raft 7: handles a snapshot offer from a leader that no longer has the needed entries.
     pub(crate) fn on_snapshot(&mut self, from: NodeId, mark: LogId, out: &mut Output) {
         if mark.index <= self.commit && !planted!(self, OldSnapshotInstalled) {
             self.verified = self.verified.max(mark.index);
             self.acknowledge(out);
         } else if self.verified < self.commit {
-            // The leader does not know what this node has committed, for instance by the snapshot
-            // that it installed last. The log behind that may still be there.
+            // The leader does not know this node's commit index, for instance after a snapshot
+            // install. It may still have the entries after that index.
             self.verified = self.commit;
             self.acknowledge(out);
         } else {
@@ -257,7 +258,7 @@ impl Raft {
         }
     }
 
-    /// A snapshot is here, whole and verified.
+    /// Installs a complete and verified snapshot.
     pub(crate) fn on_install(&mut self, mark: LogId, config: &ConfigAt, out: &mut Output) {
         if self.role == Role::Leader {
             out.refused = Some(Refusal::OldSnapshot);
@@ -282,7 +283,7 @@ impl Raft {
         self.acknowledge(out);
     }
 
-    /// Up to where entries may be given up: SAFETY 2.
+    /// The highest index that may be snapshotted or compacted: committed and durable (SAFETY 2).
     fn decided(&self) -> Index {
         self.commit.min(self.log.durable())
     }

@@ -1,8 +1,8 @@
 //! Checks a message's sender and term before its body is handled.
 //!
 //! Inputs -> outputs: a message -> dropped with a reason, or passed to its handler.
-//! Invariants: what comes from another cluster, an earlier life, another disk or an older term
-//! changes nothing; a newer term is taken over before anything else.
+//! Invariants: a message from another cluster, an earlier incarnation, another disk or an older
+//! term changes nothing; a newer term is adopted before the body is handled.
 //! Not here: what messages mean (election.rs, follow.rs, lead.rs and their neighbours).
 //! Source: Raft 5.1; Thesis 4.2.3; SAFETY 15, 16.
 
@@ -93,7 +93,7 @@ impl Raft {
         self.hard_noted();
     }
 
-    /// SAFETY 6: what a member had received, and not written, died with its life.
+    /// Records a member's restart. SAFETY 6: entries that it had received but not written are lost.
     fn on_new_life(&mut self, from: NodeId, incarnation: Incarnation) {
         self.hard.seen[usize::from(from.0)] = incarnation;
         self.hard_noted();
@@ -102,7 +102,7 @@ impl Raft {
         }
     }
 
-    /// Raft 5.1: a newer term is taken over, an older one is told so.
+    /// Raft 5.1: adopts a newer term, and rejects a message of an older one.
     fn settle_term(&mut self, msg: &Message, out: &mut Output) -> Result<(), Dropped> {
         if msg.body == Body::LeaseReleased {
             self.on_lease_released(msg);
@@ -177,7 +177,7 @@ impl Raft {
             Body::TimeoutNow => self.on_timeout_now(out),
             Body::Read { context, kind } => return self.on_remote_read(from, context, kind, out),
             Body::ReadAnswer { context, index } => return self.on_read_answer(context, index, out),
-            // Its successor was told, and has a moment.
+            // Give the designated successor a moment to win before campaigning.
             Body::LeaseReleased => self.lose(from, 2 * self.options.timing.heartbeat_ns),
             Body::TermOver => {}
         }

@@ -22,27 +22,27 @@ use gavel_types::{Index, LogId, LogPosition, NodeId, Term, TermRun};
 /// What a leader keeps for its term.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Lead {
-    /// When it was elected.
+    /// When the leader was elected.
     pub(crate) won: Now,
-    /// Its hold-back is over.
+    /// True once the hold-back is over.
     pub(crate) is_open: bool,
-    /// It will not speak under this term's lease again.
+    /// True once this term's lease is given up for good.
     pub(crate) is_revoked: bool,
     /// The newest round of heartbeats.
     pub(crate) round: u64,
     /// When rounds were sent, by number modulo the length. Round 0 is the election itself.
     pub(crate) rounds: [Now; ROUNDS_MAX],
-    /// The first entry of its own term; 0 until there is one.
+    /// The first entry of the leader's own term; 0 until there is one.
     pub(crate) own_first: Index,
-    /// Durable somewhere and received by a majority.
+    /// The last entry that is durable on some node and received by a majority.
     pub(crate) held: Index,
-    /// When `commit` last moved, or had nothing to move to.
+    /// When `commit` last advanced, or last equalled the end of the log.
     pub(crate) commit_moved: Now,
     /// When the configuration last changed: newcomers have not answered anything yet.
     pub(crate) config_changed: Now,
     /// A configuration was asked for and is not in the log yet.
     pub(crate) is_change_asked: bool,
-    /// To whom it hands over.
+    /// The leadership transfer in progress.
     pub(crate) handover: Option<Handover>,
 }
 
@@ -65,7 +65,7 @@ impl Default for Lead {
 }
 
 impl Raft {
-    /// The election is won.
+    /// Becomes leader after winning an election.
     pub(crate) fn lead_now(&mut self, out: &mut Output) {
         assert!(self.role == Role::Candidate, "a leader was a candidate");
         self.role = Role::Leader;
@@ -85,13 +85,14 @@ impl Raft {
             self.peers[usize::from(node.0)].reset(last);
         }
         self.remember_holder();
-        // Raft 8: an entry of its own term tells what is committed.
+        // Raft 8: a leader learns the commit index by committing an entry of its own term.
         out.want = Some(Want::Noop);
         self.try_open();
         self.begin_round(out);
     }
 
-    /// SAFETY 15: the leader before had so much on its disk. What is committed is in this log too.
+    /// SAFETY 15: records how much the previous leader had committed and on its disk, so that a
+    /// shorter log there is detected. This log has those entries too.
     fn remember_holder(&mut self) {
         let Holder { node, disk, kept, .. } = self.holder;
         if kept > Index(0) && node != self.options.id && self.config().disk_of(node) == disk {
@@ -99,9 +100,9 @@ impl Raft {
         }
     }
 
-    /// It leads no more.
+    /// Ends this node's leadership.
     pub(crate) fn end_leadership(&mut self) {
-        // What it said under its lease, it said; from here on it says nothing (SAFETY 12).
+        // From here on this node does not use its lease (SAFETY 12).
         if self.lead.is_open {
             self.holder.is_gone = true;
         }
@@ -109,14 +110,14 @@ impl Raft {
         self.lead.handover = None;
     }
 
-    /// True if the host may append what clients want.
+    /// True if the host may append clients' entries.
     #[must_use]
     pub fn takes_proposals(&self) -> bool {
         self.role == Role::Leader && self.lead.handover.is_none()
     }
 
-    /// True once an entry of its own term is committed: before that a leader does not know what is
-    /// (Raft 8), and what it has could still give way to what another one has (Raft 5.4.2).
+    /// True once an entry of the leader's own term is committed. Before that it does not know the
+    /// commit index (Raft 8), and another leader could still overwrite its entries (Raft 5.4.2).
     #[inline]
     pub(crate) fn has_own_commit(&self) -> bool {
         self.lead.own_first > Index(0) && self.commit >= self.lead.own_first
@@ -129,7 +130,7 @@ impl Raft {
         config: Option<&ConfigAt>,
         out: &mut Output,
     ) {
-        // SAFETY 5: what was stamped in another term is not this leader's.
+        // SAFETY 5: refuse entries that were stamped in another term.
         let refusal = match self.role {
             Role::Leader if term == self.hard.term => None,
             Role::Leader => Some(Refusal::OtherTerm),
@@ -195,7 +196,7 @@ impl Raft {
         self.config().replicas().has(node) && !self.hard.barred.has(node)
     }
 
-    /// Sends one append, if there is cause and room. Says whether it did.
+    /// Sends one append, if there are entries to send and the window allows. True if it did.
     #[inline]
     fn send_one(&mut self, node: NodeId, out: &mut Output) -> bool {
         let last = self.log.last().index;
@@ -237,7 +238,7 @@ impl Raft {
         true
     }
 
-    /// The end of the log is what is sent, nearly always: one run, found at once.
+    /// The term runs after `prev`. Fast path: nearly all appends lie within the leader's own term.
     #[inline]
     fn runs_between(&self, prev: Index, until: Index) -> (Runs, Index) {
         let own_first = self.lead.own_first;
@@ -274,7 +275,7 @@ impl Raft {
             peer.is_paused = false;
             peer.next = peer.received.next();
         }
-        // What others have already brought about needs no second look.
+        // Skip the majority computation if other peers have already advanced past this progress.
         if is_news && (progress.durable > self.commit || progress.received > self.lead.held) {
             self.settle_commit(out);
         }
@@ -303,7 +304,7 @@ impl Raft {
         if self.role != Role::Leader {
             return Err(Dropped::Role);
         }
-        // What was sent lies in this log, and the runs that the answer names below it.
+        // A valid rejection has `prev` within this log, and runs that begin at or before it.
         let is_below = |run: &TermRun| run.first_index > Index(0) && run.first_index <= prev;
         if prev > self.log.last().index || !runs.as_slice().iter().all(is_below) {
             return Err(Dropped::Malformed);
@@ -314,9 +315,9 @@ impl Raft {
             return Err(Dropped::Incarnation);
         }
         let is_current = match peer.state {
-            // The first answer of a new life is to what was sent before it was known to be one.
+            // A restarted peer first rejects an append that was sent before the restart was known.
             PeerState::Probe => prev.next() == peer.next || !peer.is_paused,
-            // A gap: something was lost on the way.
+            // A gap: an append was lost.
             PeerState::Replicate => prev >= peer.received && prev < peer.next,
             PeerState::Snapshot => false,
         };
@@ -347,12 +348,12 @@ impl Raft {
         }
     }
 
-    /// After a heartbeat was answered: what was lost on the way is sent again.
+    /// Resends lost appends, after the peer has answered a heartbeat.
     pub(crate) fn resend(&mut self, from: NodeId, round: u64, out: &mut Output) {
         let newest = self.lead.round;
         let peer = &mut self.peers[usize::from(from.0)];
         let seen = peer.at_heartbeat;
-        // What was sent before a round began is there when that is answered, unless it is lost.
+        // An append sent before a round began has arrived when the round is answered, or is lost.
         let is_later = round > seen.round;
         let stands_still =
             is_later && peer.received == seen.received && peer.received.next() < seen.next;
@@ -360,7 +361,7 @@ impl Raft {
             // A probe is lost if a heartbeat that left after it was answered before it.
             PeerState::Probe => peer.is_paused &= round <= peer.probed_at,
             PeerState::Replicate if !stands_still => {}
-            // Told of the snapshot again, or sent entries, if it has enough for them by now.
+            // Probe again: the peer gets entries if its log now suffices, else the snapshot offer.
             PeerState::Replicate | PeerState::Snapshot => peer.probe(peer.received),
         }
         if is_later {
@@ -374,7 +375,7 @@ impl Raft {
     pub(crate) fn settle_commit(&mut self, out: &mut Output) {
         let own = Progress { received: self.log.last().index, durable: self.log.durable() };
         let reached = self.quorum_progress(own);
-        // SAFETY 6, Raft 5.4.2: only entries of its own term count, and those before them.
+        // SAFETY 6, Raft 5.4.2: count copies only of this term's entries; earlier ones follow.
         let own_first = self.lead.own_first;
         let is_own = |index: Index| own_first > Index(0) && index >= own_first;
         if reached.received > self.lead.held && is_own(reached.received) {
@@ -402,7 +403,7 @@ impl Raft {
             && others.all(|node| self.peers[usize::from(node.0)].received <= decided)
     }
 
-    /// How far a majority is, in memory and on disk.
+    /// The indexes that a majority has received and made durable.
     #[inline]
     fn quorum_progress(&self, own: Progress) -> Progress {
         let copy = |node: NodeId| {
@@ -422,10 +423,10 @@ impl Raft {
         self.config().quorum_progress(copy)
     }
 
-    /// SAFETY 6: received by a majority and durable on one node.
+    /// SAFETY 6: advances `held`, the last entry received by a majority and durable on one node.
     #[inline]
     fn settle_held(&mut self, received: Index, own_durable: Index) {
-        // The leader's own disk is one, and mostly there first.
+        // The leader's own disk counts, and is usually the first.
         let is_somewhere = own_durable >= received;
         let held =
             if is_somewhere { received } else { received.min(Index(self.durable_somewhere())) };
@@ -442,7 +443,7 @@ impl Raft {
         self.config().replicas().iter().map(durable).max().unwrap_or(0)
     }
 
-    /// Planted bugs: copies that are no majority.
+    /// Planted bugs: a commit index computed from a wrong majority.
     fn false_quorum(&self) -> Index {
         let mut config = *self.config();
         if planted!(self, LearnerCounts) {
@@ -458,14 +459,14 @@ impl Raft {
     pub(crate) fn tick_leader(&mut self, out: &mut Output) {
         self.try_open();
         let timing = self.options.timing;
-        // Thesis 6.2: a leader that no majority answers does not go on.
+        // Thesis 6.2: a leader that no majority answers steps down.
         let unchanged_ns = self.now.most_since(self.lead.config_changed);
         let silent_ns = self.now.most_since(self.answered_at()).min(unchanged_ns);
         let stalled_ns = self.now.least_since(self.lead.commit_moved);
         let is_stalled = self.commit < self.log.last().index
             && stalled_ns >= (STALL_TIMEOUTS * timing.election_ns).max(timing.election_max_ns);
         let is_unheard = silent_ns >= self.election_timeout_ns() && !self.excuses(silent_ns);
-        // SAFETY 14: nor one that can commit nothing, though it is heard.
+        // SAFETY 14: a leader also steps down if it gets answers but cannot commit.
         if self.options.check_quorum && (is_unheard || is_stalled) {
             self.follow(self.hard.term, None, out);
             return;

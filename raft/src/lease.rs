@@ -3,7 +3,7 @@
 //! Inputs -> outputs: rounds of heartbeats and their answers, evidence of death -> a deadline.
 //! Invariants: a lease counts from when a round was *sent*; a new leader waits a whole lease after
 //! winning, by the slower of two clocks, unless it has proof that no lease is held.
-//! Not here: the last look at the deadline, before the system call: the rim takes it.
+//! Not here: the last check of the deadline, which the I/O layer makes just before it sends.
 //! Source: Thesis 6.4.1; SAFETY 10 to 13.
 //!
 //! Why waiting is enough: the old leader's last counted round was sent before a voter of the new
@@ -29,7 +29,7 @@ impl Raft {
         let beat = Body::Heartbeat {
             round,
             commit: self.commit,
-            // SAFETY 15: what it has on its disk now it must not lack later.
+            // SAFETY 15: followers remember this, to detect later if this disk loses entries.
             durable: self.log.durable(),
             is_open: self.lead.is_open && !self.lead.is_revoked,
             barred: self.hard.barred,
@@ -77,11 +77,11 @@ impl Raft {
         let before = self.quorum_round();
         let peer = &mut self.peers[usize::from(from.0)];
         if last < peer.floor {
-            // SAFETY 15: it had more on its disk than it has now. It was wiped, or restored.
+            // SAFETY 15: the peer's log is shorter than it was: its disk was wiped or restored.
             self.bar(from);
             return Err(Dropped::Incarnation);
         }
-        // Counts once, for the round that it names (SAFETY 15).
+        // An answer counts once, for the round that it names (SAFETY 15).
         let is_new_round = round > peer.round;
         peer.round = peer.round.max(round);
         let is_news = peer.advance(progress);
@@ -116,7 +116,7 @@ impl Raft {
         let waited_ns = self.lease_wait_ns();
         let is_unsure = self.restarted.is_some_and(|since| self.now.least_since(since) < waited_ns);
         if is_unsure {
-            // An earlier life may have answered anyone.
+            // Before its restart this node may have answered any leader.
             return Term(u64::MAX);
         }
         self.lease_term.max(self.log.last().term)
@@ -147,7 +147,8 @@ impl Raft {
         }
     }
 
-    /// SAFETY 12, 13: proof that a life is over. Only this node's own probe is one.
+    /// SAFETY 12, 13: handles proof that an incarnation has ended. Only this node's own probe
+    /// counts.
     pub(crate) fn on_death(&mut self, node: NodeId, incarnation: Incarnation, out: &mut Output) {
         if self.holder.node == node && self.holder.incarnation == incarnation {
             self.holder.is_gone = true;
@@ -156,7 +157,7 @@ impl Raft {
         self.on_suspect(node, out);
     }
 
-    /// SAFETY 12: the holder's own word is as good as its death.
+    /// SAFETY 12: a lease that its holder gave up ends as if the holder had died.
     pub(crate) fn on_lease_released(&mut self, msg: &Message) {
         let Holder { term, node, incarnation, .. } = self.holder;
         if (term, node, incarnation) == (msg.term, msg.from, msg.incarnation) {
@@ -165,8 +166,8 @@ impl Raft {
         self.try_open();
     }
 
-    /// Until when this node may say what depends on its log: nothing if it may not. The rim looks
-    /// at both clocks again immediately before it sends (SAFETY 10).
+    /// Until when this node may send responses that depend on its log; None without a lease. The
+    /// I/O layer checks both clocks again immediately before it sends (SAFETY 10).
     #[must_use]
     #[inline]
     pub fn speaks_until(&self) -> Option<Deadline> {
@@ -188,7 +189,7 @@ impl Raft {
         Some(sent.after(self.options.timing.held_ns() + more_ns))
     }
 
-    /// True if this node may speak at the time of its last step.
+    /// True if this node held a valid lease at the time of its last step.
     #[must_use]
     pub fn is_serving(&self) -> bool {
         self.speaks_until().is_some_and(|until| !self.now.is_past(until))

@@ -2,15 +2,15 @@
 //!
 //! ```text
 //! Raft::step(now, input, output)
-//!   input:  time, messages, "this is durable", "the leader's log grew", wishes of the operator
+//!   input:  time, messages, "this is durable", "the leader's log grew", operator requests
 //!   output: hard state to write, messages (each with what must be durable before it leaves),
 //!           which entries to take, what to append as leader, answers to reads
-//!   state:  role, leader, commit, held, until when the leader may speak
+//!   state:  role, leader, commit, held, the lease deadline
 //! ```
 //!
 //! Inputs -> outputs: above. The host carries them out; entries never pass through here.
 //! Invariants: at most one leader a term; equal (index, term) means equal logs up to there; what is
-//! committed stays; two nodes never speak under a lease at one time. A step allocates nothing.
+//! committed stays; two nodes never hold a valid lease at one time. A step allocates nothing.
 //! Limits: the module [`limits`].
 //! Not here: entries, disks, sockets, clocks, bytes, randomness but for the seed it was given. A
 //! log is (last index, runs of equal term), because that is all the protocol asks.

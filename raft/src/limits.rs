@@ -15,8 +15,8 @@ pub const RUNS_MAX: usize = 256;
 /// invalid, and arithmetic on them could overflow.
 pub const NUMBER_MAX: u64 = 1 << 62;
 
-/// Terms of one cluster generation: at a thousand elections a second it has as many for 49 days, at
-/// one a second for 136 years.
+/// Terms reserved for one cluster generation: enough for 49 days at a thousand elections a second,
+/// or 136 years at one a second.
 pub const TERMS_PER_GENERATION: u64 = 1 << 32;
 
 /// Most runs that one message carries.

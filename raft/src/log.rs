@@ -1,9 +1,9 @@
 //! A log without its entries: where it ends, and which term wrote which part of it.
 //!
 //! Inputs -> outputs: indexes and terms -> what matches, what conflicts, what is durable.
-//! Invariants: runs rise in index and in term and leave no gap after `base`; `durable` <= `last`;
-//! a truncation raises the generation, and what was durable in an older one says nothing.
-//! Limits: [`RUNS_MAX`] runs without taking memory; never more than entries.
+//! Invariants: runs rise in index and in term and leave no gap after `base`; `durable` <= `last`; a
+//! truncation raises the generation, and write completions of older generations are ignored.
+//! Limits: [`RUNS_MAX`] runs without allocating; never more runs than entries.
 //! Not here: entries, and what is committed.
 //! Source: Raft 5.3; the runs are all that its rules ask of a log.
 
@@ -11,7 +11,7 @@ use crate::limits::{RUNS_MAX, RUNS_PER_MESSAGE};
 use alloc::vec::Vec;
 use gavel_types::{Index, LogId, LogPosition, Term, TermRun};
 
-/// A few runs, for a message.
+/// The term runs of one message, at most [`RUNS_PER_MESSAGE`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Runs {
     len: u8,
@@ -19,7 +19,6 @@ pub struct Runs {
 }
 
 impl Runs {
-    /// One run.
     #[must_use]
     #[inline]
     pub fn one(run: TermRun) -> Self {
@@ -28,7 +27,7 @@ impl Runs {
         runs
     }
 
-    /// Adds one; false if there is no room.
+    /// Adds a run. False if the list is full.
     #[inline]
     pub fn push(&mut self, run: TermRun) -> bool {
         let has_room = usize::from(self.len) < RUNS_PER_MESSAGE;
@@ -45,8 +44,7 @@ impl Runs {
         &self.runs[..usize::from(self.len)]
     }
 
-    /// True if they cover what begins at `first` and ends at `last`, by rising term from
-    /// `after` to `until`.
+    /// True if the runs cover `first..=last`, with rising terms between `after` and `until`.
     #[must_use]
     pub fn are_sound(&self, first: Index, last: Index, after: Term, until: Term) -> bool {
         let runs = self.as_slice();
@@ -62,10 +60,10 @@ impl Runs {
     }
 }
 
-/// What a log is to the core.
+/// The core's view of a log: indexes and terms, without entries.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Log {
-    /// The last index before what is known; its term.
+    /// The index and term of the last compacted entry.
     base: LogId,
     runs: Vec<TermRun>,
     last: Index,
@@ -74,7 +72,7 @@ pub struct Log {
 }
 
 impl Log {
-    /// A log as it was found: all of it is durable.
+    /// Creates the log found at startup, all of which is durable.
     ///
     /// # Panics
     /// If the runs do not cover what lies after `base`.
@@ -90,14 +88,14 @@ impl Log {
         log
     }
 
-    /// Where it ends.
+    /// The index and term of the last entry.
     #[must_use]
     #[inline]
     pub fn last(&self) -> LogId {
         LogId { term: self.runs.last().map_or(self.base.term, |run| run.term), index: self.last }
     }
 
-    /// What lies before all that is known.
+    /// The index and term of the last compacted entry.
     #[must_use]
     #[inline]
     pub fn base(&self) -> LogId {
@@ -111,23 +109,23 @@ impl Log {
         self.durable
     }
 
-    /// How often it was truncated.
+    /// How often the log was truncated.
     #[must_use]
     #[inline]
     pub fn generation(&self) -> u32 {
         self.generation
     }
 
-    /// Its runs, oldest first.
+    /// The term runs, oldest first.
     #[must_use]
     pub fn runs(&self) -> &[TermRun] {
         &self.runs
     }
 
-    /// The place among the runs of the one that holds an index after `base`.
+    /// The position of the run that holds `index`, which must be after `base`.
     #[inline]
     fn run_at(&self, index: Index) -> usize {
-        // What is asked for lies at the end, nearly always.
+        // Nearly all lookups are in the last run.
         match self.runs.last() {
             Some(run) if run.first_index <= index => self.runs.len() - 1,
             _ => self.runs.partition_point(|run| run.first_index <= index) - 1,
@@ -164,7 +162,7 @@ impl Log {
         self.last = last;
     }
 
-    /// Forgets all above `keep`, and what was durable of it.
+    /// Removes all entries after `keep`, and raises the generation.
     ///
     /// # Panics
     /// If `keep` lies before `base` or is the end.
@@ -175,14 +173,14 @@ impl Log {
         }
         self.last = keep;
         self.durable = self.durable.min(keep);
-        // SAFETY 1: completions of what was cut off must not count for what comes in its place.
+        // SAFETY 1: write completions of truncated entries must not count for their replacements.
         self.generation += 1;
     }
 
-    /// The disk has all up to here. Says whether that is news.
+    /// Records that the log is durable up to `at`. True if the durable index advanced.
     #[inline]
     pub fn set_durable(&mut self, at: LogPosition) -> bool {
-        // SAFETY 1: an older generation says nothing of what lies there now.
+        // SAFETY 1: a completion of an older generation is for entries that may have been replaced.
         let is_news = at.generation == self.generation && at.index > self.durable;
         if is_news {
             assert!(at.index <= self.last, "what is durable was appended");
@@ -196,7 +194,7 @@ impl Log {
         let Some(term) = self.term_at(index) else { return };
         let gone = self.runs.partition_point(|run| run.first_index <= index);
         if gone > 0 {
-            // The run that holds the index goes on behind it, unless it ends there.
+            // Keep the run that holds the index, unless it ends there.
             let ends = self.runs.get(gone).map_or(self.last, |run| Index(run.first_index.0 - 1));
             let keep = usize::from(ends > index);
             self.runs.drain(..gone - keep);
@@ -207,8 +205,8 @@ impl Log {
         self.base = LogId { term, index };
     }
 
-    /// A snapshot takes the place of the log, or of its beginning (Raft 7): what lies behind it
-    /// stays if it fits. Says whether it stayed.
+    /// Installs a snapshot (Raft 7). Later entries are kept if the log has the snapshot's last
+    /// entry; returns true in that case.
     pub fn restore(&mut self, mark: LogId) -> bool {
         if self.term_at(mark.index) == Some(mark.term) {
             self.compact(mark.index);
@@ -223,8 +221,8 @@ impl Log {
         false
     }
 
-    /// The runs of what lies behind `prev` up to `last`, and how far they reach: fewer if there are
-    /// more runs than a message carries.
+    /// The runs after `prev` up to `last`, and the last index that they cover, which is lower than
+    /// `last` if there are more runs than a message carries.
     #[inline]
     pub fn runs_between(&self, prev: Index, last: Index) -> (Runs, Index) {
         let mut runs = Runs::default();
@@ -259,8 +257,7 @@ impl Log {
         runs
     }
 
-    /// The first index behind `prev` at which these runs and this log differ; none if they agree as
-    /// far as both go.
+    /// The first index at which `runs` and this log differ; None if they agree where they overlap.
     #[inline]
     pub fn conflict(&self, runs: &[TermRun], last: Index) -> Option<Index> {
         let end = last.min(self.last);
@@ -281,12 +278,12 @@ impl Log {
         None
     }
 
-    /// The highest index, at most `top`, at which this log and another one that has `theirs` agree.
-    /// If they do not, the one below all of `theirs`.
+    /// The highest index, at most `top`, at which this log agrees with a log that has the runs
+    /// `theirs`. If there is none within those runs, the index just before them.
     ///
-    /// Entries of one term at one index are the same, and all before them too (Raft 5.3): so the
-    /// highest such index is where the logs part, and one answer finds it if it lies within the
-    /// runs that the answer names.
+    /// Entries with the same index and term are equal, as are all before them (Raft 5.3). So the
+    /// logs diverge after that index, and one rejection finds it if it lies within the reported
+    /// runs.
     pub fn parting(&self, theirs: &[TermRun], top: Index) -> Index {
         let mut end = top;
         for run in theirs.iter().rev() {

@@ -66,14 +66,14 @@ impl Raft {
     pub(crate) fn push_config(&mut self, at: ConfigAt) {
         let before = *self.config();
         if self.configs.len() >= CONFIGS_MAX {
-            // Of two in a log the older one is committed: it will not be truncated to.
+            // Only the newest can be uncommitted, so no truncation returns to the oldest.
             self.configs.remove(0);
         }
         self.configs.push(at);
         self.members_changed(&before);
     }
 
-    /// The log was cut behind this index: an older configuration is in force again (Raft 6).
+    /// After a truncation to `keep`, puts the newest remaining configuration in force (Raft 6).
     pub(crate) fn configs_truncated(&mut self, keep: Index) {
         let before = *self.config();
         while self.configs.len() > 1 && self.config_at().index > keep {
@@ -102,7 +102,7 @@ impl Raft {
         }
         let strangers = after.members().iter().filter(|node| !is_same(*node));
         for node in strangers {
-            // The lives of another disk are counted anew.
+            // A new disk counts its incarnations from the start.
             let place = usize::from(node.0);
             if self.hard.seen[place].0 != 0 {
                 self.hard.seen[place].0 = 0;
@@ -114,15 +114,16 @@ impl Raft {
         }
     }
 
-    /// SAFETY 15: a member that was wiped or restored has no say until it is added again.
+    /// SAFETY 15: ignores the votes and copies of a wiped or restored member until it is added
+    /// again.
     pub(crate) fn bar(&mut self, node: NodeId) {
         self.hard.barred.insert(node);
         self.hard_noted();
         self.peers[usize::from(node.0)].reset(self.log.last().index);
     }
 
-    /// SAFETY 15: under another name this node is a stranger, whose votes and copies count only
-    /// after a leader has added it again.
+    /// SAFETY 15: gives this node a new disk id. Its votes and copies then count only after a
+    /// leader has added it again.
     pub(crate) fn on_rename(&mut self, disk: DiskId, out: &mut Output) {
         self.follow(self.hard.term, None, out);
         self.disk = disk;
@@ -130,8 +131,8 @@ impl Raft {
         self.hard_changed();
     }
 
-    /// SAFETY 15: what one leader has found out must outlive it. Of another configuration it says
-    /// nothing: a node may have been added again there.
+    /// SAFETY 15: adopts the leader's set of barred nodes, so that it survives that leader. Ignored
+    /// if the configurations differ: a node may have been added again in between.
     pub(crate) fn learn_barred(&mut self, barred: NodeSet, config: Index) {
         let news = barred.without(self.hard.barred);
         if !news.is_empty() && config == self.config_at().index {
@@ -140,7 +141,7 @@ impl Raft {
         }
     }
 
-    /// `commit` moved. Nearly always there is nothing to do.
+    /// Continues a membership change, if any, after `commit` advanced.
     #[inline]
     pub(crate) fn on_committed(&mut self, out: &mut Output) {
         if self.config().is_joint() || self.is_forced || !self.is_voter() {
@@ -163,11 +164,11 @@ impl Raft {
             return;
         }
         if self.is_forced {
-            // What was put over the log becomes part of it.
+            // Append the forced configuration, which is not in the log yet.
             self.ask_for(Ok(at.config), out);
             return;
         }
-        // Raft 6: a leader that is no member manages the cluster up to here and not further.
+        // Raft 6: a removed leader steps down once the configuration without it is committed.
         if !self.is_voter() {
             self.begin_round(out);
             self.abdicate(out);

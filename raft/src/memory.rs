@@ -2,10 +2,10 @@
 //! that carry entries. For tests, scripts and measurements.
 //!
 //! Inputs -> outputs: what the core asks for -> done at once, or when the test says so.
-//! Invariants: whatever is on [`Disk`] was completed; a crash keeps exactly that; a message that
-//! waits for the hard state leaves when that is on the disk and not before.
-//! Limits: nothing is ever compacted away here: a host keeps all entries since the first, so that
-//! checkers can compare whole logs; what the core gave up is not sent all the same.
+//! Invariants: [`Disk`] holds only completed writes, and a crash keeps exactly those; a message
+//! that waits for the hard state is sent only once that is on the disk.
+//! Limits: a host keeps all entries since the first, so that checkers can compare whole logs.
+//! Entries that the core has compacted are nevertheless not sent.
 //! Not here: the network and the clocks (cluster.rs), what must hold (check.rs).
 
 mod check;
@@ -29,21 +29,20 @@ use gavel_types::{Index, NodeId, Term};
 /// What an entry holds.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Payload {
-    /// Nothing.
+    /// An empty entry.
     Noop,
-    /// Members. Few entries have them: with room for them in each, all would be seven times as
-    /// long.
+    /// A configuration. Behind a pointer, because inline it would make every entry seven times as
+    /// large.
     Config(Arc<Config>),
-    /// Something of a client's.
+    /// A client's value.
     Value(u64),
 }
 
-/// One entry. Its index is its place.
+/// A log entry. Its index is its position in the log.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Entry {
-    /// The term in which it was appended.
+    /// The term in which the entry was appended.
     pub term: Term,
-    /// What it holds.
     pub payload: Payload,
 }
 
@@ -52,24 +51,23 @@ pub struct Entry {
 pub struct Snapshot {
     /// The last entry.
     pub mark: LogId,
-    /// The configuration.
     pub config: ConfigAt,
-    /// The entries: the state of a machine that forgets nothing.
+    /// All entries up to `mark`, which stand in for the machine's state.
     pub entries: Vec<Entry>,
 }
 
-/// What travels.
+/// The payload of an [`Envelope`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Cargo {
     /// A message of the core's, and the entries that it names.
     Raft(Message, Vec<Entry>),
-    /// Please send the snapshot.
+    /// A request for the receiver's snapshot.
     Fetch,
-    /// Here it is.
+    /// The answer to a `Fetch`.
     Snapshot(Snapshot),
 }
 
-/// Something on the wire.
+/// A message in flight between two hosts.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Envelope {
     pub from: NodeId,
@@ -78,7 +76,7 @@ pub struct Envelope {
 }
 
 impl Envelope {
-    /// What kind of thing it is, in a word.
+    /// The name of the message's kind.
     #[must_use]
     pub fn kind(&self) -> &'static str {
         let Cargo::Raft(msg, _) = &self.cargo else {
@@ -103,7 +101,7 @@ impl Envelope {
         }
     }
 
-    /// Entries that it carries.
+    /// The number of entries in the message.
     #[must_use]
     pub fn entries(&self) -> usize {
         match &self.cargo {
@@ -117,17 +115,15 @@ impl Envelope {
 /// What survives a crash.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Disk {
-    /// Its name.
     pub id: DiskId,
-    /// The newest life.
+    /// The incarnation of the newest process that started on this disk.
     pub incarnation: Incarnation,
-    /// The hard state.
     pub hard: HardState,
     /// How often the log was truncated.
     pub generation: u32,
     /// All entries since the first.
     pub entries: Vec<Entry>,
-    /// Up to here the core has given its entries up.
+    /// The last entry that the core has compacted.
     pub base: Index,
     /// The newest snapshot.
     pub snapshot: Index,
@@ -140,7 +136,7 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// A new one.
+    /// Creates an empty disk.
     #[must_use]
     pub fn new(id: DiskId, founding: Config) -> Self {
         Self {
@@ -157,7 +153,7 @@ impl Disk {
         }
     }
 
-    /// The mark of an entry.
+    /// The term and index of an entry.
     #[must_use]
     pub fn mark(&self, index: Index) -> LogId {
         let term = match index.0 {
@@ -177,7 +173,7 @@ pub struct LogWrite {
 }
 
 impl LogWrite {
-    /// The last entry that stays, and what comes behind it.
+    /// Returns the last entry that the write keeps, and the entries that it appends.
     #[must_use]
     pub fn parts(&self) -> (Index, &[Entry]) {
         (self.keep, &self.entries)
@@ -189,15 +185,15 @@ impl LogWrite {
 pub struct Host {
     /// The core.
     pub raft: Raft,
-    /// What would survive now.
+    /// The state that would survive a crash now.
     pub disk: Disk,
     /// All entries since the first, durable or not.
     pub entries: Vec<Entry>,
     /// True if writes complete by themselves, at once.
     pub is_prompt: bool,
-    /// Versions of the hard state under way, oldest first.
+    /// Pending writes of the hard state, oldest first.
     pub hard_writes: VecDeque<(DurablePoint, HardState)>,
-    /// Entries under way, oldest first.
+    /// Pending writes of entries, oldest first.
     pub log_writes: VecDeque<LogWrite>,
     /// Messages that wait for the hard state.
     pub waiting: Vec<(DurablePoint, Envelope)>,
@@ -214,7 +210,7 @@ pub struct Host {
     hard_done: DurablePoint,
 }
 
-/// The runs of these entries behind `base`.
+/// The term runs of the entries after `base`.
 fn runs(entries: &[Entry], base: Index) -> Vec<TermRun> {
     let mut runs: Vec<TermRun> = Vec::new();
     for (place, entry) in entries.iter().enumerate().skip(base.0 as usize) {
@@ -281,7 +277,7 @@ impl Host {
         self.settle(now, out);
     }
 
-    /// Takes what came by wire.
+    /// Handles a message from the network.
     pub fn receive(&mut self, now: Now, envelope: &Envelope, out: &mut Output) {
         match &envelope.cargo {
             Cargo::Raft(msg, entries) => {
@@ -299,7 +295,7 @@ impl Host {
         self.settle(now, out);
     }
 
-    /// A leader appends something of a client's; false if it takes nothing.
+    /// Appends a client's value as leader. False if this node takes no proposals.
     pub fn propose(&mut self, now: Now, value: u64, out: &mut Output) -> bool {
         let takes = self.raft.takes_proposals();
         if takes {
@@ -419,12 +415,12 @@ impl Host {
         self.disk.snapshot = index;
     }
 
-    /// Completes what is under way, if that happens by itself.
+    /// Completes all pending writes, if `is_prompt` is set.
     fn settle(&mut self, now: Now, out: &mut Output) {
         while self.is_prompt && (self.complete_hard(now, out) || self.complete_log(now, out)) {}
     }
 
-    /// The oldest write of the hard state is done; false if there is none.
+    /// Completes the oldest pending write of the hard state. False if there is none.
     pub fn complete_hard(&mut self, now: Now, out: &mut Output) -> bool {
         let Some((point, hard)) = self.hard_writes.pop_front() else { return false };
         self.disk.hard = hard;
@@ -434,7 +430,7 @@ impl Host {
         true
     }
 
-    /// The oldest write of entries is done; false if there is none.
+    /// Completes the oldest pending write of entries. False if there is none.
     pub fn complete_log(&mut self, now: Now, out: &mut Output) -> bool {
         let Some(at) = self.land_log() else { return false };
         self.step_with(now, Input::Durable(at), &[], out);
@@ -455,7 +451,7 @@ impl Host {
         Some(LogPosition { generation: write.generation, index })
     }
 
-    /// A snapshot of all up to `index` is made; false if it may not be.
+    /// Takes a snapshot up to `index`. False if the core refuses.
     pub fn snapshot(&mut self, now: Now, index: Index, out: &mut Output) -> bool {
         self.step(now, Input::Snapshotted(index), out);
         if self.refused.is_none() {
@@ -464,7 +460,7 @@ impl Host {
         self.refused.is_none()
     }
 
-    /// Entries up to `index` are given up; false if they may not be.
+    /// Compacts the log up to `index`. False if the core refuses.
     pub fn compact(&mut self, now: Now, index: Index, out: &mut Output) -> bool {
         self.step(now, Input::Compacted(index), out);
         if self.refused.is_none() {

@@ -1,7 +1,7 @@
 //! The protocol's messages.
 //!
 //! Invariants: an acknowledgement names (term, index, incarnation), never a bare index (SAFETY 1):
-//! term and incarnation are every message's. No message holds memory of its own.
+//! every message carries term and incarnation. No message owns heap memory.
 //! Not here: records (the host sends those that an [`Append`] names along with it), cluster names,
 //! counters and authentication of frames, bytes.
 //! Source: Raft figure 2; thesis 3.10, 6.4, 9.6.
@@ -11,15 +11,15 @@ use crate::log::Runs;
 use crate::set::NodeSet;
 use gavel_types::{Index, LogId, NodeId, Term};
 
-/// Which life of a node's process: a start has a higher one than the start before (SAFETY 15).
+/// A node's start count: each process has a higher one than the one before (SAFETY 15).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Incarnation(pub u32);
 
-/// Which cluster under this name: raised when one is forced to begin anew (SAFETY 16).
+/// Distinguishes clusters with the same name: raised when a new cluster is forced (SAFETY 16).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ClusterGeneration(pub u32);
 
-/// One message.
+/// A consensus message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Message {
     pub from: NodeId,
@@ -28,7 +28,7 @@ pub struct Message {
     pub generation: ClusterGeneration,
     /// The sender's disk.
     pub disk: DiskId,
-    /// The sender's life.
+    /// The sender's incarnation.
     pub incarnation: Incarnation,
     /// The sender's term.
     pub term: Term,
@@ -38,7 +38,7 @@ pub struct Message {
 /// Entries for a follower: those after `prev`, up to `last`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Append {
-    /// What the follower must have.
+    /// The entry before the new ones, which the follower must have.
     pub prev: LogId,
     /// The last of the entries; equal to `prev` if there are none.
     pub last: Index,
@@ -48,12 +48,12 @@ pub struct Append {
     pub commit: Index,
 }
 
-/// How far a follower is. Both indexes are of the leader's log: what lies beyond may differ.
+/// A follower's progress. Its log matches the leader's up to both indexes, and may differ beyond.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Progress {
-    /// Received in this life.
+    /// The last entry that the follower's current process has received.
     pub received: Index,
-    /// On disk.
+    /// The last entry on the follower's disk.
     pub durable: Index,
 }
 
@@ -76,95 +76,94 @@ pub enum Body {
         /// The end of the sender's log.
         last: LogId,
     },
-    /// The answer.
+    /// The answer to a `PreVote`.
     PreVoteAnswer {
-        /// As asked.
+        /// The term from the request.
         next_term: Term,
         granted: bool,
     },
-    /// Vote for me.
+    /// Requests a vote (RequestVote).
     Vote {
         /// The end of the sender's log.
         last: LogId,
         /// The leader itself asked for this election.
         is_transfer: bool,
     },
-    /// The answer.
+    /// The answer to a `Vote`.
     VoteAnswer {
         granted: bool,
         /// The newest term in which the voter may have helped a leader to a lease; the highest
         /// possible one if it does not know.
         lease_term: Term,
     },
-    /// Entries.
+    /// Replicates entries (AppendEntries).
     Append(Append),
-    /// They fit.
+    /// The follower accepted an append, or made more entries durable.
     AppendAck(Progress),
     /// The follower does not have `prev`.
     AppendReject {
-        /// The `prev` that it does not have.
+        /// The `prev` index of the rejected append.
         prev: Index,
-        /// Where its log ends.
+        /// The end of the follower's log.
         last: Index,
-        /// Where it ended, at most, before some of it was damaged; `last` if nothing was.
+        /// The highest index that the follower's log may have had before damage; else `last`.
         held: Index,
-        /// The newest runs of its log at or below `prev`.
+        /// The newest runs of the follower's log at or below `prev`.
         runs: Runs,
     },
-    /// The leader lives.
+    /// The leader's periodic heartbeat.
     Heartbeat {
         /// The round's number.
         round: u64,
-        /// What is committed.
+        /// The leader's commit index.
         commit: Index,
-        /// What is on the leader's disk.
+        /// The last entry on the leader's disk.
         durable: Index,
         /// Whether the leader's hold-back is over, so that it may hold a lease (SAFETY 12).
         is_open: bool,
         /// The barred nodes (SAFETY 15), under the configuration at the given index.
         barred: NodeSet,
-        /// Where the leader's configuration lies.
+        /// The index of the leader's configuration.
         config: Index,
     },
-    /// The answer; counts once, for its round.
+    /// The answer to a `Heartbeat`. It counts once, for its round.
     HeartbeatAck {
         /// The round's number.
         round: u64,
         /// How far the follower is.
         progress: Progress,
-        /// Where its log ends, whatever is in it, or ended before some of it was damaged.
+        /// Where the follower's log ends, matching or not, or ended before part of it was damaged.
         last: Index,
     },
-    /// What follows in the log is gone; there is a snapshot of all up to here.
+    /// Offers a snapshot, because the entries that the follower needs were compacted.
     Snapshot {
-        /// Its last entry.
+        /// The snapshot's last entry.
         mark: LogId,
     },
     /// Hold an election at once (thesis 3.10).
     TimeoutNow,
-    /// The sender, leader of its term, will say nothing more under that term's lease.
+    /// The sender, leader of its term, has given up that term's lease.
     LeaseReleased,
-    /// May I read, and as of which index?
+    /// A follower's request for a read index.
     Read {
-        /// The asker's name for the question: its life and a count, so never used twice.
+        /// The request's unique id: the sender's incarnation and a count.
         context: u64,
-        /// How it may be answered.
         kind: ReadKind,
     },
-    /// The answer. It leaves only while the sender may speak, as the rim sees it immediately before
-    /// it sends (SAFETY 10): a host that stood still since it was made must not give it.
+    /// The answer to a `Read`. It may be sent only under a valid lease, checked immediately before
+    /// sending (SAFETY 10), because the host may have been paused since the answer was made.
     ReadAnswer {
-        /// The question's name.
+        /// The request's id.
         context: u64,
-        /// Read when this much is applied; nothing if the sender cannot say.
+        /// The index that must be applied before the read; None if the request is refused.
         index: Option<Index>,
     },
-    /// Your term is over.
+    /// Tells the receiver that its term is out of date.
     TermOver,
 }
 
 impl Body {
-    /// True for what only a leader of the message's term says.
+    /// True for messages that only the leader of the message's term sends.
     #[must_use]
     pub fn is_of_leader(&self) -> bool {
         matches!(

@@ -3,7 +3,7 @@
 //! Inputs -> outputs: none; [`crate::Raft::plant`] plants one.
 //! Not here: the checkers.
 
-/// A bug.
+/// A bug that can be planted in the core.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Mutation {
     /// The leader counts its own entries before they are on its disk.
@@ -16,7 +16,7 @@ pub enum Mutation {
     VoteBeforeSync,
     /// A vote is given whatever the candidate's log holds.
     VoteForStaleLog,
-    /// What lies behind a matching append is cut off.
+    /// Entries after a matching append are truncated.
     TruncateOnMatch,
     /// Completions of an older generation of the log count.
     OldCompletionCounts,
@@ -28,7 +28,7 @@ pub enum Mutation {
     ReadBeforeOwnCommit,
     /// A read index is answered without asking a majority.
     ReadWithoutRound,
-    /// A read index is answered by a round that began before the question.
+    /// A read index is confirmed by a round that began before the request.
     ReadByOldRound,
     /// Answers are released before an entry of the leader's own term is committed.
     ReleaseBeforeOwnCommit,
@@ -36,7 +36,7 @@ pub enum Mutation {
     LeaseFromReceipt,
     /// A lease grows with the timeout that follows the gaps between heartbeats.
     LeaseGrows,
-    /// A new leader speaks at once.
+    /// A new leader skips its hold-back.
     NoHoldBack,
     /// Evidence of death counts for a leader that had not said that its own hold-back was over.
     EvidenceUnannounced,
@@ -44,7 +44,7 @@ pub enum Mutation {
     EvidenceOfOlder,
     /// A joint configuration needs only its new half.
     HalfOfJoint,
-    /// A leader that hands over goes on speaking under its lease.
+    /// A leader keeps using its lease after handing over.
     LeaseKeptOnTransfer,
     /// A snapshot is installed also if it is older than what is committed.
     OldSnapshotInstalled,
@@ -52,18 +52,18 @@ pub enum Mutation {
     WipedDiskCounts,
     /// A follower takes the leader's commit index for entries that it did not get from it.
     CommitUnverified,
-    /// An append is taken without looking at what is before it.
+    /// An append is accepted without checking the previous entry.
     PrevUnchecked,
     /// A change of members is made before an entry of the leader's own term is committed.
     ChangeTooEarly,
     /// What a member received counts after it restarted.
     ReceivedSurvives,
-    /// Questions of all lives have the same names, so that an old answer is taken for a new one.
+    /// Read ids repeat after a restart, so that an old answer is taken for a new one.
     ReadNameReused,
 }
 
 impl Mutation {
-    /// All of them.
+    /// All bugs that can be planted.
     pub const ALL: [Self; 27] = [
         Self::CountSelfBeforeSync,
         Self::CommitOldTerm,

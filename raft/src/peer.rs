@@ -15,16 +15,16 @@ use gavel_types::{Index, Term};
 /// How entries are sent to a member.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum PeerState {
-    /// One append at a time, until it is known where the logs part.
+    /// One append at a time, until the point where the logs diverge is known.
     #[default]
     Probe,
-    /// As many as the window takes, ahead of the answers.
+    /// Appends are pipelined, up to the window.
     Replicate,
-    /// None: a snapshot is on its way.
+    /// No appends, while the member fetches a snapshot.
     Snapshot,
 }
 
-/// What a leader had sent to a member, and heard of it, when a round was the newest.
+/// A member's `received` and `next` indexes as they were when `round` was the newest round.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Look {
     pub(crate) received: Index,
@@ -37,15 +37,15 @@ pub(crate) struct Look {
 pub struct Peer {
     /// How entries are sent.
     pub state: PeerState,
-    /// Received by its present life, of this leader's log.
+    /// The last entry of this leader's log that the member's current process has received.
     pub received: Index,
-    /// On its disk, of this leader's log.
+    /// The last entry of this leader's log on the member's disk.
     pub durable: Index,
     /// The first entry to be sent next.
     pub next: Index,
-    /// The newest round of heartbeats that it answered.
+    /// The newest round of heartbeats that the member answered.
     pub round: u64,
-    /// Where its log must end at least, in its present life: what it had on disk in the one before.
+    /// The member's durable index before its restart. A shorter log means that it lost data.
     pub(crate) floor: Index,
     /// True while a probe waits for its answer.
     pub(crate) is_paused: bool,
@@ -53,7 +53,7 @@ pub struct Peer {
     pub(crate) probed_at: u64,
     /// The last entry of the snapshot that is on its way.
     pub(crate) snapshot: Index,
-    /// How it was when the leader last looked whether something is lost.
+    /// The progress at the last check for lost appends.
     pub(crate) at_heartbeat: Look,
     /// Last entries of the appends in flight: a ring.
     flight: [Index; WINDOW_MAX],
@@ -82,7 +82,7 @@ impl Default for Peer {
 }
 
 impl Peer {
-    /// A new leader knows nothing of a member: it begins at the end of its own log.
+    /// Forgets all progress, and starts probing after `last`, the end of the leader's log.
     pub(crate) fn reset(&mut self, last: Index) {
         *self = Self { next: last.next(), ..Self::default() };
     }
@@ -106,7 +106,7 @@ impl Peer {
         (self.state == PeerState::Snapshot).then_some(self.snapshot)
     }
 
-    /// One more is in flight.
+    /// Records an append in flight that ends at `last`.
     ///
     /// # Panics
     /// If the window is full.
@@ -118,7 +118,7 @@ impl Peer {
         self.flight_len += 1;
     }
 
-    /// What was received is not in flight.
+    /// Removes acknowledged appends from the window.
     #[inline]
     fn land(&mut self) {
         while self.flight_len > 0 && self.flight[usize::from(self.flight_first)] <= self.received {
@@ -127,7 +127,7 @@ impl Peer {
         }
     }
 
-    /// Begins again from a place where the logs are, or may be, equal.
+    /// Restarts probing after `common`, where the logs are or may be equal.
     pub(crate) fn probe(&mut self, common: Index) {
         self.state = PeerState::Probe;
         self.next = common.max(self.received).next();
@@ -135,14 +135,14 @@ impl Peer {
         self.flight_len = 0;
     }
 
-    /// A snapshot is sent.
+    /// Stops appends until the member has the snapshot that ends at `index`.
     pub(crate) fn wait_for_snapshot(&mut self, index: Index) {
         self.state = PeerState::Snapshot;
         self.snapshot = index;
         self.flight_len = 0;
     }
 
-    /// Takes what the member says of itself. Says whether anything is news.
+    /// Records the progress that the member reports. True if it advanced.
     #[inline]
     pub(crate) fn advance(&mut self, progress: Progress) -> bool {
         let is_news = progress.received > self.received || progress.durable > self.durable;
@@ -153,14 +153,14 @@ impl Peer {
         is_news
     }
 
-    /// SAFETY 3: part of what the member had on disk was damaged, and it says so. What it had
-    /// helped to commit counts on: it votes as if it were there.
+    /// SAFETY 3: lowers the progress of a member that reports damage to its log. Entries that it
+    /// helped to commit stay safe, because it votes as if it still had them.
     pub(crate) fn lost(&mut self, common: Index) {
         self.received = self.received.min(common);
         self.durable = self.durable.min(common);
     }
 
-    /// The member began another life: what it had received and not written is gone.
+    /// Records the member's restart, which loses entries that it had received but not written.
     pub(crate) fn restarted(&mut self) {
         self.floor = self.floor.max(self.durable);
         self.received = self.durable;
@@ -173,18 +173,16 @@ impl Peer {
 /// A leader that this node heard of, and what is known of its lease.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Holder {
-    /// Its term; 0 if there was none.
+    /// The leader's term; 0 if there was none.
     pub term: Term,
     pub node: gavel_types::NodeId,
-    /// Which life of it.
     pub incarnation: Incarnation,
-    /// Which disk of it.
     pub disk: DiskId,
-    /// Up to here it said that its log is committed and on its disk: there it stays.
+    /// The index that the leader reported as committed and durable. Its log must never be shorter.
     pub kept: Index,
-    /// It said that its own hold-back was over.
+    /// True if the leader announced that its own hold-back was over.
     pub was_open: bool,
-    /// It is dead, or said that it will not speak under its lease again.
+    /// True if the leader is dead, or has given up its lease.
     pub is_gone: bool,
 }
 
@@ -197,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_received_leaves_the_window() {
+    fn acknowledged_appends_leave_the_window() {
         let mut peer = Peer::default();
         for last in 1..=WINDOW_MAX as u64 {
             peer.sent(Index(last));
@@ -212,9 +210,9 @@ mod tests {
         assert!(!peer.advance(progress(50, 10)), "an old answer is no news");
     }
 
-    // SAFETY 6: what was received dies with the member's life; what is durable does not.
+    // SAFETY 6: a restart loses received entries, but not durable ones.
     #[test]
-    fn what_was_only_received_dies_with_a_life() {
+    fn a_restart_loses_entries_that_were_not_durable() {
         let mut peer = Peer::default();
         peer.advance(progress(10, 4));
         peer.restarted();

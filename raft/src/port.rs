@@ -1,10 +1,10 @@
 //! The core's inputs and outputs.
 //!
 //! Inputs -> outputs: an [`Input`] -> changes of an [`Output`], which the host acts on.
-//! Invariants: a message leaves only when what it names is durable: that is data here, not the
-//! host's discipline; an output has room for what one step makes, or there is no step.
+//! Invariants: each message names the hard state version that must be durable before it is sent; a
+//! step runs only if the output has space for all that it may produce.
 //! Limits: [`SENDS_MAX`] messages, [`READS_MAX`] answers.
-//! Not here: what any of it means.
+//! Not here: the handling of inputs (raft.rs).
 
 use crate::clock::Now;
 use crate::config::{Change, ChangeRefusal, Config, ConfigAt, DiskId};
@@ -19,19 +19,19 @@ use gavel_types::{Index, LogId, LogPosition, NodeId, Term};
 pub struct HardState {
     /// The newest term that this node knows of.
     pub term: Term,
-    /// Whom it voted for in that term.
+    /// The candidate that this node voted for in that term.
     pub vote: Option<NodeId>,
     /// The cluster's generation.
     pub generation: ClusterGeneration,
     /// Nodes whose votes and acknowledgements count for nothing until they are added again.
     pub barred: NodeSet,
-    /// The newest life of each node that was heard of.
+    /// The newest known incarnation of each node.
     pub seen: [Incarnation; NODES_MAX],
-    /// A cluster of a higher generation was seen: this disk's has no say any more (SAFETY 16).
+    /// True if a cluster of a higher generation was seen, so this node takes no part (SAFETY 16).
     pub is_superseded: bool,
 }
 
-/// Counts the versions of the hard state in one life; 0 is the one found at start.
+/// A version of the hard state within one process; 0 is the one found at start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DurablePoint(pub u64);
 
@@ -46,44 +46,43 @@ pub enum Input<'a> {
     HardDurable(DurablePoint),
     /// The log is durable up to here.
     Durable(LogPosition),
-    /// The leader's log has grown: its own entries are in the host's hands.
+    /// The leader's host has appended entries to its log.
     Appended {
-        /// The term that they were stamped with.
+        /// The term that the entries were stamped with.
         term: Term,
-        /// The last of them.
+        /// The index of the last entry.
         last: Index,
-        /// The configuration among them, if there is one: the last of them.
+        /// The configuration, if the last entry is one. No earlier entry may be.
         config: Option<&'a ConfigAt>,
     },
     /// Hold an election now.
     Campaign,
-    /// A sign that this node died; no proof.
+    /// The given node is suspected dead, without proof.
     Suspect(NodeId),
-    /// Proof that this life of a node is over (SAFETY 12 says what is one).
+    /// Proof that this incarnation of a node has ended (SAFETY 12 defines such proof).
     Death(NodeId, Incarnation),
     /// Let another node lead.
     Transfer(NodeId),
-    /// This process is about to end: never speak under this term's lease again.
+    /// This process is about to end: give up this term's lease for good.
     Resign,
-    /// Other members.
+    /// Change the membership.
     Change(&'a Change),
     /// End a joint configuration.
     Leave,
-    /// A read.
+    /// Request a read index.
     Read {
-        /// The host's name for it.
+        /// The host's id for the read.
         context: u64,
-        /// How it may be answered.
         kind: ReadKind,
     },
     /// A snapshot up to here is on this node's disk.
     Snapshotted(Index),
-    /// Entries up to here are gone.
+    /// Entries up to this index were removed from the log.
     Compacted(Index),
     /// A snapshot from elsewhere was verified and is on this node's disk: it takes the place of the
     /// log. The configuration is the one in force at its last entry.
     Install(LogId, &'a ConfigAt),
-    /// A snapshot could not be handed to this node.
+    /// A snapshot could not be sent to the given node.
     SnapshotFailed(NodeId),
     /// Whether this node is fit to lead (SAFETY 14).
     Fit(bool),
@@ -95,8 +94,8 @@ pub enum Input<'a> {
     Supersede,
     /// The host has learnt that this member's disk is an old copy (SAFETY 15).
     Bar(NodeId),
-    /// This node's disk has lost what it promised. It goes on under this name, without a vote until
-    /// it is added again (SAFETY 15).
+    /// This node's disk has lost durable state. The node continues under this disk id, without a
+    /// vote until it is added again (SAFETY 15).
     RenameDisk(DiskId),
     /// The longest that another member's lease has to be waited for (ns). Members differ in it
     /// while the setting is changed node by node (SAFETY 11).
@@ -106,21 +105,21 @@ pub enum Input<'a> {
 /// Why an input changed nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Refusal {
-    /// Only a leader does that.
+    /// The input requires a leader.
     NotLeader,
     /// The leader is handing over and takes nothing new.
     Transferring,
     /// The records were stamped with another term than the leader's (SAFETY 5).
     OtherTerm,
-    /// The change of members is not to be made.
+    /// The membership change is not allowed.
     Change(ChangeRefusal),
-    /// Not a node that can lead now.
+    /// This node, or the chosen successor, cannot lead now.
     CannotLead,
     /// The leader may not answer reads yet, or not any more.
     NotServing,
     /// Too many reads wait.
     TooManyReads,
-    /// More would be given up than is both durable and committed (SAFETY 2).
+    /// The index is not both durable and committed, so it cannot be compacted (SAFETY 2).
     NotDecided,
     /// A snapshot that is older than what is committed here.
     OldSnapshot,
@@ -131,19 +130,19 @@ pub enum Refusal {
 /// Why a message was dropped. Each is counted by the host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Dropped {
-    /// Not for this node, or from no possible one.
+    /// Not addressed to this node, or the sender's id is invalid.
     Address,
     /// From another cluster generation.
     Generation,
-    /// From an earlier life of its sender, or from one that lost its standing.
+    /// From an earlier incarnation of its sender, or from a barred node.
     Incarnation,
     /// From a disk that is not the member's.
     Disk,
-    /// From a node that is no member, and has no business here.
+    /// From a non-member, and of a kind that only members may send.
     Stranger,
     /// From an older term.
     Old,
-    /// Of no use to what this node is now.
+    /// Not applicable in this node's current role.
     Role,
     /// Not well formed.
     Malformed,
@@ -156,16 +155,15 @@ pub enum Dropped {
 /// A message, and when it may leave.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Send {
-    /// The message.
     pub msg: Message,
-    /// Not before this version of the hard state is durable.
+    /// The version of the hard state that must be durable before the message is sent.
     pub after: DurablePoint,
 }
 
 /// Which entries of an append the host takes into its log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Accept {
-    /// The log is cut behind this index first, if it is longer.
+    /// The log is first truncated after this index, if it is longer.
     pub keep: Index,
     /// The last of the message's entries; those after `keep` are taken.
     pub last: Index,
@@ -176,7 +174,7 @@ pub struct Accept {
 /// What the leader's core asks the host to append next, stamped with its term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Want {
-    /// An entry that says nothing (Raft 8).
+    /// An empty entry (Raft 8).
     Noop,
     /// A configuration.
     Config(Config),
@@ -185,43 +183,43 @@ pub enum Want {
 /// The answer to a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct ReadAnswer {
-    /// The host's name for it.
+    /// The host's id for the read.
     pub context: u64,
-    /// Read when this much is applied; nothing if it must be asked again.
+    /// The index that must be applied before the read; None if the request must be repeated.
     pub index: Option<Index>,
 }
 
-/// What a node is at present.
+/// A node's current Raft role.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Role {
-    /// It follows a leader, or waits for one.
+    /// Follows a leader, or waits for one.
     #[default]
     Follower,
-    /// It asks whether it would be elected.
+    /// Runs a pre-vote, to learn whether it would be elected.
     PreCandidate,
-    /// It asks to be elected.
+    /// Runs an election.
     Candidate,
-    /// It leads.
+    /// Leads the cluster in the current term.
     Leader,
 }
 
-/// What came of the steps since the host last cleared it. `accept`, `refused` and
-/// `dropped` are of the last step only.
+/// The results of the steps since the host last cleared them. `accept`, `refused` and `dropped` are
+/// of the last step only.
 #[derive(Clone, Debug)]
 pub struct Output {
     /// The hard state to write, if it changed; newer ones include older ones.
     pub hard_state: Option<(DurablePoint, HardState)>,
     /// Messages, in the order in which they were made.
     pub send: Vec<Send>,
-    /// What to take of the append that was stepped.
+    /// The entries to accept from the append that was just handled.
     pub accept: Option<Accept>,
     /// What to append as leader.
     pub want: Option<Want>,
     /// Answers to reads.
     pub reads: Vec<ReadAnswer>,
-    /// A snapshot to fetch from this node.
+    /// A snapshot to fetch, and the node to fetch it from.
     pub fetch: Option<(NodeId, LogId)>,
-    /// The log was replaced by a snapshot; what was behind it is gone if this says so.
+    /// Set if a snapshot was installed.
     pub restored: Option<Restored>,
     /// Why the input changed nothing.
     pub refused: Option<Refusal>,
@@ -236,7 +234,7 @@ pub struct Output {
 pub struct Restored {
     /// The snapshot's last entry.
     pub mark: LogId,
-    /// True if the entries behind it stay.
+    /// True if the entries after the snapshot were kept.
     pub keeps_tail: bool,
     /// The log's generation from here on.
     pub generation: u32,
@@ -260,7 +258,7 @@ impl Default for Output {
 }
 
 impl Output {
-    /// Forgets all, and keeps the memory.
+    /// Clears the output, and keeps its allocations.
     #[inline]
     pub fn clear(&mut self) {
         self.hard_state = None;
@@ -280,7 +278,7 @@ impl Output {
         self.dropped = None;
     }
 
-    /// True if a step may be taken; else the host has to take what is here first.
+    /// True if there is space for another step. Otherwise the host must drain the output first.
     #[must_use]
     #[inline]
     pub fn has_room(&self) -> bool {
@@ -305,6 +303,6 @@ impl Output {
     }
 }
 
-/// A leader's permission to speak: until either clock reaches its reading here, to be compared by
-/// the rim immediately before it sends.
+/// The end of a lease, reached as soon as either clock reaches its value. The I/O layer checks it
+/// immediately before it sends.
 pub type Deadline = Now;

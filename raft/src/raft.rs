@@ -1,8 +1,8 @@
-//! The core's state, and the way of one input through it.
+//! The core's state, and the dispatch of each input.
 //!
 //! Inputs -> outputs: [`Input`] -> [`Output`].
 //! Invariants: the term never falls; no message leaves before the hard state in which it was made
-//! is durable; a message of an older term, life, disk or cluster changes nothing.
+//! is durable; a message of an older term, incarnation, disk or cluster changes nothing.
 //! Limits: the module [`crate::limits`].
 //! Not here: what the roles do (election.rs, follow.rs, lead.rs and their neighbours).
 
@@ -34,37 +34,37 @@ pub struct Raft {
 
     pub(crate) hard: HardState,
     pub(crate) hard_version: DurablePoint,
-    /// The newest version that changed what messages depend on.
+    /// The newest hard state version that messages must wait for.
     hard_gate: DurablePoint,
     hard_said: DurablePoint,
     hard_durable: DurablePoint,
     pub(crate) log: Log,
     pub(crate) snapshot: LogId,
     pub(crate) commit: Index,
-    /// Newest last; the last is in force.
+    /// The log's configurations, newest last; the last is in force.
     pub(crate) configs: Vec<ConfigAt>,
 
     pub(crate) role: Role,
     pub(crate) leader: Option<NodeId>,
     pub(crate) is_fit: bool,
-    /// The configuration in force was put over the log, and is not in it yet (SAFETY 16).
+    /// The configuration in force was forced, and is not in the log yet (SAFETY 16).
     pub(crate) is_forced: bool,
 
-    /// When a leader was last heard; none if the promise to it is void.
+    /// When a leader was last heard from; None if this node is free to vote for another.
     pub(crate) heard: Option<Now>,
     /// Since when an election timeout runs, and how long it is.
     pub(crate) waits_since: Now,
     pub(crate) waits_ns: u64,
-    /// How soon it asks for votes again, if the leader was lost; 0 if it was not.
+    /// The delay before this node asks for votes again after losing its leader; else 0.
     pub(crate) asks_again_ns: u64,
-    /// What silence is borne, and what it was when the timeout was drawn.
+    /// The adaptive election timeout; `drawn_for_ns` is its value when `waits_ns` was drawn.
     pub(crate) election_timeout: ElectionTimeout,
     pub(crate) drawn_for_ns: u64,
-    /// When this life began; none if there was no life before it whose promises might bind.
+    /// When this process started; None on a new node, which cannot have supported a lease before.
     pub(crate) restarted: Option<Now>,
-    /// The newest term in which this life heard a leader.
+    /// The newest term in which this process led or heard from a leader.
     pub(crate) lease_term: Term,
-    /// The newest leader that this life heard, or was.
+    /// The newest leader known to this process, possibly itself.
     pub(crate) holder: Holder,
     /// The longest wait for a lease that another member has announced.
     pub(crate) longest_lease_ns: u64,
@@ -76,13 +76,13 @@ pub struct Raft {
     /// The newest term in which a lease may have been granted, according to this election's voters.
     pub(crate) lease_seen: Term,
 
-    /// Up to here the log is known to be the leader's.
+    /// The index up to which the log is known to match the leader's.
     pub(crate) verified: Index,
-    /// The log may have reached up to here, and does not any more; the default if it does.
+    /// How far the log may have reached before it was damaged; the default once it has caught up.
     pub(crate) unsure: LogId,
 
     pub(crate) lead: Lead,
-    /// By id.
+    /// The leader's view of each member, by node id.
     pub(crate) peers: Vec<Peer>,
     pub(crate) reads: Vec<PendingRead>,
     pub(crate) next_context: u32,
@@ -102,8 +102,8 @@ macro_rules! planted {
 }
 pub(crate) use planted;
 
-/// Nothing is planted. A call, and no constant: what stands beside it is a rule of the protocol,
-/// which must not read differently (to a lint either) where no bug can be planted.
+/// Always false. A function and not a constant, so that lints treat the surrounding protocol
+/// condition alike with and without the `mutate` feature.
 #[cfg(not(feature = "mutate"))]
 #[inline]
 pub(crate) const fn never(_: &Raft) -> bool {
@@ -111,10 +111,10 @@ pub(crate) const fn never(_: &Raft) -> bool {
 }
 
 impl Raft {
-    /// A node at its start: a follower.
+    /// Creates a node, which starts as a follower.
     ///
     /// # Panics
-    /// If options or what was found contradict themselves.
+    /// If `options` or `start` are inconsistent.
     #[must_use]
     pub fn new(options: Options, start: &Start<'_>, now: Now) -> Self {
         assert!(is_id(options.id) && usize::from(options.id.0) < options.nodes, "an id in range");
@@ -148,7 +148,7 @@ impl Raft {
             leader: None,
             is_fit: true,
             is_forced: false,
-            // SAFETY 11: what an earlier life promised is kept by waiting.
+            // SAFETY 11: the previous process may have supported a lease, so wait before voting.
             heard: (!is_new).then_some(now),
             waits_since: now,
             waits_ns: 0,
@@ -184,14 +184,14 @@ impl Raft {
         self.planted = Some(mutation);
     }
 
-    /// Takes one input, and adds what comes of it to the output.
+    /// Handles one input, and adds the results to the output.
     ///
     /// # Panics
     /// If the output has no room (see [`Output::has_room`]).
     pub fn step(&mut self, now: Now, input: Input<'_>, out: &mut Output) {
         assert!(out.has_room(), "the host takes what came out before it asks for more");
         out.begin_step();
-        // A clock that jumps back stands still instead.
+        // If a clock jumps back, keep its previous reading.
         self.now.boot = self.now.boot.max(now.boot);
         self.now.raw = self.now.raw.max(now.raw);
         if self.hard.is_superseded && !matches!(input, Input::HardDurable(_) | Input::Durable(_)) {
@@ -267,19 +267,18 @@ impl Raft {
         self.hard_gate = self.hard_version;
     }
 
-    /// Something was learned that is to be remembered. No message depends on it: a crash before it
-    /// is written is as if it had not been learned.
+    /// Marks a hard state change that messages need not wait for: losing it in a crash is the same
+    /// as never having learned it.
     pub(crate) fn hard_noted(&mut self) {
         self.hard_version = DurablePoint(self.hard_version.0 + 1);
     }
 
-    /// True if what this point stands for is durable.
+    /// True if this version of the hard state is durable.
     pub(crate) fn is_hard_durable(&self, point: DurablePoint) -> bool {
         self.hard_durable >= point || planted!(self, VoteBeforeSync)
     }
 
-    /// Sends. Votes and terms are durable before any message that depends on them, so every message
-    /// waits for the newest of them (Raft 5.2).
+    /// Queues a message. It waits until the newest term and vote are durable (Raft 5.2).
     #[inline]
     pub(crate) fn say(&self, to: NodeId, body: Body, out: &mut Output) {
         let is_durable = self.is_hard_durable(self.hard_gate);
@@ -303,7 +302,7 @@ impl Raft {
         &self.config_at().config
     }
 
-    /// The configuration in force and where its entry lies.
+    /// The configuration in force and the index of its entry.
     #[must_use]
     #[inline]
     pub fn config_at(&self) -> &ConfigAt {
@@ -323,7 +322,6 @@ impl Raft {
         self.options.id
     }
 
-    /// The name of its disk.
     #[must_use]
     pub fn disk(&self) -> DiskId {
         self.disk
@@ -334,21 +332,19 @@ impl Raft {
         self.incarnation
     }
 
-    /// What it is now.
     #[must_use]
     #[inline]
     pub fn role(&self) -> Role {
         self.role
     }
 
-    /// Its term.
     #[must_use]
     #[inline]
     pub fn term(&self) -> Term {
         self.hard.term
     }
 
-    /// The leader of its term, if it knows one.
+    /// The leader of the current term, if known.
     #[must_use]
     pub fn leader(&self) -> Option<NodeId> {
         self.leader
@@ -360,21 +356,20 @@ impl Raft {
         &self.hard
     }
 
-    /// Up to where the log is decided.
+    /// The commit index.
     #[must_use]
     #[inline]
     pub fn commit(&self) -> Index {
         self.commit
     }
 
-    /// True if it may have lost entries that it acknowledged. It then does not lead, and does not
-    /// vote for a log that ends before them (SAFETY 3).
+    /// True if this node may have lost entries that it acknowledged. It then does not lead, and
+    /// does not vote for a log that ends before them (SAFETY 3).
     #[must_use]
     pub fn is_unsure(&self) -> bool {
         self.unsure > LogId::default()
     }
 
-    /// The log.
     #[must_use]
     pub fn log(&self) -> &Log {
         &self.log
@@ -393,13 +388,14 @@ impl Raft {
         self.peers.get(usize::from(node.0)).filter(|_| is_known)
     }
 
-    /// The newest round of heartbeats, if it leads.
+    /// The newest round of heartbeats, if this node leads.
     #[must_use]
     pub fn heartbeat_round(&self) -> u64 {
         self.lead.round
     }
 
-    /// What silence of its leader this node bears at present, or of a majority if it leads.
+    /// The current election timeout: how long a follower waits for its leader, or a leader for a
+    /// majority.
     #[must_use]
     pub fn election_timeout_ns(&self) -> u64 {
         self.election_timeout.lasts_ns(&self.options.timing)

@@ -1,9 +1,9 @@
 //! Linearizable reads (ReadIndex).
 //!
-//! Invariants: a read index is confirmed by a round of heartbeats that began after the question;
-//! every question has a name of its own, never used again; nothing is answered before an entry of
-//! the leader's own term is committed, nor in its hold-back (SAFETY 11).
-//! Limits: [`READS_MAX`] that wait. All that wait for one round cost one round.
+//! Invariants: a read index is confirmed by a round of heartbeats that began after the request;
+//! every request has a unique id; nothing is answered before an entry of the leader's own term is
+//! committed, nor in its hold-back (SAFETY 11).
+//! Limits: [`READS_MAX`] pending reads. Reads that wait together share one round.
 //! Not here: waiting until the index is applied: the host does.
 //! Source: Thesis 6.4, 6.4.1; Raft 8.
 
@@ -19,13 +19,13 @@ use gavel_types::{Index, NodeId};
 pub(crate) struct PendingRead {
     /// The requesting node, which may be this one.
     from: NodeId,
-    /// The asker's name for it.
+    /// The requester's id for the read.
     context: u64,
     /// On a leader: the answer, once the round is confirmed.
     index: Index,
-    /// On a leader: the round that confirms it. On a follower: the question's name on the way.
+    /// On a leader: the round that confirms the read. On a follower: the id sent to the leader.
     round: u64,
-    /// When it was asked.
+    /// When the read was requested.
     since: Now,
 }
 
@@ -35,7 +35,7 @@ impl Raft {
         let refusal = match (self.role, self.leader) {
             (Role::Leader, _) => self.read_as_leader(id, context, kind, out).err(),
             (_, Some(leader)) if self.reads.len() < READS_MAX => {
-                // An answer to a question of an earlier life must not be taken for this one's.
+                // The id includes the incarnation, so an answer to an earlier process cannot match.
                 self.next_context += 1;
                 let life = if planted!(self, ReadNameReused) { 0 } else { self.incarnation.0 };
                 let name = u64::from(life) << 32 | u64::from(self.next_context);
@@ -74,7 +74,7 @@ impl Raft {
         kind: ReadKind,
         out: &mut Output,
     ) -> Result<(), Refusal> {
-        // Thesis 6.4: until then it does not know what is committed.
+        // Thesis 6.4: a leader knows the commit index only after committing in its own term.
         let knows = self.has_own_commit() || planted!(self, ReadBeforeOwnCommit);
         // SAFETY 11: nothing that depends on the log leaves in the hold-back.
         if !knows || !self.is_open() {
@@ -89,8 +89,8 @@ impl Raft {
         if self.reads.len() >= READS_MAX {
             return Err(Refusal::TooManyReads);
         }
-        // A round that is on its way began before the question; the next one takes all that come
-        // until it begins.
+        // A round in flight began before this request, so wait for the next one, which serves all
+        // reads that arrive until it begins.
         let waits = !self.reads.is_empty();
         let fresh = self.lead.round + u64::from(!planted!(self, ReadByOldRound));
         self.reads.push(PendingRead { round: fresh, ..read });
@@ -102,8 +102,7 @@ impl Raft {
         Ok(())
     }
 
-    /// Answers what the rounds answered so far confirm, and begins the next round if some wait for
-    /// one.
+    /// Answers the reads whose round a majority has confirmed, and begins another round if needed.
     pub(crate) fn confirm_reads(&mut self, out: &mut Output) {
         if self.reads.is_empty() {
             return;
@@ -147,14 +146,14 @@ impl Raft {
         Ok(())
     }
 
-    /// What waits will not be answered: its asker has to ask again.
+    /// Fails all pending reads; their requesters must ask again.
     pub(crate) fn fail_reads(&mut self, out: &mut Output) {
         while let Some(read) = self.reads.pop() {
             self.answer_read(read, None, out);
         }
     }
 
-    /// A question whose answer was lost is given up after an election timeout.
+    /// Fails reads that have had no answer for an election timeout.
     pub(crate) fn expire_reads(&mut self, out: &mut Output) {
         let election_ns = self.options.timing.election_ns;
         while let Some(read) = self.reads.first().copied() {

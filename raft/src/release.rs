@@ -16,7 +16,7 @@ use crate::port::Role;
 use crate::raft::{Raft, planted};
 use gavel_types::{AckRule, Index, LogPosition};
 
-/// Up to where each rule releases; 0 is nothing.
+/// The last index released under each rule; 0 for none.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Released {
     /// On the leader's own disk.
@@ -56,7 +56,7 @@ impl Released {
 }
 
 impl Raft {
-    /// What may be told now, as long as there is a lease.
+    /// The indexes that may be acknowledged to clients now, given a valid lease.
     #[must_use]
     pub fn released(&self) -> Released {
         let may = self.has_own_commit() || planted!(self, ReleaseBeforeOwnCommit);
@@ -66,8 +66,8 @@ impl Raft {
         Released { local: self.log.durable(), held: self.lead.held, quorum: self.commit }
     }
 
-    /// Durable somewhere and received by a majority (SAFETY 6). Nothing unless this node leads and
-    /// an entry of its own term is.
+    /// The last entry that is durable somewhere and received by a majority (SAFETY 6). Index 0
+    /// unless this node leads and that holds for an entry of its own term.
     #[must_use]
     #[inline]
     pub fn held(&self) -> LogPosition {

@@ -3,12 +3,11 @@
 use crate::limits::NODES_MAX;
 use gavel_types::NodeId;
 
-/// Nodes; ids below [`NODES_MAX`].
+/// A set of node ids below [`NODES_MAX`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct NodeSet(u32);
 
 impl NodeSet {
-    /// No node.
     pub const EMPTY: Self = Self(0);
 
     /// The set of these nodes.
@@ -35,7 +34,7 @@ impl NodeSet {
         Self(1 << node.0)
     }
 
-    /// True if the node is in it. Ids out of range are in no set.
+    /// True if the set contains the node. Ids out of range are in no set.
     #[must_use]
     #[inline]
     pub fn has(self, node: NodeId) -> bool {
@@ -51,35 +50,33 @@ impl NodeSet {
         *self = self.or(Self::one(node));
     }
 
-    /// Nodes in it.
     #[must_use]
     #[inline]
     pub fn len(self) -> usize {
         self.0.count_ones() as usize
     }
 
-    /// True if there is none.
     #[must_use]
     #[inline]
     pub fn is_empty(self) -> bool {
         self.0 == 0
     }
 
-    /// In either.
+    /// The union of two sets.
     #[must_use]
     #[inline]
     pub fn or(self, other: Self) -> Self {
         Self(self.0 | other.0)
     }
 
-    /// In both.
+    /// The intersection of two sets.
     #[must_use]
     #[inline]
     pub fn and(self, other: Self) -> Self {
         Self(self.0 & other.0)
     }
 
-    /// In this one only.
+    /// The nodes of this set that are not in `other`.
     #[must_use]
     #[inline]
     pub fn without(self, other: Self) -> Self {
@@ -100,7 +97,7 @@ impl NodeSet {
         self.0
     }
 
-    /// The set of a word; the bit of node 0 is dropped.
+    /// The inverse of [`Self::word`]; bit 0 is ignored.
     #[must_use]
     #[inline]
     pub fn from_word(word: u32) -> Self {

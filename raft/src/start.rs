@@ -7,16 +7,16 @@ use crate::message::Incarnation;
 use crate::port::HardState;
 use gavel_types::{Index, LogId, NodeId, TermRun};
 
-/// How much may be on its way to one peer.
+/// Limits on the data in flight to one peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Window {
-    /// Appends, at most [`WINDOW_MAX`].
+    /// Most appends in flight, at most [`WINDOW_MAX`].
     pub appends: usize,
-    /// Bytes.
+    /// Most bytes in flight.
     pub bytes: u64,
-    /// Bytes of one entry, at most.
+    /// The maximum size of one entry.
     pub entry_bytes: u64,
-    /// Entries of one append.
+    /// Most entries in one append.
     pub append_entries: u64,
 }
 
@@ -26,32 +26,31 @@ impl Default for Window {
     }
 }
 
-/// What does not change in a node's life.
+/// Settings that are fixed while the process runs.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Options {
     pub id: NodeId,
     /// Ids of nodes lie below this, at most [`NODES_MAX`]: the same at all nodes of a cluster.
     pub nodes: usize,
-    /// What lasts how long.
     pub timing: Timing,
-    /// What may be on its way to a peer.
     pub window: Window,
-    /// At most [`PRIORITY_MAX`], which campaigns first; a lower one waits longer.
+    /// The election priority. [`PRIORITY_MAX`] campaigns first; a lower one waits longer.
     pub priority: u8,
     /// Ask before an election whether it would be won (Thesis 9.6).
     pub pre_vote: bool,
-    /// A leader that no majority answers steps down, and a voter that hears a leader keeps to it
-    /// (Thesis 6.2, 4.2.3).
+    /// A leader that no majority answers steps down, and a voter that hears from a leader refuses
+    /// votes (Thesis 6.2, 4.2.3).
     pub check_quorum: bool,
-    /// The host ticks many times between two heartbeats. A silent leader is then missed soon after
-    /// one timeout, not after up to two, and a gap between ticks is known to be the host's own.
+    /// The host ticks many times between two heartbeats. A silent leader is then detected soon
+    /// after one timeout, not after up to two, and a gap between ticks counts as a pause of the
+    /// host.
     pub ticks_often: bool,
-    /// Draws the timeouts.
+    /// The seed for election timeouts.
     pub seed: u64,
 }
 
 impl Options {
-    /// The usual ones.
+    /// The default options for a node.
     #[must_use]
     pub fn new(id: NodeId, seed: u64) -> Self {
         Self {
@@ -71,23 +70,22 @@ impl Options {
 /// What a node finds at its start.
 #[derive(Clone, Copy, Debug)]
 pub struct Start<'a> {
-    /// As it was last written; the default on a new disk.
+    /// The hard state as last written; the default on a new disk.
     pub hard: HardState,
-    /// The disk's name.
     pub disk: DiskId,
-    /// This life's number.
+    /// This process's incarnation.
     pub incarnation: Incarnation,
     /// How often the log was truncated.
     pub log_generation: u32,
     /// The last entry that the newest snapshot holds.
     pub snapshot: LogId,
-    /// The runs of the log behind `base`.
+    /// The term runs of the log after `base`.
     pub runs: &'a [TermRun],
-    /// What lies before the log.
+    /// The last compacted entry.
     pub base: LogId,
     /// Where the log ends. All of it is durable.
     pub last: Index,
-    /// What is known to be committed.
+    /// The known commit index.
     pub commit: Index,
     /// The configurations of snapshot and log, by rising index; the last ones suffice.
     pub configs: &'a [ConfigAt],

@@ -17,7 +17,7 @@ use gavel_types::{Index, NodeId};
 pub(crate) struct Handover {
     to: NodeId,
     since: Now,
-    /// The successor was told: there is no way back.
+    /// True once `TimeoutNow` was sent; the handover can then not be cancelled.
     is_told: bool,
 }
 
@@ -45,7 +45,7 @@ impl Raft {
         }
     }
 
-    /// Thesis 3.10: once the successor has everything, it is to hold an election at once.
+    /// Thesis 3.10: once the successor has the whole log, tells it to start an election at once.
     #[inline]
     pub(crate) fn try_handover(&mut self, out: &mut Output) {
         if let Some(handover) = self.lead.handover {
@@ -65,7 +65,7 @@ impl Raft {
         self.say(handover.to, Body::TimeoutNow, out);
     }
 
-    /// Gives up the lease of this term, for good, and says so.
+    /// Gives up this term's lease for good, and tells the voters.
     pub(crate) fn release_lease(&mut self, out: &mut Output) {
         if !planted!(self, LeaseKeptOnTransfer) {
             self.lead.is_revoked = true;
@@ -81,7 +81,7 @@ impl Raft {
             return;
         }
         if handover.is_told {
-            // Its lease is given up, so there is nothing left for it to lead with.
+            // The lease is given up, so this node cannot continue to lead.
             self.follow(self.hard.term, None, out);
         } else {
             self.lead.handover = None;
@@ -102,7 +102,7 @@ impl Raft {
         }
     }
 
-    /// Goes, and names the voter with the longest copy for its successor.
+    /// Steps down, and tells the voter with the longest log to start an election.
     pub(crate) fn abdicate(&mut self, out: &mut Output) {
         self.release_lease(out);
         let config = self.config();

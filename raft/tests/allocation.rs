@@ -1,4 +1,4 @@
-//! After its start a core takes no memory: rounds, heartbeats, elections.
+//! After its start a core does not allocate, in replication, heartbeats or elections.
 
 use gavel_io::hot_alloc::{self, HotGuard};
 use gavel_raft::memory::Trio;

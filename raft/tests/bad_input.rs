@@ -53,7 +53,7 @@ fn heartbeat(commit: u64) -> Body {
     }
 }
 
-/// What becomes of a message.
+/// Delivers a message, and returns why it was dropped, if it was.
 fn dropped(cluster: &mut Cluster, msg: Message) -> Option<Dropped> {
     cluster.with(msg.to, |host, now, out| {
         host.step(now, Input::Message(&msg, &[]), out);
@@ -62,7 +62,7 @@ fn dropped(cluster: &mut Cluster, msg: Message) -> Option<Dropped> {
 }
 
 #[test]
-fn each_reason_to_drop_has_its_name() {
+fn each_invalid_message_is_dropped_with_its_reason() {
     let mut cluster = cluster();
     let ack = Body::AppendAck(Progress { received: Index(6), durable: Index(6) });
     let beyond = Body::AppendAck(Progress { received: Index(99), durable: Index(6) });
@@ -115,7 +115,7 @@ fn each_reason_to_drop_has_its_name() {
 
 // Raft 5.4: an append that would truncate committed entries is refused.
 #[test]
-fn what_is_committed_is_not_truncated_whoever_asks() {
+fn no_append_truncates_committed_entries() {
     let mut cluster = cluster();
     let append = Append {
         prev: LogId::default(),
@@ -123,7 +123,7 @@ fn what_is_committed_is_not_truncated_whoever_asks() {
         runs: Runs::one(TermRun { first_index: Index(1), term: Term(5) }),
         commit: Index(3),
     };
-    // The term is newer: from an impostor, or from a cluster that lost its memory.
+    // A newer term gets the append past the term check, as from a cluster that lost its data.
     let msg = message(3, 2, 5, Body::Append(append));
     assert_eq!(dropped(&mut cluster, msg), Some(Dropped::Contradiction));
     assert_eq!(cluster.host(NodeId(2)).unwrap().entries.len(), 6);
@@ -151,7 +151,7 @@ fn records_of_another_term_are_refused() {
 }
 
 #[test]
-fn a_node_has_so_many_reads_that_wait_and_refuses_more() {
+fn pending_reads_beyond_the_limit_are_refused() {
     let mut cluster = cluster();
     for id in [1, 2].map(NodeId) {
         for context in 0..=READS_MAX as u64 {
@@ -193,7 +193,7 @@ fn a_member_beyond_the_range_is_refused() {
     assert_eq!(out.refused, None);
 }
 
-/// Numbers without a pattern.
+/// A pseudo-random number generator.
 struct Draw(u64);
 
 impl Draw {
@@ -256,8 +256,8 @@ impl Draw {
     }
 }
 
-/// Lies cannot be told from truth by a core alone, so that only so much is asked: no panic, and
-/// what is committed stays. (Frames are authenticated before they come here.)
+/// A core cannot detect false messages, so this checks only that it does not panic and keeps
+/// committed entries. (Frames are authenticated before they reach a core.)
 #[test]
 fn no_message_makes_a_core_panic() {
     for seed in 0..400 {
@@ -270,7 +270,7 @@ fn no_message_makes_a_core_panic() {
             if matches!(msg.body, Body::Append(_)) && draw.below(2) == 0 {
                 msg.term = Term(9);
             }
-            // A frame has the entries that it names, or it is not handed over at all.
+            // The host delivers an append only together with the entries that it names.
             let entries = match msg.body {
                 Body::Append(append) if append.last.0 > append.prev.index.0 + 64 => continue,
                 Body::Append(append) => entries_of(&append),
@@ -285,7 +285,7 @@ fn no_message_makes_a_core_panic() {
     }
 }
 
-/// Entries that an append speaks of, as far as it makes sense.
+/// Makes the entries that an append describes, as far as it is well formed.
 fn entries_of(append: &Append) -> Vec<Entry> {
     let count = append.last.0.saturating_sub(append.prev.index.0);
     let term = |place: u64| {

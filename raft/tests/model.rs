@@ -1,4 +1,4 @@
-//! Three nodes, few terms, short logs: orders of events, by model checking.
+//! Model checking of event orders, with three nodes, few terms and short logs.
 //!
 //! Everything that is not bounded here may happen in any order: messages overtake each other and
 //! are lost (a message that is never delivered), elections begin at any node at any time.
@@ -13,14 +13,14 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 const DISK: DiskId = DiskId(1);
 const NODES: u8 = 3;
 
-/// What may happen, and how often.
+/// The model's bounds.
 #[derive(Clone, Debug)]
 struct Small {
     terms_max: u64,
     candidates: usize,
     entries_max: usize,
-    /// Steps of time, each a third of a lease, and heartbeats without entries; 0: entries without
-    /// heartbeats.
+    /// Most time steps, each a third of a lease. If above 0 only heartbeats are modelled and no
+    /// appends; if 0, the reverse.
     steps_max: u64,
     crashes_max: u8,
     planted: Option<Mutation>,
@@ -29,7 +29,7 @@ struct Small {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct State {
     hosts: Vec<Host>,
-    /// What is on the way, by its hash: a set, in an order of its own.
+    /// The messages in flight, keyed by hash so that their order does not distinguish states.
     wire: BTreeMap<u64, Envelope>,
     step: u64,
     crashes: u8,
@@ -75,7 +75,7 @@ impl Small {
         host
     }
 
-    /// Takes what a host sent, and looks at all that must hold.
+    /// Collects a host's sent messages, and checks the invariants.
     fn settle(&self, state: &mut State, node: usize) {
         for envelope in std::mem::take(&mut state.hosts[node].sent) {
             // Logs do not depend on heartbeats, nor leases on entries.
@@ -94,8 +94,8 @@ impl Small {
     }
 }
 
-/// True for an answer that its receiver can only drop, now and ever: to what it asked in an older
-/// term, or in a role that it will not have again in this one.
+/// True for an answer that its receiver will always drop: to a request from an older term, or from
+/// a role that it will not have again in this term.
 fn is_dead(to: &Host, envelope: &Envelope) -> bool {
     let Cargo::Raft(msg, _) = &envelope.cargo else { return false };
     let role = to.raft.role();
@@ -172,7 +172,7 @@ impl Model for Small {
         events.extend(state.wire.keys().copied().map(Event::Deliver));
         for (node, host) in state.hosts.iter().enumerate() {
             let leads = host.raft.role() == Role::Leader;
-            // Which two of them is all the same.
+            // Nodes are symmetric, so it does not matter which two campaign.
             let campaigns = node < self.candidates && host.raft.term().0 < self.terms_max;
             if campaigns && host.raft.role() == Role::Follower {
                 events.push(Event::Campaign(node));
@@ -249,15 +249,16 @@ impl Model for Small {
     }
 }
 
-/// Most states that are made in one search. The space is larger than that: a search sees that part
-/// of it to which it comes first, the same part every time.
+/// Most states in a depth-first search. The state space is larger, so a search covers only a part,
+/// the same on every run.
 const STATES_MAX: usize = 600_000;
 
-/// The same, of a search that keeps all of them.
+/// Most states in a breadth-first search, which keeps all of them in memory.
 const NEAR_MAX: usize = 60_000;
 
-/// How many different states there were, and what is broken. Depth first where long orders are to
-/// be seen, which keeps few states at a time; breadth first where a bug is near.
+/// Returns the number of distinct states, and the violated property if any. Depth-first search
+/// reaches long event sequences with little memory; `is_near` selects breadth-first, for shallow
+/// bugs.
 fn check(model: Small, is_near: bool) -> (usize, Option<&'static str>) {
     let states_max = if is_near { NEAR_MAX } else { STATES_MAX };
     let builder = model.checker().target_state_count(states_max).threads(1);

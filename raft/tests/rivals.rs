@@ -1,4 +1,4 @@
-//! Two followers that miss their leader at one time.
+//! Elections in which two followers detect the loss of their leader at the same time.
 
 use gavel_raft::memory::{Cluster, Disk};
 use gavel_raft::{Config, DiskId, Input, NodeSet, Options, Role};
@@ -11,7 +11,7 @@ const THREE: NodeId = NodeId(3);
 /// Longer than any election timeout.
 const LONG_NS: u64 = 10_000_000_000;
 
-/// Much shorter than any.
+/// Much shorter than any election timeout.
 const STEP_NS: u64 = 1_000_000;
 
 /// Node 1 led, and is dead.
@@ -27,7 +27,7 @@ fn leaderless() -> Cluster {
     cluster
 }
 
-/// Both others ask for votes at this moment.
+/// A cluster in which both remaining nodes have just begun a pre-vote.
 fn both_ask() -> Cluster {
     let mut cluster = leaderless();
     cluster.pass(LONG_NS);
@@ -38,7 +38,7 @@ fn both_ask() -> Cluster {
 
 /// No time passes, so no second timeout is needed.
 #[test]
-fn one_of_them_is_elected_in_whatever_order_messages_arrive() {
+fn one_of_two_rivals_is_elected_in_any_message_order() {
     for order in 0..4_096_usize {
         let (mut cluster, mut left) = (both_ask(), order);
         while !cluster.wire.is_empty() {
@@ -51,9 +51,9 @@ fn one_of_them_is_elected_in_whatever_order_messages_arrive() {
     }
 }
 
-/// The first to notice asks a voter that still keeps to the leader, and is told no.
+/// The first node to suspect the leader is refused by a voter that still trusts that leader.
 #[test]
-fn who_noticed_first_does_not_wait_for_a_timeout() {
+fn a_refused_first_candidate_does_not_delay_the_election_by_a_timeout() {
     for first in [TWO, THREE] {
         let second = if first == TWO { THREE } else { TWO };
         let mut cluster = leaderless();

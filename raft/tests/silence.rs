@@ -1,4 +1,4 @@
-//! How hosts that tick often take silence: their leader's, and their own.
+//! How hosts that tick often react to a silent leader, and to their own pauses.
 
 use gavel_raft::memory::{Cluster, Disk};
 use gavel_raft::{Config, DiskId, Input, NodeSet, Options, Timing};

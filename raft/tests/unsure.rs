@@ -52,7 +52,7 @@ fn an_unsure_node_does_not_campaign() {
 }
 
 #[test]
-fn what_an_unsure_node_helped_to_commit_is_not_voted_away() {
+fn an_unsure_node_does_not_vote_for_a_log_without_its_lost_entries() {
     let mut cluster = damaged();
     cluster.crash(ONE);
     for _ in 0..5 {

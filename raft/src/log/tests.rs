@@ -1,4 +1,4 @@
-//! The log by runs against a log that has its entries.
+//! Compares the run-based log with a plain list of terms.
 
 use super::*;
 
@@ -19,7 +19,7 @@ fn log(terms: &[u64]) -> Log {
     log
 }
 
-/// Small numbers without a pattern.
+/// A small pseudo-random number generator.
 struct Draw(u64);
 
 impl Draw {
@@ -77,9 +77,9 @@ fn a_conflict_is_where_terms_first_differ() {
     assert!(found > 500);
 }
 
-// Raft 5.3: one answer finds the common point, or steps over all the runs that it names.
+// Raft 5.3: one rejection finds the last common entry, or skips all the runs that it reports.
 #[test]
-fn logs_part_behind_the_highest_index_of_equal_term() {
+fn logs_diverge_after_the_highest_index_of_equal_term() {
     let mut draw = Draw(3);
     let mut exact = 0;
     for _ in 0..2_000 {
@@ -100,7 +100,7 @@ fn logs_part_behind_the_highest_index_of_equal_term() {
 }
 
 #[test]
-fn compaction_keeps_what_lies_behind() {
+fn compaction_keeps_later_entries() {
     let terms = [1, 1, 2, 2, 2, 5];
     for index in 0..=6 {
         let mut compacted = log(&terms);
@@ -115,9 +115,9 @@ fn compaction_keeps_what_lies_behind() {
     }
 }
 
-// SAFETY 1: durable to 100, truncated to 80, new ones to 100: the old completion says nothing.
+// SAFETY 1: a write completion from before a truncation does not count for the new entries.
 #[test]
-fn what_was_durable_before_a_truncation_counts_for_nothing() {
+fn a_write_completion_from_before_a_truncation_is_ignored() {
     let mut log = log(&[1, 1, 1]);
     let before = LogPosition { generation: log.generation(), index: at(3) };
     log.truncate(at(1));
@@ -127,9 +127,9 @@ fn what_was_durable_before_a_truncation_counts_for_nothing() {
     assert!(log.set_durable(LogPosition { generation: log.generation(), index: at(3) }));
 }
 
-// Raft 7: what lies behind a snapshot stays if the log has the snapshot's last entry.
+// Raft 7: entries after a snapshot are kept if the log has the snapshot's last entry.
 #[test]
-fn a_snapshot_keeps_only_what_fits() {
+fn a_snapshot_keeps_later_entries_only_if_the_log_matches() {
     let mut fits = log(&[1, 2, 2]);
     assert!(fits.restore(LogId { term: Term(2), index: at(2) }));
     assert_eq!(fits.last().index, at(3));
@@ -139,7 +139,7 @@ fn a_snapshot_keeps_only_what_fits() {
     assert_eq!(differs.generation(), 1);
 }
 
-// Raft 5.4.2: terms that are not decided may be many, and another one must be possible.
+// Raft 5.4.2: however many uncommitted terms a log has, it must accept another.
 #[test]
 fn a_log_takes_any_number_of_terms() {
     let terms: Vec<u64> = (1..=RUNS_MAX as u64 + 50).collect();
@@ -155,7 +155,7 @@ fn a_log_takes_any_number_of_terms() {
 }
 
 #[test]
-fn malformed_runs_are_known() {
+fn malformed_runs_are_detected() {
     let mut runs = Runs::one(run(5, 2));
     assert!(runs.are_sound(at(5), at(9), Term(2), Term(3)));
     assert!(!runs.are_sound(at(4), at(9), Term(2), Term(3)), "a gap");

@@ -17,7 +17,7 @@ use gavel_types::{Index, NodeId, Term};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
     pub rule: &'static str,
-    /// The facts.
+    /// A description of the violation.
     pub what: String,
 }
 
@@ -38,27 +38,27 @@ struct Committed {
 #[derive(Clone, Copy, Debug)]
 pub struct Node<'a> {
     pub id: NodeId,
-    /// Its process, if it runs.
+    /// The node's process, if it runs.
     pub host: Option<&'a Host>,
     pub disk: &'a Disk,
 }
 
-/// Watches a cluster.
+/// Checks the safety properties of a cluster after each event.
 #[derive(Clone, Debug, Default)]
 pub struct Checker {
     leaders: BTreeMap<(ClusterGeneration, Term), NodeId>,
     committed: Vec<Committed>,
-    /// Up to where each node's commit was looked at, in its present life.
+    /// The commit index up to which each node was checked since its last start.
     looked_at: BTreeMap<NodeId, Index>,
     terms: BTreeMap<NodeId, (Term, Option<NodeId>)>,
-    /// What a client may have been told of: committed, and known to a node while it could speak; or
+    /// The highest index that a client may have seen: committed on a lease holder, or returned by a
     /// read.
     acknowledged: Index,
     /// What had been acknowledged when a read was asked for.
     reads: BTreeMap<(NodeId, u64), Index>,
-    /// What each leader was seen to call held, and in which term.
+    /// The newest `held` index that each leader reported, and in which term.
     held: BTreeMap<NodeId, (Term, Index)>,
-    /// Disks that may have lost what they acknowledged: they prove nothing.
+    /// Nodes whose disks were replaced. They count as having every entry that they may have lost.
     lost: NodeSet,
 }
 
@@ -73,19 +73,19 @@ impl Checker {
         Index(self.committed.len() as u64)
     }
 
-    /// A node's process begins anew: its commit index may be lower than it was.
+    /// Records a node's restart, after which its commit index may be lower.
     pub fn restarted(&mut self, node: NodeId) {
         self.looked_at.remove(&node);
     }
 
-    /// A node's disk was exchanged, or put back: its terms may be lower than they were.
+    /// Records that a node's disk was replaced or restored, after which its term may be lower.
     pub fn disk_replaced(&mut self, node: NodeId) {
         self.restarted(node);
         self.terms.remove(&node);
         self.lost.insert(node);
     }
 
-    /// An old generation of the cluster ended: what it had committed may be lost.
+    /// Records a forced new cluster. Committed entries that the survivor lacks are forgotten.
     pub fn forced(&mut self, survivor: &Host) {
         let kept = survivor.entries.iter().zip(&self.committed);
         let kept = kept.take_while(|(entry, committed)| **entry == committed.entry).count();
@@ -95,17 +95,17 @@ impl Checker {
         self.reads.clear();
     }
 
-    /// A read is asked for.
+    /// Records the start of a read.
     pub fn asked(&mut self, node: NodeId, context: u64) {
         self.reads.insert((node, context), self.acknowledged);
     }
 
-    /// A node that may speak says what is committed.
+    /// Records a lease holder's commit index, which clients may now have seen.
     pub fn spoke(&mut self, commit: Index) {
         self.acknowledged = self.acknowledged.max(commit);
     }
 
-    /// A read is answered.
+    /// Checks the answer to a read.
     ///
     /// # Errors
     /// If it misses something that was acknowledged before it was asked for.
@@ -125,7 +125,7 @@ impl Checker {
         }
     }
 
-    /// Looks at one node after it did something; `nodes` are all of them.
+    /// Checks one node after an event; `nodes` is the whole cluster.
     ///
     /// # Errors
     /// The first rule that does not hold.
@@ -210,8 +210,8 @@ impl Checker {
         Ok(())
     }
 
-    /// SAFETY 6: what a leader calls held is in the memory of a majority, and on a disk. Of a node
-    /// that has begun another life, or follows another leader, it may not know yet.
+    /// SAFETY 6: a leader's `held` entry is in the memory of a majority, and on a disk. Nodes that
+    /// have restarted or moved to a newer term count as copies, since the leader may not know yet.
     fn held(&mut self, leader: &Host, nodes: &[Node<'_>]) -> Result<(), Violation> {
         let id = leader.raft.id();
         let now = (leader.raft.term(), leader.raft.held().index);
@@ -274,7 +274,7 @@ impl Checker {
         Ok(())
     }
 
-    /// The core's log without entries is the host's log with entries.
+    /// Checks that the core's term runs match the host's entries.
     fn core_agrees(&self, host: &Host) -> Result<(), Violation> {
         let (id, log) = (host.raft.id(), host.raft.log());
         if log.last().index.0 != host.entries.len() as u64 {
@@ -309,7 +309,7 @@ impl Checker {
         Ok(())
     }
 
-    /// SAFETY 6: under no rule anything is released before an entry of the leader's own term is
+    /// SAFETY 6: nothing is released, under any rule, before an entry of the leader's own term is
     /// committed.
     fn own_term_first(&self, host: &Host) -> Result<(), Violation> {
         if host.raft.released() == Released::default() {
@@ -324,10 +324,10 @@ impl Checker {
         fail("own term first", format!("node {id} releases in term {term}, and commits {commit}"))
     }
 
-    /// SAFETY 11: at one instant of true time, at most one node may speak.
+    /// SAFETY 11: at one instant of true time, at most one node holds a valid lease.
     ///
     /// # Errors
-    /// If two may.
+    /// If two do.
     pub fn one_speaker(&self, speakers: NodeSet) -> Result<(), Violation> {
         if speakers.len() > 1 {
             return fail("lease exclusion", format!("({speakers}) speak at one time"));
@@ -338,7 +338,7 @@ impl Checker {
 
 /// The configuration in force, by the leader's entries.
 fn in_force(leader: &Host) -> Config {
-    // The newest in the log counts, committed or not (Raft 6).
+    // The newest configuration in the log counts, committed or not (Raft 6).
     let newest = leader.entries.iter().rev().find_map(|entry| match &entry.payload {
         Payload::Config(config) => Some(**config),
         _ => None,

@@ -1,6 +1,6 @@
 //! Several hosts, a wire between them, and a clock for each.
 //!
-//! Inputs -> outputs: what a test does -> what the hosts make of it, checked after each event.
+//! Inputs -> outputs: a test's events -> the hosts' reactions, checked after each event.
 //! Invariants: nothing happens by itself: messages lie on the wire until they are delivered or
 //! dropped, time stands until it is moved.
 //! Not here: what to do next (scripts and random tests decide).
@@ -15,13 +15,13 @@ use gavel_types::{Index, Nanos, NodeId};
 /// A node's clocks, as a function of true time.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NodeClock {
-    /// How much faster than true time both run, parts per million.
+    /// How much faster than true time both clocks run, in parts per million.
     pub drift_ppm: i64,
     /// How far CLOCK_BOOTTIME is ahead.
     pub boot_ns: u64,
     /// How far CLOCK_MONOTONIC_RAW is ahead.
     pub raw_ns: u64,
-    /// True time that both missed while the host stood still.
+    /// True time that both clocks missed while the host was paused.
     pub missed_ns: u64,
 }
 
@@ -39,42 +39,40 @@ impl NodeClock {
 /// A node, running or not.
 #[derive(Clone, Debug)]
 pub struct Slot {
-    /// What its core is told at each start.
+    /// The options for each start of the node's core.
     pub options: Options,
-    /// Its clocks.
     pub clock: NodeClock,
-    /// Its process, if it runs.
+    /// The node's process, if it runs.
     pub host: Option<Host>,
-    /// Its disk, while it does not run.
+    /// The node's disk, while it does not run.
     pub disk: Option<Disk>,
 }
 
 impl Slot {
-    /// What a crash would leave, or left.
+    /// The node's durable state, whether it runs or not.
     #[must_use]
     pub fn disk(&self) -> Option<&Disk> {
         self.host.as_ref().map(|host| &host.disk).or(self.disk.as_ref())
     }
 }
 
-/// All of them.
+/// An in-memory cluster: its nodes, network and checker.
 #[derive(Clone, Debug, Default)]
 pub struct Cluster {
     /// True time.
     pub now: Nanos,
     /// Nodes, by id.
     pub slots: BTreeMap<NodeId, Slot>,
-    /// What is on the way, oldest first.
+    /// Messages in flight, oldest first.
     pub wire: Vec<Envelope>,
     /// Links that carry nothing, one way each.
     pub cuts: Vec<(NodeId, NodeId)>,
     /// Messages sent, by kind; and entries that appends carried.
     pub sent: BTreeMap<&'static str, u64>,
-    /// What must hold.
     pub checker: Checker,
-    /// The first rule that did not.
+    /// The first violation that the checker found.
     pub violation: Option<Violation>,
-    /// The bug in every core.
+    /// The bug that is planted in every core.
     #[cfg(feature = "mutate")]
     pub planted: Option<crate::Mutation>,
     out: Output,
@@ -126,7 +124,7 @@ impl Cluster {
         self.slots.values().filter_map(|slot| slot.host.as_ref()).collect()
     }
 
-    /// Does something with a running host, sends what comes of it, and looks whether all holds.
+    /// Runs `work` on a running host, sends the resulting messages, and checks the invariants.
     pub fn with<T>(
         &mut self,
         id: NodeId,
@@ -154,7 +152,7 @@ impl Cluster {
         self.with(id, |host, now, out| host.step(now, input, out));
     }
 
-    /// True if the link carries what it is given.
+    /// True if the link from `from` to `to` is not cut.
     #[must_use]
     pub fn is_open(&self, from: NodeId, to: NodeId) -> bool {
         !self.cuts.contains(&(from, to))
@@ -173,8 +171,8 @@ impl Cluster {
         }
     }
 
-    /// Delivers all that is on the wire, and what comes of it, until it is empty; false if it is
-    /// not after so many messages.
+    /// Delivers messages, including resulting ones, until none is in flight. False if some remain
+    /// after `messages_max` deliveries.
     pub fn stabilize(&mut self, messages_max: usize) -> bool {
         for _ in 0..messages_max {
             if self.wire.is_empty() || self.violation.is_some() {
@@ -185,7 +183,7 @@ impl Cluster {
         self.wire.is_empty()
     }
 
-    /// Moves true time, and lets every host notice.
+    /// Advances true time, and ticks every host.
     pub fn pass(&mut self, ns: u64) {
         self.now.0 += ns;
         let ids: Vec<NodeId> = self.slots.keys().copied().collect();
@@ -216,7 +214,7 @@ impl Cluster {
         speakers
     }
 
-    /// The furthest that any host knows to be committed.
+    /// The highest commit index of any host.
     #[must_use]
     pub fn committed(&self) -> Index {
         self.checker.committed()

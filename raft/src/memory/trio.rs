@@ -1,8 +1,8 @@
-//! Three cores on one thread, and nothing between them: what the protocol costs by itself.
+//! Three cores on one thread, without network or disks, to measure the cost of the protocol alone.
 //!
-//! Inputs -> outputs: so many entries -> a round: appended, sent, written, acknowledged, committed.
-//! Invariants: takes no memory after its election.
-//! Not here: entries, faults (cluster.rs); clocks that measure (benches).
+//! Inputs -> outputs: an entry count -> a round: appended, sent, written, acknowledged, committed.
+//! Invariants: allocates nothing after the first election.
+//! Not here: entries, faults (cluster.rs); time measurement (benches).
 
 use crate::{
     Config, ConfigAt, DiskId, DurablePoint, HardState, Incarnation, Input, LogId, LogPosition,
@@ -29,7 +29,7 @@ impl Default for Trio {
 }
 
 impl Trio {
-    /// Elects the first.
+    /// Creates the nodes and elects the first.
     ///
     /// # Panics
     /// If that fails: a bug.
@@ -68,7 +68,7 @@ impl Trio {
         self.nodes[node].step(self.now, input, &mut self.outs[node]);
     }
 
-    /// Does what the outputs ask for, until they ask for nothing: the way of a test, not of a host.
+    /// Carries out all outputs until none is left. A simple polling loop, unlike a real host's.
     fn exchange(&mut self) {
         for _ in 0..100 {
             for node in 0..3 {
@@ -89,7 +89,7 @@ impl Trio {
         }
     }
 
-    /// The follower's disk is as quick as can be.
+    /// Makes a follower's accepted entries durable at once.
     fn settle(&mut self, node: usize) {
         if let Some(accept) = self.outs[node].accept {
             let at = LogPosition { generation: accept.generation, index: accept.last };
@@ -106,7 +106,8 @@ impl Trio {
         self.step(node, Input::Durable(at));
     }
 
-    /// One round: so many entries are appended, sent to both followers, written by all three,
+    /// Runs one round: `entries` entries are appended, sent to both followers, written by all
+    /// three,
     /// acknowledged and committed. Eight steps, four messages.
     ///
     /// # Panics
@@ -115,7 +116,7 @@ impl Trio {
         self.now.boot.0 += 300;
         self.now.raw.0 += 300;
         self.append(0, entries);
-        // A host reads messages where they are made, and takes no copy.
+        // Read the messages in place, without copying, as a real host does.
         let [leader, followers @ ..] = &mut self.outs[..] else { return };
         for send in &leader.send {
             debug_assert_eq!(send.after, DurablePoint(0), "entries wait for nothing");
@@ -136,10 +137,10 @@ impl Trio {
         assert_eq!(self.nodes[0].commit(), self.last, "a round commits what it appended");
     }
 
-    /// Time passes: heartbeats and their answers.
+    /// Advances time, and exchanges heartbeats and their answers.
     ///
     /// # Panics
-    /// If the leader is lost over it: a bug.
+    /// If the leader loses its leadership: a bug.
     pub fn beat(&mut self, ns: u64) {
         self.now.boot.0 += ns;
         self.now.raw.0 += ns;
@@ -150,10 +151,10 @@ impl Trio {
         assert_eq!(self.nodes[0].role(), Role::Leader, "heartbeats keep a leader");
     }
 
-    /// Two elections: the second leads, and then the first again.
+    /// Transfers leadership to the second node, and back to the first.
     ///
     /// # Panics
-    /// If either does not: a bug.
+    /// If either transfer fails: a bug.
     pub fn change_leaders(&mut self) {
         for (from, to) in [(0, 1), (1, 0)] {
             self.step(from, Input::Transfer(self.nodes[to].id()));

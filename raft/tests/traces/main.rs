@@ -1,7 +1,7 @@
-//! Random traces over many nodes in memory: what must hold does, and planted bugs are seen.
+//! Random traces over in-memory clusters: the invariants hold, and planted bugs are detected.
 //!
 //! Inputs -> outputs: seeds -> traces of legal events, checked after each (trace.rs, tales.rs).
-//! Not here: every order of events of a small cluster (model.rs); stories (raft/testdata).
+//! Not here: model checking of a small cluster (model.rs); scripted scenarios (raft/testdata).
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
 mod planted;

@@ -1,19 +1,19 @@
-//! Planted bugs are found by a checker, in random traces, and it is said by which.
+//! Checks that random traces find every planted bug, and prints which checker found it.
 //!
-//! A failed assertion of the core is not what is looked for: such a trace counts for nothing.
+//! A trace that ends in a failed assertion of the core does not count.
 
 use crate::trace::Trace;
 use gavel_raft::Mutation;
 use gavel_raft::memory::Violation;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// Seeds that a bug may take.
+/// Most seeds that are tried for one bug.
 const SEEDS_MAX: u64 = 2_000;
 
 /// Events of a trace.
 const EVENTS: u64 = 1_500;
 
-/// The first seed at which a checker sees the bug, and what it says.
+/// Returns the first seed at which a checker detects the bug, and the violation.
 fn hunt(mutation: Mutation) -> Option<(u64, Violation)> {
     (0..SEEDS_MAX).find_map(|seed| {
         let mut trace = Trace::new(seed, Some(mutation));

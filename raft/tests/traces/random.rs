@@ -1,4 +1,4 @@
-//! Random traces over many nodes in memory: all that must hold does, and the cluster comes back.
+//! Random traces over in-memory clusters: the invariants hold, and the cluster recovers afterwards.
 
 use crate::trace::{Trace, kind_of};
 
@@ -18,6 +18,6 @@ fn run(seeds: std::ops::Range<u64>, events: u64) {
 }
 
 #[test]
-fn what_must_hold_holds_in_random_traces() {
+fn invariants_hold_in_random_traces() {
     run(0..600, 1_500);
 }

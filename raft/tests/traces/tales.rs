@@ -1,5 +1,5 @@
-//! Longer tales, which chance alone would hardly tell: short reigns that follow each other, each of
-//! which reaches few; answers that come late; changes that begin and are cut short.
+//! Multi-step scenarios that random events would rarely produce: series of short-lived leaders that
+//! reach few nodes, late answers, and interrupted membership changes.
 //!
 //! Nothing here is more than a network, disks and operators may do; only the order is chosen.
 
@@ -8,14 +8,14 @@ use gavel_raft::memory::Envelope;
 use gavel_raft::{Input, NodeSet, Role};
 use gavel_types::NodeId;
 
-/// Longer than any promise to a leader, and than any lease.
+/// Longer than any lease, and than any time for which a voter refuses votes.
 const PATIENCE_NS: u64 = 310 * MS;
 
 /// Messages of an election.
 const ELECTION: &[&str] = &["pre-vote", "pre-vote-answer", "vote", "vote-answer"];
 
 impl Trace {
-    /// A few reigns, one after the other.
+    /// Runs one randomly chosen scenario.
     pub(crate) fn tale(&mut self) {
         self.cluster.cuts.clear();
         for id in self.ids() {
@@ -51,7 +51,7 @@ impl Trace {
         self.cluster.slots.keys().copied().collect()
     }
 
-    /// Delivers what is meant, and what comes of it.
+    /// Delivers up to `count` matching messages, including ones sent in response.
     fn deliver(&mut self, count: u64, is_meant: impl Fn(&Envelope) -> bool) {
         for _ in 0..count {
             let Some(place) = self.cluster.wire.iter().position(&is_meant) else { return };
@@ -59,7 +59,7 @@ impl Trace {
         }
     }
 
-    /// Nodes, each with an even chance.
+    /// A random set that contains each node with probability one half.
     fn some(&mut self) -> NodeSet {
         NodeSet::from_word(self.draw.word() as u32)
     }
@@ -68,7 +68,7 @@ impl Trace {
     fn elect(&mut self, candidate: NodeId, voters: NodeSet) -> bool {
         let among = voters.or(NodeSet::one(candidate));
         for turn in 0..6 {
-            // Twice: a node that was away must learn the current term first.
+            // Campaign twice: a node that was away must learn the current term first.
             if turn % 3 == 0 && !self.leads(candidate) {
                 self.cluster.step(candidate, Input::Campaign);
             }
@@ -122,12 +122,13 @@ impl Trace {
         self.cluster.now.0 += PATIENCE_NS;
         let (candidate, voters) = (self.node(), self.some());
         if self.draw.one_in(3) {
-            // A disk that is slow: what it has not written is under way when others overwrite it.
+            // A slow disk: its writes are still pending when the next leader overwrites the
+            // entries.
             let node = self.node();
             self.cluster.with(node, |host, _, _| host.is_prompt = false);
         }
         if self.draw.one_in(2) {
-            // Nothing of the reign before arrives any more.
+            // Drop all messages of the previous term.
             self.cluster.wire.clear();
         }
         if self.elect(candidate, voters) {
@@ -220,7 +221,7 @@ impl Trace {
         }
     }
 
-    /// A leader that may speak, all having heard so; none if there is none in a while.
+    /// Runs until a leader holds a lease and all nodes know it. None if that takes too long.
     fn speaker(&mut self) -> Option<NodeId> {
         self.cluster.cuts.clear();
         for id in self.ids() {
@@ -255,7 +256,7 @@ impl Trace {
         nodes.iter().fold(NodeSet::EMPTY, |set, node| set.or(NodeSet::one(*node)))
     }
 
-    /// A leader's heartbeats, and their answers, among these.
+    /// Delivers a leader's heartbeats to the nodes in `among`, and their answers.
     fn beat(&mut self, leader: NodeId, among: NodeSet) {
         self.deliver(40, |envelope| {
             let other = if envelope.from == leader { envelope.to } else { envelope.from };
@@ -263,7 +264,7 @@ impl Trace {
         });
     }
 
-    /// One node speaks and is cut off; the next leads and dies before it may speak.
+    /// A lease holder is cut off; the next leader dies before its hold-back is over.
     fn unannounced_holder(&mut self) {
         let Some(first) = self.speaker() else { return };
         self.cluster.wire.clear();
@@ -349,8 +350,8 @@ impl Trace {
         self.elect(first, Self::set(&last).or(NodeSet::one(stranger)));
     }
 
-    /// Entries reach memories and no disk; a process that had them begins anew, and its leader
-    /// hears of that before its own disk is done.
+    /// Entries reach memory but no disk. A follower that had them restarts, and the leader learns
+    /// of that before its own write completes.
     fn lost_memory(&mut self) {
         let Some(leader) = self.speaker() else { return };
         self.flow(200);
@@ -375,7 +376,7 @@ impl Trace {
         self.cluster.with(leader, |host, now, out| host.complete_log(now, out));
     }
 
-    /// A write of entries that are gone completes after others took their place in the log.
+    /// A write of truncated entries completes after others have replaced them in the log.
     fn late_write(&mut self) {
         let Some(first) = self.speaker() else { return };
         let others = self.others(NodeSet::one(first));
@@ -402,7 +403,7 @@ impl Trace {
         self.appends(second, friend);
     }
 
-    /// Entries and their answers between two nodes.
+    /// Delivers appends and their answers between two nodes.
     fn appends(&mut self, one: NodeId, other: NodeId) {
         let both = NodeSet::one(one).or(NodeSet::one(other));
         self.deliver(20, |envelope| {
@@ -428,7 +429,7 @@ impl Trace {
             if !self.elect(leader, rest) {
                 return;
             }
-            // As many as an append takes, the first entry of the reign included.
+            // Fill exactly one append, counting the term's first entry.
             for value in 1..batch {
                 self.cluster.with(leader, |host, now, out| host.propose(now, value, out));
             }
@@ -478,7 +479,7 @@ impl Trace {
         }
     }
 
-    /// An answer to a read comes when its asker lives anew, and asks something else.
+    /// The answer to a read arrives after its requester has restarted and begun another read.
     fn old_answer(&mut self) {
         let Some(leader) = self.speaker() else { return };
         let asker = self.others(NodeSet::one(leader))[0];

@@ -1,4 +1,4 @@
-//! Random traces: a cluster to which anything legal happens, under one seed.
+//! Random traces: a seed chooses a sequence of legal events for a cluster.
 
 use gavel_raft::memory::{Cluster, Disk, Violation};
 use gavel_raft::{
@@ -34,7 +34,7 @@ impl Draw {
     }
 }
 
-/// What kind of trace.
+/// The cluster shape and features of a trace.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Kind {
     voters: u8,
@@ -46,7 +46,7 @@ pub(crate) struct Kind {
     check_quorum: bool,
 }
 
-/// Every kind, by turns.
+/// Chooses the kind of trace by seed, cycling through all kinds.
 pub(crate) fn kind_of(seed: u64) -> Kind {
     let plain = Kind {
         voters: 3,
@@ -119,7 +119,7 @@ impl Trace {
         if self.draw.one_in(4) { any } else { self.cluster.leader().unwrap_or(any) }
     }
 
-    /// Runs so many events, or until a rule does not hold.
+    /// Runs `events` events, or until an invariant is violated.
     pub(crate) fn run(&mut self, events: u64) -> Result<(), Violation> {
         for event in 0..events {
             self.event();
@@ -237,7 +237,7 @@ impl Trace {
         let Some(host) = self.cluster.slots.get_mut(&node).unwrap().host.as_mut() else {
             return self.restart(node);
         };
-        // Some of what was under way may have reached the disk.
+        // Some pending writes may have reached the disk.
         while self.draw.one_in(2) && host.land_log().is_some() {}
         self.cluster.crash(node);
         if self.draw.one_in(2) {
@@ -289,7 +289,7 @@ impl Trace {
         }
     }
 
-    /// Nothing is broken for a while.
+    /// Runs without faults for a while.
     pub(crate) fn calm(&mut self) {
         self.cluster.cuts.clear();
         for id in self.cluster.slots.keys().copied().collect::<Vec<_>>() {
@@ -313,7 +313,7 @@ impl Trace {
         }
         let others: Vec<NodeId> =
             self.cluster.slots.keys().copied().filter(|id| *id != leader).collect();
-        // Some do not hear of it, and stay with whom they knew.
+        // One node is not notified, and keeps following the old leader.
         let deaf = self.node();
         let life = self.cluster.host(leader).unwrap().disk.incarnation;
         if self.draw.one_in(2) {
@@ -361,7 +361,7 @@ impl Trace {
         }
     }
 
-    /// A true one, of a life that ended; or only a suspicion.
+    /// Gives a node true proof that an incarnation has ended, or only a suspicion.
     fn evidence(&mut self) {
         let (node, other) = (self.node(), self.node());
         if self.draw.one_in(2) {
@@ -417,7 +417,7 @@ impl Trace {
         self.cluster.step(leader, Input::Change(&change));
     }
 
-    /// Faults end; says whether the cluster comes to agree on something new.
+    /// Ends all faults, and checks that the cluster commits a new entry on all replicas.
     pub(crate) fn recover(&mut self) -> Result<(), String> {
         self.cluster.cuts.clear();
         for id in self.cluster.slots.keys().copied().collect::<Vec<_>>() {
@@ -447,7 +447,7 @@ impl Trace {
         Err(self.picture())
     }
 
-    /// One leader that may speak, and all its replicas have all of its log, committed.
+    /// True if one leader holds the lease, and all its replicas have committed its whole log.
     fn agrees(&self) -> bool {
         let Some(leader) = self.cluster.leader().and_then(|id| self.cluster.host(id)) else {
             return false;
