@@ -56,8 +56,8 @@ pub struct ClusterTiming {
     /// Under the `local` rule: how long standbys wait for a crashed primary to restart and be
     /// re-elected, which loses no orders (SAFETY 7). 0: they take over at once.
     pub restart_wait_ns: u64,
-    /// A node whose UTC clock is further than this from the voters' median avoids leading (SAFETY
-    /// 21). 0: no bound.
+    /// A node whose UTC clock is further than this from the voters' median avoids leading
+    /// (SAFETY 21). 0: no bound.
     pub clock_offset_max_ns: u64,
 }
 
