@@ -1,4 +1,4 @@
-//! Records into a block, and a block into records.
+//! Encodes records into a block, and decodes a block into records.
 //!
 //! Inputs -> outputs: records, one by one -> a block's bytes with stamps and checks; a block's
 //! bytes -> what is wrong with it, or its records.
@@ -20,7 +20,7 @@ use gavel_types::limits::COMMAND_BODY_BYTES;
 use gavel_types::{Command, Index, LogRecord, Nanos, SeqNo, SessionSlot, Stamp};
 use zerocopy::{FromBytes, IntoBytes};
 
-/// What a block says besides its records.
+/// The header fields of a block that do not derive from its records.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct BlockFrame {
     pub(crate) name: BlockName,
@@ -31,9 +31,9 @@ pub(crate) struct BlockFrame {
 
 /// Gathers records, then closes them into a block.
 pub(crate) struct BlockBuilder {
-    /// The block without stamps: first a header's room, then records.
+    /// The block without sector stamps: space for the header, then the records.
     image: Box<[u8]>,
-    /// Bytes of `image` that may be used this time.
+    /// The number of bytes of `image` that the current block may use.
     limit: usize,
     used: usize,
     count: u32,
@@ -42,17 +42,17 @@ pub(crate) struct BlockBuilder {
 }
 
 impl BlockBuilder {
-    /// A builder of blocks up to so many bytes, for a log whose last record was stamped `last`.
+    /// Creates a builder of blocks of up to `block_bytes_max` bytes, for a log that ends at `last`.
     pub(crate) fn new(block_bytes_max: usize, last: Stamp) -> Self {
         let bytes = HEADER_BYTES + record_room_bytes(block_bytes_max);
         let image = vec![0; bytes].into_boxed_slice();
         Self { image, limit: HEADER_BYTES, used: HEADER_BYTES, count: 0, first: last, last }
     }
 
-    /// Begins a block of at most so many bytes.
+    /// Begins a block of at most `block_bytes` bytes.
     ///
     /// # Panics
-    /// If records wait to be closed.
+    /// If the previous block has records and was not closed.
     pub(crate) fn begin(&mut self, block_bytes: usize) {
         assert_eq!(self.count, 0, "a block is closed before the next begins");
         self.limit = HEADER_BYTES + record_room_bytes(block_bytes);
@@ -96,9 +96,9 @@ impl BlockBuilder {
         true
     }
 
-    /// True if the bytes up to `end` complete a unit's first word, and it is a header's. What a
-    /// client writes may lie there: old blocks stay in segments that are used again, and recovery,
-    /// which looks for headers behind the log's end, would find one that a client made up.
+    /// True if the bytes up to `end` complete a unit's first word, and that word is the header
+    /// magic. Client data may lie there. Old blocks stay in recycled segments, so recovery, which
+    /// looks for headers beyond the log's end, could find a header that a client forged.
     #[inline]
     fn feigns_header(&self, end: usize) -> bool {
         let unit = end / UNIT_ROOM_BYTES * UNIT_ROOM_BYTES;
@@ -116,7 +116,7 @@ impl BlockBuilder {
     /// Makes a block that truncates the log to `last`, and writes it to the head of `into`.
     ///
     /// # Panics
-    /// If records wait to be closed, or there is no room for a unit.
+    /// If the previous block has records and was not closed, or `into` is smaller than a unit.
     pub(crate) fn truncate(
         &mut self,
         last: Stamp,
@@ -169,7 +169,7 @@ impl BlockBuilder {
         fields
     }
 
-    /// The other half of the pair: what was written can be read, and is what was meant. O(n).
+    /// Decodes the block that was just encoded, and asserts that it matches. O(n).
     fn check_pair(&self, fields: &BlockFields, block: &[u8]) {
         let mut room = vec![0; self.image.len()];
         let payload = strip(block, fields, &mut room).expect("a block that was written is whole");
@@ -188,7 +188,7 @@ impl BlockBuilder {
     }
 }
 
-/// Budget: one copy of a record, 20 + len bytes; the length is the only branch.
+/// Encodes a record. Hot path: one copy of 20 + len bytes, and no branch but on the length.
 #[inline]
 fn encode(record: &LogRecord, time_delta: u32, into: &mut [u8]) {
     let Command { session, kind, reserved, len, client_seq, ref body } = record.command;
@@ -208,7 +208,7 @@ fn encode(record: &LogRecord, time_delta: u32, into: &mut [u8]) {
     into[RECORD_HEAD_BYTES..].copy_from_slice(meant);
 }
 
-/// Spreads a block's bytes over its sectors; what is left of them is zero.
+/// Copies a block's bytes into its sectors after their stamps, and zeroes the rest.
 fn stamp(image: &[u8], name: BlockName, block: &mut [u8]) {
     let stamp = SectorStamp::new(name);
     let mut pieces = image.chunks(SECTOR_ROOM_BYTES);
@@ -227,11 +227,11 @@ fn stamp(image: &[u8], name: BlockName, block: &mut [u8]) {
 pub enum Damage {
     /// Some sectors were written as part of another block, or never.
     Torn { sectors: usize },
-    /// Every sector is the block's own, and yet its checksum is wrong.
+    /// Every sector has the block's stamp, but the payload checksum is wrong.
     Rotten,
 }
 
-/// Takes the stamps off and checks the checksum. Returns the records' bytes, which lie in `room`.
+/// Removes the sector stamps and verifies the checksum. Returns the records' bytes, within `room`.
 pub(crate) fn strip<'a>(
     block: &[u8],
     fields: &BlockFields,
@@ -251,10 +251,10 @@ pub(crate) fn strip<'a>(
     if crc32c::crc32c(payload) == fields.payload_crc { Ok(payload) } else { Err(Damage::Rotten) }
 }
 
-/// A record that cannot be one although its block's checksum is good: its writer was wrong.
+/// An undecodable record in a block with a good checksum, which means that the writer had a bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Malformed {
-    /// Where the record would have been.
+    /// The index that the record should have.
     pub(crate) index: Index,
 }
 
@@ -281,7 +281,7 @@ impl Records<'_> {
             return None;
         }
         let (meant, rest) = rest.split_at_checked(len)?;
-        // The bytes and the count end together.
+        // The payload must end exactly with the last record.
         if (self.left == 1) != rest.is_empty() {
             return None;
         }

@@ -37,19 +37,19 @@
 use zerocopy::little_endian::{U16, U32, U64};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 
-/// What a device writes whole or not at all.
+/// The size that a device writes atomically.
 pub const SECTOR_BYTES: usize = 512;
 
-/// At the head of each sector.
+/// The size of the stamp at the start of each sector.
 pub const STAMP_BYTES: usize = 8;
 
-/// What is left of a sector.
+/// Bytes of a sector after its stamp.
 pub const SECTOR_ROOM_BYTES: usize = SECTOR_BYTES - STAMP_BYTES;
 
-/// Blocks are multiples of this, and begin at multiples of it.
+/// The alignment of block sizes and offsets.
 pub const UNIT_BYTES: usize = 4_096;
 
-/// Largest block. A reader holds one whole.
+/// The maximum block size. A reader holds a whole block in memory.
 pub const BLOCK_BYTES_MAX: usize = 1 << 20;
 
 /// Bytes of a [`BlockHeader`].
@@ -58,8 +58,8 @@ pub const HEADER_BYTES: usize = 128;
 /// Bytes of a record before its body.
 pub const RECORD_HEAD_BYTES: usize = 20;
 
-/// The newest version that is written; it and all before it are read. A block is of the oldest one
-/// that has its kind: a log without truncations is one of version 1.
+/// The newest format version; all earlier ones are read too. A block is written with the oldest
+/// version that has its kind, so a log without truncations is of version 1.
 pub const FORMAT_VERSION: u16 = 2;
 
 /// First bytes of every header.
@@ -89,11 +89,11 @@ const _: () = assert!(
 /// What a block is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BlockKind {
-    /// Records.
+    /// Holds records.
     Data,
-    /// No record: says how far the log is durable when nothing follows that would.
+    /// An empty block that records how far an idle log is durable.
     Seal,
-    /// No record: says from where the log goes on ([`TruncationFields`]).
+    /// An empty block that sets the record after which the log continues ([`TruncationFields`]).
     Truncation,
 }
 
@@ -106,7 +106,7 @@ impl BlockKind {
         }
     }
 
-    /// The first version that has it.
+    /// The first format version that has this kind of block.
     const fn version(self) -> u16 {
         match self {
             Self::Data | Self::Seal => 1,
@@ -141,8 +141,8 @@ impl SectorStamp {
         sector[..STAMP_BYTES].copy_from_slice(&self.0.to_le_bytes());
     }
 
-    /// True if the sector was written as part of a block before that one. By distance, so that
-    /// wrapping does no harm.
+    /// True if the sector belongs to a block before `name`. Compares by distance, to allow
+    /// wrapping.
     #[must_use]
     pub const fn is_before(self, name: BlockName) -> bool {
         let behind = name.block_seq.wrapping_sub(self.0) & SEQ_MASK;
@@ -158,16 +158,16 @@ impl SectorStamp {
     }
 }
 
-/// What names a block among all that were ever written.
+/// The unique identity of a block, among all that were ever written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BlockName {
-    /// Of the process that wrote it. Unique per process start, and rising.
+    /// The incarnation of the process that wrote the block: unique per process start, and rising.
     pub incarnation: u64,
-    /// Place in the log, from 1.
+    /// The block's number in the log, from 1.
     pub block_seq: u64,
 }
 
-/// Head of a block. 128 bytes after the first sector's stamp.
+/// A block's header on disk: 128 bytes after the first sector's stamp.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned,
 )]
@@ -196,7 +196,7 @@ pub struct BlockHeader {
     header_crc: U32,
 }
 
-/// Where the header's own CRC begins, and what it covers ends.
+/// The offset of the header's CRC, which covers all bytes before it.
 const HEADER_CRC_AT: usize = HEADER_BYTES - 4;
 
 mod fields;
@@ -225,15 +225,15 @@ pub(crate) struct RecordHead {
 /// What lies at a place where a block could begin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Probe {
-    /// A header, whole, and of this version.
+    /// A valid header of a supported version.
     Header(BlockFields),
-    /// A header, whole, of a version that this build does not know.
+    /// A header with a good checksum, of a version that this build does not know.
     Foreign {
         version: u16,
-        /// Its sector's stamp: every version keeps these.
+        /// The sector's stamp, whose layout is the same in every version.
         stamp: SectorStamp,
     },
-    /// No header: only the sector's stamp can say more.
+    /// No valid header. Holds the sector's stamp.
     Nothing(SectorStamp),
 }
 
@@ -263,14 +263,14 @@ pub fn probe(sector: &[u8]) -> Probe {
     }
 }
 
-/// Bytes of records that a block of so many bytes can hold.
+/// Bytes of records that a block of `block_bytes` bytes can hold.
 #[must_use]
 pub const fn record_room_bytes(block_bytes: usize) -> usize {
     assert!(block_bytes > 0 && block_bytes.is_multiple_of(UNIT_BYTES), "blocks are whole units");
     block_bytes / SECTOR_BYTES * SECTOR_ROOM_BYTES - HEADER_BYTES
 }
 
-/// Bytes of the smallest block that holds so many bytes of records.
+/// The size of the smallest block that holds `payload_bytes` bytes of records.
 #[must_use]
 pub const fn block_bytes_for(payload_bytes: usize) -> usize {
     (HEADER_BYTES + payload_bytes).div_ceil(UNIT_ROOM_BYTES) * UNIT_BYTES

@@ -1,9 +1,9 @@
 //! Every block of a log, good or bad, for tools that show a log to a person.
 //!
-//! Inputs -> outputs: a [`LogReader`] -> each header found, where, whether its block is whole, and
-//! the records in it if so; the point that a segment's first block goes on from.
-//! Invariants: refuses nothing but what cannot be read; decides nothing.
-//! Limits: as recovery's.
+//! Inputs -> outputs: a [`LogReader`] -> each header found, its position, whether its block is
+//! intact, and if so its records; the log position before a segment's first block.
+//! Invariants: fails only on read errors; makes no decision about the log.
+//! Limits: the same as recovery's.
 //! Not here: which of the blocks make the log (recovery decides).
 
 pub use crate::block::Damage;
@@ -21,17 +21,16 @@ pub struct BlockSeen {
     pub segment: SegmentNo,
     /// Bytes from the segment's beginning.
     pub offset_bytes: u64,
-    /// Its header.
     pub fields: BlockFields,
-    /// What is wrong with it, if anything.
+    /// The block's damage, if any.
     pub damage: Option<Damage>,
 }
 
-/// The records of a block, in order; none of one that is not whole.
+/// The records of a block, in order; none if the block is damaged.
 pub struct RecordsSeen<'a>(Option<Records<'a>>);
 
 impl Iterator for RecordsSeen<'_> {
-    /// A record, or the index of one whose bytes make none: what is behind it is not read.
+    /// A record, or the index of an undecodable one, which ends the iteration.
     type Item = Result<LogRecord, Index>;
 
     fn next(&mut self) -> Option<Self::Item> {
@@ -78,8 +77,8 @@ pub fn blocks<R: LogReader>(
     Ok(())
 }
 
-/// The point that the first block of a segment goes on from, as far as the block tells. None if
-/// there is no header at the segment's beginning.
+/// The log position before a segment's first block, as far as its header tells. None if the segment
+/// does not begin with a header.
 ///
 /// # Errors
 /// [`StoreFault`] if the segment cannot be read.
@@ -100,6 +99,6 @@ pub fn point_before<R: LogReader>(
     let (incarnation, commit) = (name.incarnation, Index(0));
     let floor = LogId::ORIGIN;
     let point = LogPoint { end, chain, last, incarnation, marked, commit, floor };
-    // Before the first of all blocks there is only one.
+    // The position before block 1 is always the origin.
     Ok(Some(if name.block_seq == 1 { LogPoint::ORIGIN } else { point }))
 }

@@ -2,13 +2,13 @@
 //!
 //! Inputs -> outputs: records from a ring -> durable blocks; raises `durable` (how far the log is
 //! durable) and `intake` (even: open, odd: stopped for want of disk space).
-//! Invariants: one block at most is issued per duty cycle, with everything that waits; the next
+//! Invariants: at most one block is issued per duty cycle, with all waiting records; the next
 //! gathers while it is in flight, so a block's size follows the load. `durable` covers only the
-//! contiguous prefix of completed writes. A failed write is final: nothing is done after it. One
-//! that found no room did not fail: it is made again, and nothing is taken until it is done.
+//! contiguous prefix of completed writes. A failed write stops the journal for good. A write that
+//! found the disk full is retried instead, and no record is taken until it succeeds.
 //! Limits: `JournalPlan`; at most `blocks_in_flight_max` blocks in flight and never more than the
 //! store has buffers; no allocation after construction but for a fault's text.
-//! Not here: reading back (recovery); when a member's log is cut (its owner says so).
+//! Not here: reading back (recovery); the decision to truncate a member's log (replication).
 
 mod no_room;
 mod segments;
@@ -34,10 +34,10 @@ use segments::{Intake, Segments};
 pub use truncations::LogTruncation;
 use truncations::Truncations;
 
-/// Where a journal goes on.
+/// The state from which a journal continues the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct JournalStart {
-    /// Of this process start: higher than any before, and durable already.
+    /// This process's incarnation: higher than any before, and already durable.
     pub incarnation: u64,
     /// Number of the next block; the first is 1.
     pub next_block_seq: u64,
@@ -45,19 +45,19 @@ pub struct JournalStart {
     pub chain: u64,
     /// Segment of the next block.
     pub segment: SegmentNo,
-    /// Place of the next block in it; at most the segment's length.
+    /// The next block's offset in that segment; at most the segment's length.
     pub offset_bytes: u64,
     /// Stamp of the last record.
     pub last: Stamp,
     /// How far the log is durable: all of it.
     pub durable: LogPosition,
-    /// How far blocks on disk say that it is durable.
+    /// The highest durable mark that a block on disk carries.
     pub marked: LogPosition,
     /// Highest `commit` that a block on disk carries.
     pub commit: Index,
     /// As [`LogPoint::floor`].
     pub floor: LogId,
-    /// The log ends before a block that was damaged: the first block that is written says so.
+    /// True if the log ends before a damaged block. The first block written is then a truncation.
     pub is_mended: bool,
 }
 
@@ -87,9 +87,9 @@ impl JournalStart {
 pub struct JournalLinks {
     /// Records, in log order.
     pub records: Reader<LogRecord>,
-    /// How far the log is committed. On a single node: a reader of `durable`. What a newer
-    /// generation says is not looked at before the log has been truncated to that: it may speak of
-    /// records that lie in the place of those that are still to be written here.
+    /// The commit index; on a single node, a reader of `durable`. A value of a newer generation is
+    /// ignored until the journal has reached that truncation, because it may refer to records that
+    /// replace those still to be written here.
     pub commit: Watermark,
     /// Segments below this one are not needed any more.
     pub floor: Counter<SegmentNo>,
@@ -99,7 +99,7 @@ pub struct JournalLinks {
     pub intake: FlagWriter,
 }
 
-/// What a journal did since it was made.
+/// A journal's counters since it was created.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct JournalCounts {
     /// Records taken.
@@ -128,24 +128,24 @@ pub enum Mutation {
 #[derive(Clone, Copy, Debug)]
 struct InFlight {
     write: LogWrite,
-    /// How far the log is durable once this block and all before it are.
+    /// How far the log is durable once this block and all before it are written.
     after: DurableMark,
-    /// What the block itself says of that.
+    /// The durable mark in the block's own header.
     mark: LogPosition,
     completed: bool,
     refused: Refused,
 }
 
-/// The agent.
+/// The agent that writes records to the log on disk.
 pub struct Journal<S: LogStore> {
     store: S,
     links: JournalLinks,
     builder: BlockBuilder,
     segments: Segments,
-    /// In the order of submission.
+    /// Blocks in flight, in the order of submission.
     in_flight: VecDeque<InFlight>,
     in_flight_max: usize,
-    /// Blocks in flight that were refused for want of room, and are not written yet.
+    /// The number of blocks in flight that found the disk full and are not written yet.
     refused: usize,
     retry_after: Nanos,
     free: Vec<BufferId>,
@@ -155,9 +155,9 @@ pub struct Journal<S: LogStore> {
     durable: DurableMark,
     marked: LogPosition,
     truncations: Truncations,
-    /// What the last block that was issued says of what is durable, and of `commit`.
+    /// The highest durable mark and commit index in any issued block.
     issued: (LogPosition, Index),
-    /// Told how far the log is durable, by blocks.
+    /// Publishes the number of the last durable block.
     marks: Option<WatermarkWriter>,
     seal_after: Nanos,
     /// When there last was work; None until the first cycle.
@@ -169,7 +169,7 @@ pub struct Journal<S: LogStore> {
 }
 
 impl<S: LogStore> Journal<S> {
-    /// A journal that goes on where `start` says.
+    /// Creates a journal that continues the log from `start`.
     ///
     /// # Panics
     /// If the plan, the store and the start do not fit together; the configuration has checked
@@ -221,7 +221,6 @@ impl<S: LogStore> Journal<S> {
         self.fault.as_ref()
     }
 
-    /// What was done so far.
     #[must_use]
     pub fn counts(&self) -> JournalCounts {
         self.counts
@@ -239,8 +238,8 @@ impl<S: LogStore> Journal<S> {
         self.links.intake.is_set()
     }
 
-    /// Where the log that was issued so far ends: a point to go on from once all of it is durable.
-    /// None while the log is unsure.
+    /// The position after the last issued block, from which reading can resume once that block is
+    /// durable. None while the log is unsure (may lack acknowledged records).
     #[must_use]
     pub fn point(&self) -> Option<LogPoint> {
         let (segment, offset_bytes) = self.segments.end();
@@ -259,7 +258,7 @@ impl<S: LogStore> Journal<S> {
         })
     }
 
-    /// How far the log is durable, for the node's vote to say so as well (SAFETY 3).
+    /// How far the log is durable, to be stored in the vote file too (SAFETY 3).
     #[must_use]
     pub fn durable_mark(&self) -> DurableMark {
         self.durable
@@ -285,7 +284,7 @@ impl<S: LogStore> Journal<S> {
         self.mutation = Some(mutation);
     }
 
-    /// Takes what the store has done. At most one completion per buffer and one segment.
+    /// Handles the store's completions: at most one per block in flight, and one for a segment.
     fn reap(&mut self, now: Nanos) -> usize {
         let most = self.in_flight.len() + 1;
         let mut work = 0;
@@ -329,7 +328,7 @@ impl<S: LogStore> Journal<S> {
         self.tell_mark();
     }
 
-    /// What a block that is issued now says of `commit`.
+    /// The commit index to put into a block that is issued now.
     fn commit(&self) -> Index {
         let commit = self.links.commit.read();
         if commit.generation > self.generation() { self.issued.1 } else { commit.index }
@@ -352,7 +351,7 @@ impl<S: LogStore> Journal<S> {
         }
     }
 
-    /// Gathers what waits into a block and submits it, if there is a place, a buffer and a record.
+    /// Submits a block of the waiting records, if there are any, and disk space and a buffer.
     fn issue(&mut self) -> usize {
         let room = self.room_bytes();
         if room == 0 {
@@ -381,7 +380,7 @@ impl<S: LogStore> Journal<S> {
         taken as usize
     }
 
-    /// Bytes that a block issued now could have.
+    /// The maximum size of a block issued now; 0 if none can be issued.
     fn room_bytes(&self) -> usize {
         let no_place = self.in_flight.len() == self.in_flight_max || self.free.is_empty();
         if no_place || self.refused > 0 {
@@ -420,7 +419,8 @@ impl<S: LogStore> Journal<S> {
         }
     }
 
-    /// A log that went idle says on disk how far it is durable (SAFETY 3), once.
+    /// Writes one seal block when the log has gone idle, to record how far it is durable (SAFETY
+    /// 3).
     fn seal_if_idle(&mut self, now: Nanos) -> usize {
         let since = *self.active.get_or_insert(now);
         let unmarked = self.durable.position > self.marked;

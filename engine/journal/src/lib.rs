@@ -9,7 +9,7 @@
 //! Limits: [`gavel_contract::JournalPlan`], [`format::BLOCK_BYTES_MAX`].
 //! Not here: files, system calls, clocks, threads; the meaning of commands; consensus; the decision
 //! to truncate, which arrives as a [`LogTruncation`].
-//! Source: the rules of safety 1 to 4 (SAFETY 1, 3, 4 where they are met).
+//! Source: SAFETY 1 to 4, cited where they apply.
 #![cfg_attr(not(test), no_std)]
 #![forbid(unsafe_code)]
 

@@ -1,4 +1,4 @@
-//! The log's disk in memory: the simulated port, with the faults of real ones.
+//! A simulated log disk in memory, with the faults of real disks.
 //!
 //! ```text
 //! Journal -> MemoryStore -submit-> pending -complete-> segments      what survives a crash
@@ -9,11 +9,11 @@
 //!
 //! Inputs -> outputs: those of [`LogStore`] and [`LogReader`]; seeds and faults from the test,
 //! which keeps a [`MemoryDisk`] while the journal owns the store.
-//! Invariants: a completed write survives every crash, unless the disk was told to lie. The same
-//! calls with the same seeds give the same bytes.
-//! Limits: everything is in memory; a lying disk keeps [`VOLATILE_MAX`] writes back; of segments
-//! that are not needed any more [`FREED_KEPT`] are kept for later.
-//! Not here: time; sectors torn in themselves (the format assumes that there are none).
+//! Invariants: a completed write survives every crash, unless the disk is set to lie about
+//! durability. The same calls with the same seeds give the same bytes.
+//! Limits: everything is in memory; a lying disk keeps [`VOLATILE_MAX`] writes volatile;
+//! [`FREED_KEPT`] freed segments are kept for reuse.
+//! Not here: time; tears within a sector (the format assumes that there are none).
 
 mod disk;
 mod files;
@@ -34,16 +34,16 @@ pub use heal::heal;
 pub use random::Random;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// Completed writes that a lying disk keeps back, most.
+/// Most completed writes that a lying disk has not yet made durable.
 pub const VOLATILE_MAX: usize = 256;
 
-/// Segments that are not needed any more and are kept to be taken for new ones.
+/// The number of freed segments that are kept for reuse.
 pub const FREED_KEPT: usize = 1;
 
 /// When operations complete.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Pace {
-    /// When the driver says so.
+    /// Only when the test completes them.
     ByHand,
     /// At the next poll, in order.
     AtOnce,
@@ -126,8 +126,8 @@ impl MemoryDisk {
         Self::holding(self.lock().crash(&mut Random::new(seed)))
     }
 
-    /// The disk as the next process finds it at the least, if the host fails now: with what surely
-    /// survives, and nothing else.
+    /// The worst case after a host failure now: a disk with only the data that is certain to
+    /// survive.
     #[must_use]
     pub fn least(&self) -> Self {
         Self::holding(self.lock().least())
@@ -144,33 +144,33 @@ impl MemoryDisk {
         self.lock().faults.lying = lying;
     }
 
-    /// While its directory is not synced, a segment that was prepared may have its name of before
-    /// again after a crash, or none.
+    /// Simulates a missing directory sync: after a crash a prepared segment may have its old name,
+    /// or be gone.
     pub fn set_names_lying(&self, lying: bool) {
         self.lock().faults.names_lying = lying;
     }
 
-    /// The write after so many more fails.
+    /// Lets `writes` more writes succeed, and fails the next.
     pub fn fail_write_after(&self, writes: u64) {
         self.lock().faults.write_after = Some(writes);
     }
 
-    /// This write, which was submitted or is next to be, fails.
+    /// Fails this write, which is pending or is the next to be submitted.
     pub fn fail_write(&self, write: LogWrite) {
         self.lock().faults.write = Some(write);
     }
 
-    /// So many writes find no room, though their segments are there.
+    /// Fails the next `writes` writes with a full disk, although their segments exist.
     pub fn set_no_room(&self, writes: u32) {
         self.lock().faults.no_room = writes;
     }
 
-    /// So many segments that do not exist cannot be made, for want of space.
+    /// Fails the next `prepares` attempts to create a segment with a full disk.
     pub fn set_full(&self, prepares: u32) {
         self.lock().faults.prepares = Some((prepares, StoreFaultKind::Full));
     }
 
-    /// The next segment that does not exist cannot be made, for this reason.
+    /// Fails the next attempt to create a segment with this kind of fault.
     pub fn fail_prepare(&self, kind: StoreFaultKind) {
         self.lock().faults.prepares = Some((1, kind));
     }
@@ -180,12 +180,12 @@ impl MemoryDisk {
         self.lock().faults.read = Some((segment, offset_bytes));
     }
 
-    /// Listing fails.
+    /// Makes listing the segments fail.
     pub fn fail_list(&self) {
         self.lock().faults.list = true;
     }
 
-    /// True if these bytes stand there, and survive.
+    /// True if these bytes are durably stored at this position.
     #[must_use]
     pub fn holds(&self, segment: SegmentNo, offset_bytes: u64, bytes: &[u8]) -> bool {
         let at = offset_bytes as usize;
@@ -194,7 +194,7 @@ impl MemoryDisk {
         held == Some(bytes)
     }
 
-    /// Rot: one bit turns.
+    /// Flips one bit, to simulate bit rot.
     pub fn flip_bit(&self, segment: SegmentNo, offset_bytes: u64, bit: u8) {
         self.lock().segment_mut(segment)[offset_bytes as usize] ^= 1 << (bit % 8);
     }
@@ -208,7 +208,7 @@ impl MemoryDisk {
         self.lock().segment_mut(segment).clone()
     }
 
-    /// The same, if there is such a segment.
+    /// The bytes of a segment, or None if it does not exist.
     #[must_use]
     pub fn segment_bytes_of(&self, segment: SegmentNo) -> Option<Arc<Vec<u8>>> {
         self.lock().segments.get(&segment).cloned()
@@ -236,7 +236,7 @@ impl MemoryDisk {
     }
 }
 
-/// The store.
+/// The [`LogStore`] of a [`MemoryDisk`].
 #[derive(Debug)]
 pub struct MemoryStore {
     disk: MemoryDisk,
@@ -299,7 +299,7 @@ impl LogStore for MemoryStore {
     }
 }
 
-/// The reader.
+/// The [`LogReader`] of a [`MemoryDisk`].
 #[derive(Debug)]
 pub struct MemoryReader {
     disk: MemoryDisk,

@@ -1,7 +1,7 @@
 //! Reads a log back and decides where it ends, or that it must not be served.
 //!
-//! Blocks follow each other without a gap, so at every step one place, one number, one chain value
-//! and one index are expected. What is found there decides:
+//! Blocks follow each other without a gap, so each step expects one position, block number, chain
+//! value and index. The bytes found there decide ("proof" is defined below the tables):
 //!
 //! | at the place expected                               | no proof later | proof later |
 //! |-----------------------------------------------------|----------------|-------------|
@@ -12,11 +12,11 @@
 //! | first sector the block's own, header damaged        | corrupt        | corrupt     |
 //! | all sectors the block's own, checksum wrong         | corrupt        | corrupt     |
 //! | whole, but chain, index, term, time or length wrong | broken         | broken      |
-//! | whole, records make no sense                        | broken         | broken      |
+//! | whole, records cannot be decoded                    | broken         | broken      |
 //! | a header of another format version, here or behind  | refused        | refused     |
 //! | whole and right (records, or a seal)                | taken          | taken       |
 //!
-//! | segments, from the point's on                       |                |
+//! | segments, from the starting point's segment on      |                |
 //! |-----------------------------------------------------|----------------|
 //! | below the point's: any, or none                     | not looked at  |
 //! | first one is not 1, and no point is given           | refused        |
@@ -24,15 +24,15 @@
 //! | too short for the point                             | refused        |
 //! | wrong length, not the last, or with a block in it   | refused        |
 //! | wrong length, and the log goes up to its beginning  | refused        |
-//! | wrong length, the last, behind the end, no block    | made again     |
-//! | right length behind the end, whatever it holds      | used as it is  |
-//! | two changed places; one copied over another         | corrupt        |
+//! | wrong length, the last, beyond the end, no block    | made again     |
+//! | right length beyond the end, whatever it holds      | used as it is  |
+//! | two swapped; one copied over another                | corrupt        |
 //! | cannot be listed or read                            | refused        |
 //!
-//! A start that met a fault before it got here (a directory that is another's, in use, read-only,
-//! or cannot be synced; no identity, or a damaged one) never read a block. A failed write or sync
-//! while running ends the process: its blocks are what the table finds. A clock that was set back
-//! changes nothing: stamps go on from the last record's.
+//! Faults of the directory itself (another node's, in use, read-only, cannot be synced, a missing
+//! or damaged identity) end a start before any block is read. A failed write or sync ends a running
+//! process, and the next start treats its blocks by the table. A clock that was set back changes
+//! nothing: timestamps continue from the last record's.
 //!
 //! *Proof of corruption.* Every block records the last block that was durable when it was issued.
 //! Suppose a block beyond the end has a valid header, an incarnation no older than the last
@@ -41,37 +41,37 @@
 //! also cover seals.
 //!
 //! *Blocks left behind by an earlier cut* are neither read as new nor taken for proof. A cut at
-//! block s happens only where s was not whole, so was not durable, so no process ever marked s or a
-//! later one durable before the cut: what is left behind proves nothing against s, however often
-//! the place is cut again. And it is never taken: what was not whole never becomes whole but by
-//! being written over; a whole block s + 1 left behind chains to the s that was cut, not to the one
-//! written in its place, and carries a lower incarnation than that one. Sectors of old blocks
-//! within a new one carry its old stamps, so they can only make it look torn, never whole.
+//! block s happens only if s was incomplete, hence never durable. So no block from before the cut
+//! marks s or a later block durable, however often that position is cut again. Nor is a leftover
+//! block ever accepted: an incomplete block stays incomplete until it is overwritten, and a
+//! complete leftover s + 1 chains to the s that was cut, not to its replacement, and has a lower
+//! incarnation than the replacement. Leftover sectors within a new block carry old stamps, so they
+//! can only make it look torn, never complete.
 //!
-//! *Blocks in a segment that is used again* have lower numbers than the block expected there, so
-//! they are neither taken nor proof. A segment is freed when a durable snapshot goes on above it,
-//! so the log had gone on above it; a segment is left only when it is full, to its last byte, with
-//! blocks that were taken, as is every segment that a cut left blocks behind in. So whatever lies
-//! in a freed segment is part of the log below the point, with numbers below the point's.
+//! *Old blocks in a recycled segment* have lower numbers than the block expected there, so they are
+//! neither accepted nor proof. A segment is freed only when a durable snapshot's log position lies
+//! in a later segment. The log leaves a segment only after filling it to its last byte with
+//! accepted blocks, which overwrite any leftovers of a cut. So a freed segment holds only blocks
+//! from before the snapshot's position.
 //!
 //! *A segment is named only after it is pre-written and synced*, so no crash leaves one of a wrong
 //! length. If the log reaches such a segment, it may have held records; if the log ends earlier, it
 //! held none. Likewise, two segments begin with the same block only if one was copied over the
 //! other.
 //!
-//! *What clients wrote is not taken for a block.* No unit within a block begins as a header does
-//! (block.rs sees to it), and what a newer version wrote carries stamps that are not older than the
-//! block expected.
+//! *Client data is never taken for a block.* No unit within a block begins with the header magic
+//! (block.rs ensures that), and a header of a newer version counts only if its stamp is not older
+//! than the expected block.
 //!
 //! Inputs -> outputs: a [`LogReader`] -> records, in order, and [`Recovered`], or [`Refusal`].
 //! Invariants: a record is handed out only from a block that is whole and follows the one before.
 //! Reading changes nothing. The same bytes give the same answer.
 //! Limits: a block is at most [`BLOCK_BYTES_MAX`]; no allocation per record or block.
-//! Not here: repair, what a snapshot is (it keeps a [`LogPoint`]), whether what was read is
-//! durable: the rim syncs the segments and their names before they are scanned.
-//! Assumed: a sector is written whole or not at all. Rot of the very last blocks that also makes
-//! them look torn cannot be told from a tear until a later block marks them durable; the seal
-//! keeps that time short. The same holds for the loss of the last segments, all of them.
+//! Not here: repair; snapshots (each stores a [`LogPoint`]); making the bytes that are read durable
+//! (the I/O layer syncs the segments and their names before the scan).
+//! Assumed: a sector is written whole or not at all. Corruption that makes the last blocks look
+//! torn cannot be told from a torn write until a later block marks them durable; the seal block
+//! keeps that time short. The same holds if the last segments are lost entirely.
 
 mod layout;
 mod member;
@@ -100,12 +100,12 @@ pub use point::{LogPoint, LogPointBytes};
 pub use refusal::{Breach, Corruption, Place, Refusal};
 use window::Window;
 
-/// What was cut off the end: never durable, so never acknowledged. For the operator's log.
+/// A torn tail that recovery cut off: never durable, so never acknowledged. For the operator's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cut {
     /// The first block that is not whole.
     pub place: Place,
-    /// Blocks behind it that were issued and are not reached any more.
+    /// The number of later blocks that were issued and are dropped with it.
     pub later_blocks: u64,
 }
 
@@ -120,24 +120,23 @@ impl core::fmt::Display for Cut {
     }
 }
 
-/// What is read, in order.
+/// An event of a log scan, in log order.
 #[derive(Clone, Copy, Debug)]
 pub enum Step<'r> {
-    /// A record.
     Record(&'r LogRecord),
-    /// The log goes on from here: what was handed out behind this record is not part of it. If a
-    /// snapshot stands for all up to here, nothing is that was handed out.
+    /// The log is truncated to `last`: records returned after it are void. With `behind_snapshot`,
+    /// a snapshot replaces the log and all records returned so far are void.
     Truncation {
-        /// The record.
+        /// The log's new last record.
         last: Stamp,
         behind_snapshot: bool,
     },
-    /// Behind each block: of what was handed out, all up to here is decided. No later truncation
-    /// takes it back.
+    /// Follows each block: the returned records up to this index are committed, and no later
+    /// truncation removes them.
     Decided(Index),
 }
 
-/// A log that was read to its end. Counts are of what was read, from the point given on.
+/// The result of reading a log to its end. Counts are from the starting point on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Recovered {
     /// Place and number of the next block, index of the next record.
@@ -146,7 +145,7 @@ pub struct Recovered {
     pub chain: u64,
     /// Stamp of the last record.
     pub last: Stamp,
-    /// Of the last block.
+    /// The incarnation that wrote the last block.
     pub incarnation: u64,
     /// Highest durable mark that a block carries.
     pub marked: LogPosition,
@@ -154,28 +153,27 @@ pub struct Recovered {
     pub commit: Index,
     /// Highest incarnation seen, in blocks that were cut as well.
     pub incarnation_max: u64,
-    /// Blocks, seals among them.
+    /// The number of blocks, seals included.
     pub blocks: u64,
-    /// Seals.
     pub seals: u64,
-    /// Records.
     pub records: u64,
-    /// Whole segments that are there, from the point's on.
+    /// The number of full-length segments, from the starting point's segment on.
     pub segments: u64,
-    /// Whole segments behind the end's: they can be used as they are.
+    /// The number of full-length segments after the log's end, which can be used as they are.
     pub spare_segments: u64,
     /// A segment of wrong length that the log does not reach: to be removed, and made again.
     pub unprepared: Option<SegmentNo>,
     /// What was cut off, if anything.
     pub cut: Option<Cut>,
-    /// What was damaged, if anything: a member's log ends before it, and is unsure.
+    /// The damaged block, if any. A member's log then ends before it, and may lack acknowledged
+    /// records.
     pub damaged: Option<Damaged>,
     /// As [`LogPoint::floor`].
     pub floor: LogId,
 }
 
 impl Recovered {
-    /// Nothing but a point to go on from.
+    /// The result of a scan that has read nothing after `point`.
     fn at(point: &LogPoint) -> Self {
         Self {
             end: point.end,
@@ -211,7 +209,7 @@ impl Recovered {
         }
     }
 
-    /// Where a journal goes on.
+    /// The state from which a journal continues this log.
     ///
     /// # Errors
     /// [`Refusal::Incarnation`] if the log has already seen this incarnation or a later one.
@@ -263,7 +261,7 @@ pub fn scan<R: LogReader>(
     Ok(found)
 }
 
-/// Room for a block's bytes without stamps.
+/// Allocates a buffer for the largest block without its stamps.
 pub(crate) fn room() -> Box<[u8]> {
     vec![0; BLOCK_BYTES_MAX / SECTOR_BYTES * SECTOR_ROOM_BYTES].into_boxed_slice()
 }
@@ -273,7 +271,7 @@ struct Scan<'r, R> {
     /// A block's bytes without stamps.
     room: Box<[u8]>,
     segment_bytes: u64,
-    /// The last that is whole; below the point's if there is none.
+    /// The last full-length segment; below the starting point's segment if there is none.
     last_segment: SegmentNo,
     unprepared: Option<SegmentInfo>,
     point: LogPoint,
@@ -297,7 +295,7 @@ impl<'r, R: LogReader> Scan<'r, R> {
         Ok(Self { window, room, segment_bytes, last_segment, unprepared, point: *from, found })
     }
 
-    /// Reads to the end, and looks whether it is one.
+    /// Reads all blocks, then checks that the apparent end is not caused by corruption.
     fn read(&mut self, visit: &mut impl FnMut(Step<'_>)) -> Result<(), Refusal> {
         while self.is_there() && self.take_block(visit)? {}
         if let Some(info) = self.unprepared.filter(|_| !self.is_there()) {
@@ -307,7 +305,8 @@ impl<'r, R: LogReader> Scan<'r, R> {
         self.look_for_a_copy()
     }
 
-    /// Goes to the next segment at the end of one. False if it is not there.
+    /// Moves to the next segment at the end of one. False if the next block's segment does not
+    /// exist.
     fn is_there(&mut self) -> bool {
         let next = self.point.next_place(self.segment_bytes);
         if next.segment <= self.last_segment {
@@ -365,8 +364,8 @@ impl<'r, R: LogReader> Scan<'r, R> {
         Ok(found)
     }
 
-    /// Looks behind the end for proof that the block expected there was durable, and for what is
-    /// cut off.
+    /// Scans beyond the end for proof that the expected block was durable, and counts the blocks
+    /// that are cut off.
     fn look_ahead(&mut self) -> Result<(), Refusal> {
         if !self.is_there() {
             return Ok(());
@@ -406,8 +405,8 @@ impl<'r, R: LogReader> Scan<'r, R> {
         Ok(())
     }
 
-    /// An end at the beginning of a segment is none if that segment is a copy of another: what it
-    /// held is gone.
+    /// Refuses a log that ends at the start of a segment which is a copy of another: the segment's
+    /// own blocks were overwritten.
     fn look_for_a_copy(&mut self) -> Result<(), Refusal> {
         let place = self.point.end;
         if place.offset_bytes > 0 || !self.is_there() {
@@ -439,7 +438,7 @@ impl<'r, R: LogReader> Scan<'r, R> {
     }
 }
 
-/// The bytes at a place, all of them.
+/// Returns exactly `len` bytes at `place`, or a refusal if the segment is shorter.
 pub(crate) fn view<'w, R: LogReader>(
     window: &'w mut Window<R>,
     place: &Place,

@@ -28,10 +28,10 @@ use alloc::boxed::Box;
 use gavel_contract::LogReader;
 use gavel_types::{Index, LogRecord};
 
-/// Least that is read at a time. A block of one order has a quarter of it.
+/// The minimum read size: four times a block with a single order.
 const READ_BYTES_MIN: usize = 16 * 1_024;
 
-/// Follows a log.
+/// A reader of a log that is still being written.
 pub struct Tail<R> {
     window: Window<R>,
     room: Box<[u8]>,
@@ -55,7 +55,7 @@ impl Limit {
         }
     }
 
-    /// What it is if a block is not whole that should be.
+    /// The corruption to report if a block within this limit is incomplete.
     const fn broken(self) -> Corruption {
         match self {
             Self::Record(durable) => Corruption::Live { durable },
@@ -64,18 +64,18 @@ impl Limit {
     }
 }
 
-/// What was made of the bytes at the point.
+/// The result of reading the block at the current point.
 enum Found {
     /// A whole block, all of it durable.
     Taken(BlockFields),
     /// A block that reaches beyond what is durable.
     Later,
-    /// None that is whole.
+    /// No intact block. Holds the refusal to report if reading again gives the same.
     Nothing(Refusal),
 }
 
 impl<R: LogReader> Tail<R> {
-    /// Goes on from a point of the log that the reader reads.
+    /// Creates a reader that starts at the point `from`.
     ///
     /// # Panics
     /// If `segment_bytes` is not a multiple of 4,096, or the point lies in no such segment.
@@ -92,7 +92,7 @@ impl<R: LogReader> Tail<R> {
         Self { window, room: room(), segment_bytes, read_bytes, point: from }
     }
 
-    /// Goes on from another point of the same log.
+    /// Moves to another point of the same log.
     ///
     /// # Panics
     /// As [`Tail::new`].
@@ -102,18 +102,18 @@ impl<R: LogReader> Tail<R> {
         self.point = to;
     }
 
-    /// Where it is: all records before are handed out, none behind.
+    /// The current position: all earlier records were returned, and no later one.
     #[must_use]
     pub const fn point(&self) -> LogPoint {
         self.point
     }
 
-    /// Takes the next block if all of it is durable, and hands out its records. None if there is
-    /// nothing durable that was not handed out, or no whole block of it.
+    /// Reads the next block if all of it is durable, and visits its records. None if there is no
+    /// further block that is entirely durable.
     ///
     /// # Errors
-    /// [`Refusal`] if what is durable cannot be read, or is not what it should be. Records of that
-    /// block may have been handed out; the point is where it was. Not to be tried again.
+    /// [`Refusal`] if a durable block cannot be read or is invalid. Some of its records may have
+    /// been visited; the point is unchanged. Do not retry.
     pub fn next(
         &mut self,
         durable: Index,
@@ -129,8 +129,8 @@ impl<R: LogReader> Tail<R> {
         })
     }
 
-    /// Takes the next block of a member's log, if it is durable: `blocks` is the number of the last
-    /// that is. None if there is no other.
+    /// Reads the next block of a member's log, if it is durable; otherwise returns None. `blocks`
+    /// is the number of the last durable block.
     ///
     /// # Errors
     /// As [`Tail::next`].
@@ -157,7 +157,7 @@ impl<R: LogReader> Tail<R> {
         {
             return Ok(Some(fields));
         }
-        // What was read was read too early, or does not reach so far.
+        // The buffer was filled before the block was written, or ends too soon: read again.
         self.read_bytes = if ahead > 0 { self.read_bytes / 2 } else { self.read_bytes * 2 };
         self.read_bytes = self.read_bytes.clamp(READ_BYTES_MIN, READ_BYTES);
         self.window.forget(self.read_bytes);

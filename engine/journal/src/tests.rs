@@ -1,4 +1,4 @@
-//! Tests of the whole room, and what all its tests share.
+//! Tests of the whole crate, and the fixtures that all its tests share.
 
 mod fixture;
 mod fixtures;

@@ -47,7 +47,7 @@ pub const VOTE_SLOT_BYTES: usize = 2 * UNIT_BYTES;
 /// Bytes of the file.
 pub const VOTE_FILE_BYTES: usize = 2 * VOTE_SLOT_BYTES;
 
-/// A copy. One sector: it is written whole or not at all.
+/// One copy of a record. It fills one sector, so it is written atomically.
 #[derive(Clone, Copy, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
 #[repr(C)]
 struct Copy {
@@ -66,18 +66,18 @@ struct Copy {
 
 const _: () = assert!(size_of::<Copy>() == SECTOR_BYTES);
 
-/// What is kept.
+/// A record of the vote file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct VoteRecord<'a> {
-    /// From 1; each is one more than the one before.
+    /// The record's number, consecutive from 1.
     pub seq: u64,
-    /// How far the log was durable when it was made.
+    /// How far the log was durable when the record was made.
     pub mark: DurableMark,
-    /// The vote, in whatever form.
+    /// The vote and related state, opaque to this crate.
     pub body: &'a [u8],
 }
 
-/// Something was kept, and cannot be read.
+/// The newest record of the vote file may be lost: no copy of it can be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct VoteLost;
 

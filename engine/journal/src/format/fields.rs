@@ -15,15 +15,15 @@ use zerocopy::IntoBytes;
 /// How far a log was durable when a block was issued.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DurableMark {
-    /// Records up to here.
+    /// The last durable record.
     pub position: LogPosition,
-    /// Blocks up to here. Says more than the records do: a seal has none.
+    /// The last durable block. More precise than `position`, because a seal has no records.
     pub block_seq: u64,
 }
 
 impl DurableMark {
-    /// The mark that [`crate::Journal::tell_marks`] tells by a watermark, for a vote. It names no
-    /// record: what a vote vouches for is blocks.
+    /// Decodes the watermark that [`crate::Journal::tell_marks`] publishes, for the vote file. The
+    /// mark names only a block, and no record.
     #[must_use]
     pub const fn told(by: LogPosition) -> Self {
         let position = LogPosition { generation: by.generation, index: Index(0) };
@@ -34,44 +34,42 @@ impl DurableMark {
 /// A block's header as values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BlockFields {
-    /// Which block.
     pub name: BlockName,
-    /// What it is for.
     pub kind: BlockKind,
-    /// Of all its records.
+    /// The term of all records in the block.
     pub term: Term,
-    /// Of its first record; of the next one if it has none (behind a truncation, as it says).
+    /// The index of the first record; in a block without records, of the log's next record.
     pub first_index: Index,
-    /// Records.
+    /// The number of records.
     pub count: u32,
     /// Bytes of records.
     pub payload_bytes: u32,
-    /// UTC of its first record; of the last one before it if it has none.
+    /// The UTC time of the first record; in a block without records, of the log's last record.
     pub time_base: Nanos,
-    /// How far the log was durable when it was issued.
+    /// How far the log was durable when the block was issued.
     pub durable: DurableMark,
-    /// `commit` as known when it was issued.
+    /// The commit index as known when the block was issued.
     pub commit: Index,
-    /// Digest of every block before it.
+    /// A digest of all earlier blocks.
     pub chain: u64,
     /// CRC32C of the records, without stamps.
     pub payload_crc: u32,
 }
 
 impl BlockFields {
-    /// Bytes on disk.
+    /// The block's size on disk.
     #[must_use]
     pub const fn block_bytes(&self) -> usize {
         block_bytes_for(self.payload_bytes as usize)
     }
 
-    /// Index of its last record; of the last one before it if it has none.
+    /// The index of the block's last record; in a block without records, of the log's last record.
     #[must_use]
     pub const fn last_index(&self) -> Index {
         Index(self.first_index.0 + self.count as u64 - 1)
     }
 
-    /// `chain` of the block after it. Mixed, not hashed: it finds accidents, not forgeries.
+    /// The `chain` of the next block. Not cryptographic: it detects accidents, not forgeries.
     #[must_use]
     pub fn chain_after(&self) -> u64 {
         let header_crc = self.header().header_crc.get();
@@ -165,7 +163,8 @@ impl BlockFields {
     }
 }
 
-/// Every bit of the word moves about half of the result's (Steele, Lea, Flood 2014: SplitMix64).
+/// The SplitMix64 finaliser: each input bit flips about half of the result (Steele, Lea, Flood
+/// 2014).
 const fn mix(word: u64) -> u64 {
     let word = (word ^ (word >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let word = (word ^ (word >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);

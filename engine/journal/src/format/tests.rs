@@ -1,4 +1,4 @@
-//! The format does not change unseen.
+//! Tests that pin the on-disk format, so that it cannot change unnoticed.
 
 use super::{
     BlockName, HEADER_BYTES, Probe, RECORD_HEAD_BYTES, SECTOR_BYTES, SectorStamp, UNIT_BYTES,
@@ -20,7 +20,7 @@ fn a_block_s_bytes_are_those_of_version_1() {
         assert_eq!(sector[..8], (5_u64 << 40 | 1).to_le_bytes());
     }
     assert_eq!(&block[8..16], b"GAVELWAL");
-    // Version 1, kind 1, two records; then their bytes, and the block's.
+    // Version 1, kind 1, two records; then the payload size and the block size.
     assert_eq!(word(8), 2 << 32 | 1 << 16 | 1);
     assert_eq!(word(16), (UNIT_BYTES as u64) << 32 | u64::from(placed.fields.payload_bytes));
     // Number, incarnation, term, first index, time of the first record.
@@ -28,7 +28,7 @@ fn a_block_s_bytes_are_those_of_version_1() {
     // Durable index and block, commit, generation.
     assert_eq!([64, 72, 80, 88].map(word), [0, 0, 0, 0]);
     assert_eq!(word(96), super::CHAIN_ORIGIN);
-    // First record: its length leads, its time is the base.
+    // The first record: its length comes first, and its time delta is 0.
     let command = image.records[0].command;
     assert_eq!(word(HEADER_BYTES) as u16, command.len);
     assert_eq!((word(HEADER_BYTES) >> 32) as u32, command.session.0);
@@ -37,14 +37,14 @@ fn a_block_s_bytes_are_those_of_version_1() {
     let body = 8 + HEADER_BYTES + RECORD_HEAD_BYTES;
     let len = usize::from(command.len);
     assert_eq!(block[body..body + len], command.body[..len]);
-    // The whole of it, so that no change goes unseen.
+    // A checksum of the whole block catches any other change.
     assert_eq!(crc32c::crc32c(&block), GOLDEN_CRC);
 }
 
 const GOLDEN_CRC: u32 = 3_379_716_198;
 
 #[test]
-fn what_is_left_of_a_block_is_zero() {
+fn a_blocks_padding_is_zero() {
     let mut image = Image::new(1);
     let placed = image.block(2);
     let block = image.disk.bytes(SegmentNo(1))[..UNIT_BYTES].to_vec();
@@ -79,7 +79,7 @@ fn stamps_are_compared_by_distance() {
 }
 
 #[test]
-fn a_header_under_another_block_s_stamp_is_none() {
+fn a_header_with_another_blocks_stamp_is_invalid() {
     let mut image = Image::new(1);
     image.block(2);
     let mut sector = image.disk.bytes(SegmentNo(1))[..SECTOR_BYTES].to_vec();
@@ -90,7 +90,7 @@ fn a_header_under_another_block_s_stamp_is_none() {
 }
 
 #[test]
-fn every_block_can_be_shown_the_bad_ones_too() {
+fn inspection_lists_every_block_including_damaged_ones() {
     let mut image = Image::new(2);
     image.block(3);
     let torn = image.block(100);

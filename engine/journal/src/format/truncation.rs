@@ -16,17 +16,17 @@ use gavel_types::{Index, LogId, Term};
 use zerocopy::little_endian::U64;
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 
-/// What a truncation says besides its header.
+/// The payload of a truncation block.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TruncationFields {
     /// Upper bound of the records that this node may have acknowledged before damage; the origin if
     /// there was none. Until the log reaches it again, the log is *unsure*.
     pub floor: LogId,
-    /// Records up to the one named are in a snapshot, and need not be in the log.
+    /// True if a snapshot holds the records up to the new last one, so the log need not have them.
     pub behind_snapshot: bool,
 }
 
-/// Bytes of a truncation behind its header.
+/// The on-disk form of [`TruncationFields`].
 #[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
 #[repr(C)]
 pub(crate) struct TruncationBytes {
@@ -53,7 +53,7 @@ impl From<TruncationFields> for TruncationBytes {
 }
 
 impl TruncationBytes {
-    /// The values, if they hold together.
+    /// Decodes the fields. None if they are invalid.
     pub(crate) fn fields(&self) -> Option<TruncationFields> {
         let floor =
             LogId { term: Term(self.floor_term.get()), index: Index(self.floor_index.get()) };

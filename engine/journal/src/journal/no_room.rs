@@ -4,22 +4,22 @@
 //! when blocks are shared with a copy (XFS after `cp`), or after a quota was lowered.
 //!
 //! Inputs -> outputs: refusals of the store -> the same writes again, every `full_retry_ms`.
-//! Invariants: a block keeps its place, its buffer and its bytes until it is written. While one
-//! waits no other is begun, and intake is stopped.
-//! Limits: as many as are in flight.
+//! Invariants: a block keeps its position, its buffer and its bytes until it is written. While it
+//! waits, no other block is begun and intake is stopped.
+//! Limits: at most all blocks in flight wait for a retry.
 //! Not here: a write or a sync that failed for another reason, which is final.
 
 use super::Journal;
 use gavel_contract::{LogStore, LogWrite};
 use gavel_types::Nanos;
 
-/// Whether a block in flight found no room.
+/// Whether the write of a block in flight found the disk full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Refused {
     Never,
-    /// It waits to be written again.
+    /// The write was refused at this time, and waits for a retry.
     At(Nanos),
-    /// It is being written again.
+    /// The write was refused earlier, and its retry is in flight.
     Before,
 }
 
@@ -32,7 +32,7 @@ impl<S: LogStore> Journal<S> {
         block.refused = Refused::At(now);
     }
 
-    /// Writes again what has waited for long enough.
+    /// Retries the refused writes whose delay has passed.
     pub(super) fn write_again(&mut self, now: Nanos) -> usize {
         if self.refused == 0 {
             return 0;

@@ -1,4 +1,4 @@
-//! Which segments are there to be written, and where the next block goes.
+//! Tracks which segments are ready for writing, and where the next block goes.
 //!
 //! Inputs -> outputs: what the store says of segments -> the place of the next block, and which
 //! segment to ask for.
@@ -15,23 +15,23 @@ use gavel_types::Nanos;
 /// Whether records can be taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Intake {
-    /// They can.
+    /// Records can be taken.
     Go,
-    /// They can soon: a segment is being made.
+    /// Records must wait briefly, while a segment is being prepared.
     Wait,
-    /// They cannot: there is no space.
+    /// Records cannot be taken, because the disk is full.
     Stop,
 }
 
-/// What became of the last segment asked for.
+/// The state of the last request to prepare a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Asking {
     Nothing,
-    /// There is no answer yet; `refused` if the answer before was "no space".
+    /// The request is pending; `refused` if the previous one found the disk full.
     Asked {
         refused: bool,
     },
-    /// There was no space then.
+    /// The request found the disk full at `when`.
     Refused {
         when: Nanos,
     },
@@ -44,8 +44,8 @@ pub(super) struct Segments {
     /// Place of the next block.
     segment: SegmentNo,
     offset_bytes: u64,
-    /// The newest segment that is ready. At the start none is: the store is asked for those that
-    /// are there already as well, so that it has them open.
+    /// The newest segment that is ready. At the start none is: existing segments are requested too,
+    /// so that the store opens them.
     ready: SegmentNo,
     asking: Asking,
 }
@@ -72,7 +72,7 @@ impl Segments {
         segments
     }
 
-    /// Bytes of the largest block that has a place now.
+    /// The bytes left in the current segment; 0 if it is not ready yet.
     pub(super) fn room_bytes(&self) -> usize {
         if self.ready < self.segment {
             return 0;
@@ -80,7 +80,7 @@ impl Segments {
         usize::try_from(self.segment_bytes - self.offset_bytes).unwrap_or(usize::MAX)
     }
 
-    /// Takes the place of a block.
+    /// Reserves space for a block, and returns its segment and offset.
     pub(super) fn place(&mut self, len_bytes: usize) -> (SegmentNo, u64) {
         assert!(len_bytes <= self.room_bytes(), "a block is made to fit");
         let place = (self.segment, self.offset_bytes);
@@ -125,7 +125,7 @@ impl Segments {
         self.ready = segment;
     }
 
-    /// Returns the fault if it is not one that may pass.
+    /// Records a failed preparation. Returns the fault if it is fatal: anything but a full disk.
     pub(super) fn failed(
         &mut self,
         segment: SegmentNo,
@@ -142,7 +142,7 @@ impl Segments {
         assert_eq!(segment.0, self.ready.0 + 1, "the answer is to what was asked");
     }
 
-    /// Whether there is room, and if not, why.
+    /// Whether records can be taken now, and if not, why.
     pub(super) fn intake(&self) -> Intake {
         if self.room_bytes() > 0 {
             return Intake::Go;

@@ -20,7 +20,7 @@ fn read_back(rig: &Rig) -> usize {
 }
 
 #[test]
-fn it_is_called_journal() {
+fn the_agent_is_named_journal() {
     assert_eq!(Rig::fresh(&plan()).journal.name(), "journal");
 }
 
@@ -36,7 +36,7 @@ fn nothing_is_taken_before_a_segment_is_there() {
 }
 
 #[test]
-fn what_waits_becomes_one_block_and_the_next_gathers_meanwhile() {
+fn waiting_records_form_one_block_while_others_are_in_flight() {
     let mut rig = ready();
     rig.push(&records_of(1, 1));
     rig.cycle(0);
@@ -45,7 +45,7 @@ fn what_waits_becomes_one_block_and_the_next_gathers_meanwhile() {
     rig.push(&records_of(7, 1));
     rig.cycle(0);
     assert_eq!(rig.journal.counts().blocks, 3);
-    // Three are in flight, all that the plan allows: what comes now waits, and is one block.
+    // Three blocks are in flight, the plan's maximum, so further records wait and form one block.
     for first in [8, 18, 28] {
         rig.push(&records_of(first, 10));
         assert_eq!(rig.cycle(0), 0);
@@ -285,14 +285,14 @@ fn a_disk_that_is_full_for_a_while_is_not_noticed_while_there_is_room() {
 }
 
 #[test]
-fn a_block_that_finds_no_room_stops_intake_and_is_written_when_there_is() {
+fn a_write_to_a_full_disk_stops_intake_and_is_retried() {
     let mut rig = ready();
     rig.push(&records_of(1, 2));
     rig.settle();
     rig.disk.set_no_room(3);
     rig.push(&records_of(3, 2));
     rig.cycle(0);
-    // One that was on its way meanwhile may be written, and is not durable before the first.
+    // A later block may be written meanwhile, but is not durable before the refused one.
     rig.push(&records_of(5, 2));
     rig.cycle(0);
     complete(&rig, 0);
@@ -428,7 +428,7 @@ fn a_plan_that_does_not_fit_the_store_is_a_bug() {
     let _ = Journal::new(&large, disk.store(1, 4_096), JournalStart::empty(1), links);
 }
 
-/// Nothing is given up.
+/// A floor that frees no segment.
 fn no_floor() -> Counter<SegmentNo> {
     counter().1
 }

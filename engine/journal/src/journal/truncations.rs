@@ -1,7 +1,7 @@
 //! Writes the truncations of a member's log.
 //!
 //! Inputs -> outputs: truncations from a ring, in order with the records -> the truncation that is
-//! due; what a block may say of what is durable.
+//! due; the durable mark for the next block.
 //! Invariants: a truncation takes effect exactly between the records around it. From then on the
 //! durable mark is of the new generation, covers no truncated record, and does not advance until
 //! the truncation itself is durable (SAFETY 1, 3).
@@ -15,15 +15,15 @@ use gavel_contract::LogStore;
 use gavel_link::{LogPosition, Reader};
 use gavel_types::Stamp;
 
-/// The log goes on from here.
+/// A request to truncate the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogTruncation {
-    /// Takes effect when so many records were put into the journal's ring before it.
+    /// The truncation takes effect after this many records of the journal's ring.
     pub after_records: u64,
-    /// The last record of the log from now on; with a time that no record before it exceeds.
+    /// The log's new last record. Its time is at least that of every earlier record.
     pub last: Stamp,
-    /// A snapshot that is durable stands for all records up to that one. Otherwise the log has
-    /// them, and is cut behind it.
+    /// True if a durable snapshot replaces all records up to `last`. Otherwise the log has them,
+    /// and is cut after `last`.
     pub behind_snapshot: bool,
 }
 
@@ -32,13 +32,13 @@ pub struct LogTruncation {
 pub(super) struct Truncations {
     /// None for a log that is never truncated.
     ring: Option<Reader<LogTruncation>>,
-    /// The first block says that the log is unsure.
+    /// True if the first block must be a truncation that records the log's damage.
     mends: bool,
     /// As [`crate::LogPoint::floor`].
     floor: LogId,
-    /// Of the log as it is now.
+    /// The log's current generation.
     generation: u32,
-    /// What blocks may say of the new generation while its truncation is on its way.
+    /// The durable mark for blocks of the new generation while the truncation is in flight.
     mark: LogPosition,
 }
 
@@ -53,7 +53,7 @@ impl Truncations {
         next.map_or(u64::MAX, |truncation| truncation.after_records - taken)
     }
 
-    /// The truncation that is due after so many records.
+    /// The truncation that is due after `taken` records, if any.
     fn due(&mut self, taken: u64, last: Stamp) -> Option<LogTruncation> {
         if self.mends {
             return Some(LogTruncation { after_records: 0, last, behind_snapshot: false });
@@ -63,7 +63,7 @@ impl Truncations {
         (next.after_records == taken).then_some(*next)
     }
 
-    /// The log is as long as it ever was.
+    /// Clears `floor` once the log has regained the length that it had before the damage.
     pub(super) fn pass(&mut self, last: Stamp) {
         if LogId::from(last) >= self.floor {
             self.floor = LogId::ORIGIN;
@@ -76,10 +76,10 @@ impl Truncations {
 }
 
 impl<S: LogStore> Journal<S> {
-    /// Truncates the log where this ring says.
+    /// Sets the ring from which the journal reads truncations.
     ///
     /// # Panics
-    /// If records were taken.
+    /// If the journal has already taken records.
     pub fn follow_truncations(&mut self, truncations: Reader<LogTruncation>) {
         assert_eq!(
             self.counts.records, 0,
@@ -88,12 +88,12 @@ impl<S: LogStore> Journal<S> {
         self.truncations.ring = Some(truncations);
     }
 
-    /// The generation of what is issued now.
+    /// The generation of a block that is issued now.
     pub(super) fn generation(&self) -> u32 {
         self.truncations.generation
     }
 
-    /// What a block that is issued now says of what is durable.
+    /// The durable mark to put into a block that is issued now.
     pub(super) fn mark(&self) -> DurableMark {
         let position = match self.durable.position.generation == self.truncations.generation {
             true => self.durable.position,
@@ -102,7 +102,8 @@ impl<S: LogStore> Journal<S> {
         DurableMark { position, ..self.durable }
     }
 
-    /// Issues the truncation that is due, if there is one and room for it.
+    /// Issues the truncation that is due, if any. The caller has checked that a block can be
+    /// issued.
     pub(super) fn truncate_if_due(&mut self) -> bool {
         let last = self.builder.last();
         let Some(truncation) = self.truncations.due(self.counts.records, last) else {

@@ -1,8 +1,8 @@
 //! The simulated disk: durable bytes, writes in flight, and faults.
 //!
 //! Inputs -> outputs: operations -> completions and bytes.
-//! Invariants: bytes reach `segments` only when they are durable. A segment that is taken for a new
-//! one keeps what it holds; until the directory is synced a crash may leave it its old name.
+//! Invariants: bytes reach `segments` only when they are durable. A recycled segment keeps its old
+//! content; until the directory is synced, a crash may restore its old name.
 //! Not here: buffers, handles.
 
 use super::files::Files;
@@ -15,7 +15,7 @@ use alloc::vec::Vec;
 use gavel_contract::{LogDone, LogWrite, SegmentNo, StoreFault, StoreFaultKind};
 use std::sync::Arc;
 
-/// Writes whose memory is kept for others.
+/// Most write buffers that are kept for reuse.
 const SPARE_MAX: usize = 8;
 
 #[derive(Clone, Debug)]
@@ -31,7 +31,7 @@ pub(super) struct Faults {
     pub(super) names_lying: bool,
     pub(super) write_after: Option<u64>,
     pub(super) write: Option<LogWrite>,
-    /// Writes that find no room.
+    /// The number of further writes that find the disk full.
     pub(super) no_room: u32,
     pub(super) prepares: Option<(u32, StoreFaultKind)>,
     pub(super) read: Option<(SegmentNo, u64)>,
@@ -41,19 +41,19 @@ pub(super) struct Faults {
 #[derive(Debug)]
 pub(super) struct Disk {
     segment_bytes: u64,
-    /// What survives. Shared with the disks that crashes left, until one writes.
+    /// The durable bytes. Shared copy-on-write with the disks that `crash` returned.
     pub(super) segments: BTreeMap<SegmentNo, Arc<Vec<u8>>>,
-    /// Removed, and perhaps there again after a crash: the directory was not synced since.
+    /// Removed segments that a crash may bring back, because the directory was not synced since.
     removed: BTreeMap<SegmentNo, Arc<Vec<u8>>>,
-    /// Names that a disk which lies about them may lose: of before, if any, and of now.
+    /// Renames and creations that a crash may undo: the old name, if any, and the new one.
     unsynced: Vec<(Option<SegmentNo>, SegmentNo)>,
     pub(super) files: Files,
-    /// In the order of submission.
+    /// Pending operations, in the order of submission.
     pub(super) pending: Vec<Operation>,
-    /// Completed, or failed, and perhaps lost in a crash.
+    /// Completed or failed writes that a crash may lose.
     volatile: VecDeque<(LogWrite, Vec<u8>)>,
     done: VecDeque<LogDone>,
-    /// Memory of writes that are done, for those to come.
+    /// Buffers of completed writes, for reuse.
     spare: Vec<Vec<u8>>,
     pub(super) pace: Pace,
     pub(super) faults: Faults,
@@ -107,7 +107,7 @@ impl Disk {
         self.done.pop_front()
     }
 
-    /// Completes one operation. False if there is none of that number, or nothing moves.
+    /// Completes the pending operation at `which`. False if there is none, or the disk is stalled.
     pub(super) fn complete(&mut self, which: usize) -> bool {
         if self.faults.stalled || which >= self.pending.len() {
             return false;
@@ -125,7 +125,7 @@ impl Disk {
     fn complete_write(&mut self, write: LogWrite, bytes: Vec<u8>) -> LogDone {
         if self.faults.no_room > 0 {
             self.faults.no_room -= 1;
-            // Some of it may have found a place.
+            // A write that finds the disk full may still write some sectors.
             self.apply(&write, &bytes, |sector| sector % 2 == 0);
             return LogDone::NoRoom(write);
         }
@@ -172,7 +172,7 @@ impl Disk {
         }
         let from = self.freed(free_below).next();
         self.name(from, segment);
-        // The directory is synced here, or is said to be.
+        // The directory is synced here, unless the disk lies about that.
         if self.faults.names_lying {
             self.unsynced.push((from, segment));
         } else {
@@ -192,13 +192,13 @@ impl Disk {
         self.segments.get(&segment).is_some_and(|there| there.len() == bytes)
     }
 
-    /// Segments that can be taken for new ones, oldest first.
+    /// Segments that can be recycled, oldest first.
     fn freed(&self, free_below: SegmentNo) -> impl Iterator<Item = SegmentNo> + '_ {
         let below = self.segments.range(..free_below).map(|(segment, _)| *segment);
         below.filter(|segment| self.is_whole(*segment))
     }
 
-    /// Gives a segment its name: one of zeros, or one that had another.
+    /// Creates the segment `to`, by renaming `from` or else filled with zeros.
     fn name(&mut self, from: Option<SegmentNo>, to: SegmentNo) {
         let zeros = || Arc::new(vec![0; self.segment_bytes as usize]);
         let bytes = from.and_then(|from| self.segments.remove(&from)).unwrap_or_else(zeros);
@@ -219,15 +219,15 @@ impl Disk {
         copy
     }
 
-    /// Where a write goes. (A segment that was taken away while a write was on its way, which no
-    /// journal does, takes nothing.)
+    /// The bytes that a write targets. None if the segment was removed meanwhile, which no journal
+    /// does.
     fn room(&mut self, write: &LogWrite, bytes: usize) -> Option<&mut [u8]> {
         let at = write.offset_bytes as usize;
         let segment = self.segments.get_mut(&write.segment)?;
         Some(&mut Arc::make_mut(segment)[at..at + bytes])
     }
 
-    /// Writes all of it.
+    /// Applies a whole write.
     fn put(&mut self, write: &LogWrite, bytes: &[u8]) {
         if let Some(to) = self.room(write, bytes.len()) {
             to.copy_from_slice(bytes);
@@ -243,7 +243,7 @@ impl Disk {
         }
     }
 
-    /// What is left if the host fails now.
+    /// Returns the disk as a host failure now could leave it.
     pub(super) fn crash(&self, random: &mut Random) -> Self {
         let files = self.files.crash(random);
         let segments = self.segments.clone();
@@ -268,7 +268,7 @@ impl Disk {
         left
     }
 
-    /// What surely survives.
+    /// Returns the disk with only the data that is certain to survive a crash.
     pub(super) fn least(&self) -> Self {
         let (segments, files) = (self.segments.clone(), self.files.least());
         let mut left = Self { segments, files, ..Self::new(self.segment_bytes) };
@@ -278,27 +278,27 @@ impl Disk {
         left
     }
 
-    /// A segment has its name of before again, or is gone.
+    /// Undoes a segment's rename or creation.
     fn unname(&mut self, from: Option<SegmentNo>, to: SegmentNo) {
         if let (Some(bytes), Some(from)) = (self.segments.remove(&to), from) {
             self.segments.entry(from).or_insert(bytes);
         }
     }
 
-    /// A write that was on its way: kept, lost, or torn. (Writes on their way never overlap, so
-    /// their order among each other leaves no trace.)
+    /// Applies an unfinished write at a crash: kept, lost, or torn. Such writes never overlap, so
+    /// their order does not matter.
     fn land(&mut self, write: &LogWrite, bytes: &[u8], random: &mut Random) {
         match random.below(4) {
             0 => {}
             1 => self.put(write, bytes),
-            // Some sectors, more or less of them.
+            // A torn write loses about half of its sectors, or only a few.
             2 => self.apply(write, bytes, |_| !random.one_in(2)),
             _ => self.apply(write, bytes, |_| !random.one_in(16)),
         }
     }
 
-    /// A segment that was being made: there or not, as it has its name only once it is whole. One
-    /// that was being taken for it has its old name or the new one.
+    /// Applies an unfinished preparation at a crash. A new segment is either complete or absent; a
+    /// recycled one has its old name or the new one.
     fn half_prepare(&mut self, segment: SegmentNo, free_below: SegmentNo, random: &mut Random) {
         if !self.segments.contains_key(&segment) && random.one_in(2) {
             let from = self.freed(free_below).next();
@@ -324,7 +324,7 @@ impl Disk {
         let from = bytes.len().min(offset_bytes as usize);
         let count = into.len().min(bytes.len() - from);
         into[..count].copy_from_slice(&bytes[from..from + count]);
-        // Without a crash, what was completed can be read, durable or not.
+        // Until a crash, completed writes are readable even if they are not durable.
         let to = from + count;
         for (write, written) in self.volatile.iter().filter(|(w, _)| w.segment == segment) {
             let at = write.offset_bytes as usize;

@@ -10,10 +10,10 @@
 //! leave both names, or neither
 //! ```
 //!
-//! Inputs -> outputs: what [`FileStore`] says; orders from the driver through [`MemoryDisk`].
-//! Invariants: content that was synced, under a name that was synced, survives every crash. A sync
-//! that failed has lost what it was for: a later one of the same file succeeds and saves only what
-//! was appended since.
+//! Inputs -> outputs: those of [`FileStore`]; faults from the test, through [`MemoryDisk`].
+//! Invariants: content that was synced, under a name that was synced, survives every crash. After a
+//! failed sync its bytes are never made durable: a later sync of the file succeeds, but covers only
+//! what was appended since.
 //! Limits: everything is in memory; files without a name are dropped when the directory is synced.
 //! Not here: time; the log's segments (disk.rs).
 
@@ -40,18 +40,18 @@ struct Inode(u64);
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Content {
     bytes: Vec<u8>,
-    /// What lies below was synced, or lost by a sync that failed.
+    /// The length up to which a sync was attempted, successfully or not.
     synced: usize,
-    /// What syncs that failed were for.
+    /// The byte ranges of failed syncs.
     lost: Vec<Range<usize>>,
 }
 
-/// What goes wrong with files.
+/// The faults that are injected into file calls.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FileFaults {
-    /// The call after so many fails.
+    /// The number of calls that succeed before one fails, and the kind of that fault.
     after: Option<(u64, StoreFaultKind)>,
-    /// Nothing more fits.
+    /// True if the disk is full.
     full: bool,
 }
 
@@ -59,11 +59,11 @@ pub(super) struct FileFaults {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Files {
     contents: BTreeMap<Inode, Content>,
-    /// As a process sees them.
+    /// The directory as a process sees it.
     names: BTreeMap<FileName, Inode>,
-    /// As they surely survive.
+    /// The directory as of its last sync.
     kept: BTreeMap<FileName, Inode>,
-    /// Changes that may survive or not, in the order in which they were made.
+    /// Unsynced directory changes, in order. Each may or may not survive a crash.
     changes: Vec<(FileName, Option<Inode>)>,
     next: u64,
     calls: u64,
@@ -72,7 +72,7 @@ pub(super) struct Files {
 }
 
 impl Files {
-    /// A call: fails if it is this one's turn, or if it needs room and there is none.
+    /// Counts a call, and fails it if a fault is due, or if it needs space and the disk is full.
     fn call(&mut self, what: &str, name: FileName, needs_room: bool) -> Result<(), StoreFault> {
         self.calls += 1;
         let mut failed = |kind| {
@@ -120,7 +120,7 @@ impl Files {
     fn append(&mut self, name: FileName, bytes: &[u8]) -> Result<(), StoreFault> {
         let inode = self.inode("appending to", name)?;
         let outcome = self.call("appending to", name, true);
-        // What fails may have been done in part.
+        // A failed append writes half of its bytes.
         let taken = if outcome.is_ok() { bytes.len() } else { bytes.len() / 2 };
         self.content_mut(inode).bytes.extend_from_slice(&bytes[..taken]);
         outcome
@@ -137,8 +137,9 @@ impl Files {
         outcome
     }
 
-    /// (A failure leaves the names as they were; the next success is for these as well: a file
-    /// system that cannot write its directories does not go on.)
+    /// Makes the directory durable. After a failure the changes stay pending, and the next
+    /// successful sync covers them: a file system that cannot write its directories does not
+    /// continue.
     fn sync_directory(&mut self) -> Result<(), StoreFault> {
         self.call("syncing the directory of", FileName::Reports(0), false)?;
         self.settle();
@@ -152,7 +153,7 @@ impl Files {
         self.contents.retain(|inode, _| kept.values().any(|named| named == inode));
     }
 
-    /// What is left if the host fails now.
+    /// Returns the files as a host failure now could leave them.
     pub(super) fn crash(&self, random: &mut Random) -> Self {
         let mut names = self.kept.clone();
         for (name, inode) in &self.changes {
@@ -169,7 +170,7 @@ impl Files {
         left
     }
 
-    /// What surely survives a crash, and nothing else.
+    /// Returns only the data that is certain to survive a crash.
     pub(super) fn least(&self) -> Self {
         let least = |content: &Content| {
             let bytes = content.bytes[..content.synced].to_vec();
@@ -199,7 +200,7 @@ impl Content {
                 0 => bytes.truncate(self.synced),
                 1 => {}
                 2 => bytes.truncate(self.synced + random.below(fresh)),
-                // Its length came through, and its bytes in part.
+                // The new length survived, but only some of the bytes.
                 _ => {
                     lose_sectors(&mut bytes, self.synced..end, random);
                     bytes.truncate(end - random.below(2) * random.below(fresh));
@@ -210,7 +211,7 @@ impl Content {
     }
 }
 
-/// Loses some sectors of a range, more or less of them.
+/// Overwrites random sectors of a range with zeros or junk: about half of them, or only a few.
 fn lose_sectors(bytes: &mut [u8], range: Range<usize>, random: &mut Random) {
     let one_in = if random.one_in(2) { 2 } else { 16 };
     let fill = if random.one_in(2) { 0 } else { JUNK };
@@ -224,7 +225,7 @@ fn lose_sectors(bytes: &mut [u8], range: Range<usize>, random: &mut Random) {
     }
 }
 
-/// Files beside the log.
+/// The [`FileStore`] of a [`MemoryDisk`], for the files beside the log.
 #[derive(Debug)]
 pub struct MemoryFiles {
     disk: MemoryDisk,
@@ -237,7 +238,7 @@ impl MemoryDisk {
         MemoryFiles { disk: self.clone() }
     }
 
-    /// Calls that stores of files were given, failed ones included.
+    /// The number of file calls so far, failed ones included.
     #[must_use]
     pub fn file_calls(&self) -> u64 {
         self.lock().files.calls
@@ -249,7 +250,7 @@ impl MemoryDisk {
         self.lock().files.failed
     }
 
-    /// The call to files after so many more fails.
+    /// Lets `calls` more file calls succeed, and fails the next.
     pub fn fail_file_call_after(&self, calls: u64, kind: StoreFaultKind) {
         self.lock().files.faults.after = Some((calls, kind));
     }
@@ -273,7 +274,7 @@ impl MemoryDisk {
         Some(disk.files.contents[inode].bytes.clone())
     }
 
-    /// Puts a file of any content in place, safe at once.
+    /// Creates a file with this content, durable at once.
     pub fn put_file(&self, name: FileName, bytes: Vec<u8>) {
         let files = &mut self.lock().files;
         let inode = files.make(bytes);
@@ -282,7 +283,7 @@ impl MemoryDisk {
         files.changes.retain(|(changed, _)| *changed != name);
     }
 
-    /// Rot: one bit of a file turns. False if there is no such byte.
+    /// Flips one bit of a file, to simulate bit rot. False if there is no such byte.
     pub fn flip_file_bit(&self, name: FileName, offset_bytes: u64, bit: u8) -> bool {
         let files = &mut self.lock().files;
         let Some(inode) = files.names.get(&name).copied() else { return false };

@@ -1,7 +1,7 @@
-//! Makes a torn block look whole: what a recovery would see that trusts the end of the log.
+//! Makes a torn block pass its checks, to simulate a recovery that wrongly trusts the log's end.
 //!
-//! Inputs -> outputs: a block's bytes, some sectors another block's -> stamps and checks that hold.
-//! Not here: what its records are then.
+//! Inputs -> outputs: a torn block's bytes -> the same block with valid stamps and checksums.
+//! Not here: decoding the resulting records.
 
 use crate::block::{Damage, strip};
 use crate::format::{HEADER_BYTES, Probe, SECTOR_BYTES, SECTOR_ROOM_BYTES, STAMP_BYTES};
@@ -9,8 +9,8 @@ use crate::format::{SectorStamp, probe};
 use alloc::vec;
 use zerocopy::IntoBytes;
 
-/// Heals the block at the head of `bytes`. False if there is none, or it is whole, or its end is
-/// not there.
+/// Rewrites the stamps and checksums of the torn block at the start of `bytes`. False if there is
+/// no block, it is not torn, or `bytes` ends before it does.
 pub fn heal(bytes: &mut [u8]) -> bool {
     let Probe::Header(mut fields) = probe(bytes) else { return false };
     let Some(block) = bytes.get_mut(..fields.block_bytes()) else { return false };

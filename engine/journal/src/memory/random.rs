@@ -4,7 +4,6 @@
 //! Not here: quality beyond what a shuffle needs.
 //! Source: Vigna 2016, "An experimental exploration of Marsaglia's xorshift generators, scrambled".
 
-/// The generator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Random {
     state: u64,
@@ -14,7 +13,7 @@ impl Random {
     /// A generator. Any seed will do.
     #[must_use]
     pub const fn new(seed: u64) -> Self {
-        // Zero is a fixed point; near seeds should not begin alike.
+        // The state must not be zero, and similar seeds should not give similar first numbers.
         let mut random = Self { state: seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1 };
         random.word();
         random

@@ -1,4 +1,4 @@
-//! The simulated disk does to writes what disks do.
+//! Tests of the simulated disk's completions, crashes and faults.
 
 use super::{MemoryDisk, MemoryStore, Pace, Random};
 use gavel_contract::{BufferId, LogDone, LogReader, LogStore, LogWrite, SegmentNo, StoreFaultKind};
@@ -154,12 +154,12 @@ fn filled(last: u64) -> (MemoryDisk, MemoryStore) {
 }
 
 #[test]
-fn the_oldest_freed_segment_is_taken_for_a_new_one_and_holds_what_it_held() {
+fn the_oldest_freed_segment_is_recycled_with_its_old_content() {
     let (disk, mut store) = filled(5);
     store.prepare(SegmentNo(6), SegmentNo(4));
     assert_eq!(store.poll(), Some(LogDone::Prepared(SegmentNo(6))));
     assert_eq!(disk.bytes(SegmentNo(6)), vec![1; SEGMENT as usize]);
-    // Of those freed, 2 is kept for later and 3 is not.
+    // Of the freed segments, 2 is kept for reuse and 3 is removed.
     assert_eq!(numbers(&disk), [2, 4, 5, 6]);
     let back = (0..50).filter(|seed| numbers(&disk.crash(*seed)) == [2, 3, 4, 5, 6]).count();
     assert!((10..40).contains(&back), "a removed segment may be back: {back}");
@@ -170,7 +170,7 @@ fn the_oldest_freed_segment_is_taken_for_a_new_one_and_holds_what_it_held() {
 }
 
 #[test]
-fn a_segment_that_was_being_taken_has_one_name_or_the_other() {
+fn a_crash_during_recycling_leaves_the_old_name_or_the_new() {
     let (disk, mut store) = filled(3);
     disk.set_pace(Pace::ByHand);
     store.prepare(SegmentNo(4), SegmentNo(2));
@@ -220,7 +220,7 @@ fn a_buffer_in_flight_is_not_touched() {
 }
 
 #[test]
-fn a_torn_block_is_healed_and_nothing_else() {
+fn heal_changes_only_a_torn_block() {
     let mut image = crate::tests::Image::new(1);
     image.block(20);
     let torn = image.block(70);

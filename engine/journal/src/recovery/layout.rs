@@ -1,9 +1,9 @@
-//! Which segments a log has, before anything in them is looked at.
+//! Checks the numbers and lengths of a log's segments, before any block is read.
 //!
 //! Inputs -> outputs: the segments as listed, a point -> which of them are to be read, or
 //! [`Refusal`].
-//! Invariants: those from the point's on are a row without a gap, all of one length; but the last,
-//! which may be half made if no block is in it.
+//! Invariants: the segments from the starting point's on are consecutive and of one length. Only
+//! the last may have a wrong length, and only if it holds no block.
 //! Not here: blocks (recovery.rs, whose table lists the cases).
 
 use super::window::Window;
@@ -12,9 +12,9 @@ use crate::format::{Probe, SECTOR_BYTES, UNIT_BYTES, probe};
 use alloc::vec::Vec;
 use gavel_contract::{LogReader, SegmentInfo, SegmentNo};
 
-/// Which segments there are, from the point's on.
+/// The segments that exist, from the starting point's segment on.
 pub(super) struct Layout {
-    /// The last that is whole; all from the point's to it are.
+    /// The last full-length segment. All from the starting point's up to it have full length.
     pub(super) last: Option<SegmentNo>,
     pub(super) unprepared: Option<SegmentInfo>,
 }
@@ -23,7 +23,7 @@ pub(super) fn wrong_length(info: &SegmentInfo, expected: u64) -> Refusal {
     Refusal::WrongLength { segment: info.segment, bytes: info.bytes, expected }
 }
 
-/// Looks at which segments there are, before anything in them.
+/// Lists the segments, and checks their numbers and lengths.
 pub(super) fn lay_out<R: LogReader>(
     window: &mut Window<&mut R>,
     segment_bytes: u64,
@@ -46,7 +46,7 @@ pub(super) fn lay_out<R: LogReader>(
     if newest.bytes == segment_bytes {
         return Ok(Layout { last: Some(newest.segment), unprepared: None });
     }
-    // Blocks before the point are in its segment, whatever the bytes look like.
+    // A starting point inside the segment proves that it held blocks, whatever it holds now.
     let before = newest.segment == place.segment && place.offset_bytes > 0;
     if before || holds_a_block(window, newest)? {
         return Err(wrong_length(newest, segment_bytes));
@@ -55,8 +55,8 @@ pub(super) fn lay_out<R: LogReader>(
     Ok(Layout { last, unprepared: Some(*newest) })
 }
 
-/// The segments must be a row without a gap that begins with the point's. Only the first one of
-/// all may not be there yet.
+/// Checks that the segments are consecutive from the starting point's segment on. Only an empty log
+/// may have none.
 fn check_row(listed: &[SegmentInfo], from: &LogPoint) -> Result<(), Refusal> {
     let origin = *from == LogPoint::ORIGIN;
     match listed.first().map(|info| info.segment) {

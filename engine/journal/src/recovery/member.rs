@@ -3,7 +3,7 @@
 //! | what recovery's table says | what a member does |
 //! |----------------------------|--------------------|
 //! | clean end, torn: cut | the same |
-//! | torn, and the vote that was written last says that the block was durable | corrupt |
+//! | torn, and the vote file records that the block was durable | corrupt |
 //! | corrupt | the log ends before the block, and is *unsure* up to `floor` |
 //! | broken, refused | refused |
 //!
@@ -17,7 +17,7 @@
 //! truncations, in order, and [`Recovered`], or [`Refusal`].
 //! Invariants: every durable record is returned, or the log is unsure and `floor` covers the
 //! record.
-//! Limits: whole blocks behind the damaged one are not used: the leader sends them anew.
+//! Limits: intact blocks after the damaged one are not used: the leader sends their records again.
 //! Not here: fetching the lost records from another member.
 
 use super::{Corruption, LogPoint, Place, Recovered, Refusal, Scan, Step};
@@ -25,20 +25,20 @@ use crate::format::{BlockName, DurableMark, LogId, Probe, UNIT_BYTES};
 use crate::journal::JournalStart;
 use gavel_contract::{LogReader, SegmentNo};
 
-/// A block that was durable and is not whole. Nothing behind it was read.
+/// A block that was durable and is now damaged. No later block was accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Damaged {
     pub place: Place,
-    /// How that is known.
+    /// The evidence of the damage.
     pub how: Corruption,
-    /// How far the log reached, at most, by terms first; none if the blocks do not tell.
+    /// An upper bound of the log's end before the damage; None if the blocks do not give one.
     pub floor: Option<LogId>,
 }
 
-/// Reads a member's log from a point on. `vouched` is what the node's newest vote says of it.
+/// Reads a member's log from a point on. `vouched` is the durable mark in the node's vote file.
 ///
 /// # Errors
-/// [`Refusal`] if nothing can be said of the log; what was handed out is to be thrown away then.
+/// [`Refusal`] if the log must not be used; the steps visited so far must then be discarded.
 ///
 /// # Panics
 /// If `segment_bytes` is not a multiple of 4,096.
@@ -63,7 +63,8 @@ pub fn scan_member<R: LogReader>(
 }
 
 impl<R: LogReader> Scan<'_, R> {
-    /// A mark of an older generation says nothing: the log may have been truncated since.
+    /// Reports corruption if the vote file marks a block beyond the end durable. A mark of another
+    /// generation is ignored: the log may have been truncated since.
     fn check_vouched(&self, vouched: &DurableMark) -> Result<(), Refusal> {
         let (place, block_seq) = (self.point.end, vouched.block_seq);
         let is_of_this = vouched.position.generation == self.point.marked.generation;
@@ -73,8 +74,8 @@ impl<R: LogReader> Scan<'_, R> {
         Ok(())
     }
 
-    /// How far the blocks from a damaged one on say that the log reached. Blocks that an earlier
-    /// cut left behind may say too much, which does no harm.
+    /// An upper bound of the log's end, from the headers at and after a damaged block. Blocks left
+    /// behind by an earlier cut may make it too high, which is safe.
     fn floor_behind(&mut self, place: Place, how: Corruption) -> Result<Option<LogId>, Refusal> {
         let expected = self.point.expected();
         let mut floor = self.point.floor;
@@ -99,8 +100,8 @@ impl<R: LogReader> Scan<'_, R> {
 }
 
 impl Recovered {
-    /// Where the journal of a member goes on whose log is damaged: the first block that it writes
-    /// says how unsure the log is.
+    /// The state from which a journal continues a member's damaged log. Its first block is a
+    /// truncation that records `floor`.
     ///
     /// # Errors
     /// As [`Recovered::start`].

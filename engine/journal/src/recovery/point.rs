@@ -22,24 +22,24 @@ use gavel_types::{Index, Nanos, Stamp, Term};
 use zerocopy::little_endian::{U32, U64};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 
-/// A place between two blocks, and all that the blocks before it left to be continued.
+/// A position between two blocks, with the state needed to continue reading or writing there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogPoint {
-    /// Place and number of the next block, index of the next record. At a segment's length the next
-    /// block is the first of the segment behind it.
+    /// The position and number of the next block, and the index of the next record. An offset equal
+    /// to the segment length means the start of the next segment.
     pub end: Place,
-    /// Digest of every block before.
+    /// A digest of all earlier blocks.
     pub chain: u64,
-    /// Stamp of the last record before.
+    /// The stamp of the last record before the point.
     pub last: Stamp,
-    /// Of the last block before: later ones have no lower one.
+    /// The incarnation of the last block before the point. Later blocks have no lower one.
     pub incarnation: u64,
-    /// Highest durable mark that a block before carries.
+    /// The highest durable mark in any earlier block.
     pub marked: LogPosition,
-    /// Highest `commit` that a block before carries.
+    /// The highest commit index in any earlier block.
     pub commit: Index,
-    /// If this lies behind `last`, the log is unsure: it held more, up to here at most, that was
-    /// damaged. The beginning if it is sure. No point of an unsure log is kept.
+    /// An upper bound of the log's end before damage; the origin if there was none. While it is
+    /// beyond `last` the log is *unsure*, and its points are not stored.
     pub floor: LogId,
 }
 
@@ -55,7 +55,7 @@ impl LogPoint {
         floor: LogId::ORIGIN,
     };
 
-    /// What the next block's name cannot be older than.
+    /// The next block's number, and the lowest incarnation that it may have.
     pub(crate) const fn expected(&self) -> BlockName {
         BlockName { incarnation: self.incarnation, block_seq: self.end.block_seq }
     }
@@ -74,8 +74,8 @@ impl LogPoint {
         Place { segment: SegmentNo(self.end.segment.0 + 1), offset_bytes: 0, ..self.end }
     }
 
-    /// Moves over a block whose checksums are good, if it follows the one before. `place` is where
-    /// it was found.
+    /// Advances over a block with good checksums, found at `place`, if it validly continues the
+    /// log.
     pub(crate) fn follow(
         &mut self,
         place: Place,
@@ -115,8 +115,8 @@ impl LogPoint {
         Ok(())
     }
 
-    /// The log goes on from where a truncation says. A truncation lowers the durable mark: the
-    /// generation compares first (SAFETY 1, 3).
+    /// Applies a truncation block. It may lower the durable mark's index, because the generation
+    /// compares first (SAFETY 1, 3).
     fn truncate(
         &mut self,
         fields: &BlockFields,
@@ -142,7 +142,7 @@ impl LogPoint {
         Ok(())
     }
 
-    /// Behind a block that was followed.
+    /// Moves the point to just after an accepted block.
     fn pass(&mut self, place: Place, fields: &BlockFields) {
         self.chain = fields.chain_after();
         self.incarnation = fields.name.incarnation;
@@ -162,7 +162,7 @@ impl LogPoint {
         self.floor > LogId::from(self.last)
     }
 
-    /// Why the values cannot be those of a point, if they cannot.
+    /// Describes why this point is invalid, if it is.
     fn flaw(&self) -> Option<&'static str> {
         let Self { end, last, marked, .. } = self;
         let whole_units = end.offset_bytes.is_multiple_of(UNIT_BYTES as u64);

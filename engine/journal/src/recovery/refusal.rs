@@ -12,11 +12,10 @@ use gavel_types::{Index, Nanos, Term};
 /// A place in the log where a block is, or should be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Place {
-    /// Segment.
     pub segment: SegmentNo,
-    /// Bytes from its beginning.
+    /// The offset within the segment.
     pub offset_bytes: u64,
-    /// The block that belongs there.
+    /// The number of the block that belongs there.
     pub block_seq: u64,
     /// The record that the block begins with.
     pub index: Index,
@@ -35,75 +34,75 @@ impl Display for Place {
 /// How a block is known to be corrupt, not torn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Corruption {
-    /// Its first sector was written, and its header's checksum is wrong.
+    /// The block's first sector was written, but the header's checksum is wrong.
     Header,
-    /// All of its sectors were written, and the records' checksum is wrong.
+    /// All of the block's sectors were written, but the records' checksum is wrong.
     Payload,
-    /// It is not whole, and a later block says that it was durable.
+    /// The block is incomplete, but a later block marks it durable.
     Durable {
         /// Segment of the later block.
         segment: SegmentNo,
-        /// Its place there.
+        /// The later block's offset in its segment.
         offset_bytes: u64,
-        /// Its number.
+        /// The later block's number.
         block_seq: u64,
     },
-    /// Its segment begins as another one does: it was copied over.
+    /// The block's segment begins with the same block as another, so it was overwritten by a copy.
     Copy {
-        /// That other segment.
+        /// The other segment.
         of: SegmentNo,
     },
-    /// It is not whole, and the node's vote was written when it was durable.
+    /// The block is incomplete, but the node's vote file marks it durable.
     Vouched {
-        /// The last block that was.
+        /// The last block that the vote file marks durable.
         block_seq: u64,
     },
-    /// It is not whole, and the running node had reported it durable.
+    /// The block is incomplete, but the running node had reported it durable.
     Live { durable: Index },
-    /// The same of a member's log, whose indexes may come again.
+    /// Like `Live`, for a member's log, where indexes can recur and so blocks are counted.
     LiveBlock {
         /// The last block that was durable.
         block_seq: u64,
     },
 }
 
-/// A rule of the log that a block with good checksums does not keep.
+/// A rule of the log that a block with good checksums violates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Breach {
-    /// It follows another block than the one before it.
+    /// The block's chain digest does not match the blocks before it.
     Chain,
-    /// It begins with another index.
+    /// The block does not begin with the expected index.
     Index {
-        /// The index that it begins with.
+        /// The block's first index.
         found: Index,
     },
-    /// Its term is lower than that of the record before it.
+    /// The block's term is lower than the previous record's.
     Term {
-        /// The record's before.
+        /// The previous record's term.
         before: Term,
         found: Term,
     },
-    /// A record's time is before the last one's.
+    /// A record's time is earlier than the previous record's.
     Time {
-        /// The last one's.
+        /// The previous record's time.
         before: Nanos,
-        /// The record's.
+        /// The offending record's time.
         found: Nanos,
     },
-    /// It reaches beyond its segment.
+    /// The block extends beyond its segment.
     Length {
-        /// Its length.
+        /// The block's length.
         bytes: usize,
     },
-    /// It truncates the log, and does not raise the generation.
+    /// A truncation block does not raise the generation.
     Generation {
-        /// The generation before.
+        /// The generation before the block.
         before: u32,
         found: u32,
     },
-    /// It truncates the log, as only those of a cluster's members do.
+    /// A single node's log has a truncation block, which only cluster members write.
     Truncated,
-    /// Its bytes make no record.
+    /// A record in the block cannot be decoded.
     Record {
         /// The record that cannot be read.
         index: Index,
@@ -114,26 +113,25 @@ pub enum Breach {
 /// thrown away.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Refusal {
-    /// It cannot be read.
+    /// The log cannot be read.
     Fault {
         /// Segment that was read; None if the listing failed.
         segment: Option<SegmentNo>,
-        /// What the store said.
         fault: StoreFault,
     },
-    /// It does not begin at the beginning, and there is no snapshot to go on from.
+    /// Segment 1 is missing, and there is no snapshot to start from.
     FirstMissing {
-        /// The first segment that is there.
+        /// The first segment that exists.
         first: SegmentNo,
     },
-    /// The segment that a snapshot goes on in is not there.
+    /// The segment with the snapshot's log position is missing.
     PointMissing {
-        /// Where the snapshot goes on.
+        /// The snapshot's log position.
         place: Place,
-        /// The first segment above that is there.
+        /// The first later segment that exists.
         next: Option<SegmentNo>,
     },
-    /// A snapshot goes on at a place that no segment of this length has.
+    /// The snapshot's log position lies beyond the configured segment length.
     PointOutside {
         place: Place,
         /// Length of a segment.
@@ -141,33 +139,33 @@ pub enum Refusal {
     },
     /// A segment is missing between others.
     SegmentMissing {
-        /// The one that is missing.
+        /// The missing segment.
         segment: SegmentNo,
-        /// The next that is there.
+        /// The next segment that exists.
         next: SegmentNo,
     },
-    /// A segment has another length than all should have.
+    /// A segment does not have the configured length.
     WrongLength {
         segment: SegmentNo,
-        /// Its length.
+        /// The segment's actual length.
         bytes: u64,
-        /// What it should be.
+        /// The configured length.
         expected: u64,
     },
-    /// It was written by another version of the format.
+    /// A block has an unsupported format version.
     Version { place: Place, version: u16 },
     /// A block was damaged after it was written.
     Corrupt {
         place: Place,
-        /// How that is known.
+        /// The evidence of the damage.
         how: Corruption,
     },
     /// A block is whole, and breaks a rule of the log.
     Broken { place: Place, breach: Breach },
-    /// The process start's number is not new.
+    /// This process's incarnation is not higher than all in the log.
     Incarnation {
         given: u64,
-        /// The highest that the log has seen.
+        /// The highest incarnation in the log.
         found: u64,
     },
 }
@@ -178,7 +176,7 @@ const RESTORE: &str = "Nothing was changed. Restore the segment from a copy, or 
     empty directory if the log may be lost";
 
 impl Refusal {
-    /// Its text without the advice to restore a segment, which holds only for a start.
+    /// The refusal's text without the advice to restore a segment, which applies only at startup.
     #[must_use]
     pub fn cause(&self) -> alloc::string::String {
         alloc::format!("{self}").replace(RESTORE, "").trim_end().into()

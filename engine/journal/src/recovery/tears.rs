@@ -15,12 +15,12 @@ const HEAD: usize = 8 + 128;
 /// What was decided about the last block of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Decision {
-    /// The log ends before it, and nothing says that it was ever there.
+    /// The log ends before the block, with no trace of it.
     Clean,
     Cut,
     Header,
     Payload,
-    /// A later block says that it was durable.
+    /// The block is refused because a later one marks it durable.
     Durable,
     Taken,
 }
@@ -37,8 +37,8 @@ fn decision(scanned: &Result<Recovered, Refusal>, before: u64) -> Decision {
     }
 }
 
-/// Ten records, and a block under way that fills two units, over what was there before: zeros, or
-/// an older block of the same length.
+/// A log of ten records and an in-flight block of two units, written over zeros or over an older
+/// block of the same length. Also returns the segment's bytes before that write.
 fn under_way(over_old: bool) -> (Image, Placed, Vec<u8>) {
     let filled = |made: &(Image, Placed, Vec<u8>)| made.1.fields.block_bytes() == 2 * 4_096;
     let made = (60..130).rev().map(|records| of_records(records, over_old)).find(filled);
@@ -50,12 +50,12 @@ fn of_records(records: u64, over_old: bool) -> (Image, Placed, Vec<u8>) {
     image.block(10);
     image.follows = false;
     if over_old {
-        // Cut by an earlier start, so of the same number and another incarnation.
+        // The older block was cut by an earlier start: same number, lower incarnation.
         let old = image.block(records);
         image.lose(&old, [old.sectors() - 1]);
         let found = image.scan().unwrap();
         image.resume(&found, 2);
-        // Other records than those.
+        // Give the new block different records.
         image.last.time.0 += 5;
     }
     let before = image.disk.bytes(SegmentNo(1));
@@ -63,7 +63,7 @@ fn of_records(records: u64, over_old: bool) -> (Image, Placed, Vec<u8>) {
     (image, block, before)
 }
 
-/// What a tear after so many bytes of the block leaves: the first of them, or the last, are new.
+/// The bytes of a block torn at offset `bytes`: new before it if `front`, else new after it.
 fn torn_at(bytes: usize, new: &[u8], old: &[u8], front: bool) -> Vec<u8> {
     match front {
         true => [&new[..bytes], &old[bytes..]].concat(),
@@ -71,7 +71,7 @@ fn torn_at(bytes: usize, new: &[u8], old: &[u8], front: bool) -> Vec<u8> {
     }
 }
 
-/// The table of recovery, for a block of which sectors are new, old, or mixed.
+/// The decision that recovery's table gives for a block with new, old or mixed sectors.
 fn expected(torn: &[u8], new: &[u8], old: &[u8], proof: bool) -> Decision {
     if torn == new {
         return Decision::Taken;
@@ -89,7 +89,8 @@ fn expected(torn: &[u8], new: &[u8], old: &[u8], proof: bool) -> Decision {
         // The first sector names the block expected, by this start or by the one before.
         () if names_it && !head_is_new && !head_is_old => Decision::Header,
         () if proof => Decision::Durable,
-        // The older block's own header tells of it, new sectors in the first unit tell of the new.
+        // A torn block is detected by the older block's header, or by new sectors in the first
+        // unit.
         () if any || head_is_new || (head_is_old && old[..STAMP] != [0; STAMP]) => Decision::Cut,
         () => Decision::Clean,
     }
@@ -117,7 +118,7 @@ fn a_block_torn_at_any_byte_is_cut_or_refused_and_never_altered() {
                     let decided = decision(&image.scan(), 10);
                     let expected = expected(&torn, new, old, proof);
                     let case = format!("{bytes} of {len}, {front} {over_old} {proof}");
-                    // Only a stamp torn in itself may look like anything.
+                    // Only a tear within a stamp may give any other decision.
                     let stamp_torn = (1..STAMP).contains(&(bytes % SECTOR));
                     assert!(decided == expected || stamp_torn, "{case}: {decided:?} {expected:?}");
                     let lost = matches!(decided, Decision::Clean | Decision::Cut);
@@ -133,7 +134,7 @@ fn a_block_torn_at_any_byte_is_cut_or_refused_and_never_altered() {
 }
 
 #[test]
-fn any_bit_turned_in_a_header_is_refused_in_a_middle_block_and_cut_at_worst_in_the_last() {
+fn a_flipped_header_bit_is_refused_in_a_middle_block_and_at_worst_cut_in_the_last() {
     let mut image = Image::new(1);
     let blocks = [image.block(10), image.block(20), image.block(5)];
     let whole = image.disk.bytes(SegmentNo(1));
@@ -159,7 +160,7 @@ fn any_bit_turned_in_a_header_is_refused_in_a_middle_block_and_cut_at_worst_in_t
 }
 
 #[test]
-fn any_byte_turned_in_a_payload_is_refused_wherever_the_block_lies() {
+fn a_corrupt_payload_byte_is_refused_in_any_block() {
     let mut image = Image::new(1);
     let blocks = [image.block(10), image.block(20), image.block(30)];
     for (which, block) in blocks.iter().enumerate() {
@@ -207,7 +208,8 @@ fn a_segment_copied_over_another_is_refused_unless_it_lies_behind_the_end() {
             image.disk.put_segment(SegmentNo(to), image.disk.bytes(SegmentNo(from)));
             match image.scan() {
                 Ok(found) => assert_eq!((to, found.records), (5, 51), "{from} over {to}"),
-                // Nothing behind the last one says that it was durable: that it is a copy does.
+                // No later block marks the last segment durable; only its being a copy shows the
+                // loss.
                 Err(Refusal::Corrupt { place, how: Corruption::Copy { of } }) => {
                     assert_eq!((place.segment.0, place.offset_bytes, to), (4, 0, 4));
                     assert_eq!(of, SegmentNo(from));
@@ -247,7 +249,7 @@ fn a_block_of_a_newer_version_is_refused_wherever_it_lies() {
     for ahead in [0, 1, 7] {
         let mut image = Image::new(2);
         image.block(10);
-        // Behind the end as well: a newer build was here, and its log is not to be written over.
+        // Also beyond the end: a log that a newer build has written must not be overwritten.
         let at = image.offset_bytes + ahead * 4_096;
         let block = image.block(3);
         let mut bytes = image.disk.bytes(SegmentNo(1));

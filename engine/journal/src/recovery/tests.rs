@@ -1,4 +1,4 @@
-//! A test for every row of the table in recovery.rs, and for what is said of blocks left behind.
+//! A test for every row of the table in recovery.rs, and for blocks left behind by a cut.
 
 use super::{Breach, Corruption, Cut, LogPoint, Recovered, Refusal};
 use crate::format::{BlockFields, BlockName, DurableMark, HEADER_BYTES, STAMP_BYTES};
@@ -59,7 +59,7 @@ fn zeros_behind_the_last_block_are_a_clean_end() {
 #[test]
 fn older_blocks_behind_the_last_one_are_a_clean_end() {
     let (mut image, _) = three();
-    // As in a recycled segment: what lies behind is lower.
+    // As in a recycled segment: the blocks beyond the end have lower numbers or incarnations.
     for name in [
         BlockName { incarnation: 1, block_seq: 2 },
         BlockName { incarnation: 0, block_seq: 4 },
@@ -115,7 +115,7 @@ fn a_tail_torn_at_any_sector_boundary_is_cut() {
             image.lose(&torn, lost);
             let found = image.scan().unwrap();
             let expected = if whole { (30, None) } else { (10, Some((2, 0))) };
-            // Where all is lost, nothing tells that there was a block.
+            // If all sectors are lost, there is no trace of the block.
             let expected = if first_lost == 0 { (10, None) } else { expected };
             assert_eq!((found.records, cut(&found)), expected, "{first_lost} {front}");
         }
@@ -151,7 +151,7 @@ fn a_torn_block_that_a_later_one_says_was_durable_is_corrupt() {
         image.lose(&blocks[1], [lost]);
         assert!(corrupt_as_durable(&image.scan(), 2), "sector {lost}");
     }
-    // Nothing left of it but a gap.
+    // The whole block is lost, leaving a gap.
     let (image, blocks) = three();
     image.lose(&blocks[1], 0..8);
     let refusal = image.scan().unwrap_err();
@@ -207,7 +207,7 @@ fn all_sectors_new_and_a_bad_checksum_is_corrupt_wherever_it_lies() {
 }
 
 #[test]
-fn no_single_bit_of_a_durable_record_can_turn_unseen() {
+fn every_bit_flip_in_a_durable_record_is_detected() {
     let (mut image, blocks) = three();
     image.block(0);
     let block = blocks[1];
@@ -268,7 +268,7 @@ fn a_time_that_goes_back_is_refused() {
     assert!(matches!(refusal, Refusal::Broken { breach: Breach::Time { .. }, .. }), "{refusal}");
 }
 
-/// Puts a block's header anew, with a good checksum, over what is on the disk.
+/// Overwrites a block's header with these fields and a good checksum.
 fn forge(image: &Image, block: &crate::tests::Placed, fields: BlockFields) {
     let at = block.offset_bytes + STAMP_BYTES as u64;
     image.disk.overwrite(block.segment, at, fields.header().as_bytes());
@@ -291,7 +291,7 @@ fn a_whole_block_whose_records_make_no_sense_is_refused() {
     let at = block.offset_bytes as usize + STAMP_BYTES + HEADER_BYTES;
     let mut payload =
         image.disk.bytes(block.segment)[at..at + block.fields.payload_bytes as usize].to_vec();
-    payload[0] = 0xff; // a body longer than any, under a checksum that says it was meant
+    payload[0] = 0xff; // an impossible body length, under a valid checksum
     image.disk.overwrite(block.segment, at as u64, &payload);
     forge(&image, &block, BlockFields { payload_crc: crc32c::crc32c(&payload), ..block.fields });
     let refusal = image.scan().unwrap_err();
@@ -436,7 +436,7 @@ fn a_seal_is_taken_and_carries_the_mark_of_what_is_before() {
     assert_eq!(found.end.index, Index(52));
     image.block(2);
     assert_eq!(image.scan().unwrap().records, 53);
-    // A later block says of the seal, too, that it was durable.
+    // A later block marks the seal durable too.
     image.lose(&seal, [5]);
     assert!(corrupt_as_durable(&image.scan(), 4));
 }
@@ -450,7 +450,7 @@ fn with_the_seal_the_last_block_cannot_be_taken_for_torn() {
     assert!(corrupt_as_durable(&image.scan(), 3), "with it, it is not");
 }
 
-/// Block 2 is torn, 3 and 4 landed; the log is cut at 2 and goes on with a new block 2.
+/// A log that was cut at a torn block 2, with old blocks 3 and 4 after it, and has a new block 2.
 fn cut_and_gone_on(new_records: u64) -> Image {
     let mut image = Image::new(2);
     image.block(10);
@@ -486,7 +486,7 @@ fn blocks_left_behind_a_cut_are_not_taken_after_a_block_as_long_as_the_one_cut()
 fn blocks_left_behind_a_cut_are_no_proof_against_a_second_torn_tail() {
     for lost in [0, 1, 7] {
         let mut image = cut_and_gone_on(10);
-        // The new block 2 is durable, and the next is torn amid what was left behind.
+        // The new block 2 is durable, and the next is torn among the leftover blocks.
         image.durable.position.index = image.last.index;
         image.durable.block_seq = 2;
         let torn = image.block(20);
@@ -498,7 +498,7 @@ fn blocks_left_behind_a_cut_are_no_proof_against_a_second_torn_tail() {
 }
 
 #[test]
-fn a_block_torn_into_the_one_that_was_cut_there_is_cut_again() {
+fn a_block_torn_over_an_earlier_cut_block_is_cut_again() {
     for first in 1..8 {
         let mut image = Image::new(1);
         image.block(10);

@@ -1,7 +1,7 @@
 //! A window over a log's bytes, so that they are read in large pieces.
 //!
 //! Inputs -> outputs: a place and a length -> the bytes there.
-//! Invariants: forward only in effect: what lies before the place asked for may be forgotten.
+//! Invariants: made for reading forward: bytes before the requested position may be discarded.
 //! Limits: [`READ_BYTES`] at a time or less, or one block if that is more.
 //! Not here: what the bytes mean.
 
@@ -41,14 +41,14 @@ impl<R: LogReader> Window<R> {
         &mut self.reader
     }
 
-    /// Bytes from a place to the end of what was read, if the place lies in it.
+    /// The number of buffered bytes from this position on; 0 if it is not in the buffer.
     pub(crate) fn ahead_bytes(&self, segment: SegmentNo, offset_bytes: u64) -> u64 {
         let end = self.from + self.filled as u64;
         let inside = segment == self.segment && (self.from..end).contains(&offset_bytes);
         if inside { end - offset_bytes } else { 0 }
     }
 
-    /// Forgets what was read, and reads so many bytes at a time from now on.
+    /// Discards the buffer, and reads `read_bytes` at a time from now on.
     pub(crate) fn forget(&mut self, read_bytes: usize) {
         assert!(read_bytes <= READ_BYTES, "a window holds no more");
         self.filled = 0;

@@ -1,4 +1,4 @@
-//! The tail hands out what is durable, whole blocks of it, and calls damage what it is.
+//! Tests that the tail reader returns only whole durable blocks, and reports damage.
 
 use super::Tail;
 use crate::memory::{MemoryReader, Random};
@@ -20,7 +20,7 @@ fn three() -> (Image, [Placed; 4]) {
     (image, blocks)
 }
 
-/// Takes all that it takes.
+/// Reads all blocks up to `durable`, and returns their records.
 fn drain(tail: &mut Tail<MemoryReader>, durable: u64) -> Result<Vec<LogRecord>, Refusal> {
     let mut records = Vec::new();
     while tail.next(Index(durable), &mut |r| records.push(*r))?.is_some() {}
@@ -62,7 +62,7 @@ fn what_was_read_too_early_is_read_again() {
     image.block(5);
     let mut tail = tail(&image);
     assert_eq!(drain(&mut tail, 5).unwrap().len(), 5);
-    // Zeros behind it are in the window now. More is written there, over an older block as well.
+    // The read buffer now holds the zeros after the first block, where more blocks are written.
     for n in 1..10 {
         image.block(3);
         assert_eq!(drain(&mut tail, 5 + 3 * n).unwrap().len(), 3, "{n}");
@@ -70,7 +70,7 @@ fn what_was_read_too_early_is_read_again() {
 }
 
 #[test]
-fn a_cut_block_that_was_read_too_early_does_not_stay_in_the_way() {
+fn a_buffered_torn_block_does_not_hide_its_replacement() {
     let mut image = Image::new(2);
     image.block(5);
     image.follows = false;
@@ -78,7 +78,7 @@ fn a_cut_block_that_was_read_too_early_does_not_stay_in_the_way() {
     image.lose(&torn, [5]);
     let mut tail = tail(&image);
     assert_eq!(drain(&mut tail, 5).unwrap().len(), 5);
-    // The next life writes another block in its place, shorter than the one that is in the window.
+    // The next process writes a shorter block over the torn one, which is still in the read buffer.
     let found = image.scan().unwrap();
     image.resume(&found, 2);
     image.block(3);
@@ -86,7 +86,7 @@ fn a_cut_block_that_was_read_too_early_does_not_stay_in_the_way() {
 }
 
 #[test]
-fn damage_to_what_is_durable_is_named_and_never_an_end() {
+fn damage_to_a_durable_block_is_reported_and_never_taken_for_the_end() {
     let text = |image: &Image| tail(image).next(Index(51), &mut |_| ()).unwrap_err().to_string();
     let live = "it is not whole, yet records up to index 51 were reported durable";
     for sector in 0..8 {
@@ -138,7 +138,7 @@ fn a_block_that_breaks_a_rule_is_refused_and_the_point_stays() {
     image.chain ^= 1;
     image.block(1);
     image.chain ^= 1;
-    // The seal follows; the block behind it does not.
+    // The seal is accepted; the block after it has a wrong chain.
     let refusal = drain(&mut tail, 52).unwrap_err();
     assert!(matches!(refusal, Refusal::Broken { breach: Breach::Chain, .. }), "{refusal}");
     assert_eq!(tail.point().end.block_seq, before.end.block_seq + 1);
@@ -157,7 +157,7 @@ fn a_tail_goes_over_to_the_next_segment_only_with_a_block() {
     assert_eq!(tail.point().end.segment, SegmentNo(2));
 }
 
-/// A journal that writes at random, and a tail that now and then looks.
+/// A journal writes at random, and a tail reader follows it at random times.
 #[test]
 fn a_tail_behind_a_journal_reads_what_was_durable_and_nothing_else() {
     for seed in 0..200 {

@@ -87,7 +87,7 @@ pub(crate) struct Image {
     pub(crate) chain: u64,
     pub(crate) last: Stamp,
     pub(crate) durable: DurableMark,
-    /// If false, `durable` stays as it is.
+    /// If false, new blocks do not advance `durable`.
     pub(crate) follows: bool,
     pub(crate) records: Vec<LogRecord>,
 }
@@ -111,7 +111,7 @@ impl Image {
         }
     }
 
-    /// Goes on where a scan says that the log ends.
+    /// Continues at the end that a scan found, under a new incarnation.
     pub(crate) fn resume(&mut self, found: &Recovered, incarnation: u64) {
         self.segment = found.end.segment;
         self.offset_bytes = found.end.offset_bytes;
@@ -123,7 +123,7 @@ impl Image {
         self.durable = DurableMark { position, block_seq: found.end.block_seq - 1 };
     }
 
-    /// Puts a block of so many records (0: a seal), or as many as fit in the segment.
+    /// Writes a block of `records` records (0: a seal), or as many as fit in the segment.
     pub(crate) fn block(&mut self, records: u64) -> Placed {
         let mut builder = BlockBuilder::new(plan().segment_bytes as usize, self.last);
         builder.begin((plan().segment_bytes - self.offset_bytes) as usize);
@@ -169,7 +169,7 @@ impl Image {
         }
     }
 
-    /// Writes a block of so many units with one record or more, whatever their lengths come to.
+    /// Writes a block of about `units` units; record lengths vary.
     pub(crate) fn block_of_units(&mut self, units: usize) -> Placed {
         let per_unit = 4_096 / 110;
         let placed = self.block((units * per_unit) as u64 - 3);
@@ -192,7 +192,7 @@ impl Image {
         }
     }
 
-    /// Turns one bit of a block.
+    /// Flips one bit of a block.
     pub(crate) fn rot(&self, block: &Placed, byte: u64) {
         self.disk.flip_bit(block.segment, block.offset_bytes + byte, 3);
     }
@@ -241,7 +241,7 @@ impl Rig {
         self.journal.duty_cycle(Now { mono: self.mono, utc: Nanos(0) })
     }
 
-    /// Cycles and completes until nothing moves.
+    /// Runs duty cycles and completes disk operations until there is no more work.
     pub(crate) fn settle(&mut self) {
         for _ in 0..10_000 {
             if self.cycle(0) == 0 && !self.disk.complete_next() {

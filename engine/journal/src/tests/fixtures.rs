@@ -1,10 +1,10 @@
-//! Logs of released versions, as files: they are read for ever, and what is written today is what
-//! was released.
+//! Stored logs of released format versions: they must stay readable, and today's writer must
+//! produce the same bytes.
 //!
-//! `testdata/v1` and its like hold a directory of segments for each case, and beside it a text that
-//! says what is read from it. Nothing here writes them but the test `write_fixtures`, which does
-//! nothing unless it is asked to, and replaces nothing: a case that changes has become another
-//! version, with a directory of its own. For a new case:
+//! `testdata/v1`, `testdata/v2` and so on hold a directory of segments for each case, and a text
+//! file with the expected result of reading it. Only the test `write_fixtures` writes them, on
+//! request, and it never replaces a case: changed bytes need a new version with its own directory.
+//! For a new case:
 //!
 //! ```text
 //! GAVEL_WRITE_FIXTURES=1 cargo test -p gavel-journal write_fixtures
@@ -32,10 +32,10 @@ const PLAN: JournalPlan = JournalPlan {
     full_retry_ms: 20,
 };
 
-/// A log, and where it is read from.
+/// A log, and the point from which it is read.
 struct Case {
     name: &'static str,
-    /// The newest version of its blocks.
+    /// The highest format version of the log's blocks.
     version: u16,
     disk: MemoryDisk,
     from: LogPoint,
@@ -45,7 +45,7 @@ fn folder(version: u16) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata").join(format!("v{version}"))
 }
 
-/// A journal that has written blocks of so many records each.
+/// A journal that has written one block for each record count in `blocks`.
 fn written(blocks: &[u64]) -> Rig {
     let mut rig = Rig::fresh(&PLAN);
     rig.settle();
@@ -85,7 +85,7 @@ fn cases() -> Vec<Case> {
     cases
 }
 
-/// Seven records, cut to four, two more; and then on behind a snapshot.
+/// Seven records, truncated to four, two more; then a truncation to a snapshot and one more record.
 fn truncated() -> Rig {
     let left = written(&[3, 4]).disk.crash(0);
     let found = scan_from(&left, SEGMENT, &LogPoint::ORIGIN).expect("a log that is served").0;
@@ -103,7 +103,7 @@ fn truncated() -> Rig {
     rig
 }
 
-/// The second of three blocks was damaged, and the log went on before it.
+/// The second of three blocks was damaged, and the log continues from the first.
 fn mended() -> Rig {
     let rig = written(&[3, 4, 2]);
     rig.disk.flip_bit(SegmentNo(1), 4_096 + 200, 3);
@@ -118,7 +118,7 @@ fn mended() -> Rig {
     mended
 }
 
-/// The first of five segments is the spare one behind them, the second is gone.
+/// A log whose first segment was recycled as the spare at its end, and whose second was removed.
 fn recycled() -> Case {
     let rig = written(&[3, 1, 20, 2, 6, 1, 1, 1]);
     let mut tail = Tail::new(rig.disk.reader(), SEGMENT, LogPoint::ORIGIN);
@@ -153,7 +153,7 @@ impl Case {
         (found.expect("a log that is served"), records)
     }
 
-    /// What is read, in words.
+    /// The result of reading the log, as text.
     fn text(&self) -> String {
         let (found, records) = self.scan();
         let from: String =
@@ -196,7 +196,7 @@ impl Case {
         listed.iter().map(|info| (name(info.segment), self.disk.bytes(info.segment))).collect()
     }
 
-    /// The case as it lies in the repository.
+    /// Loads the case from `testdata`.
     fn stored(name: &'static str, version: u16) -> Self {
         let disk = MemoryDisk::new(SEGMENT);
         for entry in std::fs::read_dir(folder(version).join(name)).expect("the case is there") {

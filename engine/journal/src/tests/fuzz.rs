@@ -45,7 +45,7 @@ fn fuzz_block_from_any_bytes() {
         let mut block = vec![0; UNIT_BYTES.max(bytes.len().next_multiple_of(UNIT_BYTES))];
         block[..bytes.len()].copy_from_slice(bytes);
         assert_eq!(decode(&block), None, "nobody wrote this");
-        // Past the checksums, which chance does not pass: records from any bytes.
+        // Random bytes never pass the checksums, so also feed them directly to the record decoder.
         let mut fields = records_of_block().1;
         fields.count = u32::from(bytes.first().copied().unwrap_or(1)).max(1);
         let read = records(&fields, bytes).collect::<Vec<_>>();
@@ -159,7 +159,7 @@ fn fuzz_log_mutated() {
         let found = recovery::scan(&mut reader, bytes, &LogPoint::ORIGIN, &mut |r| read.push(*r));
         assert!(read.len() <= written.len());
         assert_eq!(read, written[..read.len()], "what is handed out is what was written");
-        // Damage within one unit never costs a record in silence: the seal says what was durable.
+        // Damage within one unit never loses a record silently: the seal marks all blocks durable.
         let in_one_unit = |edit: &Edit| !edit.is_of_segments();
         if found.is_ok() && edits.len() == 1 && edits.iter().all(in_one_unit) {
             assert_eq!(read.len(), written.len(), "damage is refused, not cut");

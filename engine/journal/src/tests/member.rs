@@ -146,7 +146,7 @@ fn what_is_cut_off_is_not_read_back() {
     assert_eq!((found.last, found.marked.generation), (stamp(9, 3), 2));
 }
 
-// SAFETY 1: a completion of what was cut off says nothing of what came in its place.
+// SAFETY 1: a write completion of truncated records does not count for their replacements.
 #[test]
 fn completions_of_an_older_generation_count_for_nothing_in_the_new_one() {
     let mut member = Member::fresh();
@@ -166,9 +166,9 @@ fn completions_of_an_older_generation_count_for_nothing_in_the_new_one() {
     assert_eq!(member.durable.read(), LogPosition { generation: 1, index: Index(7) });
 }
 
-// SAFETY 3: a truncation lowers the mark, also before it is durable itself.
+// SAFETY 3: a truncation lowers the durable mark, even before the truncation is durable.
 #[test]
-fn a_mark_says_nothing_of_what_was_cut_off() {
+fn the_durable_mark_does_not_cover_truncated_records() {
     let mut member = Member::fresh();
     member.push(10, 1);
     member.settle();
@@ -214,7 +214,7 @@ fn the_log_of_a_single_node_is_never_truncated() {
 }
 
 #[test]
-fn a_point_that_the_journal_names_is_one_to_go_on_from() {
+fn reading_can_resume_from_every_point_that_the_journal_reports() {
     let mut member = Member::fresh();
     let mut points = vec![LogPoint::ORIGIN];
     for n in 0..60 {
@@ -248,7 +248,7 @@ fn blocks(disk: &MemoryDisk) -> Vec<Placed> {
     (0..bytes.len()).step_by(UNIT_BYTES).filter_map(at).collect()
 }
 
-/// Four blocks of three records each, and what each of them is called.
+/// A log of four blocks of three records each, and those blocks' positions.
 fn four_blocks() -> (Member, Vec<Placed>) {
     let mut member = Member::fresh();
     for term in [1, 1, 2, 2] {
@@ -267,7 +267,7 @@ fn damaged(disk: &MemoryDisk, vouched: &DurableMark) -> (Damaged, Recovered, Log
 
 const TOLD: LogId = LogId { term: Term(2), index: Index(12) };
 
-// SAFETY 3: a block that was durable is not cut, and what was behind it counts on.
+// SAFETY 3: a damaged durable block is not treated as torn, and `floor` covers the later records.
 #[test]
 fn a_damaged_log_ends_before_the_damage_and_is_unsure_up_to_where_it_reached() {
     for which in 0..4 {
@@ -281,11 +281,11 @@ fn a_damaged_log_ends_before_the_damage_and_is_unsure_up_to_where_it_reached() {
 }
 
 #[test]
-fn a_block_that_went_astray_is_damage_where_it_belongs_and_where_it_fell() {
+fn a_misdirected_write_is_detected_as_damage() {
     let (member, blocks) = four_blocks();
     let at = |n: usize| blocks[n].offset_bytes as usize;
     let bytes = member.disk.bytes(SegmentNo(1));
-    // The third was written over the first.
+    // The third block was written over the first.
     member.disk.overwrite(SegmentNo(1), 0, &bytes[at(2)..at(2) + UNIT_BYTES]);
     member.disk.overwrite(SegmentNo(1), at(2) as u64, &[0; UNIT_BYTES]);
     let (damage, _, log) = damaged(&member.disk, &DurableMark::default());
@@ -302,7 +302,7 @@ fn a_last_block_whose_header_is_damaged_does_not_tell_how_far_it_reached() {
     assert_eq!(log.len(), 9);
 }
 
-// SAFETY 3: the vote carries the mark too.
+// SAFETY 3: the vote file carries the durable mark too.
 #[test]
 fn a_vote_proves_that_the_last_block_was_durable() {
     let (member, blocks) = four_blocks();
@@ -316,7 +316,7 @@ fn a_vote_proves_that_the_last_block_was_durable() {
 }
 
 #[test]
-fn a_mended_log_is_as_unsure_at_every_start_until_it_is_as_long_again() {
+fn a_damaged_log_stays_unsure_across_restarts_until_it_regains_its_length() {
     let (member, blocks) = four_blocks();
     member.disk.flip_bit(SegmentNo(1), blocks[1].offset_bytes + 200, 3);
     let (damage, found, log) = damaged(&member.disk, &DurableMark::default());
@@ -341,14 +341,14 @@ fn a_mended_log_is_as_unsure_at_every_start_until_it_is_as_long_again() {
 }
 
 #[test]
-fn a_mend_that_is_torn_leaves_the_damage_in_sight() {
+fn a_torn_truncation_block_does_not_hide_the_damage() {
     for seed in 0..64 {
         let (member, blocks) = four_blocks();
         member.disk.flip_bit(SegmentNo(1), blocks[1].offset_bytes + 200, 3);
         let (damage, found, log) = damaged(&member.disk, &DurableMark::default());
         let start = found.start_unsure(2, damage.floor.expect("it is told")).expect("a start");
         let mut mended = Member::new(&member.disk, start, log);
-        // The segment is made ready, and the truncation is on its way.
+        // The segment is prepared, and the truncation block is in flight.
         mended.cycle(0);
         mended.disk.complete_next();
         mended.cycle(0);
@@ -360,8 +360,8 @@ fn a_mend_that_is_torn_leaves_the_damage_in_sight() {
     }
 }
 
-/// What the owner of a log may find after a crash: all that was durable in the newest generation
-/// that is durable, and beyond that what was issued.
+/// After a crash the log has all durable records of the newest durable generation, and beyond those
+/// only records that were issued.
 #[test]
 fn a_member_s_log_survives_crashes_at_any_moment() {
     for seed in 0..200 {

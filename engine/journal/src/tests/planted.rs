@@ -22,8 +22,8 @@ fn record(index: u64, body: [u8; BODY], len: usize) -> LogRecord {
     LogRecord { stamp: stamp(index), command }
 }
 
-/// A builder whose next record's body begins so many bytes before the second unit; how many records
-/// it holds.
+/// Returns a builder whose next record's body begins `before` bytes before the second unit, and the
+/// number of records in it.
 fn filled(before: usize) -> (BlockBuilder, u64) {
     let mut builder = BlockBuilder::new(2 * UNIT_BYTES, Stamp { index: Index(0), ..stamp(0) });
     builder.begin(2 * UNIT_BYTES);

@@ -1,5 +1,5 @@
-//! Blocks that lie in a segment which is used again are neither read as new nor taken for proof,
-//! whatever is torn or cut above them.
+//! Old blocks in a recycled segment are neither read as new nor taken for proof of corruption,
+//! whatever is torn or cut on top of them.
 
 use super::{Image, Placed, plan, scan_from};
 use crate::memory::Random;
@@ -12,12 +12,12 @@ const SEGMENT: u64 = 64 * 1_024;
 /// A log whose first segments were freed and are used again for its last ones.
 struct Recycled {
     image: Image,
-    /// Where the snapshot goes on.
+    /// The snapshot's log position.
     point: LogPoint,
 }
 
 impl Recycled {
-    /// Segments 1 and 2, full, under the names 4 and 5; the log is in 3, up to the given offset.
+    /// Fills segments 1 and 2, and renames them to 4 and 5. The log continues in segment 3.
     fn new(random: &mut Random) -> Self {
         let mut image = Image::new(3);
         for segment in 1..=2 {
@@ -37,12 +37,12 @@ impl Recycled {
         scan_from(&self.image.disk, SEGMENT, &self.point)
     }
 
-    /// Records behind the point.
+    /// The records after the snapshot's position.
     fn records(&self) -> &[LogRecord] {
         &self.image.records[self.point.last.index.0 as usize..]
     }
 
-    /// Writes up to the first block of a segment that is used again, and some in it.
+    /// Fills segment 3, then writes `blocks` blocks into the first recycled segment.
     fn write_over(&mut self, random: &mut Random, blocks: usize) {
         while self.image.segment.0 == 3 {
             self.image.block(random.below(200) as u64);
@@ -76,7 +76,7 @@ fn a_tail_torn_over_old_blocks_is_cut_whatever_sectors_are_new() {
         let blocks = random.below(4);
         log.write_over(random, blocks);
         let whole = log.records().len();
-        // Up to three blocks are under way, and of each sectors land or do not.
+        // Up to three blocks are in flight, and each loses random sectors.
         log.image.follows = false;
         let mut torn = false;
         let mut expected = whole;
@@ -92,7 +92,7 @@ fn a_tail_torn_over_old_blocks_is_cut_whatever_sectors_are_new() {
         assert_eq!(records, log.records()[..expected], "seed {seed}");
         cuts += u64::from(found.cut.is_some());
         assert!(torn || found.cut.is_none(), "seed {seed}");
-        // And goes on from there, over what was left behind.
+        // The log then continues over the leftover blocks.
         log.image.records.truncate(log.point.last.index.0 as usize + expected);
         let kept = log.image.records.clone();
         log.image.resume(&Recovered { records: kept.len() as u64, ..found }, 2);
@@ -105,7 +105,7 @@ fn a_tail_torn_over_old_blocks_is_cut_whatever_sectors_are_new() {
     assert!(cuts > 50, "{cuts} cuts");
 }
 
-/// Puts what was there before over some sectors of a block; returns how many.
+/// Restores the old content of random sectors of a block. Returns how many.
 fn lose(image: &Image, block: &Placed, before: &[u8], random: &mut Random) -> usize {
     let share = [1, 2, 8, usize::MAX][random.below(4)];
     let mut lost = 0;
@@ -141,9 +141,9 @@ fn an_old_block_where_a_durable_one_should_be_is_corrupt() {
 }
 
 #[test]
-fn a_segment_used_again_whose_old_blocks_were_cut_once_holds_none_of_them() {
-    // A cut leaves blocks behind, with numbers that are written again. They are in the segment of
-    // the cut or behind it, and both are written to their last byte before they can be freed.
+fn a_filled_segment_holds_no_leftover_blocks_of_a_cut() {
+    // A cut leaves blocks behind whose numbers are used again. They lie in the cut's segment or a
+    // later one, and each segment is overwritten to its last byte before it can be freed.
     for seed in 0..100 {
         let random = &mut Random::new(seed);
         let mut image = Image::new(3);

@@ -1,5 +1,5 @@
-//! Many lives of one log: random batches, random order of completion, random crashes, and segments
-//! that are used again behind snapshots.
+//! Crashes and recovers one log many times, with random batches, random completion order, and
+//! segments that are recycled after snapshots.
 
 use super::Rig;
 use crate::memory::{MemoryDisk, MemoryReader, Random};
@@ -8,14 +8,14 @@ use crate::{JournalStart, LogPoint, Mutation, Refusal, Tail};
 use gavel_contract::{JournalPlan, LogReader, SegmentNo};
 use gavel_types::{Index, LogRecord, Nanos, Stamp, Term};
 
-/// What a storm plants.
+/// The bug that a run plants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Planted {
     Nothing,
     InJournal(Mutation),
     LyingDisk,
     IncarnationUsedTwice,
-    /// Segments are used again that the older of two snapshots goes on in.
+    /// A segment is recycled while the older of two snapshots still needs it.
     RecycledTooEarly,
 }
 
@@ -34,12 +34,12 @@ struct Storm {
     random: Random,
     plan: JournalPlan,
     disk: MemoryDisk,
-    /// What was appended in the last life, with all that it found.
+    /// The records that the last process recovered and appended.
     appended: Vec<LogRecord>,
-    /// How much of that was said to be durable.
+    /// How many of those records were reported durable.
     durable: usize,
     incarnation: u64,
-    /// Snapshots that are kept, oldest first: here nothing but their points.
+    /// The log positions of the kept snapshots, oldest first.
     points: Vec<LogPoint>,
     tally: Tally,
 }
@@ -111,14 +111,13 @@ impl Storm {
         Ok(())
     }
 
-    /// Between two lives as within one: segments that are not needed take the place of new ones, or
-    /// go.
+    /// Recycles or removes freed segments between two processes, as the store does while running.
     fn recycle(&mut self, planted: Planted) {
         let early = u64::from(planted == Planted::RecycledTooEarly);
         let floor = SegmentNo(self.points[0].end.segment.0 + early);
         let listed = self.disk.reader().segments().expect("it can be listed");
         let Some(last) = listed.last().copied() else { return };
-        // A segment that is being made is in the way.
+        // Do not add a segment after one that is only partly prepared.
         let whole = last.bytes == self.plan.segment_bytes;
         let mut next = SegmentNo(last.segment.0 + 1);
         for info in listed.iter().filter(|info| info.segment < floor && info.segment < last.segment)
@@ -168,7 +167,7 @@ impl Storm {
     }
 
     fn recover(&mut self, planted: Planted) -> Result<JournalStart, String> {
-        // From the older snapshot, as if the newer were damaged.
+        // Recover from the older snapshot, as if the newer were damaged.
         let (oldest, newest) = (self.points[0], self.points[self.points.len() - 1]);
         let bytes = self.plan.segment_bytes;
         let (found, read) =
@@ -224,7 +223,7 @@ fn what_was_durable_survives_every_crash_and_nothing_is_altered() {
         all.lives += tally.lives;
         all.recycled += tally.recycled;
     }
-    // The storm is one: everything that should be met was met, often.
+    // Check that the runs exercised each kind of event often.
     assert_eq!(all.lives, 150 * 20);
     assert!(all.records > 100_000, "{} records", all.records);
     assert!(all.cuts > 500, "{} cuts", all.cuts);

@@ -1,4 +1,4 @@
-//! A vote is found again, whatever becomes of a write or of a copy.
+//! Tests that the newest vote is found after torn writes and damage to one copy.
 
 use super::{
     VOTE_FILE_BYTES, VOTE_SLOT_BYTES, VoteLost, VoteRecord, encode, newest, slot_offset_bytes,
@@ -48,7 +48,7 @@ fn the_newest_is_found() {
     (0..6).for_each(|seq| finds(&written(seq), seq));
 }
 
-// A write that is torn between sectors leaves the record before it, or is there.
+// A write that is torn between sectors leaves either the previous record or the new one.
 #[test]
 fn a_torn_write_leaves_the_vote_before_it() {
     for seq in 1..6_u64 {
@@ -66,7 +66,7 @@ fn a_torn_write_leaves_the_vote_before_it() {
 }
 
 #[test]
-fn any_bit_of_one_copy_may_turn() {
+fn a_bit_flip_in_one_copy_does_not_lose_the_vote() {
     let mut random = Random::new(1);
     for seq in 1..6 {
         for _ in 0..2_000 {
@@ -95,11 +95,11 @@ fn damage(file: &mut [u8], units: std::ops::Range<usize>) {
 
 // Raft 5.2: a node whose only vote is lost would vote again in the same term.
 #[test]
-fn a_first_vote_that_rotted_is_no_file_without_votes() {
+fn a_corrupt_first_vote_is_not_taken_for_an_empty_file() {
     let mut file = written(1);
     damage(&mut file, 2..4);
     assert_eq!(newest(&file), Err(VoteLost));
-    // One copy was torn off, the other rotted: that it was never told of is not known.
+    // One copy is blank and the other corrupt, with no other record: the vote may have been sent.
     for lost in 2..4 {
         let mut file = written(1);
         damage(&mut file, 2..4);
@@ -108,9 +108,9 @@ fn a_first_vote_that_rotted_is_no_file_without_votes() {
     }
 }
 
-// Raft 5.2: nor may the vote before it be taken for the newest.
+// Raft 5.2: the previous vote must not be taken for the newest.
 #[test]
-fn a_newest_vote_that_rotted_does_not_give_way_to_the_one_before() {
+fn a_corrupt_newest_vote_does_not_fall_back_to_the_previous_one() {
     for seq in 2..6 {
         let mut file = written(seq);
         let newer = slot_offset_bytes(seq) as usize / UNIT_BYTES;
@@ -121,7 +121,7 @@ fn a_newest_vote_that_rotted_does_not_give_way_to_the_one_before() {
 
 // The other slot's second copy was never written, so its record was never acted on.
 #[test]
-fn a_torn_write_whose_one_copy_rotted_leaves_the_vote_before_it() {
+fn a_torn_write_whose_one_copy_is_corrupt_leaves_the_previous_vote() {
     let mut file = written(1);
     file[..UNIT_BYTES].copy_from_slice(&slot(2)[..UNIT_BYTES]);
     damage(&mut file, 0..1);
@@ -134,7 +134,7 @@ fn a_torn_write_whose_one_copy_rotted_leaves_the_vote_before_it() {
 }
 
 #[test]
-fn a_slot_that_another_was_written_over_may_have_held_a_vote() {
+fn a_slot_overwritten_with_the_other_slots_record_counts_as_a_lost_vote() {
     let mut file = written(2);
     file[..VOTE_SLOT_BYTES].copy_from_slice(&slot(9));
     assert_eq!(newest(&file), Err(VoteLost));

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 const HALF: FileName = FileName::SnapshotHalf(Index(7));
 const WHOLE: FileName = FileName::Snapshot(Index(7));
 
-/// A disk with a half snapshot of so many bytes, nothing of it synced.
+/// A disk with an unfinished snapshot file of `bytes` bytes, none of them synced.
 fn half(bytes: usize) -> (MemoryDisk, MemoryFiles) {
     let disk = MemoryDisk::new(4_096);
     let mut files = disk.files();
@@ -91,7 +91,7 @@ fn a_sync_that_failed_is_not_made_good_by_the_next() {
 }
 
 #[test]
-fn faults_befall_the_call_that_they_are_meant_for() {
+fn injected_faults_hit_the_intended_call() {
     let (disk, mut files) = published(8);
     let calls = disk.file_calls();
     disk.fail_file_call_after(2, StoreFaultKind::Io);
@@ -107,7 +107,7 @@ fn faults_befall_the_call_that_they_are_meant_for() {
 }
 
 #[test]
-fn a_file_can_be_put_in_place_and_rot() {
+fn a_file_can_be_planted_and_corrupted() {
     let (disk, mut files) = published(8);
     files.remove(WHOLE).unwrap();
     disk.put_file(WHOLE, vec![0; 4]);

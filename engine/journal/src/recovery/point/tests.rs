@@ -72,7 +72,7 @@ fn segments_below_the_points_are_not_looked_at() {
         let (found, read) = scan_from(&image.disk, SEGMENT, &point).unwrap();
         assert_eq!((found.point(), &read[..]), (all.point(), expected), "{change}");
     }
-    // Without the point it is another matter.
+    // A scan from the origin does need the first segment.
     let refusal = image.scan().unwrap_err();
     assert_eq!(refusal, Refusal::FirstMissing { first: SegmentNo(2) });
     assert!(refusal.to_string().contains("there is no snapshot of the state"), "{refusal}");
@@ -151,7 +151,7 @@ fn a_journal_goes_on_behind_a_point_at_the_end_of_a_segment() {
 }
 
 #[test]
-fn a_point_survives_its_bytes_and_nonsense_does_not() {
+fn a_point_round_trips_and_invalid_bytes_are_refused() {
     let image = log();
     for point in points(&image) {
         let bytes = LogPointBytes::from(&point);
