@@ -13,8 +13,8 @@ use crate::raft::{Raft, planted};
 use crate::set::NodeSet;
 use gavel_types::{LogId, NodeId, Term};
 
-/// A node that lost its leader repeats its request after this many stagger steps, doubling up to a
-/// timeout: the others may not have noticed the loss the first time.
+/// A node that lost its leader repeats its vote request after this many `suspect_step_ns`, doubling
+/// up to a timeout: the others may not have noticed the loss the first time.
 const ASK_AGAIN_STEPS: u64 = 8;
 
 /// With [`crate::Options::ticks_often`], followers' timeouts differ by at most a timeout divided by
@@ -52,7 +52,8 @@ impl Raft {
     /// True if this voter must refuse votes: it has recently heard from a leader (Thesis 4.2.3), or
     /// may have done so before it restarted.
     pub(crate) fn is_promised(&self) -> bool {
-        // SAFETY 26: the promise lasts this voter's election timeout, unchanged since it was made.
+        // SAFETY 26: votes are refused for one election timeout, which has not changed since the
+        // leader's last message.
         let lasts_ns = self.election_timeout_ns();
         let hears = self.heard.is_some_and(|heard| self.now.least_since(heard) < lasts_ns);
         self.options.check_quorum && (self.role == Role::Leader || hears)
@@ -148,7 +149,7 @@ impl Raft {
         }
     }
 
-    /// Thesis 9.6: ask first, so that a node that cannot win does not raise terms.
+    /// Thesis 9.6: runs a pre-vote, so that a node that cannot win does not raise terms.
     fn pre_campaign(&mut self, out: &mut Output) {
         let next_term = Term(self.hard.term.0 + 1);
         self.follow(self.hard.term, None, out);
@@ -209,7 +210,7 @@ impl Raft {
         let tally = if granted { &mut self.granted } else { &mut self.denied };
         tally.insert(from);
         let config = self.config();
-        // M03: votes are counted by the newest configuration that the candidate has.
+        // Votes are counted by the newest configuration that the candidate has.
         if config.is_quorum(self.granted) || self.wins_falsely() {
             match self.role {
                 Role::PreCandidate => self.campaign_now(false, out),

@@ -60,9 +60,9 @@ pub struct Progress {
 /// How a read may be answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ReadKind {
-    /// By the lease if there is one, else by a round of heartbeats.
+    /// Answer at once under a valid lease, else after a round of heartbeats.
     Lease,
-    /// By a round of heartbeats.
+    /// Answer only after a majority has confirmed a round of heartbeats.
     Index,
 }
 

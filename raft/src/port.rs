@@ -40,7 +40,7 @@ pub struct DurablePoint(pub u64);
 pub enum Input<'a> {
     /// Time has passed.
     Tick,
-    /// A message came in; the configurations among its entries, by rising index.
+    /// A received message, and the configurations among its entries, by rising index.
     Message(&'a Message, &'a [ConfigAt]),
     /// This version of the hard state is durable, and all before it.
     HardDurable(DurablePoint),
@@ -86,9 +86,9 @@ pub enum Input<'a> {
     SnapshotFailed(NodeId),
     /// Whether this node is fit to lead (SAFETY 14).
     Fit(bool),
-    /// Begin a new cluster with this node as its only voter (SAFETY 16). The host has the evidence,
-    /// or the operator's word, that every other voter was stopped. The new cluster's generation and
-    /// terms are at least these.
+    /// Begin a new cluster with this node as its only voter (SAFETY 16). The host has evidence, or
+    /// the operator's assurance, that every other voter was stopped. Holds lower bounds for the new
+    /// cluster's generation and terms.
     ForceNewCluster(ClusterGeneration, Term),
     /// The host has learnt of a cluster that replaces this one (SAFETY 16).
     Supersede,
@@ -97,8 +97,8 @@ pub enum Input<'a> {
     /// This node's disk has lost durable state. The node continues under this disk id, without a
     /// vote until it is added again (SAFETY 15).
     RenameDisk(DiskId),
-    /// The longest that another member's lease has to be waited for (ns). Members differ in it
-    /// while the setting is changed node by node (SAFETY 11).
+    /// The longest wait for any other member's lease (ns). Members differ in it while the setting
+    /// is changed node by node (SAFETY 11).
     LongestLease(u64),
 }
 

@@ -32,7 +32,7 @@ use gavel_raft::{ConfigAt, Input, LogId, Role};
 use gavel_types::{Index, Nanos, NodeId, Stamp};
 
 /// Heartbeats for which a member with a log waits before it fetches a snapshot. The leader may have
-/// offered it before it heard where that log ends, and send records instead.
+/// offered the snapshot before it learned where that log ends, and then sends records instead.
 const LOG_HEARTBEATS: u64 = 10;
 
 /// Minimum time between two requests for parts.

@@ -8,7 +8,7 @@
 //! A reluctant node must campaign in the end: it may have the only log that can win.
 //!
 //! Inputs -> outputs: this node's condition, what peers advertise -> the core's fitness, handovers.
-//! Invariants: a leader hands over by itself only to a node that is neither, so the lead does not
+//! Invariants: a leader hands over by itself only to a fit and willing node, so the lead does not
 //! go back and forth between impaired nodes.
 //! Not here: how a condition is advertised (builds.rs), the handover itself (handover.rs).
 //! Source: SAFETY 14.

@@ -39,7 +39,7 @@ pub fn first_term(known: Term, utc: Nanos) -> Term {
     let micros = utc.0 / 1_000;
     match micros > known.0 {
         true => Term(micros),
-        // The clock is behind the log. Its low bits still tell two attempts apart.
+        // The clock is behind the log's terms, but its low bits still tell two attempts apart.
         false => Term(known.0 + TERMS_PER_GENERATION + micros % TERMS_PER_GENERATION),
     }
 }

@@ -32,7 +32,7 @@ impl Random {
         (mixed ^ (mixed >> 31)) % bound.max(1)
     }
 
-    /// True once in so many calls, on average.
+    /// True with probability `1 / chances`.
     pub fn one_in(&mut self, chances: u64) -> bool {
         self.below(chances) == 0
     }
@@ -58,7 +58,7 @@ impl<P, V, A> Replicator<P, V, A> {
         self.window.between(index, index)?[0].first()
     }
 
-    /// How far reports may leave.
+    /// The last record whose reports may be sent.
     #[must_use]
     pub fn released(&self) -> Index {
         self.links.release.at().index
@@ -92,7 +92,7 @@ struct State {
     flying: [BTreeMap<(u64, u64), Cargo>; NODES],
     /// Probes on their way: when each arrives, from whom, to whom, and its number.
     probing: VecDeque<(u64, usize, usize, u64)>,
-    /// By sender and receiver: nothing passes until then.
+    /// By sender and receiver: the time until which the link is blocked.
     blocked: [[u64; NODES]; NODES],
     /// The node's link loses packets until then.
     lossy: [u64; NODES],
@@ -101,7 +101,7 @@ struct State {
     /// The nodes whose addresses each node has.
     dialled: [NodeSet; NODES],
     count: u64,
-    /// By pair: the connection's number, and when its last frame arrives.
+    /// By sender and receiver: the connection's number, and when its last frame arrives.
     streams: [[(u64, u64); NODES]; NODES],
     is_cut: [[bool; NODES]; NODES],
     lives: [bool; NODES],
@@ -192,8 +192,8 @@ impl Net {
         }
     }
 
-    /// Nothing passes one way until then, and neither node is told: datagrams are lost, and the
-    /// stream stalls.
+    /// Blocks one direction of a link until `until`, without notifying either node: datagrams are
+    /// lost, and the stream stalls.
     pub fn block(&self, from: usize, to: usize, until: u64) {
         let blocked = &mut self.state.borrow_mut().blocked[from][to];
         *blocked = until.max(*blocked);
@@ -204,7 +204,7 @@ impl Net {
         self.state.borrow_mut().lossy[id] = until;
     }
 
-    /// From now on one frame in so many has a byte changed, as if its sender had gone wrong.
+    /// Changes a byte in one of every `one_in` frames, to simulate a faulty sender.
     pub fn garble(&self, one_in: u64) {
         self.state.borrow_mut().garbles_one_in = one_in;
     }

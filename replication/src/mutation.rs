@@ -81,7 +81,7 @@ pub enum Mutation {
     OpensWithOwnLimits,
     /// A new leader waits only for its own lease duration, not the longest of any member.
     OwnLeaseWaited,
-    /// A snapshot that is being fetched, and the log behind it, are not kept.
+    /// A snapshot that is being fetched, and the log after it, are not kept.
     TransferUnheld,
     /// A member that has installed a snapshot does not report its new commit index.
     CommitUntold,

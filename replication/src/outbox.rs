@@ -43,7 +43,7 @@ pub(crate) struct Outbox {
     pub(crate) joined: Vec<LogRecord>,
     /// The term and the durable index of the last acknowledgement that was sent.
     pub(crate) acknowledged: (Term, Index),
-    /// By id: the last commit index that was announced.
+    /// By node id: the last commit index that was announced to the node.
     pub(crate) announced: [Index; NODES_MAX],
     /// Standbys are told of every commit at once.
     pub(crate) announces_all: bool,

@@ -1,7 +1,7 @@
 //! Which records and snapshots the other members still need from this node's disk.
 //!
 //! For a member that is merely behind or down, the log is kept within `cluster.retain_mib`. For one
-//! that has begun to fetch a snapshot, that file and all of the log behind it are kept until it has
+//! that has begun to fetch a snapshot, that file and all of the log after it are kept until it has
 //! caught up. Otherwise a transfer that outlasts two snapshots would be followed by another, for
 //! ever.
 //!

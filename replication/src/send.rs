@@ -21,7 +21,7 @@ use gavel_types::{LogRecord, NodeId};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Shipped {
     Sent,
-    /// The stream takes no more now, or there is none.
+    /// The stream's buffer is full, or the peer is not connected.
     NoRoom,
     /// The records are not in memory.
     NoRecords,

@@ -31,11 +31,11 @@ pub struct ReplicatorStart<'a> {
     pub snapshot_time: Nanos,
     /// The last record before those that the log still has.
     pub base: LogId,
-    /// The runs of equal term of the log behind `base`.
+    /// The term runs of the log after `base`.
     pub runs: &'a [TermRun],
     /// The last record. All of the log is durable.
     pub last: Index,
-    /// How far it is known to be committed.
+    /// The known commit index.
     pub commit: Index,
     /// The configurations that vote and log hold, by rising index; none before the first is logged:
     /// the plan's members count then, unless this node is a newcomer.

@@ -100,7 +100,7 @@ impl Summary {
 #[derive(Debug, Default)]
 pub(crate) struct Summaries {
     heard: [Option<Summary>; NODES_MAX],
-    /// By id: `heartbeats` when that summary came.
+    /// By node id: the value of `heartbeats` when the node's summary arrived.
     heard_at: [u64; NODES_MAX],
     /// By node id: the reported `lease_ns` and `longest_lease_ns`. Kept after a disconnection,
     /// because a lease outlives its holder's connection.

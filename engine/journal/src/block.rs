@@ -103,8 +103,8 @@ impl BlockBuilder {
     fn feigns_header(&self, end: usize) -> bool {
         let unit = end / UNIT_ROOM_BYTES * UNIT_ROOM_BYTES;
         let word = unit..unit + MAGIC.len();
-        // Units are longer than records, and a record that ends in the first word continues in the
-        // next.
+        // Check the word only for the record that completes it. Units are longer than records, so a
+        // record completes at most one such word.
         self.used < word.end && word.end <= end && unit > 0 && self.image[word] == MAGIC
     }
 

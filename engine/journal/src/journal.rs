@@ -49,7 +49,7 @@ pub struct JournalStart {
     pub offset_bytes: u64,
     /// Stamp of the last record.
     pub last: Stamp,
-    /// How far the log is durable: all of it.
+    /// The durable position, which is the end of the recovered log.
     pub durable: LogPosition,
     /// The highest durable mark that a block on disk carries.
     pub marked: LogPosition,

@@ -13,7 +13,7 @@
 //! | all sectors the block's own, checksum wrong         | corrupt        | corrupt     |
 //! | whole, but chain, index, term, time or length wrong | broken         | broken      |
 //! | whole, records cannot be decoded                    | broken         | broken      |
-//! | a header of another format version, here or behind  | refused        | refused     |
+//! | a header of another format version, here or later   | refused        | refused     |
 //! | whole and right (records, or a seal)                | taken          | taken       |
 //!
 //! | segments, from the starting point's segment on      |                |

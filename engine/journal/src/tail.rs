@@ -6,7 +6,7 @@
 //! ```
 //!
 //! Inputs -> outputs: a [`LogReader`] of a log that grows, a point, `durable` -> the records of the
-//! next block, and the point behind it; or [`Refusal`].
+//! next block, and the point after it; or [`Refusal`].
 //! Invariants: a block is accepted whole, with recovery's checks, and only when all of it is
 //! durable. A seal is accepted once a later record is durable: before that a crash could remove it,
 //! and a position after it would be invalid. An incomplete block that should be durable is

@@ -56,7 +56,7 @@ pub enum MemberRefusal {
     NoMajority {
         /// The voters after the change.
         voters: NodeSet,
-        /// Those of them that answer and hold a copy.
+        /// The voters that answer heartbeats and hold a copy of the log.
         live: NodeSet,
     },
     /// The acknowledgement rule asks for more copies than would be left.
@@ -145,7 +145,7 @@ fn changed(
         MemberChange::Remove(node) => match before.entry(node) {
             Some(entry) if !entry.stays() => *entry,
             Some(entry) => RosterEntry { stage: Stage::Leaving, replaces: None, ..*entry },
-            // It was taken out of the configuration file first.
+            // The node was already removed from the configuration file.
             None if members.has(node) => {
                 let unknown = SocketAddr::from(([0; 4], 0)).into();
                 RosterEntry { stage: Stage::Leaving, ..RosterEntry::voter(node, unknown, unknown) }

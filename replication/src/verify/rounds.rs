@@ -65,7 +65,7 @@ impl Round {
 
 #[derive(Debug, Default)]
 pub(super) struct Rounds {
-    /// By rising index.
+    /// The newest rounds, oldest first.
     kept: [Round; ROUNDS_KEPT],
     count: u64,
 }

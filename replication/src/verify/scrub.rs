@@ -16,9 +16,9 @@ use gavel_types::NodeId;
 /// The shadow's ends of the scrubbing counters.
 #[derive(Debug)]
 pub struct ScrubEnds {
-    /// How often a pass at full speed was asked for.
+    /// How often a scrubbing pass at full speed was requested.
     pub asked: Counter<u64>,
-    /// The last of those requests for which a pass has ended.
+    /// The last request for which a scrubbing pass has ended.
     pub done: CounterWriter<u64>,
     /// How often damage was found.
     pub found: CounterWriter<u64>,
@@ -54,8 +54,8 @@ pub struct ScrubStatus {
     pub damaged: NodeSet,
 }
 
-/// By the id of the node that asks: the number of its newest request, and of the request to this
-/// node's shadow that carries it out.
+/// Scrub requests by requesting node: the number of its newest request, and the number of the local
+/// request to the shadow that carries it out.
 #[derive(Debug, Default)]
 pub(super) struct Requests([(u32, u64); NODES_MAX]);
 

@@ -554,7 +554,7 @@ impl Node {
         }
         let commit = process.ends.commit.read().index.0;
         let until = process.release.read().index.0.min(process.executed);
-        // What a majority received meets a stronger rule.
+        // Records that a majority has received meet the stronger rule `held`.
         let held = process.replicator.raft().held().index.0;
         // A rule applies from its record on. Earlier records are on a majority's disks by then, and
         // may be released even if the previous rule asked for more copies.

@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: what the store says of segments -> the place of the next block, and which
 //! segment to ask for.
-//! Invariants: segments are asked for in order, one at a time, and one is kept ready behind the one
+//! Invariants: segments are asked for in order, one at a time, and one is kept ready after the one
 //! being written. A block lies whole in one segment, and a segment is filled to its last byte.
 //! Limits: none beyond the store's.
 //! Not here: the blocks.

@@ -1,6 +1,6 @@
 //! A position between two blocks, from which reading can resume.
 //!
-//! Inputs -> outputs: a point and the block behind it -> the point after that block, its records on
+//! Inputs -> outputs: a point and the block after it -> the point after that block, its records on
 //! the way; a point <-> bytes of fixed form, for snapshots.
 //! Invariants: a point lies between two blocks. It moves only over a block that keeps every rule of
 //! the log, so two readers that reached one point read the same records before it.
