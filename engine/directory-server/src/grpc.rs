@@ -16,7 +16,7 @@ use gavel_directory::Error;
 use gavel_directory::limits::FRAME_BYTES_MAX;
 use gavel_directory::protocol::{Call, METHODS};
 use hyper::body::{Body, Bytes, Frame};
-use hyper::header::{ALLOW, CONTENT_TYPE, HeaderValue};
+use hyper::header::{ALLOW, CONTENT_TYPE, HeaderName, HeaderValue};
 use hyper::{HeaderMap, Method, Request, Response, StatusCode};
 use std::pin::Pin;
 use std::rc::Rc;
@@ -29,6 +29,10 @@ use tonic::codec::{EncodeBody, EncodeBuf, Encoder};
 use tonic::{Code, Status, Streaming};
 
 const GRPC: &str = "application/grpc";
+static GRPC_ENCODING: HeaderName = HeaderName::from_static("grpc-encoding");
+static GRPC_MESSAGE: HeaderName = HeaderName::from_static("grpc-message");
+static GRPC_TIMEOUT: HeaderName = HeaderName::from_static("grpc-timeout");
+static HAS_LEADER: HeaderName = HeaderName::from_static("hasleader");
 /// tonic's buffers begin small, because every call allocates two.
 const BUFFER_BYTES: usize = 256;
 /// Messages that are ready together are sent together, up to this.
@@ -51,7 +55,7 @@ fn status_of(error: Error) -> Status {
 /// Undoes tonic's encoding of the spaces in a status message. The specification leaves them as they
 /// are, and so does etcd; clients that compare the text, such as our SDK, rely on that.
 pub(crate) fn keep_spaces(headers: &mut HeaderMap) {
-    if let Some(message) = headers.get_mut("grpc-message")
+    if let Some(message) = headers.get_mut(&GRPC_MESSAGE)
         && let Ok(Ok(plain)) =
             message.to_str().map(|it| HeaderValue::try_from(it.replace("%20", " ")))
     {
@@ -76,12 +80,12 @@ fn http_refusal(status: StatusCode, why: &str) -> Headers {
     response
 }
 
-/// Checks a call's headers.
+/// Checks a call's headers. The call is boxed, because each future that holds it is moved.
 pub(crate) fn begin(
     hub: &Rc<Hub>,
     peer: &Rc<Peer>,
     request: Request<Received>,
-) -> Result<Responses, Headers> {
+) -> Result<Box<Responses>, Headers> {
     let (head, body) = request.into_parts();
     let format = content_type(&head.headers).strip_prefix(GRPC.as_bytes());
     let format = format.map(|rest| rest.strip_prefix(b"+proto").unwrap_or(rest));
@@ -98,7 +102,7 @@ pub(crate) fn begin(
     })?;
     let encoding = encoding(headers).map_err(refusal)?;
     let deadline = deadline(headers).map_err(refusal)?.map(|at| Box::pin(sleep_until(at)));
-    let needs_leader = headers.get("hasleader").is_some_and(|value| value == "true");
+    let needs_leader = headers.get(&HAS_LEADER).is_some_and(|value| value == "true");
     let caller = hub.access.borrow().caller(peer, Credential::of(headers));
     let exchange = Exchange::new(hub, method, caller, needs_leader);
     let exchange = exchange.map_err(|error| refusal(status_of(error)))?;
@@ -106,23 +110,24 @@ pub(crate) fn begin(
     let decoder = Calls { tag: method.tag, partial: Arc::clone(&partial) };
     let body = Counted { body, partial };
     let requests = Streaming::new_request(decoder, body, encoding, Some(FRAME_BYTES_MAX));
-    Ok(Responses { exchange, requests: Some(requests), only: None, ready: Bytes::new(), deadline })
+    let (requests, ready) = (Some(requests), Bytes::new());
+    Ok(Box::new(Responses { exchange, requests, only: None, first: None, ready, deadline }))
 }
 
 /// Waits for the first message, so that an early refusal needs no body.
 pub(crate) async fn respond(
-    mut responses: Responses,
-) -> Result<Response<impl Body<Data = Bytes>>, Headers> {
+    mut responses: Box<Responses>,
+) -> Result<Response<impl Body<Data = Bytes> + Unpin>, Headers> {
     let first = responses.next().await.unwrap_or_else(|| Err(Status::ok(""))).map_err(refusal)?;
-    let messages = futures_util::stream::iter([Ok(first)]).chain(responses);
-    let body = EncodeBody::new_server(Encoded, messages, None, Default::default(), None);
-    let mut response = Response::new(body);
+    responses.first = Some(first);
+    let body = EncodeBody::new_server(Encoded, responses, None, Default::default(), None);
+    let mut response = Response::new(Box::pin(body));
     response.headers_mut().insert(CONTENT_TYPE, const { HeaderValue::from_static(GRPC) });
     Ok(response)
 }
 
 fn encoding(headers: &HeaderMap) -> Result<Option<CompressionEncoding>, Status> {
-    match headers.get("grpc-encoding").map(HeaderValue::as_bytes) {
+    match headers.get(&GRPC_ENCODING).map(HeaderValue::as_bytes) {
         None | Some(b"identity") => Ok(None),
         Some(b"gzip") => Ok(Some(CompressionEncoding::Gzip)),
         Some(other) => Err(Status::unimplemented(format!(
@@ -133,7 +138,7 @@ fn encoding(headers: &HeaderMap) -> Result<Option<CompressionEncoding>, Status> 
 }
 
 fn deadline(headers: &HeaderMap) -> Result<Option<Instant>, Status> {
-    let Some(value) = headers.get("grpc-timeout") else { return Ok(None) };
+    let Some(value) = headers.get(&GRPC_TIMEOUT) else { return Ok(None) };
     let timeout = value.as_bytes().split_last().and_then(|(unit, digits)| {
         let count: u32 = str::from_utf8(digits).ok().filter(|it| it.len() <= 8)?.parse().ok()?;
         let unit = match unit {
@@ -158,6 +163,8 @@ pub(crate) struct Responses {
     requests: Option<Streaming<Call>>,
     /// The request of a method that takes one. It runs when it is known to be the only one.
     only: Option<Call>,
+    /// The first response, which [`respond`] has waited for.
+    first: Option<Bytes>,
     /// Frames from the exchange that are not passed on yet.
     ready: Bytes,
     deadline: Option<Pin<Box<Sleep>>>,
@@ -190,6 +197,9 @@ impl Stream for Responses {
     type Item = Result<Bytes, Status>;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        if let Some(first) = self.first.take() {
+            return Poll::Ready(Some(Ok(first)));
+        }
         while self.exchange.wants_input()
             && let Some(Poll::Ready(next)) = self.requests.as_mut().map(|it| it.poll_next_unpin(cx))
         {

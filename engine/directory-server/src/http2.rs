@@ -1,23 +1,26 @@
 //! An HTTP/2 connection. Its streams are gRPC calls, or the same requests as over HTTP/1.1.
 //!
 //! Invariants: a stream that its client resets is dropped at once; a node that stops sends GOAWAY
-//! and completes the streams that it has.
+//! and completes the streams that it has; a request that states its length is read to its end
+//! before it is refused.
 //! Limits: [`STREAMS_MAX`], [`HEADER_BYTES_MAX`].
 
 use crate::access::Peer;
 use crate::authority::WithoutAuthority;
-use crate::hub::{Hub, race};
+use crate::hub::Hub;
 use crate::listen::{Connection, GREETING};
 use crate::{grpc, http};
 use h2::server::SendResponse;
 use h2::{Reason, RecvStream, SendStream};
 use hyper::body::{Body, Bytes, Frame};
+use hyper::header::CONTENT_LENGTH;
 use hyper::{Method, Request, Response};
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
 use std::rc::Rc;
 use std::task::{Context, Poll, ready};
-use tokio::task::spawn_local;
+use tokio::sync::oneshot;
+use tokio::task::{JoinHandle, spawn_local};
 
 /// Most calls under way on one connection.
 const STREAMS_MAX: u32 = 65_536;
@@ -46,17 +49,25 @@ pub(crate) async fn serve(hub: &Rc<Hub>, connection: Connection) -> Result<(), h
             has_sent_goaway = true;
         }
         while let Some((request, respond)) = ready!(connection.poll_accept(cx)).transpose()? {
-            begin(hub, &peer, request.map(|stream| Received(Some(stream))), respond);
+            begin(hub, &peer, request, respond);
         }
         Poll::Ready(Ok(()))
     })
     .await
 }
 
-fn begin(hub: &Rc<Hub>, peer: &Rc<Peer>, request: Request<Received>, respond: SendResponse<Bytes>) {
+fn begin(
+    hub: &Rc<Hub>,
+    peer: &Rc<Peer>,
+    request: Request<RecvStream>,
+    respond: SendResponse<Bytes>,
+) {
+    let (on_discard, discard) =
+        request.headers().contains_key(CONTENT_LENGTH).then(oneshot::channel).unzip();
+    let request = request.map(|stream| Received { stream: Some(stream), on_discard });
     if grpc::concerns(&request) {
         let call = grpc::begin(hub, peer, request);
-        spawn_local(reply(async { grpc::respond(call?).await }, respond));
+        spawn_local(reply(async { grpc::respond(call?).await }, discard, respond));
         return;
     }
     let (hub, peer, is_head) = (Rc::clone(hub), Rc::clone(peer), request.method() == Method::HEAD);
@@ -64,26 +75,33 @@ fn begin(hub: &Rc<Hub>, peer: &Rc<Peer>, request: Request<Received>, respond: Se
         let response = http::route(&hub, &peer, request).await;
         if is_head { Err(Box::new(response.map(drop))) } else { Ok(response) }
     };
-    spawn_local(reply(response, respond));
+    spawn_local(reply(response, discard, respond));
 }
 
 /// A response that has only headers.
 pub(crate) type Headers = Box<Response<()>>;
 
-async fn reply<B: Body<Data = Bytes>>(
+async fn reply<B: Body<Data = Bytes> + Unpin>(
     response: impl Future<Output = Result<Response<B>, Headers>>,
+    discard: Option<oneshot::Receiver<Discard>>,
     mut respond: SendResponse<Bytes>,
 ) -> Result<(), h2::Error> {
-    let reset = poll_fn(|cx| respond.poll_reset(cx).map(|_| None));
-    let (head, body) = match race(async { Some(response.await) }, reset).await {
-        Some(Ok(response)) => response.into_parts(),
-        Some(Err(headers)) => return respond.send_response(*headers, true).map(drop),
-        None => return Ok(()),
+    let mut response = pin!(response);
+    let response = poll_fn(|cx| match response.as_mut().poll(cx) {
+        Poll::Ready(response) => Poll::Ready(Ok(response)),
+        Poll::Pending => respond.poll_reset(cx).map(|_| Err(Reason::CANCEL)),
+    });
+    let response = response.await?;
+    // curl 7.88 waits for ever if the response ends before it has sent the request's body.
+    if let Some(Ok(discard)) = discard.map(|mut it| it.try_recv()) {
+        let _ = discard.await;
+    }
+    let (mut sender, mut body) = match response.map(Response::into_parts) {
+        Ok((head, body)) => (respond.send_response(Response::from_parts(head, ()), false)?, body),
+        Err(headers) => return respond.send_response(*headers, true).map(drop),
     };
-    let mut sender = respond.send_response(Response::from_parts(head, ()), false)?;
-    let mut body = pin!(body);
     loop {
-        let frame = poll_fn(|cx| match body.as_mut().poll_frame(cx) {
+        let frame = poll_fn(|cx| match Pin::new(&mut body).poll_frame(cx) {
             Poll::Ready(frame) => Poll::Ready(frame.transpose().or(Err(Reason::INTERNAL_ERROR))),
             Poll::Pending => sender.poll_reset(cx).map(|_| Err(Reason::CANCEL)),
         });
@@ -110,8 +128,16 @@ async fn send(sender: &mut SendStream<Bytes>, mut bytes: Bytes) -> Result<(), h2
     Ok(())
 }
 
-/// A request's body; `None` after its end.
-pub(crate) struct Received(Option<RecvStream>);
+/// The task that reads and drops the rest of a request that was answered early.
+type Discard = JoinHandle<()>;
+
+/// A request's body.
+pub(crate) struct Received {
+    /// `None` after the body's end.
+    stream: Option<RecvStream>,
+    /// Set if the request states its length. A gRPC client states none, and may never end its body.
+    on_discard: Option<oneshot::Sender<Discard>>,
+}
 
 impl Body for Received {
     type Data = Bytes;
@@ -121,11 +147,11 @@ impl Body for Received {
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, h2::Error>>> {
-        let Some(stream) = &mut self.0 else { return Poll::Ready(None) };
+        let Some(stream) = &mut self.stream else { return Poll::Ready(None) };
         let chunk = ready!(stream.poll_data(cx));
         match &chunk {
             Some(Ok(chunk)) => stream.flow_control().release_capacity(chunk.len())?,
-            _ => self.0 = None,
+            _ => self.stream = None,
         }
         Poll::Ready(chunk.map(|chunk| chunk.map(Frame::data)))
     }
@@ -134,11 +160,15 @@ impl Body for Received {
 impl Drop for Received {
     /// A client that is still sending would see a reset stream instead of its refusal.
     fn drop(&mut self) {
-        let Some(mut stream) = self.0.take().filter(|it| !it.is_end_stream()) else { return };
-        tokio::spawn(tokio::time::timeout(GREETING, async move {
+        let Some(mut stream) = self.stream.take().filter(|it| !it.is_end_stream()) else { return };
+        let discard = tokio::time::timeout(GREETING, async move {
             while let Some(Ok(chunk)) = stream.data().await
                 && stream.flow_control().release_capacity(chunk.len()).is_ok()
             {}
-        }));
+        });
+        let discard = tokio::spawn(async move { discard.await.unwrap_or(()) });
+        if let Some(on_discard) = self.on_discard.take() {
+            let _ = on_discard.send(discard);
+        }
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::{PATIENCE, client, http, is_installed, start, until};
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
+use std::net::{SocketAddr, TcpStream};
 use std::process::{Command, Stdio};
 
 const PUT: &[u8] = b"\0\0\0\0\x03\x0a\x01k";
@@ -35,6 +35,7 @@ fn faulty_and_compressed_calls_get_the_status_of_the_specification() {
     for (flags, body, expected) in cases {
         let mut curl = Command::new("curl");
         curl.args(["-s", "--noproxy", "*", "--http2-prior-knowledge", "-D-", "-o/dev/null"]);
+        curl.args(["--max-time", "60"]);
         curl.arg(format!("{}/etcdserverpb.KV/Put", cluster.nodes[0].addr()));
         curl.args(["--data-binary", "@-"]).args(flags).stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut curl = curl.spawn().unwrap();
@@ -45,20 +46,85 @@ fn faulty_and_compressed_calls_get_the_status_of_the_specification() {
     assert_eq!(client(&cluster.endpoints()).get("k").unwrap().unwrap().version, 2);
 }
 
+/// An HTTP/2 connection, frame by frame.
+struct Frames(TcpStream);
+
+impl Frames {
+    const DATA: u8 = 0;
+    const HEADERS: u8 = 1;
+    const SETTINGS: u8 = 4;
+    const GOAWAY: u8 = 7;
+    const END_STREAM: u8 = 1;
+    const END_HEADERS: u8 = 4;
+
+    fn open(node: SocketAddr) -> Self {
+        let mut frames = Self(TcpStream::connect(node).unwrap());
+        frames.0.set_read_timeout(Some(PATIENCE)).unwrap();
+        frames.0.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").unwrap();
+        frames.send(Self::SETTINGS, 0, 0, &[]);
+        frames
+    }
+
+    fn send(&mut self, kind: u8, flags: u8, stream: u8, payload: &[u8]) {
+        let head = [0, 0, payload.len() as u8, kind, flags, 0, 0, 0, stream];
+        self.0.write_all(&[&head, payload].concat()).unwrap();
+    }
+
+    /// Begins a POST whose body is still to come.
+    fn post(&mut self, stream: u8, headers: &[(&str, &str)]) {
+        let literal = |(name, value): &(&str, &str)| {
+            [&[0, name.len() as u8], name.as_bytes(), &[value.len() as u8], value.as_bytes()]
+                .concat()
+        };
+        let block = [(":method", "POST"), (":scheme", "http")].iter().chain(headers);
+        self.send(
+            Self::HEADERS,
+            Self::END_HEADERS,
+            stream,
+            &Vec::from_iter(block.flat_map(literal)),
+        );
+    }
+
+    /// The stream of the next response.
+    fn answered(&mut self) -> Option<u8> {
+        self.find(|(kind, _)| *kind == Self::HEADERS).map(|(_, stream)| stream)
+    }
+}
+
+/// Each frame's type and stream.
+impl Iterator for Frames {
+    type Item = (u8, u8);
+
+    fn next(&mut self) -> Option<(u8, u8)> {
+        let mut head = [0; 9];
+        self.0.read_exact(&mut head).ok()?;
+        let len = u32::from_be_bytes([0, head[0], head[1], head[2]]) as usize;
+        self.0.read_exact(&mut vec![0; len]).ok().map(|()| (head[3], head[8]))
+    }
+}
+
+#[test]
+fn a_request_that_states_its_length_is_refused_only_after_its_body() {
+    let (_dir, cluster) = start(1);
+    let mut frames = Frames::open(cluster.nodes[0].addr());
+    let (put, length) = ((":path", "/etcdserverpb.KV/Put"), ("content-length", "8"));
+    frames.post(1, &[put, length]);
+    frames.post(3, &[(":path", "/v3/no-such-route"), length]);
+    frames.post(5, &[put]);
+    assert_eq!(frames.answered(), Some(5), "a body of unknown length is not waited for");
+    for stream in [3, 1] {
+        frames.send(Frames::DATA, Frames::END_STREAM, stream, PUT);
+        assert_eq!(frames.answered(), Some(stream));
+    }
+}
+
 #[test]
 fn a_node_that_stops_sends_goaway() {
-    const GOAWAY: u8 = 7;
     let (_dir, mut cluster) = start(1);
-    let mut stream = TcpStream::connect(cluster.nodes[0].addr()).unwrap();
-    stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0").unwrap();
-    let mut kinds = std::iter::from_fn(|| {
-        let mut head = [0; 9];
-        stream.read_exact(&mut head).ok()?;
-        stream.read_exact(&mut vec![0; head[2].into()]).ok().map(|()| head[3])
-    });
-    kinds.next().unwrap();
+    let mut frames = Frames::open(cluster.nodes[0].addr());
+    frames.next().unwrap();
     cluster.nodes[0].signal("TERM").unwrap();
-    assert!(kinds.any(|kind| kind == GOAWAY));
+    assert!(frames.any(|(kind, _)| kind == Frames::GOAWAY));
 }
 
 #[test]
