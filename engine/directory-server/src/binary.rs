@@ -65,7 +65,7 @@ fn submit(port: &Port, buffer: &[u8], is_first: &mut bool) -> Result<usize, Erro
         let Some(frame) = take_frame(&mut rest) else { return Ok(buffer.len() - rest.len()) };
         let request = Request::decode(frame)?;
         match (&request.call, std::mem::take(is_first)) {
-            (Call::Authenticate(it), true) => {
+            (Call::LogIn(it), true) => {
                 port.present(Credential::password(&it.name, &it.password));
             }
             (Call::Forward(it), true) => port.present(Credential::Node(it.proof.clone())),

@@ -36,7 +36,8 @@ pub(crate) fn answer(hub: &Hub, call: &Call) -> Option<Result<Reply, Error>> {
             it if it.status == ServingStatus::SERVICE_UNKNOWN => Err(Error::UnknownService),
             it => Ok(Reply::Health(it)),
         },
-        Call::Authenticate(_)
+        Call::Authenticate(_) => Err(Error::AuthNotEnabled),
+        Call::LogIn(_)
         | Call::AuthStatus(_)
         | Call::AuthDisable(_)
         | Call::Users(_)
@@ -49,8 +50,8 @@ fn auth(hub: &Hub, call: &Call) -> Result<Reply, Error> {
     let (header, access) = (done(hub).header, hub.access.borrow());
     let users = access.files.settings.users.iter();
     Ok(match call {
-        Call::Authenticate(AuthRequest { name, password }) => {
-            Reply::Authenticate(AuthResponse { header, token: access.log_in(name, password)? })
+        Call::LogIn(AuthRequest { name, password }) => {
+            Reply::LogIn(AuthResponse { header, token: access.log_in(name, password)? })
         }
         Call::AuthStatus(_) => {
             Reply::AuthStatus(AuthStatusResponse { header, enabled: access.requires_user })

@@ -224,7 +224,7 @@ impl Port {
         let keys_of = |lease| self.hub.service.borrow_mut().keys_of_lease(lease);
         match (call, &caller.role) {
             (_, Err(Error::TlsRequired)) => Err(Error::TlsRequired),
-            (Call::Authenticate(_) | Call::Members(_), _) => Ok(()),
+            (Call::LogIn(_) | Call::Members(_), _) => Ok(()),
             (Call::Health(_) | Call::WatchHealth(_), _) => Ok(()),
             (_, Err(error)) => Err(*error),
             (_, Ok(role)) if !role.allows(call, keys_of) => Err(Error::PermissionDenied),

@@ -173,8 +173,8 @@ methods! {
     25 MoveLeader(MoveLeaderRequest) -> Bare,
         "/etcdserverpb.Maintenance/MoveLeader", "maintenance/transfer-leadership";
     26 Members(Empty) -> MembersResponse, "/etcdserverpb.Cluster/MemberList", "cluster/member/list";
-    27 Authenticate(AuthRequest) -> AuthResponse,
-        "/etcdserverpb.Auth/Authenticate", "auth/authenticate";
+    // Always refused. Released programs name it with this type; etcd's Authenticate is `LogIn`.
+    27 Authenticate(Empty) -> Done;
     28 AuthStatus(Empty) -> AuthStatusResponse, "/etcdserverpb.Auth/AuthStatus", "auth/status";
     30 Lock(Candidacy) -> LockResponse, "/v3lockpb.Lock/Lock", "lock/lock";
     31 Unlock(UnlockRequest) -> Done, "/v3lockpb.Lock/Unlock", "lock/unlock";
@@ -189,6 +189,7 @@ methods! {
     39 Roles(Empty) -> RolesResponse, "/etcdserverpb.Auth/RoleList", "auth/role/list";
     40 Health(HealthRequest) -> HealthResponse, "/grpc.health.v1.Health/Check", "health/check";
     41 WatchHealth(HealthRequest) -> HealthResponse, "/grpc.health.v1.Health/Watch", "health/watch";
+    42 LogIn(AuthRequest) -> AuthResponse, "/etcdserverpb.Auth/Authenticate", "auth/authenticate";
 }
 
 impl Call {

@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio_rustls::rustls::{ClientConnection, Stream};
 
 const READ_BYTES: usize = 64 << 10;
-/// The id of the link's own Authenticate. If that fails, every request is refused with the reason.
+/// The id of the link's own LogIn. If that fails, every request is refused with the reason.
 const LOGIN_ID: u64 = u64::MAX;
 
 trait Duplex: Read + Write {}

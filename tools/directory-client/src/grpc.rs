@@ -73,7 +73,7 @@ async fn run(
         let (sender, mut answer) = unbounded_channel();
         calls.begin(&Request { id: 1, ..user.call().into() }, &sender)?;
         match answer.recv().await.ok_or("the call ended")??.into_result() {
-            Ok(Reply::Authenticate(it)) => calls.token = Some(it.token.try_into()?),
+            Ok(Reply::LogIn(it)) => calls.token = Some(it.token.try_into()?),
             Ok(_) | Err(Error::AuthNotEnabled) => {}
             Err(error) => refusal = Some(error),
         }

@@ -54,7 +54,7 @@ impl User {
     }
 
     pub(crate) fn call(&self) -> Call {
-        Call::Authenticate(self.0.clone())
+        Call::LogIn(self.0.clone())
     }
 }
 
