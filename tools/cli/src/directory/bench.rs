@@ -21,6 +21,8 @@ const WINDOW: usize = 512;
 enum Workload {
     /// Linearizable reads of one key.
     Get,
+    /// Reads of one key from the node's own copy, which may be behind.
+    LocalGet,
     /// Durable writes of one key.
     Put,
     /// Linearizable reads of 64 keys, by the binary protocol.
@@ -116,9 +118,11 @@ fn drive(args: &BenchArgs, mut config: Config, at: usize, puts: &[PutRequest]) -
     loop {
         while sent.len() < clients && now < until {
             let call = match args.workload {
-                Workload::Get => {
-                    Call::Range(RangeRequest { key: next().key.clone(), ..Default::default() })
-                }
+                Workload::Get | Workload::LocalGet => Call::Range(RangeRequest {
+                    key: next().key.clone(),
+                    serializable: args.workload == Workload::LocalGet,
+                    ..Default::default()
+                }),
                 Workload::Put => Call::Put(next().clone()),
                 Workload::Batch => {
                     let keys = (0..BATCH).map(|_| next().key.clone()).collect();
