@@ -19,7 +19,6 @@ mod fuzz;
 mod hosts;
 mod ops_test;
 mod package;
-mod slowest;
 mod source;
 mod spec;
 mod steps;

@@ -95,7 +95,7 @@ fn metric(node: SocketAddr, name: &str) -> Option<u64> {
 fn is_installed(program: &str) -> bool {
     let found = Command::new(program).arg("--help").output().is_ok();
     if !found {
-        println!("SKIPPED: no {program}; Debian has it in etcd-client or etcd-server");
+        println!("SKIPPED: {program} is not installed");
     }
     found
 }

@@ -1,24 +1,31 @@
 //! `test`: all tests, and the set-up that they need.
 //!
 //! Inputs -> outputs: the checkout, `GAVEL_DATA` -> exit status, one summary line.
-//! Invariants: what could not be tested is named in the summary.
+//! Invariants: nothing is installed outside the checkout; a test that could not run is named, with
+//! its reason.
 //! Limits: one `.venv`, for the versions in the requirements file that it was made from.
 
+mod report;
+
 use crate::cli::TestArgs;
-use crate::slowest;
-use crate::workspace::{Workspace, on_path};
+use crate::workspace::{Workspace, on_path, shown};
 use anyhow::{Context, Result, bail};
+use report::Report;
+use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::time::Instant;
 
-/// Where the tests that speak to Gavel from Python say what they need.
+/// The script that installs the programs that tests use.
+const PACKAGES: &str = ".ci/packages";
+
+/// The Python packages of the tests that speak to Gavel from Python.
 const REQUIREMENTS: &str = "engine/wire/tests/foreign/requirements.txt";
 
-/// Where the tests find the interpreter that has it.
+/// The environment variable that names the tests' Python interpreter.
 const PYTHON_VARIABLE: &str = "GAVEL_PYTHON";
 
-/// Where the tests find recorded data.
+/// The environment variable that names the folder of recorded data.
 pub(crate) const DATA_VARIABLE: &str = "GAVEL_DATA";
 
 /// Runs the tests.
@@ -30,51 +37,73 @@ pub(crate) fn run(workspace: &Workspace, args: &TestArgs) -> Result<bool> {
     let mut notes = Vec::new();
     let python = python(workspace, &mut notes)?;
     note_data(&mut notes)?;
-    let mut passed = run_tests(workspace, args, python.as_deref(), &mut notes)?;
+    let (mut passed, report) = match on_path("cargo-nextest") {
+        true => run_nextest(workspace, args, python.as_deref())?,
+        false => run_cargo_test(workspace, args, python.as_deref())?,
+    };
     if passed {
         passed = run_doc_tests(workspace, args, &mut notes)?;
     }
+    print_report(workspace, &report);
     let word = if passed { "passed" } else { "FAILED" };
-    let seconds = start.elapsed().as_secs_f64();
-    eprintln!("\ntest: {word} in {seconds:.1} s ({})", notes.join("; "));
+    let (seconds, skipped) = (start.elapsed().as_secs_f64(), report.skipped());
+    eprintln!("test: {word} in {seconds:.1} s; {skipped} tests SKIPPED ({})", notes.join("; "));
     Ok(passed)
 }
 
-fn run_tests(
+fn run_nextest(
     workspace: &Workspace,
     args: &TestArgs,
     python: Option<&Path>,
-    notes: &mut Vec<String>,
-) -> Result<bool> {
-    let has_nextest = on_path("cargo-nextest");
-    notes.push(String::from(if has_nextest { "nextest" } else { "cargo test, no nextest" }));
-    let mut cargo = workspace.cargo(match has_nextest {
-        true => ["nextest", "run", "--no-fail-fast"].as_slice(),
-        false => ["test", "--lib", "--bins", "--tests", "--examples"].as_slice(),
-    });
+) -> Result<(bool, Report)> {
+    let mut cargo = workspace.cargo(["nextest", "run", "--no-fail-fast"]);
     select(&mut cargo, args);
-    if !has_nextest {
-        cargo.args(["--no-fail-fast", "--"]);
-    }
-    cargo.args(&args.names);
-    if let Some(python) = python {
-        cargo.env(PYTHON_VARIABLE, python);
-    }
-    if !has_nextest {
-        return workspace.succeeds(&mut cargo);
-    }
-    let report = workspace.target()?.join(slowest::REPORT);
-    // One of an earlier run would be taken for this one's; mostly there is none.
-    let _ = std::fs::remove_file(&report);
+    cargo.args(&args.names).envs(python.map(|python| (PYTHON_VARIABLE, python)));
+    let junit = workspace.target()?.join(report::JUNIT);
+    // A report of an earlier run would be taken for this run's.
+    let _ = std::fs::remove_file(&junit);
     let passed = workspace.succeeds(&mut cargo)?;
-    // Without a report no test was run, and nextest has said why.
-    let slowest = std::fs::read_to_string(&report).map(|report| slowest::table(&report));
-    if let Ok(table) = slowest.as_deref()
-        && !table.is_empty()
-    {
-        eprintln!("\ntest: the slowest\n{table}");
+    // There is no report if the build failed.
+    Ok((passed, Report::from_junit(&std::fs::read_to_string(&junit).unwrap_or_default())))
+}
+
+fn run_cargo_test(
+    workspace: &Workspace,
+    args: &TestArgs,
+    python: Option<&Path>,
+) -> Result<(bool, Report)> {
+    let mut cargo = workspace.cargo(["test", "--lib", "--bins", "--tests", "--no-fail-fast"]);
+    select(&mut cargo, args);
+    cargo.args(["--", "--show-output"]).args(&args.names);
+    cargo.envs(python.map(|python| (PYTHON_VARIABLE, python)));
+    eprintln!("+ {}", shown(&cargo));
+    let mut cargo = cargo.stdout(Stdio::piped()).spawn().context("cannot start cargo")?;
+    let mut report = Report::default();
+    for line in BufReader::new(cargo.stdout.take().expect("it is piped")).split(b'\n') {
+        let line = String::from_utf8_lossy(&line?).into_owned();
+        if report.take_libtest_line(&line) {
+            println!("{line}");
+        }
     }
-    Ok(passed)
+    Ok((cargo.wait()?.success(), report))
+}
+
+fn print_report(workspace: &Workspace, report: &Report) {
+    let slowest = report.slowest();
+    if !slowest.is_empty() {
+        eprintln!("\ntest: the slowest\n{slowest}");
+    }
+    if report.skipped() == 0 {
+        return;
+    }
+    eprintln!("test: counted as passed above, but SKIPPED in whole or in part\n{}", report.skips());
+    let missing = workspace.tool(workspace.root.join(PACKAGES)).arg("--missing").output();
+    let missing = missing.map(|it| String::from_utf8_lossy(&it.stdout).trim().to_owned());
+    if let Ok(missing) = missing
+        && !missing.is_empty()
+    {
+        eprintln!("test: this machine lacks {missing}. On Debian, {PACKAGES} installs them.\n");
+    }
 }
 
 /// Documentation examples, which nextest does not run. A run of named tests leaves them out.
@@ -120,19 +149,16 @@ fn note_data(notes: &mut Vec<String>) -> Result<()> {
 
 /// The interpreter for the foreign tests, in a virtual environment that is made if it is not there.
 fn python(workspace: &Workspace, notes: &mut Vec<String>) -> Result<Option<PathBuf>> {
-    let requirements = workspace.root.join(REQUIREMENTS);
-    if !requirements.is_file() {
-        notes.push(String::from("Python not needed"));
-        return Ok(None);
-    }
     if let Some(python) = std::env::var_os(PYTHON_VARIABLE) {
         notes.push(format!("{PYTHON_VARIABLE} as set"));
         return Ok(Some(python.into()));
     }
     let folder = workspace.root.join(".venv");
-    crate::venv::ensure(workspace, &folder, REQUIREMENTS).with_context(|| {
-        format!("no .venv (or set {PYTHON_VARIABLE} to an interpreter that has {REQUIREMENTS})")
-    })?;
+    if let Err(error) = crate::venv::ensure(workspace, &folder, REQUIREMENTS) {
+        eprintln!("test: no .venv, so the tests that need Python are skipped: {error:#}");
+        notes.push(format!("Python SKIPPED: run {PACKAGES}, or set {PYTHON_VARIABLE}"));
+        return Ok(None);
+    }
     notes.push(String::from("Python from .venv"));
     Ok(Some(folder.join("bin/python")))
 }

@@ -1,0 +1,135 @@
+//! What a test run's output says beyond pass or fail: which tests were slow, and which skipped.
+//!
+//! A test that lacks a program, a right or data prints a line `SKIPPED: reason` and returns, so the
+//! test runner counts it as passed.
+//! Limits: [`SLOWEST_SHOWN`].
+
+use std::collections::{BTreeMap, BTreeSet};
+
+const SLOWEST_SHOWN: usize = 10;
+
+/// nextest's report, within the target directory (.config/nextest.toml).
+pub(super) const JUNIT: &str = "nextest/default/junit.xml";
+
+#[derive(Debug, Default)]
+pub(super) struct Report {
+    /// Each test's seconds and name.
+    times: Vec<(f64, String)>,
+    /// The names of the tests that skipped, by reason.
+    skips: BTreeMap<String, BTreeSet<String>>,
+    /// The test whose output `cargo test --show-output` is printing.
+    printing: Option<String>,
+    is_in_successes: bool,
+}
+
+impl Report {
+    pub(super) fn from_junit(xml: &str) -> Self {
+        let mut report = Self::default();
+        for element in xml.split("<testcase ").skip(1) {
+            let Some((seconds, name)) = time_and_name(element) else { continue };
+            for line in element.split(['\n', '<', '>']) {
+                let line = line.replace("&quot;", "\"").replace("&apos;", "'");
+                report.note_output(&name, &line);
+            }
+            report.times.push((seconds, name));
+        }
+        report
+    }
+
+    /// Takes a line of `cargo test -- --show-output`. Returns false for the output of passing tests,
+    /// which is not worth showing.
+    pub(super) fn take_libtest_line(&mut self, line: &str) -> bool {
+        if line == "successes:" || line == "failures:" || line.starts_with("test result:") {
+            (self.is_in_successes, self.printing) = (line == "successes:", None);
+        } else if let Some(name) = line.strip_prefix("---- ") {
+            self.printing = name.split(' ').next().map(String::from);
+        } else if let Some(name) = self.printing.clone() {
+            self.note_output(&name, line);
+        }
+        !self.is_in_successes
+    }
+
+    fn note_output(&mut self, test: &str, line: &str) {
+        if let Some((_, reason)) = line.strip_prefix("SKIPPED").and_then(|it| it.split_once(": ")) {
+            self.skips.entry(reason.into()).or_default().insert(test.into());
+        }
+    }
+
+    /// How many tests skipped, in whole or in part.
+    pub(super) fn skipped(&self) -> usize {
+        self.skips.values().flatten().collect::<BTreeSet<_>>().len()
+    }
+
+    /// Each reason with its tests.
+    pub(super) fn skips(&self) -> String {
+        let reason = |(reason, tests): (&String, &BTreeSet<String>)| {
+            let tests: String = tests.iter().map(|test| format!("      {test}\n")).collect();
+            format!("  {reason}\n{tests}")
+        };
+        self.skips.iter().map(reason).collect()
+    }
+
+    /// The slowest tests, slowest first.
+    pub(super) fn slowest(&self) -> String {
+        let mut times = Vec::from_iter(&self.times);
+        times.sort_by(|a, b| b.0.total_cmp(&a.0));
+        let rows = times.iter().take(SLOWEST_SHOWN);
+        rows.map(|(seconds, name)| format!("{seconds:>9.1} s  {name}\n")).collect()
+    }
+}
+
+/// Reads the attributes of a `testcase` element.
+fn time_and_name(element: &str) -> Option<(f64, String)> {
+    let attributes = format!(" {}", element.split('>').next()?);
+    let value = |name: &str| {
+        let (_, rest) = attributes.split_once(&format!(" {name}=\""))?;
+        rest.split('"').next()
+    };
+    let seconds = value("time")?.parse().ok()?;
+    Some((seconds, format!("{} {}", value("classname")?, value("name")?)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn testcase(i: usize, output: &str) -> String {
+        format!(
+            "<testcase name=\"tests::t{i}\" classname=\"gavel-book\" timestamp=\"x\" \
+             time=\"{i}.25\">\n{output}</testcase>\n"
+        )
+    }
+
+    #[test]
+    fn the_slowest_come_first_and_no_more_than_ten() {
+        let tests: String = (1..=12).map(|i| testcase(i, "")).collect();
+        let table = Report::from_junit(&format!("<testsuites time=\"99\">{tests}")).slowest();
+        assert_eq!(table.lines().count(), SLOWEST_SHOWN);
+        assert_eq!(table.lines().next(), Some("     12.2 s  gavel-book tests::t12"));
+        assert_eq!(Report::from_junit("<testsuites/>").slowest(), "");
+    }
+
+    #[test]
+    fn a_test_that_says_skipped_is_counted_once_and_named_with_its_reasons() {
+        let twice = "<system-out>a\nSKIPPED: no etcd\nSKIPPED in part: not root\n</system-out>";
+        let at_once = "<system-err>SKIPPED: no etcd\n</system-err>";
+        let quoting = "<system-out>it printed SKIPPED: no\n</system-out>";
+        let xml = [testcase(1, twice), testcase(2, at_once), testcase(3, quoting)].concat();
+        let report = Report::from_junit(&xml);
+        assert_eq!(report.skipped(), 2);
+        let expected = "  no etcd\n      gavel-book tests::t1\n      gavel-book tests::t2\n  \
+                        not root\n      gavel-book tests::t1\n";
+        assert_eq!(report.skips(), expected);
+    }
+
+    #[test]
+    fn skips_are_found_without_nextest_and_only_failures_are_shown() {
+        let output = "test a ... ok\nsuccesses:\n---- a stdout ----\nSKIPPED: no etcd\n\
+                      successes:\n    a\nfailures:\n---- b stdout ----\nboom\ntest result: FAILED";
+        let mut report = Report::default();
+        let shown = Vec::from_iter(output.lines().filter(|line| report.take_libtest_line(line)));
+        let expected = "test a ... ok\nfailures:\n---- b stdout ----\nboom\ntest result: FAILED";
+        assert_eq!(shown.join("\n"), expected);
+        assert_eq!(report.skips(), "  no etcd\n      a\n");
+    }
+}
