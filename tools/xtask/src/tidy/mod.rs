@@ -13,6 +13,7 @@ mod entrance;
 mod layers;
 mod licence;
 mod manual;
+mod modules;
 mod places;
 mod references;
 mod roots;
@@ -70,6 +71,7 @@ pub(crate) fn run(workspace: &Workspace) -> Result<bool> {
     findings.extend(layers::check(&packages));
     findings.extend(roots::check(&tree, &packages));
     findings.extend(entrance::check(&tree));
+    findings.extend(modules::check(&tree));
     findings.extend(sizes::check(&tree));
     findings.extend(words::check(&tree));
     findings.extend(citations::check(&tree));

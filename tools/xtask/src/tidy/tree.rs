@@ -137,7 +137,7 @@ fn test_only_modules(files: &[File]) -> BTreeSet<String> {
 }
 
 /// Where the modules that a file declares are found.
-fn module_folder(path: &str) -> &str {
+pub(super) fn module_folder(path: &str) -> &str {
     let (folder, name) = path.rsplit_once('/').unwrap_or(("", path));
     match name {
         "lib.rs" | "main.rs" | "mod.rs" => folder,

@@ -1,0 +1,153 @@
+//! Rules about the module tree: every file is compiled, and the top modules of some crates do not
+//! import each other in a circle.
+//!
+//! Limits: an import is a path that begins with `crate::`, or with enough `super::` to reach the
+//! crate's root. A name that the root re-exports is not followed.
+
+use super::tree::module_folder;
+use super::{File, Finding, Tree};
+use crate::source::{Source, Token};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The source folders whose top modules form layers.
+const WITHOUT_CIRCLES: &[&str] = &["engine/node/src/", "engine/admin/src/"];
+
+pub(super) fn check(tree: &Tree) -> Vec<Finding> {
+    let circles = WITHOUT_CIRCLES.iter().filter_map(|folder| circle(tree, folder));
+    undeclared(tree).into_iter().chain(circles).collect()
+}
+
+/// True if cargo takes the file for the root of a library, program, test or example.
+fn is_root(file: &File) -> bool {
+    let folder = file.path.rsplit('/').nth(1).unwrap_or_default();
+    let is_unit_test = folder == "tests" && file.path.contains("/src/");
+    matches!(file.name(), "lib.rs" | "main.rs" | "build.rs")
+        || matches!(folder, "bin" | "examples" | "tests") && !is_unit_test
+}
+
+fn undeclared(tree: &Tree) -> Vec<Finding> {
+    let mut declared = BTreeSet::new();
+    for file in tree.rust_files() {
+        let beside = file.path.rsplit_once('/').map_or("", |(folder, _)| folder);
+        let home = if is_root(file) { beside } else { module_folder(&file.path) };
+        let source = Source::new(&file.text);
+        for it in source.tokens().windows(3).filter(|it| it[0].text == "mod" && it[2].text == ";") {
+            declared.insert(format!("{home}/{}.rs", it[1].text));
+            declared.insert(format!("{home}/{}/mod.rs", it[1].text));
+        }
+        for line in file.text.lines() {
+            let Some(path) = line.trim().strip_prefix("#[path = \"") else { continue };
+            declared.insert(resolve(beside, path.trim_end_matches("\"]")));
+        }
+    }
+    let strays = tree.rust_files().filter(|file| !is_root(file) && !declared.contains(&file.path));
+    let (what, mend) = ("no `mod` declares this file", "declare it, or delete it");
+    strays.map(|file| Finding::new("modules", &file.path, 0, what, mend)).collect()
+}
+
+fn resolve(folder: &str, relative: &str) -> String {
+    match (relative.strip_prefix("../"), folder.rsplit_once('/')) {
+        (Some(rest), Some((parent, _))) => resolve(parent, rest),
+        _ => format!("{folder}/{relative}"),
+    }
+}
+
+fn circle(tree: &Tree, folder: &str) -> Option<Finding> {
+    let mut imports = BTreeMap::<&str, BTreeSet<String>>::new();
+    for file in tree.rust_files().filter(|file| !tree.is_test_file(file)) {
+        let Some(path) = file.path.strip_prefix(folder) else { continue };
+        let path = path.trim_end_matches(".rs").trim_end_matches("/mod");
+        let (top, depth) = (path.split('/').next()?, path.split('/').count());
+        let others = imported(file, depth).into_iter().filter(|other| other != top);
+        imports.entry(top).or_default().extend(others);
+    }
+    // Removing each module that imports none of the rest leaves only circles and their users.
+    while let Some(leaf) = imports
+        .iter()
+        .find_map(|(top, used)| used.iter().all(|it| !imports.contains_key(&**it)).then_some(*top))
+    {
+        imports.remove(leaf);
+    }
+    let mut path = vec![*imports.keys().next()?];
+    loop {
+        let next = imports[path.last()?].iter().find(|it| imports.contains_key(it.as_str()))?;
+        if let Some(start) = path.iter().position(|top| top == next) {
+            let what = format!("a circle of imports: {} -> {next}", path[start..].join(" -> "));
+            let mend = "move what both need into a module that imports neither";
+            return Some(Finding::new("modules", folder, 0, what, mend));
+        }
+        path.push(next);
+    }
+}
+
+/// The names below the crate's root that a file uses. `depth` is 1 for a top module.
+fn imported(file: &File, depth: usize) -> BTreeSet<String> {
+    let source = Source::new(&file.text);
+    let mut tokens = source.tokens();
+    tokens.retain(|token| !source.in_test(token.line));
+    let begins = |at: usize, words: &[&str]| {
+        tokens[at..].iter().map(|token| token.text).take(words.len()).eq(words.iter().copied())
+    };
+    let (by_crate, by_super) = (["crate", ":", ":"], ["super", ":", ":"].repeat(depth));
+    let mut names = BTreeSet::new();
+    for at in 0..tokens.len() {
+        if let Some(prefix) = [&by_crate[..], &by_super].into_iter().find(|it| begins(at, it)) {
+            names.extend(first_segments(&tokens[at + prefix.len()..]));
+        }
+    }
+    names
+}
+
+/// `a` of `a::b`, or `a` and `c` of `{a::{x, y}, c}`.
+fn first_segments(path: &[Token<'_>]) -> Vec<String> {
+    let (mut names, mut depth, mut begins_path) = (Vec::new(), 0, true);
+    for token in path {
+        match token.text {
+            "{" => depth += 1,
+            "}" => depth -= 1,
+            "," => begins_path = depth == 1,
+            name if std::mem::take(&mut begins_path) => names.push(name.to_owned()),
+            _ => {}
+        }
+        if depth <= 0 {
+            break;
+        }
+    }
+    names
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::assert_one;
+    use super::*;
+
+    #[test]
+    fn a_file_that_no_module_declares_is_found() {
+        let tree = Tree::of(&[
+            ("a/src/lib.rs", "mod b;\n// mod dead;\n"),
+            ("a/src/b.rs", "pub mod c;\n"),
+            ("a/src/b/c/mod.rs", ""),
+            ("a/src/dead.rs", ""),
+            ("a/tests/t.rs", "mod support;\n#[path = \"../shared/x.rs\"]\nmod y;\n"),
+            ("a/tests/support/mod.rs", ""),
+            ("a/shared/x.rs", ""),
+        ]);
+        assert_one(&check(&tree), "modules", "a/src/dead.rs", 0);
+    }
+
+    #[test]
+    fn a_circle_of_imports_is_named_and_tests_do_not_make_one() {
+        let circle_with = |last: &str| {
+            let tree = Tree::of(&[
+                ("s/a.rs", "use crate::{b::{X, Y}, leaf};\n"),
+                ("s/b/deep.rs", "fn f() { super::super::c::g(); super::a(); }\n"),
+                ("s/c.rs", last),
+                ("s/leaf.rs", ""),
+            ]);
+            circle(&tree, "s/").map(|finding| finding.what)
+        };
+        let found = circle_with("use crate::a::Z;\n");
+        assert_eq!(found.as_deref(), Some("a circle of imports: a -> b -> c -> a"));
+        assert_eq!(circle_with("#[cfg(test)]\nmod tests { use crate::a::Z; }\n"), None);
+    }
+}
