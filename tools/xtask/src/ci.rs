@@ -24,10 +24,10 @@ struct SystemRun {
     needs_host: bool,
 }
 
-/// The operator's command line, built if it is not.
+/// The operator's command line, as the step `build-gavel` made it.
 macro_rules! gavel {
     ($words:literal) => {
-        concat!("cargo run --quiet --release -p gavel-cli --bin gavel -- ", $words)
+        concat!("{RELEASE}/gavel ", $words)
     };
 }
 
@@ -49,13 +49,9 @@ const SYSTEM_RUNS: &[SystemRun] = &[
     always("ansible-lint", "cargo xtask ansible-lint"),
     always("diagrams", "cargo xtask diagrams --check"),
     always("fuzz-short", "cargo xtask fuzz --seconds 2"),
-    // Each as the steps below call it: all packages at one time have more features, and are another
-    // build of most crates.
+    always("build-gavel", "cargo build --release --locked"),
+    // Built apart, because it switches the features for planted bugs on.
     always("build-sim", "cargo build --release --locked -p gavel-sim"),
-    always(
-        "build-gavel",
-        "cargo build --release --locked -p gavel-cli -p gavel-node -p gavel-tuning",
-    ),
     always("instructions", "cargo run --quiet --release -p gavel-matching --bin instructions"),
     // Fresh seeds: the first is printed, and a failure prints how to replay it.
     always("sim-fresh", "cargo xtask sim --profile node-all --from fresh --minutes 0.5"),
@@ -78,14 +74,6 @@ const OPS_TEST: SystemRun = always(
     "cargo xtask ops-test --short --only hosts,site,second-run,upgrade --binaries {RELEASE}",
 );
 const OPS_TEST_BEGINS_BY: Duration = Duration::from_secs(32 * 60);
-
-/// System runs use the release profile without its slowest optimisations. A step run on its own
-/// gets the shipped build.
-const BUILT: &[(&str, &str)] = &[
-    ("CARGO_PROFILE_RELEASE_LTO", "false"),
-    ("CARGO_PROFILE_RELEASE_CODEGEN_UNITS", "16"),
-    ("CARGO_PROFILE_RELEASE_DEBUG", "0"),
-];
 
 const fn always(name: &'static str, command: &'static str) -> SystemRun {
     SystemRun { name, command, needs_data: false, needs_host: false }
@@ -146,7 +134,6 @@ impl SystemRun {
             return Ok(Outcome::Skipped(format!("{DATA_VARIABLE} is not set")));
         }
         let mut command = self.command(workspace, data);
-        command.envs(BUILT.iter().copied());
         if !self.needs_host {
             return workspace.succeeds(&mut command).map(Outcome::of);
         }

@@ -67,13 +67,12 @@ pub(crate) fn run(workspace: &Workspace, args: &PackageArgs) -> Result<bool> {
     }
     let target = workspace.target()?;
     if args.binaries.is_none() {
-        let mut build = workspace.cargo(["build", "--release", "--locked"]);
-        build.args(["-p", "gavel-node", "-p", "gavel-cli", "-p", "gavel-tuning"]);
+        let mut build = workspace.cargo(["build", "--profile", "dist", "--locked"]);
         if !workspace.succeeds(&mut build)? {
             return Ok(false);
         }
     }
-    let binaries = args.binaries.clone().unwrap_or_else(|| target.join("release"));
+    let binaries = args.binaries.clone().unwrap_or_else(|| target.join("dist"));
     let out = std::path::absolute(args.out.clone().unwrap_or_else(|| target.join("package")))?;
     // Outside a git checkout the files are dated 1970.
     let committed = output(workspace.tool("git").args(["log", "-1", "--format=%ct"]));
@@ -126,7 +125,7 @@ impl Stage<'_> {
             let built = binaries.join(program);
             ensure!(
                 built.is_file(),
-                "{} is missing: cargo build -p gavel-node -p gavel-cli -p gavel-tuning",
+                "{} is missing: `cargo build` makes all three programs",
                 built.display()
             );
             // Symbols stay, for backtraces and profiles.

@@ -7,6 +7,9 @@
 //! Limits: a lexer, not a parser: macros that build items from pieces are seen as they are written.
 //! Not here: any rule.
 
+use ra_ap_rustc_lexer::{FrontmatterAllowed, TokenKind, tokenize};
+use std::ops::Range;
+
 /// One file, taken apart.
 #[derive(Clone, Debug)]
 pub(crate) struct Source {
@@ -30,10 +33,22 @@ pub(crate) struct Token<'a> {
 impl Source {
     /// Takes a file apart.
     pub(crate) fn new(text: &str) -> Self {
-        let mut lexer = Lexer::new(text);
-        lexer.run();
-        let is_test = test_lines(&lexer.code);
-        Self { code: lexer.code, comments: lexer.comments, is_test }
+        let (mut code, mut comments, mut rest) = (String::new(), String::new(), text);
+        for lexed in tokenize(text, FrontmatterAllowed::No) {
+            let token;
+            (token, rest) = rest.split_at(lexed.len as usize);
+            let is_comment = matches!(
+                lexed.kind,
+                TokenKind::LineComment { .. } | TokenKind::BlockComment { .. }
+            );
+            append(&mut comments, token, is_comment);
+            let blank = if is_comment { 0..token.len() } else { quoted(token) };
+            append(&mut code, &token[..blank.start], true);
+            append(&mut code, &token[blank.clone()], false);
+            append(&mut code, &token[blank.end..], true);
+        }
+        let is_test = test_lines(&code);
+        Self { code, comments, is_test }
     }
 
     /// The code's words and marks.
@@ -56,140 +71,17 @@ impl Source {
     }
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
-    Code,
-    Comment,
-    Quoted,
+/// Appends `text`, or as many blanks. Line ends are always kept.
+fn append(out: &mut String, text: &str, is_kept: bool) {
+    out.extend(text.chars().map(|c| if is_kept || c == '\n' { c } else { ' ' }));
 }
 
-struct Lexer {
-    chars: Vec<char>,
-    at: usize,
-    code: String,
-    comments: String,
-}
-
-impl Lexer {
-    fn new(text: &str) -> Self {
-        let chars = text.chars().collect();
-        let room = text.len();
-        Self {
-            chars,
-            at: 0,
-            code: String::with_capacity(room),
-            comments: String::with_capacity(room),
-        }
-    }
-
-    fn run(&mut self) {
-        while let Some(c) = self.look(0) {
-            match c {
-                '/' if self.look(1) == Some('/') => self.line_comment(),
-                '/' if self.look(1) == Some('*') => self.block_comment(),
-                '"' => self.string(),
-                '\'' => self.char_or_lifetime(),
-                c if c.is_alphabetic() || c == '_' => self.word(),
-                _ => self.take(Kind::Code),
-            }
-        }
-    }
-
-    fn look(&self, ahead: usize) -> Option<char> {
-        self.chars.get(self.at + ahead).copied()
-    }
-
-    fn take(&mut self, kind: Kind) {
-        let Some(c) = self.look(0) else { return };
-        let shown = |wanted: Kind| if c == '\n' || kind == wanted { c } else { ' ' };
-        self.code.push(shown(Kind::Code));
-        self.comments.push(shown(Kind::Comment));
-        self.at += 1;
-    }
-
-    fn line_comment(&mut self) {
-        while self.look(0).is_some_and(|c| c != '\n') {
-            self.take(Kind::Comment);
-        }
-    }
-
-    fn block_comment(&mut self) {
-        let mut depth = 0;
-        while self.at < self.chars.len() {
-            match (self.look(0), self.look(1)) {
-                (Some('/'), Some('*')) => depth += 1,
-                (Some('*'), Some('/')) => depth -= 1,
-                _ => {
-                    self.take(Kind::Comment);
-                    continue;
-                }
-            }
-            self.take(Kind::Comment);
-            self.take(Kind::Comment);
-            if depth == 0 {
-                return;
-            }
-        }
-    }
-
-    fn string(&mut self) {
-        self.take(Kind::Code);
-        while let Some(c) = self.look(0) {
-            match c {
-                '\\' => {
-                    self.take(Kind::Quoted);
-                    self.take(Kind::Quoted);
-                }
-                '"' => return self.take(Kind::Code),
-                _ => self.take(Kind::Quoted),
-            }
-        }
-    }
-
-    /// Stands behind the `r` of a raw string, on its first `#` or quote.
-    fn raw_string(&mut self, hashes: usize) {
-        for _ in 0..=hashes {
-            self.take(Kind::Code);
-        }
-        while let Some(c) = self.look(0) {
-            if c == '"' && (1..=hashes).all(|ahead| self.look(ahead) == Some('#')) {
-                for _ in 0..=hashes {
-                    self.take(Kind::Code);
-                }
-                return;
-            }
-            self.take(Kind::Quoted);
-        }
-    }
-
-    fn char_or_lifetime(&mut self) {
-        let is_char = self.look(1) == Some('\\') || self.look(2) == Some('\'');
-        self.take(Kind::Code);
-        if !is_char {
-            return;
-        }
-        if self.look(0) == Some('\\') {
-            self.take(Kind::Quoted);
-        }
-        self.take(Kind::Quoted);
-        while self.look(0).is_some_and(|c| c != '\'' && c != '\n') {
-            self.take(Kind::Quoted);
-        }
-        self.take(Kind::Code);
-    }
-
-    fn word(&mut self) {
-        let start = self.at;
-        while self.look(0).is_some_and(|c| c.is_alphanumeric() || c == '_') {
-            self.take(Kind::Code);
-        }
-        let word: String = self.chars[start..self.at].iter().collect();
-        if matches!(word.as_str(), "r" | "br" | "cr") {
-            let hashes = self.chars[self.at..].iter().take_while(|c| **c == '#').count();
-            if self.look(hashes) == Some('"') {
-                self.raw_string(hashes);
-            }
-        }
+/// The part of a token that lies between its quotes; empty if it has none.
+fn quoted(token: &str) -> Range<usize> {
+    let is_quote = |c| c == '"' || c == '\'';
+    match (token.find(is_quote), token.rfind(is_quote)) {
+        (Some(first), Some(last)) if first < last => first + 1..last,
+        _ => 0..0,
     }
 }
 

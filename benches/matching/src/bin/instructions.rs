@@ -77,9 +77,10 @@ fn compare(accepts: bool) -> Result<bool> {
 
 fn build() -> Result<String> {
     let compiler = String::from_utf8(Command::new("rustc").arg("-V").output()?.stdout)?;
-    let lto = option_env!("CARGO_PROFILE_RELEASE_LTO").unwrap_or("default");
-    let units = option_env!("CARGO_PROFILE_RELEASE_CODEGEN_UNITS").unwrap_or("default");
-    Ok(format!("{}, {}, lto {lto}, codegen-units {units}", compiler.trim(), std::env::consts::ARCH))
+    // Cargo names a build's folder after its profile.
+    let program = std::env::current_exe()?;
+    let profile = program.parent().and_then(|folder| folder.file_name()).unwrap_or_default();
+    Ok(format!("{}, {}, {}", compiler.trim(), std::env::consts::ARCH, profile.display()))
 }
 
 /// Instructions an operation, and system calls in all.
