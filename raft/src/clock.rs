@@ -5,7 +5,7 @@
 //! (SAFETY 10); nothing here reads a clock.
 //! Limits: drift of up to [`Timing::drift_ppm`] between any clock and true time.
 //! Not here: which node holds the lease (lease.rs).
-//! Source: thesis 6.4.1; SplitMix64 (Steele, Lea and Flood 2014) for the timeouts.
+//! Source: thesis 6.4.1.
 
 use gavel_types::Nanos;
 
@@ -121,26 +121,6 @@ impl Timing {
             && self.election_ns <= self.election_max_ns
             && self.lease_ns <= self.election_ns
             && self.drift_ppm < 1_000_000
-    }
-}
-
-/// The core's only randomness: a stream that is a function of its seed.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Random(u64);
-
-impl Random {
-    pub(crate) fn new(seed: u64) -> Self {
-        Self(seed)
-    }
-
-    /// A number below `bound`; 0 if `bound` is 0.
-    pub(crate) fn below(&mut self, bound: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        mixed ^= mixed >> 31;
-        ((u128::from(mixed) * u128::from(bound)) >> 64) as u64
     }
 }
 

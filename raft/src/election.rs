@@ -9,9 +9,9 @@ use crate::config::Config;
 use crate::limits::PRIORITY_MAX;
 use crate::message::Body;
 use crate::port::{Dropped, Output, Refusal, Role};
-use crate::raft::{Raft, planted};
+use crate::raft::Raft;
 use crate::set::NodeSet;
-use gavel_types::{LogId, NodeId, Term};
+use gavel_types::{LogId, NodeId, Term, planted};
 
 /// A node that lost its leader repeats its vote request after this many `suspect_step_ns`, doubling
 /// up to a timeout: the others may not have noticed the loss the first time.

@@ -78,8 +78,8 @@ impl ElectionTimeout {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::clock::Random;
     use gavel_types::Nanos;
+    use gavel_types::Random;
 
     const MS: u64 = 1_000_000;
 

@@ -10,8 +10,8 @@ use crate::limits::NUMBER_MAX;
 use crate::message::{Append, Body, Message, Progress};
 use crate::peer::Holder;
 use crate::port::{Accept, Dropped, Output, Refusal, Restored, Role};
-use crate::raft::{Raft, planted};
-use gavel_types::{Index, LogId, LogPosition, NodeId, TermRun};
+use crate::raft::Raft;
+use gavel_types::{Index, LogId, LogPosition, NodeId, TermRun, planted};
 
 impl Raft {
     /// Accepts the sender of a leader's message in the current term as the leader.

@@ -10,9 +10,9 @@ use crate::config::{ConfigAt, DiskId};
 use crate::limits::NUMBER_MAX;
 use crate::message::{Body, Incarnation, Message};
 use crate::port::{Dropped, Output, Role};
-use crate::raft::{Raft, planted};
+use crate::raft::Raft;
 use crate::set::is_id;
-use gavel_types::{Index, NodeId, Term};
+use gavel_types::{Index, NodeId, Term, planted};
 
 impl Raft {
     pub(crate) fn on_message(&mut self, msg: &Message, configs: &[ConfigAt], out: &mut Output) {

@@ -14,10 +14,10 @@ use crate::log::Runs;
 use crate::message::{Append, Body, Progress};
 use crate::peer::{Holder, Look, PeerState};
 use crate::port::{Dropped, Output, Refusal, Role, Want};
-use crate::raft::{Raft, planted};
+use crate::raft::Raft;
 use crate::set::NodeSet;
 use crate::transfer::Handover;
-use gavel_types::{Index, LogId, LogPosition, NodeId, Term, TermRun};
+use gavel_types::{Index, LogId, LogPosition, NodeId, Term, TermRun, planted};
 
 /// What a leader keeps for its term.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -17,8 +17,8 @@ use crate::limits::ROUNDS_MAX;
 use crate::message::{Body, Incarnation, Message, Progress};
 use crate::peer::Holder;
 use crate::port::{Deadline, Dropped, Output, Role};
-use crate::raft::{Raft, planted};
-use gavel_types::{Index, NodeId, Term};
+use crate::raft::Raft;
+use gavel_types::{Index, NodeId, Term, planted};
 
 impl Raft {
     /// Sends a round of heartbeats.

@@ -11,9 +11,9 @@ use crate::config::{Change, ChangeRefusal, Config, ConfigAt, DiskId};
 use crate::limits::{CONFIGS_MAX, TERMS_PER_GENERATION};
 use crate::message::ClusterGeneration;
 use crate::port::{Output, Refusal, Role, Want};
-use crate::raft::{Raft, planted};
+use crate::raft::Raft;
 use crate::set::NodeSet;
-use gavel_types::{Index, NodeId, Term};
+use gavel_types::{Index, NodeId, Term, planted};
 
 impl Raft {
     pub(crate) fn on_change(&mut self, change: &Change, out: &mut Output) {

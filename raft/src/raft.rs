@@ -6,7 +6,7 @@
 //! Limits: the module [`crate::limits`].
 //! Not here: what the roles do (election.rs, follow.rs, lead.rs and their neighbours).
 
-use crate::clock::{Now, Random};
+use crate::clock::Now;
 use crate::config::{Config, ConfigAt, DiskId};
 use crate::election_timeout::ElectionTimeout;
 use crate::lead::Lead;
@@ -21,7 +21,7 @@ use crate::reads::PendingRead;
 use crate::set::{NodeSet, is_id};
 use crate::start::{Options, Start};
 use alloc::vec::Vec;
-use gavel_types::{Index, LogId, LogPosition, NodeId, Term};
+use gavel_types::{Index, LogId, LogPosition, NodeId, Random, Term, planted};
 
 /// One node's part in the protocol.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -87,27 +87,7 @@ pub struct Raft {
     pub(crate) reads: Vec<PendingRead>,
     pub(crate) next_context: u32,
     #[cfg(feature = "mutate")]
-    pub(crate) planted: Option<Mutation>,
-}
-
-/// True if this bug is planted; never in a build without the feature.
-macro_rules! planted {
-    ($raft:expr, $mutation:ident) => {{
-        #[cfg(feature = "mutate")]
-        let is_planted = $raft.planted == Some(crate::mutation::Mutation::$mutation);
-        #[cfg(not(feature = "mutate"))]
-        let is_planted = crate::raft::never(&$raft);
-        is_planted
-    }};
-}
-pub(crate) use planted;
-
-/// Always false. A function and not a constant, so that lints treat the surrounding protocol
-/// condition alike with and without the `mutate` feature.
-#[cfg(not(feature = "mutate"))]
-#[inline]
-pub(crate) const fn never(_: &Raft) -> bool {
-    false
+    pub(crate) mutation: Option<Mutation>,
 }
 
 impl Raft {
@@ -170,7 +150,7 @@ impl Raft {
             reads: Vec::with_capacity(READS_MAX),
             next_context: 0,
             #[cfg(feature = "mutate")]
-            planted: None,
+            mutation: None,
             options,
         };
         raft.settle_unsure();
@@ -181,7 +161,7 @@ impl Raft {
     /// Plants a bug.
     #[cfg(feature = "mutate")]
     pub fn plant(&mut self, mutation: Mutation) {
-        self.planted = Some(mutation);
+        self.mutation = Some(mutation);
     }
 
     /// Handles one input, and adds the results to the output.

@@ -11,8 +11,8 @@ use crate::clock::Now;
 use crate::limits::READS_MAX;
 use crate::message::{Body, ReadKind};
 use crate::port::{Dropped, Output, ReadAnswer, Refusal, Role};
-use crate::raft::{Raft, planted};
-use gavel_types::{Index, NodeId};
+use crate::raft::Raft;
+use gavel_types::{Index, NodeId, planted};
 
 /// A read that waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -13,8 +13,8 @@
 //! (Raft 5.4).
 
 use crate::port::Role;
-use crate::raft::{Raft, planted};
-use gavel_types::{AckRule, Index, LogPosition};
+use crate::raft::Raft;
+use gavel_types::{AckRule, Index, LogPosition, planted};
 
 /// The last index released under each rule; 0 for none.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]

@@ -9,8 +9,8 @@
 use crate::clock::Now;
 use crate::message::Body;
 use crate::port::{Output, Refusal, Role};
-use crate::raft::{Raft, planted};
-use gavel_types::{Index, NodeId};
+use crate::raft::Raft;
+use gavel_types::{Index, NodeId, planted};
 
 /// A handover under way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

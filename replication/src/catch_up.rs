@@ -21,7 +21,7 @@
 
 use crate::links::FromReplicator;
 use crate::notes::Note;
-use crate::replicator::{Replicator, planted};
+use crate::replicator::Replicator;
 use crate::retention::Holds;
 use crate::snapshots::{Part, SnapshotAsk, SnapshotNews};
 use crate::stamped::ROLE_SLOTS;
@@ -29,7 +29,7 @@ use crate::votes::replaced_disks;
 use alloc::boxed::Box;
 use gavel_contract::{Lane, Peers, TailArchive, VoteStore};
 use gavel_raft::{ConfigAt, Input, LogId, Role};
-use gavel_types::{Index, Nanos, NodeId, Stamp};
+use gavel_types::{Index, Nanos, NodeId, Stamp, planted};
 
 /// Heartbeats for which a member with a log waits before it fetches a snapshot. The leader may have
 /// offered the snapshot before it learned where that log ends, and then sends records instead.

@@ -7,11 +7,11 @@
 //! Limits: [`MEMBERS_MAX`] members.
 //! Not here: what follows for reports (publish.rs).
 
-use crate::replicator::{Replicator, planted};
+use crate::replicator::Replicator;
 use gavel_contract::{Copies, CopyRule, Peers, TailArchive, VoteStore};
 use gavel_raft::limits::MEMBERS_MAX;
 use gavel_raft::{LogPosition, NodeSet};
-use gavel_types::{Index, NodeId};
+use gavel_types::{Index, NodeId, planted};
 
 /// The highest index that `count` of the nodes have reached; 0 if there are fewer nodes.
 fn reached(nodes: NodeSet, count: usize, value: impl Fn(NodeId) -> Index) -> Index {

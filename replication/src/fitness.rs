@@ -15,10 +15,10 @@
 
 use crate::control::TransferRefusal;
 use crate::notes::Note;
-use crate::replicator::{Replicator, planted};
+use crate::replicator::Replicator;
 use gavel_contract::{ClusterTiming, Lane, Peers, TailArchive, VoteStore};
 use gavel_raft::{Input, Role};
-use gavel_types::{Index, Nanos, NodeId, Term};
+use gavel_types::{Index, Nanos, NodeId, Term, planted};
 
 /// Election timeouts without a leader after which a reluctant node campaigns.
 const RELUCTANT_TIMEOUTS: u64 = 4;

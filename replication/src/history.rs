@@ -17,12 +17,12 @@
 //! Not here: old copies within one history (lives.rs), founding (members.rs).
 //! Source: SAFETY 16.
 
-use crate::replicator::{Replicator, planted};
+use crate::replicator::Replicator;
 use crate::summary::{Fact, Summary};
 use gavel_contract::{MemberRole, Peers, TailArchive, VoteStore};
 use gavel_raft::limits::TERMS_PER_GENERATION;
 use gavel_raft::{ClusterGeneration, DiskId, Input, NodeSet};
-use gavel_types::{Index, Nanos, NodeId, Term};
+use gavel_types::{Index, Nanos, NodeId, Term, planted};
 
 /// How long the status shows that this directory was an old copy. Rejoining may take less time than
 /// passes between two status requests.

@@ -17,14 +17,14 @@ use crate::frame::Frame;
 use crate::links::FromReplicator;
 use crate::members::hear;
 use crate::notes::{Advert, Note};
-use crate::replicator::{EVENTS_PER_CYCLE, Replicator, ReplicatorFault, planted};
+use crate::replicator::{EVENTS_PER_CYCLE, Replicator, ReplicatorFault};
 use crate::rules::rule_of;
 use crate::stamped::ROLE_SLOTS;
 use crate::state::{config_of, is_sound};
 use alloc::vec::Vec;
 use gavel_contract::{PEER_FRAME_BYTES_MAX, PeerEvent, Peers, TailArchive, VoteStore};
 use gavel_raft::{Accept, Append, Body, Dropped, Input, Message, NodeSet, Runs, TermRun};
-use gavel_types::{Index, Nanos, NodeId};
+use gavel_types::{Index, Nanos, NodeId, planted};
 
 /// How long a held append delays other frames: less than any heartbeat interval.
 pub const HOLD_NS: u64 = 1_000_000;

@@ -20,12 +20,12 @@
 //! Source: SAFETY 15.
 
 use crate::builds::READS_SUMMARIES;
-use crate::replicator::{Replicator, planted};
+use crate::replicator::Replicator;
 use crate::summary::{Fact, Summary};
 use gavel_contract::{Peers, TailArchive, VoteStore};
 use gavel_raft::limits::{MEMBERS_MAX, NODES_MAX};
 use gavel_raft::{Config, DiskId, Incarnation, Input, Message};
-use gavel_types::{Index, NodeId};
+use gavel_types::{Index, NodeId, planted};
 use zerocopy::little_endian::{U16, U32};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout};
 
@@ -171,10 +171,7 @@ impl Lives {
 
 /// One step of SplitMix64: seeds that differ in one bit give unrelated tokens.
 fn mix(word: u64) -> u64 {
-    let word = word.wrapping_add(0x9E37_79B9_7F4A_7C15);
-    let word = (word ^ (word >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-    let word = (word ^ (word >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-    word ^ (word >> 31)
+    gavel_types::Random::new(word).word()
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {

@@ -33,14 +33,14 @@ pub use sync::{RosterEnds, RosterLinks, RosterUpdate, roster_links};
 
 use crate::links::FromReplicator;
 use crate::notes::{Hello, Note};
-use crate::replicator::{Replicator, planted};
+use crate::replicator::Replicator;
 use crate::state::config_command;
 use crate::summary::Fact;
 use alloc::vec::Vec;
 use gavel_contract::{ClusterPlan, Lane, MemberPlan, MemberRole, Peers, TailArchive, VoteStore};
 use gavel_raft::limits::NODES_MAX;
 use gavel_raft::{Config, ConfigAt, NodeSet, Role, Want};
-use gavel_types::{Index, Nanos, NodeId, Term};
+use gavel_types::{Index, Nanos, NodeId, Term, planted};
 use sync::RosterSync;
 
 /// Heartbeats between two announcements of a non-member.

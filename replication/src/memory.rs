@@ -16,27 +16,7 @@ use core::cell::{Cell, RefCell};
 use gavel_contract::{Lane, LeaseClocks, PeerEvent, Peers};
 use gavel_link::Lease;
 use gavel_raft::NodeSet;
-use gavel_types::{Index, LogRecord, Nanos, NodeId};
-
-/// SplitMix64.
-#[derive(Clone, Debug)]
-pub struct Random(pub u64);
-
-impl Random {
-    /// A number below the bound.
-    pub fn below(&mut self, bound: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        (mixed ^ (mixed >> 31)) % bound.max(1)
-    }
-
-    /// True with probability `1 / chances`.
-    pub fn one_in(&mut self, chances: u64) -> bool {
-        self.below(chances) == 0
-    }
-}
+use gavel_types::{Index, LogRecord, Nanos, NodeId, Random};
 
 const NODES: usize = 8;
 
@@ -118,9 +98,9 @@ impl Net {
     /// Creates a network on which no node runs yet.
     #[must_use]
     pub fn new(seed: u64) -> Rc<Self> {
-        let mut random = Random(seed);
+        let mut random = Random::new(seed);
         let state = State {
-            drift_ppm: core::array::from_fn(|_| random.below(900)),
+            drift_ppm: core::array::from_fn(|_| random.modulo(900)),
             random,
             flying: Default::default(),
             probing: VecDeque::new(),
@@ -229,7 +209,7 @@ impl Net {
         while let Some((_, asker, node, count)) = state.probing.pop_front_if(|it| it.0 <= now) {
             let is_blocked = state.blocked[asker][node].max(state.blocked[node][asker]) > now;
             if !state.lives[node] && !state.is_cut[asker][node] && !is_blocked {
-                let late_ns = state.random.below(3_000_000);
+                let late_ns = state.random.modulo(3_000_000);
                 state.send(now + late_ns, asker, Cargo::Refused { node, count });
             }
         }
@@ -252,7 +232,7 @@ impl State {
             self.streams[from][to].0 += 1;
             let node = NodeId(from as u8);
             let event = if is_up { PeerEvent::Up(node) } else { PeerEvent::Down(node) };
-            let late_ns = self.random.below(500_000);
+            let late_ns = self.random.modulo(500_000);
             self.send(now + late_ns, to, Cargo::Event(event));
         }
     }
@@ -287,14 +267,14 @@ impl Peers for Wire {
             return false;
         }
         let mut bytes = [head, body].concat();
-        if state.garbles_one_in > 0 && state.random.one_in(state.garbles_one_in) {
-            let at = state.random.below(bytes.len() as u64) as usize;
-            let any = state.random.below(256) as u8;
-            bytes[at] = [0, 255, bytes[at] ^ 1, any][state.random.below(4) as usize];
+        if state.garbles_one_in > 0 && state.random.modulo(state.garbles_one_in) == 0 {
+            let at = state.random.modulo(bytes.len() as u64) as usize;
+            let any = state.random.modulo(256) as u8;
+            bytes[at] = [0, 255, bytes[at] ^ 1, any][state.random.modulo(4) as usize];
         }
-        let delay_ns = 20_000 + state.random.below(200_000);
+        let delay_ns = 20_000 + state.random.modulo(200_000);
         let source = NodeId(from as u8);
-        let is_lost = state.lossy[from].max(state.lossy[to]) > now && state.random.one_in(10);
+        let is_lost = state.lossy[from].max(state.lossy[to]) > now && state.random.modulo(10) == 0;
         let blocked = state.blocked[from][to].max(if is_lost { now + RETRANSMIT_NS } else { 0 });
         match lane {
             Lane::Stream => {
@@ -306,11 +286,11 @@ impl Peers for Wire {
             Lane::Datagram if blocked > now => {}
             Lane::Datagram => {
                 let frame = Cargo::Frame { from: source, epoch: None, bytes };
-                if state.random.one_in(16) {
-                    let later_ns = state.random.below(5_000_000);
+                if state.random.modulo(16) == 0 {
+                    let later_ns = state.random.modulo(5_000_000);
                     state.send(now + later_ns, to, frame.clone());
                 }
-                if !state.random.one_in(8) {
+                if state.random.modulo(8) != 0 {
                     state.send(now + delay_ns, to, frame);
                 }
             }
@@ -321,7 +301,7 @@ impl Peers for Wire {
     fn room_bytes(&self, to: NodeId) -> usize {
         let mut state = self.net.state.borrow_mut();
         let is_there = state.is_connected(self.id, usize::from(to.0));
-        match state.random.below(8) {
+        match state.random.modulo(8) {
             _ if !is_there => 0,
             0 => 1_000,
             _ => 1 << 20,

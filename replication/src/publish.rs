@@ -7,11 +7,11 @@
 //! Source: SAFETY 1, 6, 7, 10.
 
 use crate::release::Released;
-use crate::replicator::{Replicator, planted};
+use crate::replicator::Replicator;
 use crate::{AckRule, Standing};
 use gavel_contract::{CopyRule, Peers, TailArchive, VoteStore};
 use gavel_link::{LogPosition, WatermarkWriter};
-use gavel_types::{Index, Nanos};
+use gavel_types::{Index, Nanos, planted};
 
 /// Moves a watermark to where it belongs: back only into a new generation.
 fn set(mark: &mut WatermarkWriter, index: Index) {

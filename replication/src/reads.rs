@@ -14,12 +14,12 @@
 //! Source: Raft thesis 6.4; SAFETY 9.
 
 use crate::builds::READS_PINGS;
-use crate::replicator::{Replicator, planted};
+use crate::replicator::Replicator;
 use alloc::sync::Arc;
 use core::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use gavel_contract::{AckRule, Peers, TailArchive, VoteStore};
 use gavel_raft::{Input, NodeSet, ReadKind, Role};
-use gavel_types::{Index, Nanos, Term};
+use gavel_types::{Index, Nanos, Term, planted};
 
 /// The delay before a refused read index request is repeated.
 const RETRY_NS: u64 = 1_000_000;

@@ -43,7 +43,7 @@ use gavel_raft::{
     Config, ConfigAt, Deadline, Incarnation, Input, LogId, LogPosition, NodeSet, Output, Raft,
     Start,
 };
-use gavel_types::{Index, LogRecord, Nanos, NodeId, RulesVersion, Term, VenueLimits};
+use gavel_types::{Index, LogRecord, Nanos, NodeId, RulesVersion, Term, VenueLimits, planted};
 
 /// Most events of peers that one cycle takes.
 pub const EVENTS_PER_CYCLE: usize = 64;
@@ -168,27 +168,7 @@ pub struct Replicator<P, V, A> {
     pub(crate) fault: Option<ReplicatorFault>,
     pub(crate) counts: ReplicatorCounts,
     #[cfg(feature = "mutate")]
-    pub(crate) planted: Option<Mutation>,
-}
-
-/// True if this bug is planted; never in a build without the feature.
-macro_rules! planted {
-    ($replicator:expr, $mutation:ident) => {{
-        #[cfg(feature = "mutate")]
-        let is_planted = $replicator.planted == Some(crate::mutation::Mutation::$mutation);
-        #[cfg(not(feature = "mutate"))]
-        let is_planted = crate::replicator::never();
-        is_planted
-    }};
-}
-pub(crate) use planted;
-
-/// Always false. A function and not a constant, so that lints treat the surrounding condition alike
-/// with and without the `mutate` feature.
-#[cfg(not(feature = "mutate"))]
-#[inline]
-pub(crate) const fn never() -> bool {
-    false
+    pub(crate) mutation: Option<Mutation>,
 }
 
 fn both(clocks: LeaseClocks) -> gavel_raft::Now {
@@ -300,14 +280,14 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             traffic: Default::default(),
             counts: ReplicatorCounts::default(),
             #[cfg(feature = "mutate")]
-            planted: None,
+            mutation: None,
         }
     }
 
     /// Plants a bug.
     #[cfg(feature = "mutate")]
     pub fn plant(&mut self, mutation: Mutation) {
-        self.planted = Some(mutation);
+        self.mutation = Some(mutation);
         if mutation == Mutation::PeersForgotten {
             self.votes.lives.forget_peers();
         }

@@ -9,11 +9,11 @@
 //! Limits: [`STALLED_NS`]. A full disk ends every hold.
 //! Not here: removing files (gavel-pipeline).
 
-use crate::replicator::{Replicator, planted};
+use crate::replicator::Replicator;
 use gavel_contract::{Peers, TailArchive, VoteStore};
 use gavel_raft::limits::NODES_MAX;
 use gavel_raft::{LogPosition, NodeSet};
-use gavel_types::{Index, Nanos, NodeId};
+use gavel_types::{Index, Nanos, NodeId, planted};
 
 /// How long a member may make no progress before its hold ends. It covers a restart with the
 /// largest book.

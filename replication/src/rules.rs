@@ -21,11 +21,11 @@
 use crate::FromReplicator;
 use crate::builds::READS_RULES;
 use crate::control::RuleRefusal;
-use crate::replicator::{Replicator, planted};
+use crate::replicator::Replicator;
 use crate::state::ExposedTerms;
 use gavel_contract::{AckRule, CopyRule, CopyRuleAt, Peers, TailArchive, VoteStore};
 use gavel_raft::Role;
-use gavel_types::{Command, CommandKind, Index, LogRecord, SetAck, Term};
+use gavel_types::{Command, CommandKind, Index, LogRecord, SetAck, Term, planted};
 
 /// The rules that a member knows of.
 #[derive(Debug)]

@@ -12,10 +12,10 @@
 //! Not here: queues of waiting messages (outbox.rs).
 
 use crate::frame::Head;
-use crate::replicator::{Replicator, planted};
+use crate::replicator::Replicator;
 use gavel_contract::{CopyRule, Lane, Peers, TailArchive, VoteStore};
 use gavel_raft::{Append, Body, LogId, Message, PeerState, Role, Runs};
-use gavel_types::{LogRecord, NodeId};
+use gavel_types::{LogRecord, NodeId, planted};
 
 /// The result of trying to send an append.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -13,11 +13,11 @@
 use crate::builds::READS_SUMMARIES;
 use crate::lives::Tokens;
 use crate::notes::Note;
-use crate::replicator::{Replicator, planted};
+use crate::replicator::Replicator;
 use gavel_contract::{Lane, Peers, TailArchive, VoteStore};
 use gavel_raft::limits::NODES_MAX;
 use gavel_raft::{Input, NodeSet, Role};
-use gavel_types::{Index, NodeId};
+use gavel_types::{Index, NodeId, planted};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
 
 /// Heartbeats between two summaries.

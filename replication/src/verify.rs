@@ -23,11 +23,11 @@ pub use scrub::{ScrubEnds, ScrubStatus};
 
 use crate::links::FromReplicator;
 use crate::notes::{Advert, Note};
-use crate::replicator::{Replicator, planted};
+use crate::replicator::Replicator;
 use gavel_contract::{Lane, Peers, TailArchive, VerifyPlan, VoteStore};
 use gavel_link::{Counter, CounterWriter, Reader, Writer, counter, ring};
 use gavel_raft::NodeSet;
-use gavel_types::{Command, CommandKind, Index, Nanos, NodeId, SeqNo, Term};
+use gavel_types::{Command, CommandKind, Index, Nanos, NodeId, SeqNo, Term, planted};
 use rounds::Rounds;
 
 /// Minimum time between two markers of a round.

@@ -19,13 +19,14 @@
 //! Source: SAFETY 22.
 
 use crate::control::RuleRefusal;
-use crate::replicator::{Replicator, ReplicatorFault, planted};
+use crate::replicator::{Replicator, ReplicatorFault};
 use crate::summary::Fact;
 use alloc::sync::Arc;
 use gavel_contract::{MemberRole, Peers, TailArchive, VoteStore};
 use gavel_raft::{NodeSet, Role};
 use gavel_types::{
     AdminStart, Body, Command, CommandKind, Index, LogRecord, Regime, RulesVersion, VenueLimits,
+    planted,
 };
 
 /// Rounds of heartbeats after which every peer that answers has sent a summary in this term.

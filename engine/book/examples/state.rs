@@ -17,17 +17,6 @@ use std::time::{Duration, Instant};
 const SESSIONS: u64 = 64;
 const LEVELS: u64 = 2_048;
 
-struct Rng(u64);
-
-impl Rng {
-    fn next(&mut self, below: u64) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        (self.0 >> 11) % below
-    }
-}
-
 /// Reports are dropped.
 struct Nowhere;
 
@@ -58,14 +47,14 @@ impl StateSource for Left<'_> {
     }
 }
 
-fn enter(rng: &mut Rng, name: u64) -> (Command, Side) {
-    let side = if rng.next(2) == 0 { Side::Buy } else { Side::Sell };
-    let away = 1 + rng.next(LEVELS) as i64;
+fn enter(random: &mut Random, name: u64) -> (Command, Side) {
+    let side = if random.below(2) == 0 { Side::Buy } else { Side::Sell };
+    let away = 1 + random.below(LEVELS) as i64;
     let price = if side == Side::Buy { 10_000 - away } else { 10_000 + away };
     let order = NewOrder {
         cl_ord_id: ClOrdId(name),
         price: Price(price),
-        qty: Qty(1 + rng.next(100)),
+        qty: Qty(1 + random.below(100)),
         min_qty: Qty(0),
         display_qty: Qty(0),
         stop_px: Price::NULL,
@@ -91,7 +80,7 @@ fn session_of(name: u64) -> SessionSlot {
 /// A book with so many orders, well mixed.
 fn mixed(plan: &BookPlan, orders: usize) -> Book {
     let mut book = Book::new(plan);
-    let mut rng = Rng(0x2545_F491_4F6C_DD1D);
+    let mut random = Random::new(1);
     let stamp = Stamp { index: Index(1), term: Term(1), time: Nanos(1) };
     let mut run = |command| {
         let progress = book.apply(&LogRecord { stamp, command }, &mut Nowhere);
@@ -100,7 +89,7 @@ fn mixed(plan: &BookPlan, orders: usize) -> Book {
     let mut live = Vec::with_capacity(orders);
     for name in 1..=2 * orders as u64 {
         if live.len() == orders {
-            let (gone, side) = live.swap_remove(rng.next(orders as u64) as usize);
+            let (gone, side) = live.swap_remove(random.below(orders as u64) as usize);
             let request = CancelOrder {
                 cl_ord_id: ClOrdId(0),
                 orig_cl_ord_id: ClOrdId(gone),
@@ -111,7 +100,7 @@ fn mixed(plan: &BookPlan, orders: usize) -> Book {
             };
             run(Command::cancel(session_of(gone), SeqNo(1), &request));
         }
-        let (command, side) = enter(&mut rng, name);
+        let (command, side) = enter(&mut random, name);
         run(command);
         live.push((name, side));
     }

@@ -3,8 +3,6 @@
 //! Alone in its binary: what counts allocations is the allocator of all of it. It counts by thread,
 //! and around the book's own calls only: the flow and the harness may allocate.
 
-#[path = "../examples/argue/dice.rs"]
-mod dice;
 #[path = "../examples/argue/flow.rs"]
 mod flow;
 #[path = "../examples/argue/orders.rs"]
@@ -12,10 +10,10 @@ mod orders;
 #[path = "../examples/argue/steering.rs"]
 mod steering;
 
-use dice::Dice;
 use flow::Flow;
 use gavel_book::Book;
 use gavel_contract::{EVENTS_PER_REPORT, Machine, Outbox, StepResult};
+use gavel_types::Random;
 use gavel_types::limits::BURST;
 use gavel_types::{CancelReason, Event, Index, LogRecord, Report, SessionSlot, Stamp, Term};
 
@@ -59,8 +57,8 @@ fn allocations(what: impl FnOnce()) -> u64 {
 }
 
 fn run<const EVENTS: bool>(seed: u64) -> u64 {
-    let mut dice = Dice::new(seed);
-    let plan = flow::plan(&mut dice);
+    let mut random = Random::new(seed);
+    let plan = flow::plan(&mut random);
     let mut flow = Flow::new(seed, &plan);
     let mut book = Book::new(&plan);
     book.look_ahead_always();
@@ -71,7 +69,7 @@ fn run<const EVENTS: bool>(seed: u64) -> u64 {
         let (command, time) = flow.next();
         let stamp = Stamp { index: Index(n), term: Term(1), time };
         let record = LogRecord { stamp, command };
-        let ends = dice.one_in(2_000).then(|| SessionSlot(dice.below(4) as u32));
+        let ends = random.one_in(2_000).then(|| SessionSlot(random.below(4) as u32));
         let mut progress = StepResult::Done;
         let mut count = allocations(|| {
             book.prefetch(&[record, record]);

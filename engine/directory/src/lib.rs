@@ -14,17 +14,6 @@
 
 extern crate alloc;
 
-/// True if this bug is planted.
-macro_rules! planted {
-    ($owner:expr, $bug:ident) => {{
-        #[cfg(feature = "sim")]
-        let is_planted = $owner.mutation == Some($crate::Mutation::$bug);
-        #[cfg(not(feature = "sim"))]
-        let is_planted = false;
-        is_planted
-    }};
-}
-
 #[macro_use]
 pub mod codec;
 mod error;

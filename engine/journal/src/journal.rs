@@ -28,7 +28,7 @@ use gavel_contract::{
     Agent, BufferId, JournalPlan, LogDone, LogStore, LogWrite, Now, SegmentNo, StoreFault,
 };
 use gavel_link::{Counter, FlagWriter, LogPosition, Reader, Watermark, WatermarkWriter};
-use gavel_types::{Index, LogRecord, Nanos, Stamp, Term};
+use gavel_types::{Index, LogRecord, Nanos, Stamp, Term, planted};
 use no_room::Refused;
 use segments::{Intake, Segments};
 pub use truncations::LogTruncation;
@@ -115,7 +115,7 @@ pub struct JournalCounts {
 }
 
 /// A bug that is planted to see whether it is found.
-#[cfg(any(test, feature = "mutate"))]
+#[cfg(feature = "mutate")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutation {
     /// `durable` rises when a block is submitted.
@@ -164,7 +164,7 @@ pub struct Journal<S: LogStore> {
     active: Option<Nanos>,
     fault: Option<StoreFault>,
     counts: JournalCounts,
-    #[cfg(any(test, feature = "mutate"))]
+    #[cfg(feature = "mutate")]
     mutation: Option<Mutation>,
 }
 
@@ -209,7 +209,7 @@ impl<S: LogStore> Journal<S> {
             counts: JournalCounts::default(),
             store,
             links,
-            #[cfg(any(test, feature = "mutate"))]
+            #[cfg(feature = "mutate")]
             mutation: None,
         }
     }
@@ -279,7 +279,7 @@ impl<S: LogStore> Journal<S> {
     }
 
     /// Plants a bug.
-    #[cfg(any(test, feature = "mutate"))]
+    #[cfg(feature = "mutate")]
     pub fn plant(&mut self, mutation: Mutation) {
         self.mutation = Some(mutation);
     }
@@ -311,8 +311,7 @@ impl<S: LogStore> Journal<S> {
         block.completed = true;
         self.refused -= usize::from(block.refused != Refused::Never);
         self.free.push(write.buffer);
-        #[cfg(any(test, feature = "mutate"))]
-        if self.mutation == Some(Mutation::DurableByAnyCompletion) {
+        if planted!(self, DurableByAnyCompletion) {
             let after = block.after.position;
             self.links.durable.raise(after.max(self.links.durable.at()));
         }
@@ -413,8 +412,7 @@ impl<S: LogStore> Journal<S> {
         self.counts.seals += u64::from(fields.kind == BlockKind::Seal);
         self.counts.bytes += len_bytes as u64;
         self.store.submit(write);
-        #[cfg(any(test, feature = "mutate"))]
-        if self.mutation == Some(Mutation::DurableAtSubmit) {
+        if planted!(self, DurableAtSubmit) {
             self.links.durable.raise(position);
         }
     }

@@ -29,7 +29,7 @@ pub mod tail;
 mod tests;
 pub mod vote;
 
-#[cfg(any(test, feature = "mutate"))]
+#[cfg(feature = "mutate")]
 pub use journal::Mutation;
 pub use journal::{Journal, JournalCounts, JournalLinks, JournalStart, LogTruncation};
 pub use recovery::{LogPoint, LogPointBytes, Recovered, Refusal};

@@ -18,7 +18,6 @@
 mod disk;
 mod files;
 mod heal;
-mod random;
 #[cfg(test)]
 mod tests;
 
@@ -30,8 +29,8 @@ use gavel_contract::{
     BufferId, LogDone, LogReader, LogStore, LogWrite, SegmentInfo, SegmentNo, StoreFault,
     StoreFaultKind,
 };
+pub use gavel_types::Xorshift as Random;
 pub use heal::heal;
-pub use random::Random;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Most completed writes that a lying disk has not yet made durable.

@@ -1,6 +1,6 @@
 //! The types that Gavel's crates share: numbers, orders, commands, reports and log records.
 //!
-//! Inputs -> outputs: none; this crate only defines types.
+//! Inputs -> outputs: none; this crate defines types, a seeded generator and [`planted!`].
 //! Invariants: a newtype for every number that could be mistaken for another; every type that goes
 //! into a ring, onto the wire or to disk has a fixed layout, checked at compile time; little endian
 //! only.
@@ -16,6 +16,8 @@ pub mod limits;
 mod number;
 mod order;
 mod place;
+mod planted;
+mod random;
 mod reason;
 mod record;
 mod regime;
@@ -40,6 +42,8 @@ pub use order::{
     TimeInForce, TradingPhase, exec_inst,
 };
 pub use place::{LogId, LogPosition, TermRun};
+pub use planted::never_planted;
+pub use random::{Random, Xorshift};
 pub use reason::{
     BusinessRejectReason, CancelReason, CancelRejectReason, DisconnectCause,
     EstablishmentRejectCode, NegotiationRejectCode, OrderRejectReason, TerminationCode,

@@ -1,6 +1,7 @@
 //! Compares the run-based log with a plain list of terms.
 
 use super::*;
+use gavel_types::Random;
 
 fn at(index: u64) -> Index {
     Index(index)
@@ -19,25 +20,14 @@ fn log(terms: &[u64]) -> Log {
     log
 }
 
-/// A small pseudo-random number generator.
-struct Draw(u64);
-
-impl Draw {
-    fn below(&mut self, bound: u64) -> u64 {
-        self.0 =
-            self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) % bound
-    }
-
-    fn terms(&mut self, len_max: u64) -> Vec<u64> {
-        let mut term = 1;
-        (0..self.below(len_max + 1))
-            .map(|_| {
-                term += self.below(3) / 2;
-                term
-            })
-            .collect()
-    }
+fn random_terms(random: &mut Random, len_max: u64) -> Vec<u64> {
+    let mut term = 1;
+    (0..random.below(len_max + 1))
+        .map(|_| {
+            term += random.below(3) / 2;
+            term
+        })
+        .collect()
 }
 
 fn term_in(terms: &[u64], index: u64) -> Option<Term> {
@@ -49,9 +39,9 @@ fn term_in(terms: &[u64], index: u64) -> Option<Term> {
 
 #[test]
 fn a_term_is_found_at_every_index() {
-    let mut draw = Draw(1);
+    let mut random = Random::new(1);
     for _ in 0..200 {
-        let terms = draw.terms(12);
+        let terms = random_terms(&mut random, 12);
         let log = log(&terms);
         for index in 0..15 {
             assert_eq!(log.term_at(at(index)), term_in(&terms, index), "{terms:?} at {index}");
@@ -61,12 +51,12 @@ fn a_term_is_found_at_every_index() {
 
 #[test]
 fn a_conflict_is_where_terms_first_differ() {
-    let mut draw = Draw(2);
+    let mut random = Random::new(2);
     let mut found = 0;
     for _ in 0..2_000 {
-        let (ours, theirs) = (draw.terms(12), draw.terms(12));
+        let (ours, theirs) = (random_terms(&mut random, 12), random_terms(&mut random, 12));
         let (our_log, their_log) = (log(&ours), log(&theirs));
-        let prev = draw.below(theirs.len().min(ours.len()) as u64 + 1);
+        let prev = random.below(theirs.len().min(ours.len()) as u64 + 1);
         let (runs, last) = their_log.runs_between(at(prev), at(theirs.len() as u64));
         assert!(runs.are_sound(at(prev + 1), last, Term(0), Term(99)));
         let expected = (prev + 1..=last.0.min(ours.len() as u64))
@@ -80,12 +70,12 @@ fn a_conflict_is_where_terms_first_differ() {
 // Raft 5.3: one rejection finds the last common entry, or skips all the runs that it reports.
 #[test]
 fn logs_diverge_after_the_highest_index_of_equal_term() {
-    let mut draw = Draw(3);
+    let mut random = Random::new(3);
     let mut exact = 0;
     for _ in 0..2_000 {
-        let (leader, follower) = (draw.terms(12), draw.terms(12));
+        let (leader, follower) = (random_terms(&mut random, 12), random_terms(&mut random, 12));
         let (leader_log, follower_log) = (log(&leader), log(&follower));
-        let top = draw.below(follower.len() as u64 + 1);
+        let top = random.below(follower.len() as u64 + 1);
         let runs = follower_log.runs_below(at(top));
         let found = leader_log.parting(runs.as_slice(), at(top));
         let lowest = runs.as_slice().first().map_or(1, |run| run.first_index.0);

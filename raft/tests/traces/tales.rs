@@ -21,28 +21,28 @@ impl Trace {
         for id in self.ids() {
             self.cluster.start(id);
         }
-        match self.draw.below(11) {
+        match self.draw.modulo(11) {
             0 => self.late_answers(),
             1 => self.unannounced_holder(),
             2 => self.older_holder(),
-            _ if self.kind.changes && self.draw.one_in(2) => self.early_changes(),
+            _ if self.kind.changes && self.draw.modulo(2) == 0 => self.early_changes(),
             3 => self.lost_memory(),
             4 => self.late_write(),
             5 => self.figure_eight(),
             6 => self.handover(),
             7 => self.old_answer(),
             8 => {
-                for _ in 0..2 + self.draw.below(4) {
+                for _ in 0..2 + self.draw.modulo(4) {
                     self.slow_reign();
                 }
             }
             _ => {
-                for _ in 0..2 + self.draw.below(3) {
+                for _ in 0..2 + self.draw.modulo(3) {
                     self.quick_reign();
                 }
             }
         }
-        if self.draw.one_in(2) {
+        if self.draw.modulo(2) == 0 {
             self.calm();
         }
     }
@@ -90,19 +90,19 @@ impl Trace {
 
     /// The leader makes a proposal that reaches at most one node.
     fn begin_something(&mut self, leader: NodeId) {
-        for _ in 0..self.draw.below(3) {
+        for _ in 0..self.draw.modulo(3) {
             let value = self.draw.word();
             self.cluster.with(leader, |host, now, out| host.propose(now, value, out));
         }
-        if self.kind.changes && self.draw.one_in(2) {
+        if self.kind.changes && self.draw.modulo(2) == 0 {
             let node = self.node();
             self.change(leader, node);
         }
-        let (follower, appends) = (self.node(), self.draw.below(4));
+        let (follower, appends) = (self.node(), self.draw.modulo(4));
         self.deliver(appends, |envelope| {
             envelope.kind() == "append" && envelope.from == leader && envelope.to == follower
         });
-        if self.draw.one_in(2) {
+        if self.draw.modulo(2) == 0 {
             self.deliver(8, |envelope| {
                 envelope.kind().starts_with("append")
                     && (envelope.from, envelope.to) == (follower, leader)
@@ -121,26 +121,26 @@ impl Trace {
     fn slow_reign(&mut self) {
         self.cluster.now.0 += PATIENCE_NS;
         let (candidate, voters) = (self.node(), self.some());
-        if self.draw.one_in(3) {
+        if self.draw.modulo(3) == 0 {
             // A slow disk: its writes are still pending when the next leader overwrites the
             // entries.
             let node = self.node();
             self.cluster.with(node, |host, _, _| host.is_prompt = false);
         }
-        if self.draw.one_in(2) {
+        if self.draw.modulo(2) == 0 {
             // Drop all messages of the previous term.
             self.cluster.wire.clear();
         }
         if self.elect(candidate, voters) {
             self.begin_something(candidate);
-            if self.draw.one_in(3) {
+            if self.draw.modulo(3) == 0 {
                 self.cluster.crash(candidate);
                 self.cluster.start(candidate);
             }
         }
-        if self.draw.one_in(2) {
+        if self.draw.modulo(2) == 0 {
             let node = self.node();
-            let writes = self.draw.below(3);
+            let writes = self.draw.modulo(3);
             self.cluster.with(node, |host, now, out| {
                 for _ in 0..writes {
                     host.complete_log(now, out);
@@ -158,7 +158,7 @@ impl Trace {
         }
         if let Some(old) = old {
             let life = self.cluster.host(old).map(|host| host.disk.incarnation);
-            let dies = self.draw.one_in(2);
+            let dies = self.draw.modulo(2) == 0;
             if dies {
                 self.cluster.crash(old);
             }
@@ -178,7 +178,7 @@ impl Trace {
             return;
         }
         let hearers = self.some();
-        let rounds = self.draw.below(3) * self.draw.below(8);
+        let rounds = self.draw.modulo(3) * self.draw.modulo(8);
         for _ in 0..=rounds {
             self.cluster.now.0 += if rounds == 0 { MS } else { 16 * MS };
             self.cluster.step(candidate, Input::Tick);
@@ -197,12 +197,12 @@ impl Trace {
         self.cluster.step(old, Input::Tick);
         self.deliver(20, |envelope| envelope.kind() == "heartbeat" && envelope.from == old);
         let candidate = self.node();
-        self.cluster.now.0 += (150 + self.draw.below(40)) * MS;
+        self.cluster.now.0 += (150 + self.draw.modulo(40)) * MS;
         let voters = self.some();
         if candidate == old || !self.elect(candidate, voters) {
             return;
         }
-        let (wait, rounds) = (self.draw.below(9), 9);
+        let (wait, rounds) = (self.draw.modulo(9), 9);
         for round in 0..rounds {
             self.cluster.now.0 += 16 * MS;
             self.cluster.step(candidate, Input::Tick);
@@ -246,7 +246,7 @@ impl Trace {
     fn others(&mut self, without: NodeSet) -> Vec<NodeId> {
         let mut left: Vec<NodeId> = self.ids().into_iter().filter(|id| !without.has(*id)).collect();
         for place in (1..left.len()).rev() {
-            let other = self.draw.below(place as u64 + 1) as usize;
+            let other = self.draw.modulo(place as u64 + 1) as usize;
             left.swap(place, other);
         }
         left
@@ -383,7 +383,7 @@ impl Trace {
         let [second, friend, slow, ..] = others[..] else { return };
         self.cluster.wire.clear();
         self.cluster.with(slow, |host, _, _| host.is_prompt = false);
-        for _ in 0..=self.draw.below(2) {
+        for _ in 0..=self.draw.modulo(2) {
             let value = self.draw.word();
             self.cluster.with(first, |host, now, out| host.propose(now, value, out));
         }

@@ -4,35 +4,10 @@ use gavel_raft::memory::{Cluster, Disk, Violation};
 use gavel_raft::{
     Change, Config, DiskId, Incarnation, Input, Mutation, NodeSet, Options, ReadKind, Role,
 };
-use gavel_types::{Index, NodeId};
+use gavel_types::{Index, NodeId, Random};
 
 const DISK: DiskId = DiskId(1);
 pub(crate) const MS: u64 = 1_000_000;
-
-/// SplitMix64.
-pub(crate) struct Draw(u64);
-
-impl Draw {
-    pub(crate) fn new(seed: u64) -> Self {
-        Self(seed)
-    }
-
-    pub(crate) fn word(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        mixed ^ (mixed >> 31)
-    }
-
-    pub(crate) fn below(&mut self, bound: u64) -> u64 {
-        self.word() % bound
-    }
-
-    pub(crate) fn one_in(&mut self, n: u64) -> bool {
-        self.below(n) == 0
-    }
-}
 
 /// The cluster shape and features of a trace.
 #[derive(Clone, Copy, Debug)]
@@ -70,7 +45,7 @@ pub(crate) fn kind_of(seed: u64) -> Kind {
 
 pub(crate) struct Trace {
     pub(crate) cluster: Cluster,
-    pub(crate) draw: Draw,
+    pub(crate) draw: Random,
     pub(crate) kind: Kind,
     wipes_left: u64,
     next_read: u64,
@@ -81,7 +56,7 @@ pub(crate) struct Trace {
 impl Trace {
     pub(crate) fn new(seed: u64, planted: Option<Mutation>) -> Self {
         let kind = kind_of(seed);
-        let mut draw = Draw::new(seed);
+        let mut draw = Random::new(seed);
         let all: Vec<u8> = (1..=kind.voters + kind.witnesses + kind.learners).collect();
         let (voters, learners) = all.split_at(usize::from(kind.voters + kind.witnesses));
         let mut config = Config::of_voters(NodeSet::of(voters), DISK);
@@ -98,25 +73,25 @@ impl Trace {
             options.nodes = 10;
             options.pre_vote = kind.pre_vote;
             options.check_quorum = kind.check_quorum;
-            options.window.append_entries = 1 + draw.below(4);
-            options.window.appends = 1 + draw.below(4) as usize;
+            options.window.append_entries = 1 + draw.modulo(4);
+            options.window.appends = 1 + draw.modulo(4) as usize;
             let founding = if all.contains(&id) { config } else { Config::default() };
             cluster.add(options, Disk::new(DISK, founding));
             let slot = cluster.slots.get_mut(&NodeId(id)).unwrap();
-            slot.clock.drift_ppm = draw.below(1_999) as i64 - 999;
-            slot.clock.boot_ns = draw.below(1_000 * MS);
+            slot.clock.drift_ppm = draw.modulo(1_999) as i64 - 999;
+            slot.clock.boot_ns = draw.modulo(1_000 * MS);
         }
         let wipes_left = kind.wipes;
         Self { cluster, draw, kind, wipes_left, next_read: 0, next_disk: 1, reads_answered: 0 }
     }
 
     pub(crate) fn node(&mut self) -> NodeId {
-        NodeId(1 + self.draw.below(self.cluster.slots.len() as u64) as u8)
+        NodeId(1 + self.draw.modulo(self.cluster.slots.len() as u64) as u8)
     }
 
     fn leader_or_any(&mut self) -> NodeId {
         let any = self.node();
-        if self.draw.one_in(4) { any } else { self.cluster.leader().unwrap_or(any) }
+        if self.draw.modulo(4) == 0 { any } else { self.cluster.leader().unwrap_or(any) }
     }
 
     /// Runs `events` events, or until an invariant is violated.
@@ -134,20 +109,20 @@ impl Trace {
     }
 
     fn event(&mut self) {
-        if self.draw.one_in(60) {
+        if self.draw.modulo(60) == 0 {
             return self.coup();
         }
-        if self.draw.one_in(150) {
+        if self.draw.modulo(150) == 0 {
             return self.tale();
         }
-        if self.draw.one_in(100) {
+        if self.draw.modulo(100) == 0 {
             return self.calm();
         }
-        if self.kind.changes && self.draw.one_in(40) {
+        if self.kind.changes && self.draw.modulo(40) == 0 {
             let (leader, node) = (self.leader_or_any(), self.node());
             return self.change(leader, node);
         }
-        match self.draw.below(100) {
+        match self.draw.modulo(100) {
             0..52 => self.wire(),
             52..68 => self.time(),
             68..76 => {
@@ -171,8 +146,8 @@ impl Trace {
             return;
         }
         // Mostly in order.
-        let place = if self.draw.one_in(3) { self.draw.below(len) } else { 0 } as usize;
-        match self.draw.below(12) {
+        let place = if self.draw.modulo(3) == 0 { self.draw.modulo(len) } else { 0 } as usize;
+        match self.draw.modulo(12) {
             0 => {
                 self.cluster.wire.remove(place);
             }
@@ -185,14 +160,14 @@ impl Trace {
     }
 
     fn time(&mut self) {
-        let ns = match self.draw.below(8) {
-            0 => self.draw.below(200 * MS),
-            _ => self.draw.below(8 * MS),
+        let ns = match self.draw.modulo(8) {
+            0 => self.draw.modulo(200 * MS),
+            _ => self.draw.modulo(8 * MS),
         };
         // Not every host is scheduled at once.
         self.cluster.now.0 += ns;
         for id in self.cluster.slots.keys().copied().collect::<Vec<_>>() {
-            if !self.draw.one_in(4) {
+            if self.draw.modulo(4) != 0 {
                 self.cluster.step(id, Input::Tick);
             }
         }
@@ -200,9 +175,9 @@ impl Trace {
 
     fn disk(&mut self) {
         let node = self.node();
-        match self.draw.below(4) {
+        match self.draw.modulo(4) {
             0 => {
-                let is_prompt = self.draw.one_in(2);
+                let is_prompt = self.draw.modulo(2) == 0;
                 self.cluster.with(node, |host, _, _| host.is_prompt = is_prompt);
             }
             1 => {
@@ -220,7 +195,7 @@ impl Trace {
     }
 
     pub(crate) fn read_at(&mut self, node: NodeId) {
-        let kind = if self.draw.one_in(2) { ReadKind::Lease } else { ReadKind::Index };
+        let kind = if self.draw.modulo(2) == 0 { ReadKind::Lease } else { ReadKind::Index };
         self.next_read += 1;
         let context = self.next_read;
         self.cluster.checker.asked(node, context);
@@ -233,20 +208,20 @@ impl Trace {
     }
 
     fn process(&mut self) {
-        let node = if self.draw.one_in(3) { self.leader_or_any() } else { self.node() };
+        let node = if self.draw.modulo(3) == 0 { self.leader_or_any() } else { self.node() };
         let Some(host) = self.cluster.slots.get_mut(&node).unwrap().host.as_mut() else {
             return self.restart(node);
         };
         // Some pending writes may have reached the disk.
-        while self.draw.one_in(2) && host.land_log().is_some() {}
+        while self.draw.modulo(2) == 0 && host.land_log().is_some() {}
         self.cluster.crash(node);
-        if self.draw.one_in(2) {
+        if self.draw.modulo(2) == 0 {
             self.restart(node);
         }
     }
 
     fn restart(&mut self, node: NodeId) {
-        if self.wipes_left > 0 && self.draw.one_in(2) {
+        if self.wipes_left > 0 && self.draw.modulo(2) == 0 {
             self.wipes_left -= 1;
             self.next_disk += 1;
             let slot = self.cluster.slots.get_mut(&node).unwrap();
@@ -258,13 +233,13 @@ impl Trace {
     }
 
     fn link(&mut self) {
-        if self.draw.one_in(2) {
+        if self.draw.modulo(2) == 0 {
             self.cluster.cuts.clear();
             return;
         }
         let (from, to) = (self.node(), self.node());
         self.cluster.cuts.push((from, to));
-        if self.draw.one_in(2) {
+        if self.draw.modulo(2) == 0 {
             self.cluster.cuts.push((to, from));
         }
     }
@@ -272,7 +247,7 @@ impl Trace {
     fn compact(&mut self) {
         let node = self.node();
         let Some(host) = self.cluster.host(node) else { return };
-        let index = Index(self.draw.below(host.raft.commit().0 + 1));
+        let index = Index(self.draw.modulo(host.raft.commit().0 + 1));
         self.cluster.with(node, |host, now, out| {
             if host.snapshot(now, index, out) {
                 host.compact(now, index, out);
@@ -299,7 +274,7 @@ impl Trace {
                 host.step(now, Input::Tick, out);
             });
         }
-        for _ in 0..self.draw.below(40) {
+        for _ in 0..self.draw.modulo(40) {
             self.flow(60);
             self.cluster.pass(10 * MS);
         }
@@ -308,7 +283,7 @@ impl Trace {
     /// The leader is cut off or dies; the others notice at once and elect another.
     fn coup(&mut self) {
         let Some(leader) = self.cluster.leader() else { return };
-        if self.draw.one_in(2) {
+        if self.draw.modulo(2) == 0 {
             self.cluster.cuts.clear();
         }
         let others: Vec<NodeId> =
@@ -316,10 +291,10 @@ impl Trace {
         // One node is not notified, and keeps following the old leader.
         let deaf = self.node();
         let life = self.cluster.host(leader).unwrap().disk.incarnation;
-        if self.draw.one_in(2) {
+        if self.draw.modulo(2) == 0 {
             for id in &others {
                 self.cluster.cuts.push((leader, *id));
-                if !self.draw.one_in(3) {
+                if self.draw.modulo(3) != 0 {
                     self.cluster.cuts.push((*id, leader));
                 }
             }
@@ -329,19 +304,19 @@ impl Trace {
         for id in &others {
             if *id == deaf {
                 self.cluster.cuts.push((others[0], deaf));
-            } else if self.cluster.host(leader).is_none() && self.draw.one_in(2) {
+            } else if self.cluster.host(leader).is_none() && self.draw.modulo(2) == 0 {
                 self.cluster.step(*id, Input::Death(leader, life));
             } else {
                 self.cluster.step(*id, Input::Suspect(leader));
             }
-            self.cluster.now.0 += self.draw.below(MS);
+            self.cluster.now.0 += self.draw.modulo(MS);
         }
         for id in &others {
             self.cluster.step(*id, Input::Tick);
         }
-        let messages = self.draw.below(60);
+        let messages = self.draw.modulo(60);
         self.flow(messages);
-        if self.draw.one_in(2) {
+        if self.draw.modulo(2) == 0 {
             // The new leader's hold-back passes, and the old one may not have noticed anything.
             for _ in 0..12 {
                 self.cluster.now.0 += 15 * MS;
@@ -353,10 +328,10 @@ impl Trace {
         }
         let (next, value) = (self.leader_or_any(), self.draw.word());
         self.cluster.with(next, |host, now, out| host.propose(now, value, out));
-        let messages = self.draw.below(20);
+        let messages = self.draw.modulo(20);
         self.flow(messages);
         self.read_at(leader);
-        if self.draw.one_in(2) {
+        if self.draw.modulo(2) == 0 {
             self.cluster.cuts.clear();
         }
     }
@@ -364,7 +339,7 @@ impl Trace {
     /// Gives a node true proof that an incarnation has ended, or only a suspicion.
     fn evidence(&mut self) {
         let (node, other) = (self.node(), self.node());
-        if self.draw.one_in(2) {
+        if self.draw.modulo(2) == 0 {
             self.cluster.step(node, Input::Suspect(other));
             return;
         }
@@ -379,7 +354,7 @@ impl Trace {
 
     fn wish(&mut self) {
         let (node, other) = (self.leader_or_any(), self.node());
-        match self.draw.below(4) {
+        match self.draw.modulo(4) {
             0 => self.cluster.step(other, Input::Campaign),
             1 => self.cluster.step(node, Input::Transfer(other)),
             _ if self.kind.changes => self.change(node, other),
@@ -390,20 +365,21 @@ impl Trace {
     pub(crate) fn change(&mut self, leader: NodeId, node: NodeId) {
         let mut change = Change::default();
         change.disks[usize::from(node.0)] = DISK;
-        let set = match self.draw.below(4) {
+        let set = match self.draw.modulo(4) {
             0 => &mut change.learners,
             1 => &mut change.remove,
             _ => &mut change.voters,
         };
         *set = NodeSet::one(node);
         let second = self.node();
-        if second != node && self.draw.one_in(2) {
+        if second != node && self.draw.modulo(2) == 0 {
             change.disks[usize::from(second.0)] = DISK;
-            let set = if self.draw.one_in(2) { &mut change.voters } else { &mut change.remove };
+            let set =
+                if self.draw.modulo(2) == 0 { &mut change.voters } else { &mut change.remove };
             set.insert(second);
         }
         self.cluster.step(leader, Input::Change(&change));
-        if self.draw.one_in(3) {
+        if self.draw.modulo(3) == 0 {
             self.cluster.step(leader, Input::Leave);
         }
     }

@@ -8,12 +8,12 @@
 
 use super::roster::{Roster, RosterEntry, Stage, is_id};
 use crate::builds::READS_NAMES;
-use crate::replicator::{Replicator, planted};
+use crate::replicator::Replicator;
 use core::net::SocketAddr;
 use gavel_contract::{Address, CopyRule, MemberRole, Peers, TailArchive, VoteStore};
 use gavel_raft::limits::MEMBERS_MAX;
 use gavel_raft::{NodeSet, Role};
-use gavel_types::NodeId;
+use gavel_types::{NodeId, planted};
 
 /// What an operator asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

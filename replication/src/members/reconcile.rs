@@ -14,10 +14,10 @@
 //! Source: Raft thesis 4.2.1, 4.2.2; SAFETY 15.
 
 use super::roster::{Roster, RosterEntry, Stage};
-use crate::replicator::{Replicator, planted};
+use crate::replicator::Replicator;
 use gavel_contract::{MemberRole, Peers, TailArchive, VoteStore};
 use gavel_raft::{Change, Config, DiskId, Input, NodeSet, PeerState};
-use gavel_types::{Index, NodeId};
+use gavel_types::{Index, NodeId, planted};
 
 /// Unanswered heartbeat rounds after which a member counts as silent.
 const SILENT_ROUNDS: u64 = 8;

@@ -17,13 +17,13 @@
 
 use super::roster::{ROSTER_BYTES_MAX, Roster, RosterVersion, Stage, VERSION_BYTES};
 use crate::notes::Note;
-use crate::replicator::{Replicator, planted};
+use crate::replicator::Replicator;
 use core::net::SocketAddr;
 use gavel_contract::{Lane, Peers, TailArchive, VoteStore};
 use gavel_link::{Reader, Writer, ring};
 use gavel_raft::limits::NODES_MAX;
 use gavel_raft::{DiskId, NodeSet, Role};
-use gavel_types::{Nanos, NodeId, Term};
+use gavel_types::{Nanos, NodeId, Term, planted};
 
 /// Heartbeats after which an unchanged report is repeated.
 const REPORT_HEARTBEATS: u64 = 16;

@@ -19,10 +19,10 @@ use super::SliceSums;
 use crate::builds::READS_PINGS;
 use crate::links::FromReplicator;
 use crate::notes::Note;
-use crate::replicator::{Replicator, planted};
+use crate::replicator::Replicator;
 use gavel_contract::{Lane, Peers, TailArchive, VoteStore};
 use gavel_raft::{Body, LogId, Message, NodeSet, Role};
-use gavel_types::{Index, Nanos, NodeId};
+use gavel_types::{Index, Nanos, NodeId, planted};
 
 /// Heartbeats for which one offer keeps a member from taking records.
 const FENCE_HEARTBEATS: u64 = 16;

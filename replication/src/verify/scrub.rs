@@ -5,13 +5,13 @@
 //! Not here: reading and repairing (gavel-pipeline, the shadow).
 
 use crate::builds::READS_SUMMARIES;
-use crate::replicator::{Replicator, planted};
+use crate::replicator::Replicator;
 use crate::summary::{Fact, Summary};
 use gavel_contract::{Peers, TailArchive, VoteStore};
 use gavel_link::{Counter, CounterWriter, counter};
 use gavel_raft::NodeSet;
 use gavel_raft::limits::NODES_MAX;
-use gavel_types::NodeId;
+use gavel_types::{NodeId, planted};
 
 /// The shadow's ends of the scrubbing counters.
 #[derive(Debug)]

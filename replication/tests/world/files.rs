@@ -1,8 +1,8 @@
 //! Simulated snapshot files. A snapshot is a copy of the log up to a record.
 
 use gavel_raft::LogId;
-use gavel_replication::memory::Random;
 use gavel_replication::{PART_BYTES, SnapshotAsk, SnapshotEnds, SnapshotNews};
+use gavel_types::Random;
 use gavel_types::{LogRecord, Stamp};
 use zerocopy::{FromBytes, IntoBytes};
 
@@ -69,7 +69,7 @@ impl Files {
             let (snapshot, base) = (mark(log, now.0), mark(log, now.1));
             links.news.push(SnapshotNews::Kept { snapshot, base });
         }
-        if !links.news.has_room(2) || !random.one_in(3) {
+        if !links.news.has_room(2) || random.modulo(3) != 0 {
             return;
         }
         match links.asks.pop() {
@@ -108,7 +108,7 @@ impl Files {
                     let last = bytes.len() - size_of::<LogRecord>();
                     let last = LogRecord::read_from_bytes(&bytes[last..]).unwrap().stamp;
                     // Some snapshots are damaged before they reach the disk.
-                    let is_bad = random.one_in(8) || last.index != mark.index;
+                    let is_bad = random.modulo(8) == 0 || last.index != mark.index;
                     if is_bad {
                         self.coming = None;
                     }

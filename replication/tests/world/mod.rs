@@ -5,8 +5,9 @@ mod node;
 
 use gavel_contract::{AckRule, CopyRule};
 use gavel_raft::Role;
-use gavel_replication::memory::{Net, Random};
+use gavel_replication::memory::Net;
 use gavel_replication::{ControlRequest, Mutation, rule_of};
+use gavel_types::Random;
 use gavel_types::{LogRecord, NodeId, Term};
 use node::{Acknowledged, BOUNDS, Node};
 use std::collections::BTreeMap;
@@ -102,7 +103,7 @@ impl World {
         Self {
             net,
             nodes,
-            random: Random(seed ^ 0x5EED),
+            random: Random::new(seed ^ 0x5EED),
             rule,
             changes_rule: begins == Begins::Changing,
             committed,
@@ -122,13 +123,13 @@ impl World {
         let begins = self.net.now.get();
         let mut next_fault = begins + FAULT_EVERY_NS;
         while self.net.now.get() < begins + WEATHER_NS {
-            if self.changes_rule && self.random.one_in(RULE_EVERY_TURNS) {
+            if self.changes_rule && self.random.modulo(RULE_EVERY_TURNS) == 0 {
                 self.change_rule();
             }
             if self.net.now.get() > next_fault {
                 // Some faults follow each other closely.
-                let next_ns = if self.random.one_in(2) { 6 * MS } else { 2 * FAULT_EVERY_NS };
-                next_fault = self.net.now.get() + self.random.below(next_ns);
+                let next_ns = if self.random.modulo(2) == 0 { 6 * MS } else { 2 * FAULT_EVERY_NS };
+                next_fault = self.net.now.get() + self.random.modulo(next_ns);
                 self.fault();
             }
             self.turn(12)?;
@@ -203,7 +204,7 @@ impl World {
     fn change_rule(&mut self) {
         let of = |durable, held| CopyRule::of(durable, held).expect("counts that can be");
         let rules = [CopyRule::LOCAL, CopyRule::QUORUM, CopyRule::HELD, of(2, 3), of(3, 3)];
-        let rule = rules[self.random.below(rules.len() as u64) as usize];
+        let rule = rules[self.random.modulo(rules.len() as u64) as usize];
         for process in self.nodes.iter_mut().filter_map(|node| node.process.as_mut()) {
             while process.operator.answers.pop().is_some() {}
             if process.leads.is_some() && process.operator.requests.has_room(1) {
@@ -215,14 +216,14 @@ impl World {
     fn fault(&mut self) {
         let now = self.net.now.get();
         let leader = (1..=3).find(|id| self.nodes[id - 1].holds_lease(&self.net));
-        let any = 1 + self.random.below(3) as usize;
-        let id = leader.filter(|_| !self.random.one_in(3)).unwrap_or(any);
-        let until = now + self.random.below(FAULT_NS);
+        let any = 1 + self.random.modulo(3) as usize;
+        let id = leader.filter(|_| self.random.modulo(3) != 0).unwrap_or(any);
+        let until = now + self.random.modulo(FAULT_NS);
         let may_wipe = self.rule == AckRule::Quorum && !self.changes_rule;
-        if may_wipe && self.random.one_in(4) && self.are_all_voters() {
+        if may_wipe && self.random.modulo(4) == 0 && self.are_all_voters() {
             return self.wipe(id, until);
         }
-        match self.random.below(6) {
+        match self.random.modulo(6) {
             0 | 1 => {
                 self.crash(id, until);
             }
@@ -248,7 +249,7 @@ impl World {
                 self.net.suspend(id, until - now);
                 self.stands[id] = until;
                 let leads = self.nodes[id - 1].process.as_ref().is_some_and(|p| p.leads.is_some());
-                if leads && self.random.one_in(2) {
+                if leads && self.random.modulo(2) == 0 {
                     let to = NodeId((1 + id % 3) as u8);
                     let process = self.nodes[id - 1].process.as_mut().expect("it leads");
                     process.replicator.transfer(to);
@@ -306,13 +307,13 @@ impl World {
 
     /// One node runs for a cycle.
     fn turn(&mut self, rate: u64) -> Verdict {
-        self.net.advance(1_000 + self.random.below(40_000));
+        self.net.advance(1_000 + self.random.modulo(40_000));
         let now = self.net.now.get();
         while let Some(place) = self.mends.iter().position(|(at, _)| *at <= now) {
             let (_, mend) = self.mends.swap_remove(place);
             self.mend(mend);
         }
-        let id = 1 + self.random.below(3) as usize;
+        let id = 1 + self.random.modulo(3) as usize;
         if self.stands[id] > now {
             return Ok(());
         }

@@ -11,13 +11,14 @@ use gavel_link::{
     watermark,
 };
 use gavel_raft::{ConfigAt, DiskId, Incarnation, LogId, TermRun};
-use gavel_replication::memory::{Net, Random, Wire, roster_entry};
+use gavel_replication::memory::{Net, Wire, roster_entry};
 use gavel_replication::state::{config_of, membership};
 use gavel_replication::{
     ControlEnds, END_OF_TERM, FromReplicator, Mutation, Replicator, ReplicatorLinks,
     ReplicatorStart, SequencerEnds, Standing, Supply, SupplyLinks, control_links, roster_links,
     rule_of, snapshot_links,
 };
+use gavel_types::Random;
 use gavel_types::{Command, Index, LogRecord, Nanos, NodeId, SeqNo, Stamp, Term};
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -60,7 +61,7 @@ impl VoteStore for Votes {
 
     fn poll(&mut self) -> Result<Option<u64>, StoreFault> {
         let mut file = self.0.borrow_mut();
-        if file.writing.is_none() || !self.2.one_in(4) {
+        if file.writing.is_none() || self.2.modulo(4) != 0 {
             return Ok(None);
         }
         file.kept = file.writing.take().unwrap_or_default();
@@ -79,7 +80,7 @@ impl TailArchive for Archive {
     }
 
     fn poll(&mut self) -> Result<bool, StoreFault> {
-        let is_done = self.2.one_in(5);
+        let is_done = self.2.modulo(5) == 0;
         if is_done {
             self.0.borrow_mut().append(&mut self.1);
         }
@@ -218,7 +219,7 @@ impl Node {
             process: None,
             stale: Rc::default(),
             stopped_at: None,
-            random: Random(seed * 4 + id as u64),
+            random: Random::new(seed * 4 + id as u64),
             rule,
             rule_changes: false,
             mutation: None,
@@ -330,15 +331,15 @@ impl Node {
             openings: &(std::sync::Arc::new(Ticks) as _),
             regime: Default::default(),
             origin: Default::default(),
-            seed: self.random.below(u64::MAX),
+            seed: self.random.modulo(u64::MAX),
         };
         let (id, net, stale) = (self.id, Rc::clone(net), Rc::clone(&self.stale));
         stale.set(None);
         let kept_term = Rc::new(Cell::new(term(&vote)));
-        let random = Random(self.random.below(u64::MAX));
+        let random = Random::new(self.random.modulo(u64::MAX));
         let votes = Votes(Rc::clone(&self.disk.votes), Rc::clone(&kept_term), random);
         let wire = Wire { id, net, lease: lease_out.clone(), stale, kept_term };
-        let random = Random(self.random.below(u64::MAX));
+        let random = Random::new(self.random.modulo(u64::MAX));
         let archive = Archive(Rc::clone(&self.disk.archived), Vec::new(), random);
         let mut replicator =
             Replicator::new(&plan(self.id, self.rule), &start, links, wire, votes, archive);
@@ -369,12 +370,12 @@ impl Node {
     /// Ends the process. Pending writes may or may not survive.
     pub(super) fn crash(&mut self) {
         let beyond = self.log.len() as u64 - self.durable;
-        let kept = self.durable + if beyond > 0 { self.random.below(beyond) } else { 0 };
+        let kept = self.durable + if beyond > 0 { self.random.modulo(beyond) } else { 0 };
         self.log.truncate(kept as usize);
         self.durable = kept;
         let mut file = self.disk.votes.borrow_mut();
         if let Some(write) = file.writing.take()
-            && self.random.one_in(2)
+            && self.random.modulo(2) == 0
         {
             file.kept = write;
         }
@@ -415,13 +416,13 @@ impl Node {
     /// Runs the simulated sequencer: the replicator's inputs first, then clients' commands.
     fn sequence(&mut self, rate: u64) -> bool {
         let Some(process) = &mut self.process else { return true };
-        let wanted = if rate > 0 { self.random.below(rate) } else { 0 };
+        let wanted = if rate > 0 { self.random.modulo(rate) } else { 0 };
         let stamp = |log: &mut Vec<LogRecord>, command, term, ends: &mut SequencerEnds| {
             let index = Index(log.len() as u64 + 1);
             log.push(LogRecord { stamp: Stamp { index, term, time: Nanos(0) }, command });
             ends.records.push(log[log.len() - 1]);
         };
-        for _ in 0..self.random.below(600) {
+        for _ in 0..self.random.modulo(600) {
             if !process.ends.records.has_room(1) {
                 return true;
             }
@@ -472,7 +473,7 @@ impl Node {
                 break;
             };
             let mut command = Command::tick();
-            command.client_seq = SeqNo(self.random.below(u64::MAX));
+            command.client_seq = SeqNo(self.random.modulo(u64::MAX));
             stamp(&mut self.log, command, term, &mut process.ends);
         }
         true
@@ -481,14 +482,14 @@ impl Node {
     /// Runs the simulated journal.
     fn write(&mut self) {
         let Some(process) = &mut self.process else { return };
-        if let Some((last, generation)) = process.turns.filter(|_| self.random.one_in(4)) {
+        if let Some((last, generation)) = process.turns.filter(|_| self.random.modulo(4) == 0) {
             // The snapshot replaces the log.
             self.log = self.disk.files.take_over(last);
             self.durable = self.log.len() as u64;
             (self.disk.generation, self.disk.commit) = (generation, last.index);
             process.turns = None;
-        } else if self.random.one_in(3) && process.turns.is_none() {
-            self.durable += self.random.below(self.log.len() as u64 - self.durable + 1);
+        } else if self.random.modulo(3) == 0 && process.turns.is_none() {
+            self.durable += self.random.modulo(self.log.len() as u64 - self.durable + 1);
             self.disk.commit = process.ends.commit.read().index.min(Index(self.durable));
         }
         let at = LogPosition { generation: self.disk.generation, index: Index(self.durable) };
@@ -515,7 +516,7 @@ impl Node {
         // An answer may be longer than the ring.
         let count = asked.min(512);
         let has_room = process.supply.has_room(count as usize);
-        if has_room && self.random.one_in(4) {
+        if has_room && self.random.modulo(4) == 0 {
             process.wanted = None;
             let all = self.log[..self.durable as usize].iter().skip(from.0 as usize - 1);
             let is_there = from > self.disk.files.base(&self.log).index;
@@ -540,7 +541,7 @@ impl Node {
             None => process.ends.commit.read().index.0.min(self.log.len() as u64),
         };
         if until > process.executed {
-            process.executed += self.random.below(until - process.executed + 1);
+            process.executed += self.random.modulo(until - process.executed + 1);
         }
     }
 

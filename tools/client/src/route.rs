@@ -15,6 +15,7 @@
 
 use crate::config::ClientConfig;
 use crate::event::DisconnectReason;
+use gavel_types::Random;
 use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -91,7 +92,7 @@ struct Backoff {
     min_ms: u32,
     max_ms: u32,
     next_ms: u32,
-    random: u64,
+    random: Random,
 }
 
 impl Backoff {
@@ -100,11 +101,7 @@ impl Backoff {
         self.next_ms = self.next_ms.saturating_mul(2).clamp(1, self.max_ms.max(1));
         let longest_us = longest.map_or(u64::MAX, |longest| longest.as_micros() as u64);
         let base_us = base_us.min(longest_us.max(u64::from(self.min_ms) * 1_000));
-        // xorshift64 (Marsaglia 2003).
-        self.random ^= self.random << 13;
-        self.random ^= self.random >> 7;
-        self.random ^= self.random << 17;
-        Duration::from_micros(base_us * 3 / 4 + self.random % (base_us / 2 + 1))
+        Duration::from_micros(base_us * 3 / 4 + self.random.below(base_us / 2 + 1))
     }
 }
 
@@ -138,7 +135,7 @@ impl Route {
             beside: 0,
             named: None,
             at: None,
-            backoff: Backoff { min_ms, max_ms, next_ms: min_ms, random: seed | 1 },
+            backoff: Backoff { min_ms, max_ms, next_ms: min_ms, random: Random::new(seed) },
         }
     }
 

@@ -12,10 +12,10 @@ use crate::flow::Flow;
 use crate::habits::Habits;
 use crate::mutation::Mutation;
 use crate::net::{Net, Socket};
-use crate::random::Random;
 use crate::timeline::Happened;
 use gavel_client::initiator::{Initiator, Now};
 use gavel_client::{Application, Checkpoint, ClientConfig, DisconnectReason, Event};
+use gavel_types::Random;
 use gavel_types::{Nanos, NewOrder, Qty};
 use gavel_wire::frame::split_server;
 use std::collections::VecDeque;
@@ -218,7 +218,7 @@ impl SimClient {
         if !turn.net.has_news(socket) {
             return false;
         }
-        let most = 1 + turn.random.place(READ_BYTES);
+        let most = 1 + turn.random.index(READ_BYTES);
         let Some(bytes) = turn.net.client_recv(socket, &mut self.scratch[..most]) else {
             self.disconnect(DisconnectReason::PeerClosed, turn);
             return true;

@@ -7,8 +7,8 @@
 //! Not here: sessions.
 
 use crate::profile::SYMBOLS;
-use crate::random::Random;
 use gavel_client::{Application, Limit, MassCancel, SequencedBody, StatusOf};
+use gavel_types::Random;
 use gavel_types::{
     Account, CancelOrder, ClOrdId, MarketDataQuery, MdReqId, NewOrder, OrdType, OrderId, Price,
     Qty, ReplaceOrder, Side, SymbolId, TimeInForce,
@@ -136,7 +136,7 @@ impl Flow {
         if self.known.is_empty() || random.one_in(20) {
             return Known { name: u64::MAX - random.below(9), ..unknown };
         }
-        self.known[random.place(self.known.len())]
+        self.known[random.index(self.known.len())]
     }
 
     fn remember(&mut self, known: Known) {

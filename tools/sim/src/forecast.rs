@@ -7,7 +7,7 @@
 //! Not here: what faults there are, and when (weather.rs, of both kinds of worlds).
 
 use crate::less::Less;
-use crate::random::Random;
+use gavel_types::Random;
 use std::cell::RefCell;
 
 /// So that the weather's streams are not the world's.

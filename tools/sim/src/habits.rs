@@ -4,8 +4,8 @@
 //! Inputs -> outputs: a profile's habits and a stream -> what one session does.
 //! Not here: how it does it (client.rs), what it trades (flow.rs).
 
-use crate::random::Random;
 use gavel_client::ClientConfig;
+use gavel_types::Random;
 
 /// The habits of a world's clients.
 #[derive(Clone, Copy, Debug)]

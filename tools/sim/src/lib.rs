@@ -37,7 +37,6 @@ pub mod net;
 pub mod node;
 pub mod ports;
 pub mod profile;
-pub mod random;
 pub mod regressions;
 mod replay;
 pub mod run;

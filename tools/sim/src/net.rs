@@ -7,9 +7,9 @@
 //! Limits: [`NetLimits`].
 //! Not here: time, the driver decides when bytes move; the node's ports (ports.rs).
 
-use crate::random::Random;
 use gavel_contract::{IngressEvent, Received, Sent};
 use gavel_types::ConnId;
+use gavel_types::Random;
 use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -32,7 +32,7 @@ struct Pipe {
 impl Pipe {
     /// The connection broke: of what was under way any suffix is lost.
     fn lose(&mut self, random: &mut Random) {
-        let keep = random.place(self.bytes.len() + 1);
+        let keep = random.index(self.bytes.len() + 1);
         self.bytes.truncate(keep);
         self.is_finished = true;
     }

@@ -6,11 +6,11 @@
 
 use crate::faults::Fault;
 use crate::habits::Habits;
-use crate::random::Random;
 use gavel_contract::{
     AckRule, BookPlan, JournalPlan, Plan, ReportStorePlan, RetransmitPlan, RingPlan, SessionPlan,
     SnapshotPlan, SymbolSpec,
 };
+use gavel_types::Random;
 use gavel_types::{Price, Qty, StpInstruction, SymbolId};
 
 /// Instruments of a world.

@@ -51,7 +51,7 @@ impl World {
 
     /// Injects the fault; false if it has no target.
     fn befall(&mut self, fault: Fault) -> bool {
-        let client = self.random.place(self.clients.len());
+        let client = self.random.index(self.clients.len());
         match fault {
             Fault::CrashNode if self.node.is_some() => self.crash(),
             Fault::CrashAtCall => {
@@ -106,7 +106,7 @@ impl World {
             }
             Fault::AgentSleeps => {
                 let until = self.soon(SLEEP_NS);
-                let agent = self.random.place(self.asleep_until.len());
+                let agent = self.random.index(self.asleep_until.len());
                 self.asleep_until[agent] = until;
             }
             Fault::ClockSteps => {

@@ -20,13 +20,13 @@ use crate::mutation::Mutation;
 use crate::net::{Net, NetLimits};
 use crate::node::{AGENTS, Node, SHADOW, Start};
 use crate::profile::Profile;
-use crate::random::Random;
 use crate::run::Case;
 use crate::timeline::Happened;
 use gavel_client::initiator::Now as ClientNow;
 use gavel_contract::{Now, Plan};
 use gavel_journal::memory::{MemoryDisk, Random as DiskRandom};
 use gavel_types::Nanos;
+use gavel_types::Random;
 
 /// Most steps of a storm: a day takes about 20 million.
 pub const STEPS_MAX: u64 = 60_000_000;
@@ -323,7 +323,7 @@ impl World {
     }
 
     fn client_turn(&mut self) -> bool {
-        let at = self.random.place(self.clients.len());
+        let at = self.random.index(self.clients.len());
         let utc = self.now().utc;
         let mut turn = Turn {
             now: ClientNow { mono: self.time, utc },

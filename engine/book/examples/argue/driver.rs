@@ -1,6 +1,5 @@
 //! Runs both books on one flow: reports, digests, market data events and saved state must agree.
 
-use super::dice::Dice;
 use super::flow::{Flow, plan};
 use super::met::Met;
 use super::shadow::{Collected, Shadow};
@@ -9,6 +8,7 @@ use gavel_book::{Book, LiveOrder};
 use gavel_contract::{
     BadState, BookPlan, EVENTS_PER_REPORT, Machine, Outbox, StateSink, StateSource, StepResult,
 };
+use gavel_types::Random;
 use gavel_types::limits::BURST;
 use gavel_types::{
     Body, CancelReason, ClOrdId, Event, EventKind, ExecTrade, Index, LogRecord, Nanos, OrderId,
@@ -76,8 +76,8 @@ impl StateSource for Bytes {
 /// # Panics
 /// If the books disagree, with each other or with themselves.
 pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
-    let mut dice = Dice::new(seed);
-    let plan = plan(&mut dice);
+    let mut random = Random::new(seed);
+    let plan = plan(&mut random);
     let mut flow = Flow::new(seed, &plan);
     let mut pair = Pair {
         seed,
@@ -88,21 +88,21 @@ pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
         ids: BTreeMap::new(),
         whole: BTreeSet::new(),
     };
-    let tight = dice.one_in(2);
+    let tight = random.one_in(2);
     // Looking at everything after every command, or now and then to come further.
-    let every = if dice.one_in(3) { 64 } else { 1 };
+    let every = if random.one_in(3) { 64 } else { 1 };
     for n in 1..=commands {
         let (command, time) = flow.next();
         let stamp = Stamp { index: Index(n), term: Term(1), time };
         let record = LogRecord { stamp, command };
-        let room = if tight { 2 + dice.below(5) as usize } else { 1 << 20 };
-        if dice.one_in(8) {
+        let room = if tight { 2 + random.below(5) as usize } else { 1 << 20 };
+        if random.one_in(8) {
             pair.fast.prefetch(&[record, record]);
         }
-        let reports = if dice.one_in(200) {
+        let reports = if random.one_in(200) {
             pair.advance(stamp, room, met)
-        } else if dice.one_in(2_000) {
-            let session = SessionSlot(dice.below(4) as u32);
+        } else if random.one_in(2_000) {
+            let session = SessionSlot(random.below(4) as u32);
             pair.end_session(stamp, session, room, met)
         } else {
             pair.apply(&record, room, met)
@@ -114,10 +114,10 @@ pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
         if n % every == 0 {
             pair.check(&record);
         }
-        if dice.one_in(500) {
-            pair.give_slot_away(SessionSlot(dice.below(4) as u32));
+        if random.one_in(500) {
+            pair.give_slot_away(SessionSlot(random.below(4) as u32));
         }
-        if dice.one_in(3_000) {
+        if random.one_in(3_000) {
             pair.restore();
             met.restores += 1;
         }

@@ -1,9 +1,9 @@
 //! Random commands of every kind, aimed at where books are delicate: few prices, few parties, names
 //! that repeat, phases that change, limits that are near.
 
-use super::dice::Dice;
 use super::orders::{Kind, TASTES};
 use gavel_contract::{BookPlan, Conventions, SymbolSpec};
+use gavel_types::Random;
 use gavel_types::{
     Account, CancelOrder, CancelReject, CancelRejectReason, ClOrdId, Command, MarketDataQuery,
     MassAction, MassActionScope, MassActionType, MdReqId, Nanos, NewOrder, OrderId,
@@ -29,7 +29,7 @@ struct Known {
 
 /// What kind of life a flow leads.
 pub(crate) struct Flow {
-    pub(crate) dice: Dice,
+    pub(crate) random: Random,
     pub(crate) ticks: Vec<(SymbolId, i64)>,
     pub(crate) mid: i64,
     pub(crate) now: u64,
@@ -59,7 +59,7 @@ pub(crate) struct Flow {
 }
 
 /// A plan whose every limit is near.
-pub(crate) fn plan(dice: &mut Dice) -> BookPlan {
+pub(crate) fn plan(random: &mut Random) -> BookPlan {
     let symbol = |n: u32, tick: i64, lot: u64, stp| SymbolSpec {
         symbol: SymbolId(n),
         name: format!("SYM{n}"),
@@ -72,7 +72,7 @@ pub(crate) fn plan(dice: &mut Dice) -> BookPlan {
         stp,
         protection: Price(if n == 3 { 3 * tick } else { 0 }),
     };
-    let mut flip = || dice.one_in(4);
+    let mut flip = || random.one_in(4);
     let conventions = Conventions {
         refuse_replace_to_filled: flip(),
         refuse_replace_that_trades: flip(),
@@ -84,7 +84,7 @@ pub(crate) fn plan(dice: &mut Dice) -> BookPlan {
         surplus_before_reference: flip(),
     };
     // Sweeps that pause and long rows need many orders.
-    let orders_max = 20 + dice.below(60) as u32 + if dice.one_in(3) { 500 } else { 0 };
+    let orders_max = 20 + random.below(60) as u32 + if random.one_in(3) { 500 } else { 0 };
     BookPlan {
         symbols: vec![
             symbol(1, 1, 1, StpInstruction::Allow),
@@ -92,10 +92,10 @@ pub(crate) fn plan(dice: &mut Dice) -> BookPlan {
             symbol(70, 1_000, 1, StpInstruction::Allow),
         ],
         orders_max,
-        levels_max: 6 + dice.below(40) as u32,
+        levels_max: 6 + random.below(40) as u32,
         sessions_max: SESSIONS as u32 + 1,
         symbols_max: 5,
-        pages_max: 16 + dice.below(90) as u32,
+        pages_max: 16 + random.below(90) as u32,
         accounts_max: 3,
         positions_max: 4,
         conventions,
@@ -104,15 +104,15 @@ pub(crate) fn plan(dice: &mut Dice) -> BookPlan {
 
 impl Flow {
     pub(crate) fn new(seed: u64, plan: &BookPlan) -> Self {
-        let mut dice = Dice::new(seed ^ 0x5EED);
+        let mut random = Random::new(seed ^ 0x5EED);
         let ticks = plan.symbols.iter().map(|spec| (spec.symbol, spec.tick.0)).collect();
-        let steering = dice.of(&[0, 5, 30, 120]);
-        let exotic = dice.of(&[0, 20, 50, 80]);
-        let taste = dice.of(&[None, Some(())]).map(|()| dice.of(&TASTES));
-        let is_crowded = plan.orders_max > 400 && dice.one_in(2);
-        let is_one_busy = dice.one_in(4);
+        let steering = random.pick(&[0, 5, 30, 120]);
+        let exotic = random.pick(&[0, 20, 50, 80]);
+        let taste = random.pick(&[None, Some(())]).map(|()| random.pick(&TASTES));
+        let is_crowded = plan.orders_max > 400 && random.one_in(2);
+        let is_one_busy = random.one_in(4);
         Self {
-            dice,
+            random,
             ticks,
             mid: 2_000,
             now: 1_000,
@@ -134,27 +134,27 @@ impl Flow {
 
     /// The next command and its time.
     pub(crate) fn next(&mut self) -> (Command, Nanos) {
-        if self.dice.one_in(3) {
-            self.now += self.dice.of(&[0, 1, 10, 1_000, 1_000_000]);
-            if self.dice.one_in(100) {
+        if self.random.one_in(3) {
+            self.now += self.random.pick(&[0, 1, 10, 1_000, 1_000_000]);
+            if self.random.one_in(100) {
                 self.now += 1 << 30;
             }
         }
-        if !self.is_crowded && self.dice.one_in(200) {
-            self.mid = (self.mid + self.dice.below(401) as i64 - 200).clamp(30, 3_970);
+        if !self.is_crowded && self.random.one_in(200) {
+            self.mid = (self.mid + self.random.below(401) as i64 - 200).clamp(30, 3_970);
         }
-        if self.dice.one_in(if self.is_crowded { 600 } else { 150 }) {
-            self.bias = self.dice.of(&[None, None, Some(Side::Buy), Some(Side::Sell)]);
+        if self.random.one_in(if self.is_crowded { 600 } else { 150 }) {
+            self.bias = self.random.pick(&[None, None, Some(Side::Buy), Some(Side::Sell)]);
         }
         let repair = self.repairs.pop();
         let command = if let Some(repair) = repair {
             repair
-        } else if self.dice.below(1_000) < self.steering {
+        } else if self.random.below(1_000) < self.steering {
             self.steering_command()
         } else {
-            match self.dice.below(100) {
+            match self.random.below(100) {
                 0..55 => self.new_order(),
-                55..85 if self.is_crowded && !self.dice.one_in(4) => self.new_order(),
+                55..85 if self.is_crowded && !self.random.one_in(4) => self.new_order(),
                 55..70 => self.cancel(),
                 70..78 => self.reduce(),
                 78..94 => self.replace(),
@@ -202,7 +202,7 @@ impl Flow {
         } else if self.known.len() < 48 {
             self.known.push(known);
         } else {
-            let at = self.dice.below(48) as usize;
+            let at = self.random.below(48) as usize;
             self.known[at] = known;
         }
     }
@@ -212,7 +212,7 @@ impl Flow {
         if let Some(known) = self.known.iter().find(|known| known.id == id) {
             self.is_gone(*known);
         }
-        if !self.dice.one_in(20) {
+        if !self.random.one_in(20) {
             self.known.retain(|known| known.id != id);
         }
     }
@@ -221,7 +221,7 @@ impl Flow {
         if self.gone.len() < 200 {
             self.gone.push(known);
         } else {
-            let at = self.dice.below(200) as usize;
+            let at = self.random.below(200) as usize;
             self.gone[at] = known;
         }
     }
@@ -241,21 +241,21 @@ impl Flow {
     }
 
     pub(crate) fn session(&mut self) -> SessionSlot {
-        let session = SessionSlot(self.dice.below(SESSIONS) as u32);
-        if self.is_one_busy && !self.dice.one_in(6) { SessionSlot(0) } else { session }
+        let session = SessionSlot(self.random.below(SESSIONS) as u32);
+        if self.is_one_busy && !self.random.one_in(6) { SessionSlot(0) } else { session }
     }
 
     pub(crate) fn symbol(&mut self) -> (SymbolId, i64) {
-        if self.dice.one_in(300) {
-            return (SymbolId(self.dice.below(200) as u32), 1);
+        if self.random.one_in(300) {
+            return (SymbolId(self.random.below(200) as u32), 1);
         }
         // Most commands are for one symbol: there they meet.
-        if self.dice.one_in(4) { self.dice.of(&self.ticks.clone()) } else { self.ticks[0] }
+        if self.random.one_in(4) { self.random.pick(&self.ticks.clone()) } else { self.ticks[0] }
     }
 
     pub(crate) fn name(&mut self) -> ClOrdId {
-        if self.dice.one_in(40) && !self.known.is_empty() {
-            return self.dice.of(&self.known.clone()).name;
+        if self.random.one_in(40) && !self.known.is_empty() {
+            return self.random.pick(&self.known.clone()).name;
         }
         self.names += 1;
         ClOrdId(self.names)
@@ -266,20 +266,20 @@ impl Flow {
         if self.known.is_empty() {
             return None;
         }
-        let mut known = self.dice.of(&self.known.clone());
-        if !self.gone.is_empty() && self.dice.one_in(30) {
-            known = self.dice.of(&self.gone.clone());
+        let mut known = self.random.pick(&self.known.clone());
+        if !self.gone.is_empty() && self.random.one_in(30) {
+            known = self.random.pick(&self.gone.clone());
         }
-        if self.dice.one_in(50) {
+        if self.random.one_in(50) {
             known.session = session;
         }
-        if self.dice.one_in(60) {
+        if self.random.one_in(60) {
             known.symbol = symbol;
         }
-        if self.dice.one_in(60) {
+        if self.random.one_in(60) {
             known.side = known.side.opposite();
         }
-        if self.dice.one_in(2) {
+        if self.random.one_in(2) {
             known.id = OrderId(0);
         }
         Some(known)
@@ -301,7 +301,7 @@ impl Flow {
 
     fn reduce(&mut self) -> Command {
         let Some(known) = self.known() else { return self.new_order() };
-        let by = if self.dice.one_in(10) { 0 } else { self.dice.below(1 + known.qty.0) };
+        let by = if self.random.one_in(10) { 0 } else { self.random.below(1 + known.qty.0) };
         let by = if known.symbol == SymbolId(3) { by / 10 * 10 } else { by };
         let request = ReduceOrder {
             cl_ord_id: self.name(),
@@ -321,26 +321,31 @@ impl Flow {
         let tick = self.ticks.iter().find(|(symbol, _)| *symbol == known.symbol);
         let tick = tick.map_or(1, |(_, tick)| *tick);
         let lot = if known.symbol == SymbolId(3) { 10 } else { 1 };
-        let price = if self.dice.one_in(3) { known.price } else { self.price(known.side, tick) };
-        let price = if self.dice.one_in(40) { Price::NULL } else { price };
+        let price = if self.random.one_in(3) { known.price } else { self.price(known.side, tick) };
+        let price = if self.random.one_in(40) { Price::NULL } else { price };
         let price = if known.price == Price::NULL { known.price } else { price };
-        let qty = match self.dice.below(6) {
+        let qty = match self.random.below(6) {
             0 => known.qty.0,
-            1 => known.qty.0.saturating_sub(lot * self.dice.below(8)),
-            2 => known.qty.0 + lot * self.dice.below(8),
+            1 => known.qty.0.saturating_sub(lot * self.random.below(8)),
+            2 => known.qty.0 + lot * self.random.below(8),
             3 => known.cum.0,
-            _ => known.cum.0 + lot * self.dice.below(30),
+            _ => known.cum.0 + lot * self.random.below(30),
         };
-        let stop_px = if self.dice.one_in(8) {
-            Price((self.mid + self.dice.below(12) as i64 - 6) * tick)
+        let stop_px = if self.random.one_in(8) {
+            Price((self.mid + self.random.below(12) as i64 - 6) * tick)
         } else {
             Price(0)
         };
-        let name = if self.dice.one_in(3) { known.name } else { self.name() };
-        let time_in_force = if self.dice.one_in(12) {
-            self.dice.of(&[TimeInForce::Gtd, TimeInForce::Fok])
+        let name = if self.random.one_in(3) { known.name } else { self.name() };
+        let time_in_force = if self.random.one_in(12) {
+            self.random.pick(&[TimeInForce::Gtd, TimeInForce::Fok])
         } else {
-            self.dice.of(&[TimeInForce::Day, TimeInForce::Gtc, TimeInForce::Gtc, TimeInForce::Ioc])
+            self.random.pick(&[
+                TimeInForce::Day,
+                TimeInForce::Gtc,
+                TimeInForce::Gtc,
+                TimeInForce::Ioc,
+            ])
         };
         let request = ReplaceOrder {
             cl_ord_id: name,
@@ -351,7 +356,7 @@ impl Flow {
             symbol: known.symbol,
             side: known.side,
             time_in_force,
-            exec_inst: if self.dice.one_in(30) { 1 } else { self.dice.of(&[0, 0, 8]) },
+            exec_inst: if self.random.one_in(30) { 1 } else { self.random.pick(&[0, 0, 8]) },
             reserved: 0,
             stop_px,
         };
@@ -360,14 +365,14 @@ impl Flow {
     }
 
     fn mass_action(&mut self) -> Command {
-        let scope = self.dice.of(MassActionScope::ALL);
+        let scope = self.random.pick(MassActionScope::ALL);
         let request = MassAction {
             cl_ord_id: self.name(),
             symbol: self.symbol().0,
-            account: Account(self.dice.below(ACCOUNTS) as u32),
+            account: Account(self.random.below(ACCOUNTS) as u32),
             action: MassActionType::CancelOrders,
             scope,
-            side: self.dice.of(&[0, b'1', b'2']),
+            side: self.random.pick(&[0, b'1', b'2']),
             reserved: [0; 5],
         };
         let (session, seq) = (self.session(), self.seq());
@@ -376,7 +381,7 @@ impl Flow {
 
     fn market_data(&mut self) -> Command {
         let symbol = self.symbol().0;
-        let depth = self.dice.of(&[0, 1, 5, 64, 65]);
+        let depth = self.random.pick(&[0, 1, 5, 64, 65]);
         let request = MarketDataQuery { md_req_id: MdReqId(7), symbol, depth, reserved: [0; 3] };
         let (session, seq) = (self.session(), self.seq());
         Command::market_data(session, seq, &request)
@@ -384,9 +389,9 @@ impl Flow {
 
     fn status(&mut self) -> Command {
         let Some(mut known) = self.known() else { return self.new_order() };
-        if !self.gone.is_empty() && self.dice.one_in(2) {
-            known = self.dice.of(&self.gone.clone());
-            known.id = if self.dice.one_in(2) { OrderId(0) } else { known.id };
+        if !self.gone.is_empty() && self.random.one_in(2) {
+            known = self.random.pick(&self.gone.clone());
+            known.id = if self.random.one_in(2) { OrderId(0) } else { known.id };
         }
         let request = OrderStatusQuery {
             cl_ord_id: known.name,

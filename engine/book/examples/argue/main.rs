@@ -3,7 +3,6 @@
 //! `argue [SEEDS] [FROM] [COMMANDS]`: a line of progress each second, a table of what was met at
 //! the end; a seed whose books disagree is named, and ends the run with status 1.
 
-mod dice;
 mod driver;
 mod flow;
 mod met;

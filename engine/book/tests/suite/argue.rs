@@ -1,7 +1,5 @@
 //! A short form of the example `argue`: both books under one flow, and that the flow is broad.
 
-#[path = "../../examples/argue/dice.rs"]
-pub(crate) mod dice;
 #[path = "../../examples/argue/driver.rs"]
 mod driver;
 #[path = "../../examples/argue/flow.rs"]

@@ -1,6 +1,5 @@
 //! Saved states that were damaged: refused, or a book that is sound all the same.
 
-use crate::argue::dice::Dice;
 use crate::argue::flow::{self, Flow};
 use crate::support::*;
 use gavel_book::Book;
@@ -18,13 +17,8 @@ fn sizes() -> BookPlan {
 /// A venue with something of everything: two symbols, three sessions, fills, freed slots.
 fn busy<M: Subject>(seed: u64) -> Venue<M> {
     let mut venue = Venue::<M>::new(&sizes());
-    let mut state = seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) | 1;
-    let mut dice = |below: u64| {
-        state ^= state << 13;
-        state ^= state >> 7;
-        state ^= state << 17;
-        (state >> 11) % below
-    };
+    let mut random = Random::new(seed);
+    let mut dice = |bound| random.below(bound);
     for name in 1..=40 {
         let side = if dice(2) == 0 { Side::Buy } else { Side::Sell };
         let order = limit(name, side, 1 + dice(9), 8 + dice(6) as i64);
@@ -36,7 +30,7 @@ fn busy<M: Subject>(seed: u64) -> Venue<M> {
 
 /// A book with something of every kind of order, limit and switch, and the flow that made it.
 fn rich<M: Subject>(seed: u64, commands: u64) -> (BookPlan, Flow, M) {
-    let plan = flow::plan(&mut Dice::new(seed));
+    let plan = flow::plan(&mut Random::new(seed));
     let mut flow = Flow::new(seed, &plan);
     let mut machine = M::make(&plan);
     play(&mut machine, &mut flow, 1..commands);

@@ -24,7 +24,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::ops::Range;
 use gavel_contract::{AuditedOrder, BadState, Machine, Outbox, StateSink, StateSource, StepResult};
-use gavel_types::{CancelReason, CommandKind, LogRecord, OrderId, Price, Regime};
+use gavel_types::{CancelReason, CommandKind, LogRecord, OrderId, Price, Regime, planted};
 use gavel_types::{SessionSlot, Stamp, SymbolId};
 use holds::Holds;
 use sessions::Sessions;

@@ -11,6 +11,7 @@ use crate::limits::SESSIONS_BYTES_MAX;
 use crate::store::{SavedLease, SavedStore};
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSource};
+use gavel_types::planted;
 
 /// The first bytes; the last one is the format's version.
 const MAGIC: [u8; 8] = *b"gaveldi1";

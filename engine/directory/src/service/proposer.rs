@@ -13,7 +13,7 @@ use crate::protocol::Forward;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use gavel_types::limits::COMMAND_BODY_BYTES;
-use gavel_types::{Command, Term};
+use gavel_types::{Command, Term, planted};
 use prost::encoding::{DecodeContext, decode_key, skip_field};
 
 const QUEUED_BYTES_MAX: usize = 2 * PENDING_BYTES_MAX;

@@ -13,7 +13,7 @@ use crate::{Directory, Error};
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use core::ops::Bound::{Excluded, Unbounded};
-use gavel_types::Index;
+use gavel_types::{Index, planted};
 
 /// A poll starts no further read after it has visited so many keys.
 const KEYS_PER_POLL: usize = 4_096;

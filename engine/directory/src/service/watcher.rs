@@ -9,6 +9,7 @@ use crate::limits::REQUEST_BYTES_MAX;
 use crate::protocol::{Reply, Response};
 use crate::store::Store;
 use alloc::vec::Vec;
+use gavel_types::planted;
 
 /// A turn ends with the revision in which it passes so many changes, or bytes of events.
 const CHANGES_PER_TURN: usize = 1_000;

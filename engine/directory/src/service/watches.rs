@@ -15,6 +15,7 @@ use crate::limits::{WATCHED_BYTES_MAX, WATCHERS_MAX};
 use crate::protocol::Reply;
 use crate::store::Store;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use gavel_types::planted;
 
 /// Changes that one poll visits, and that one stream visits in its turn.
 const WORK_PER_POLL: usize = 2_048;

@@ -13,6 +13,7 @@ use crate::validate::require;
 use crate::{Bytes, Error};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
+use gavel_types::planted;
 
 /// Lease ids that the store picks count from here, so that they have 16 hex digits as etcd's do.
 const FIRST_ID: i64 = 0x6761_0000_0000_0000;

@@ -24,6 +24,7 @@ use crate::protocol::{Call, Reply};
 use crate::validate::require;
 use crate::{Bytes, Error, Quota};
 use alloc::vec::Vec;
+use gavel_types::planted;
 use leases::Leases;
 use versions::{Version, Versions};
 

@@ -5,6 +5,7 @@ use super::versions::Version;
 use crate::Quota;
 use crate::etcd::KeyValue;
 use crate::machine::Item;
+use gavel_types::planted;
 
 messages! {
     pub(crate) struct SavedStore {

@@ -32,16 +32,10 @@ fn beside_a_healthy_client_on_one_thread_and_two(config: &Config, attack: impl F
     }
 }
 
-/// Pseudo-random bytes (xorshift), the same in each run.
+/// Pseudo-random bytes, the same in each run.
 fn noise(seed: u64, count: usize) -> Vec<u8> {
-    let mut state = seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) | 1;
-    let byte = |_| {
-        state ^= state << 13;
-        state ^= state >> 7;
-        state ^= state << 17;
-        (state >> 32) as u8
-    };
-    (0..count).map(byte).collect()
+    let mut random = gavel_types::Random::new(seed);
+    (0..count).map(|_| random.word() as u8).collect()
 }
 
 /// A frame with bytes of it replaced.

@@ -8,8 +8,8 @@ use super::machine::{Command, Session};
 use super::node::{Asked, Request};
 use super::rule::{AckRule, Policy, Reign};
 use crate::linear::{Client as Who, History, OpId, Register, RegisterAsk, RegisterCall};
-use crate::random::Random;
 use gavel_raft::ReadKind;
+use gavel_types::Random;
 use gavel_types::{Nanos, NodeId};
 
 /// Keys at any time; all of them change every [`KEYS_NS`], so that no key's history is long.

@@ -6,9 +6,9 @@
 //! survives that.
 //! Not here: when they do (beyond.rs).
 
-use crate::random::Random;
 use gavel_raft::Now;
 use gavel_types::Nanos;
+use gavel_types::Random;
 
 /// Most that a clock goes wrong here: what the core is told, and no more.
 const DRIFT_PPM_MAX: u64 = 1_000;

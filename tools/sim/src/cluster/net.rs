@@ -8,8 +8,8 @@
 
 use super::fault::{Fault, FaultCounts};
 use super::profile::Profile;
-use crate::random::Random;
 use gavel_raft::memory::Envelope;
+use gavel_types::Random;
 use gavel_types::{Nanos, NodeId};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -21,9 +21,9 @@ use super::recall::Sent;
 use super::rule::{AckRule, Policy, Reign};
 use super::storage::Storage;
 use crate::linear::{OpId, RegisterAnswer};
-use crate::random::Random;
 use gavel_raft::memory::{Disk, Entry, Envelope, Host};
 use gavel_raft::{Input, Options, Output, ReadKind, Role};
+use gavel_types::Random;
 use gavel_types::{Index, Nanos, NodeId, Term};
 use std::collections::BTreeMap;
 

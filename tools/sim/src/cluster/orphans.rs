@@ -19,9 +19,9 @@ use super::mutation::Mutation;
 use super::node::Node;
 use super::rule::AckRule;
 use super::shelf::Aside;
-use crate::random::Random;
 use gavel_raft::memory::{Cargo, Entry, Envelope, Host};
 use gavel_raft::{Append, Body};
+use gavel_types::Random;
 use gavel_types::{Index, Term};
 use std::collections::BTreeSet;
 

@@ -83,7 +83,7 @@ impl World {
         if others.len() < enough {
             return false;
         }
-        others.rotate_left(self.random.place(ids.len()) % enough.max(1));
+        others.rotate_left(self.random.index(ids.len()) % enough.max(1));
         for far in &others[enough..] {
             self.parts(leader, Some(*far));
         }
@@ -97,7 +97,7 @@ impl World {
     fn interregnum(&mut self, ids: &[NodeId]) -> bool {
         let Some(leader) = self.leader() else { return false };
         let others: Vec<NodeId> = ids.iter().copied().filter(|id| *id != leader).collect();
-        let node = others[self.random.place(others.len())];
+        let node = others[self.random.index(others.len())];
         let all_run = ids.iter().all(|id| {
             let node = &self.nodes[usize::from(id.0) - 1];
             node.host.is_some() && node.paused_until.is_none()

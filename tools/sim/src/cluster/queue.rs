@@ -63,7 +63,7 @@ impl<E> Queue<E> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::random::Random;
+    use gavel_types::Random;
     use std::collections::BTreeMap;
 
     #[test]

@@ -8,13 +8,13 @@
 //! Not here: whose disk it is, and when (weather.rs keeps the budget).
 
 use super::storage::{SEGMENT_BYTES, Storage};
-use crate::random::Random;
 use gavel_contract::SegmentNo;
 use gavel_journal::format::{
     BlockFields, HEADER_BYTES, Probe, SECTOR_BYTES, SECTOR_ROOM_BYTES, STAMP_BYTES, UNIT_BYTES,
     probe,
 };
 use gavel_journal::vote::{VOTE_FILE_BYTES, VOTE_SLOT_BYTES};
+use gavel_types::Random;
 
 /// A block and its place.
 #[derive(Clone, Copy, Debug)]
@@ -57,11 +57,11 @@ impl Storage {
         if sure == 0 {
             return false;
         }
-        let block = blocks[random.place(sure)];
+        let block = blocks[random.index(sure)];
         let used = HEADER_BYTES + block.fields.payload_bytes as usize;
-        let sector = random.place(used.div_ceil(SECTOR_ROOM_BYTES));
+        let sector = random.index(used.div_ceil(SECTOR_ROOM_BYTES));
         let room = (used - sector * SECTOR_ROOM_BYTES).min(SECTOR_ROOM_BYTES);
-        let byte = sector * SECTOR_BYTES + random.place(STAMP_BYTES + room);
+        let byte = sector * SECTOR_BYTES + random.index(STAMP_BYTES + room);
         let at = block.offset_bytes + byte as u64;
         self.disk.flip_bit(block.segment, at, random.below(8) as u8);
         true
@@ -73,12 +73,12 @@ impl Storage {
         if sure < 2 {
             return false;
         }
-        let block = blocks[random.place(sure)];
+        let block = blocks[random.index(sure)];
         let last = blocks[blocks.len() - 1];
         let (segment, offset_bytes) = match random.one_in(3) {
             true => (last.segment, last.offset_bytes + last.fields.block_bytes() as u64),
             false => {
-                let other = blocks[random.place(sure)];
+                let other = blocks[random.index(sure)];
                 (other.segment, other.offset_bytes)
             }
         };
@@ -100,8 +100,8 @@ impl Storage {
         if !slots.all(|slot| slot[..UNIT_BYTES] == slot[UNIT_BYTES..]) {
             return false;
         }
-        let unit = random.place(VOTE_FILE_BYTES / UNIT_BYTES) * UNIT_BYTES;
-        self.votes[unit + random.place(SECTOR_BYTES)] ^= 1 << random.below(8);
+        let unit = random.index(VOTE_FILE_BYTES / UNIT_BYTES) * UNIT_BYTES;
+        self.votes[unit + random.index(SECTOR_BYTES)] ^= 1 << random.below(8);
         true
     }
 }

@@ -10,10 +10,10 @@
 //! (gavel-replication, `release`); the lease (node.rs), what must hold of it (promise.rs).
 //! Source: SAFETY 6, 7.
 
-use crate::random::Random;
 pub use gavel_contract::{AckBounds, AckRule};
 use gavel_raft::{ClusterGeneration, LogId};
 pub use gavel_replication::release::{Exposure, Released};
+use gavel_types::Random;
 use gavel_types::Term;
 
 /// The operator's choice.
@@ -52,8 +52,8 @@ impl Policy {
             return Self::default();
         }
         // Small, so that worlds reach them.
-        let records = [4, 8, 16][random.place(3)];
-        let age_ns = [5_000_000, 20_000_000, 60_000_000][random.place(3)];
+        let records = [4, 8, 16][random.index(3)];
+        let age_ns = [5_000_000, 20_000_000, 60_000_000][random.index(3)];
         Self { rule, bounds: AckBounds { records, age_ns } }
     }
 

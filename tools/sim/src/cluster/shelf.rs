@@ -20,10 +20,10 @@
 use super::mutation::Mutation;
 use super::node::Node;
 use super::storage::Storage;
-use crate::random::Random;
 use gavel_journal::{LogPoint, LogPointBytes};
 use gavel_raft::LogId;
 use gavel_raft::memory::{Cargo, Disk, Entry, Envelope, Host};
+use gavel_types::Random;
 use gavel_types::{Index, Nanos, Term};
 use xxhash_rust::xxh3::xxh3_64;
 use zerocopy::little_endian::U64;

@@ -259,7 +259,7 @@ impl Storage {
     }
 
     /// One of them completes, mostly the oldest; the process is not told before it asks.
-    pub fn complete(&mut self, random: &mut crate::random::Random) {
+    pub fn complete(&mut self, random: &mut gavel_types::Random) {
         if let Some(running) = &mut self.running {
             running.is_due = true;
         }
@@ -310,7 +310,7 @@ impl Storage {
     }
 
     /// The process ends; of what was on its way some is kept, some lost, some torn.
-    pub fn crash(&mut self, host: &Host, random: &mut crate::random::Random) {
+    pub fn crash(&mut self, host: &Host, random: &mut gavel_types::Random) {
         if let Some((_, hard)) = host.hard_writes.front() {
             self.put_vote(hard, [random.one_in(2), random.one_in(2)]);
         }

@@ -66,7 +66,7 @@ impl World {
         let ids = self.ids();
         // Leaders are where it hurts.
         let leader = self.leader().filter(|_| self.random.one_in(2));
-        let id = leader.unwrap_or(ids[self.random.place(ids.len())]);
+        let id = leader.unwrap_or(ids[self.random.index(ids.len())]);
         let happens = self.case.less.has_fault(number, fault.name());
         if happens {
             self.tell(format!("fault {number}: {}", fault.name()));
@@ -127,7 +127,7 @@ impl World {
             Fault::TransferCut => {
                 let before = self.leader();
                 let is_done = self.transfers(ids)?;
-                let to = ids[self.random.place(ids.len())];
+                let to = ids[self.random.index(ids.len())];
                 if let Some(from) = before.filter(|_| is_done) {
                     let to = Some(to).filter(|to| *to != from);
                     let after_ns = self.random.between(MS / 5, 2 * MS);
@@ -191,7 +191,7 @@ impl World {
 
     fn cuts(&mut self, fault: Fault, id: NodeId, ids: &[NodeId]) -> bool {
         let others: Vec<NodeId> = ids.iter().copied().filter(|other| *other != id).collect();
-        let other = others[self.random.place(others.len())];
+        let other = others[self.random.index(others.len())];
         match fault {
             Fault::Isolate => others.iter().for_each(|other| {
                 self.net.cut(id, *other);
@@ -268,7 +268,7 @@ impl World {
 
     /// A voter is to learn for a while.
     fn demotes(&mut self, ids: &[NodeId]) -> Faulted {
-        let id = ids[self.random.place(ids.len())];
+        let id = ids[self.random.index(ids.len())];
         let Some(leader) = self.leader().filter(|leader| *leader != id) else { return Ok(false) };
         let is_whole = self.away.is_none() && self.damaged.is_none();
         let is_possible = is_whole && !self.node(id).is_witness();
@@ -419,7 +419,7 @@ impl World {
     }
 
     fn transfers(&mut self, ids: &[NodeId]) -> Faulted {
-        let to = ids[self.random.place(ids.len())];
+        let to = ids[self.random.index(ids.len())];
         let Some(leader) = self.leader().filter(|leader| *leader != to) else { return Ok(false) };
         if self.node(leader).paused_until.is_some() {
             return Ok(false);
@@ -432,7 +432,7 @@ impl World {
     }
 
     fn client_leaves(&mut self) {
-        let place = self.random.place(self.clients.len());
+        let place = self.random.index(self.clients.len());
         let session = Session(self.next_session);
         self.next_session += 1;
         self.clients[place].leave(session);

@@ -5,11 +5,11 @@ use super::MS;
 use super::check::{Held, Operation};
 use super::host::{Host, Link};
 use super::world::Turn;
-use crate::random::Random;
 use gavel_directory::Error;
 use gavel_directory::etcd::{AtRevision, GrantRequest, LeaseId, PutRequest};
 use gavel_directory::protocol::{Call, HoldRequest, Reply, Request};
 use gavel_directory::random_calls::RandomCalls;
+use gavel_types::Random;
 
 pub(super) const LEASE_MS: u64 = 700;
 const HOLD_MS: u64 = 100;
@@ -104,7 +104,7 @@ impl Client {
         process.submit(self.link.channel, request);
         let patience_ms = match self.role {
             Role::Straggler if turn.is_storm => 8_000,
-            _ => [30, 100, 300, 1_500][turn.random.place(4)],
+            _ => [30, 100, 300, 1_500][turn.random.index(4)],
         };
         self.due = turn.time + turn.random.below(patience_ms * MS);
         true

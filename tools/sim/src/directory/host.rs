@@ -5,7 +5,6 @@ use crate::check::{Verdict, Violation};
 use crate::countdown::Countdown;
 use crate::crash::CrashPoint;
 use crate::ports::{Rim, SimFiles};
-use crate::random::Random;
 use crate::venue::ports::{Archive, Mortal, StartClock, VoteFile, Votes, term};
 use crate::venue::world::Setting;
 use gavel_contract::{Agent, ClusterPlan, MemberPlan, Now};
@@ -20,6 +19,7 @@ use gavel_raft::{DiskId, Incarnation};
 use gavel_replication::memory::{Wire, roster_entry};
 use gavel_replication::{ControlEnds, ControlRequest, Replicator, Roster, RosterEnds};
 use gavel_types::NodeId;
+use gavel_types::Random;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
@@ -267,7 +267,7 @@ pub(super) struct Link {
 
 impl Link {
     pub(super) fn open(hosts: &[Host], random: &mut Random) -> Self {
-        let host = random.place(hosts.len());
+        let host = random.index(hosts.len());
         Self { channel: Channel(random.word() | 1), host, life: hosts[host].lives }
     }
 

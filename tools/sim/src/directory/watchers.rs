@@ -33,7 +33,7 @@ fn draw(turn: &mut Turn<'_>) -> WatchCreate {
     let (random, revision) = (&mut *turn.random, turn.history.revision());
     let mut calls = RandomCalls { seed: random.word(), revision, leases: 0 };
     let (key, range_end) = calls.span();
-    let start_revision = [calls.near(2), revision + 10, turn.history.compacted][random.place(3)];
+    let start_revision = [calls.near(2), revision + 10, turn.history.compacted][random.index(3)];
     let filters = Vec::from_iter(random.one_in(5).then_some(Filter::NODELETE));
     let prev_kv = random.one_in(2);
     WatchCreate { key, range_end, start_revision, filters, prev_kv, ..WatchCreate::default() }

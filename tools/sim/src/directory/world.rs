@@ -9,7 +9,6 @@ use crate::check::{Shared, Verdict, Violation};
 use crate::cli::Trial;
 use crate::forecast::Forecast;
 use crate::less::Less;
-use crate::random::Random;
 use crate::timeline::Happened;
 use crate::venue::world::{DAWN, Setting, cluster_plan};
 use gavel_contract::{Now, ReplicatedLog};
@@ -18,6 +17,7 @@ use gavel_journal::memory::Random as DiskRandom;
 use gavel_pipeline::ShadowNews;
 use gavel_replication::memory::Net;
 use gavel_types::Nanos;
+use gavel_types::Random;
 
 pub(crate) const FAULTS: [&str; 8] =
     ["crash", "crash_all", "pause", "service_busy", "partition", "disk_stall", "lossy", "transfer"];
@@ -142,7 +142,7 @@ impl World {
         let leads = |host: &mut Host| {
             host.process.as_mut().is_some_and(|it| it.service.log().leadership().leads)
         };
-        let (any, wants_leader) = (random.place(NODES), random.one_in(2));
+        let (any, wants_leader) = (random.index(NODES), random.one_in(2));
         let at = self.hosts.iter_mut().position(leads).filter(|_| wants_leader).unwrap_or(any);
         let kind = FAULTS[random.weighted(&[5, 1, 3, 2, 3, 2, 1, 2])];
         let (until, pause_ns) = (self.time() + random.below(2_500 * MS), random.below(3_000 * MS));

@@ -3,9 +3,9 @@
 use super::command::{Answer, DONE, Stop, unplayable};
 use super::words::{self, Words};
 use super::world::{Weather, World};
-use crate::random::Random;
 use gavel_raft::NodeSet;
 use gavel_types::NodeId;
+use gavel_types::Random;
 
 pub(super) fn run(world: &mut World, name: &str, words: &mut Words<'_>) -> Answer {
     let everybody = world.everybody();

@@ -2,12 +2,12 @@
 
 use super::MESSAGES_MAX;
 use super::command::Stop;
-use crate::random::Random;
 use gavel_raft::memory::{Cluster, Disk, Envelope, Host, Violation};
 use gavel_raft::{
     Config, DiskId, Incarnation, Input, Mutation, NodeSet, Options, Output, Refusal, Role,
 };
 use gavel_types::NodeId;
+use gavel_types::Random;
 use std::collections::BTreeMap;
 
 /// Steps of time within which messages arrive when time runs.

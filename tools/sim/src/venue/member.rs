@@ -11,7 +11,6 @@ use crate::crash::CrashPoint;
 use crate::machine::SimBook;
 use crate::net::Net;
 use crate::ports::{Rim, SimFiles, SimIngress};
-use crate::random::Random;
 use gavel_book::Book;
 use gavel_contract::{Agent, ClusterPlan, ClusterTiming, FileName, MemberPlan, Now};
 use gavel_journal::memory::{MemoryDisk, MemoryReader, MemoryStore};
@@ -21,6 +20,7 @@ use gavel_pipeline::{Assembly, Life, MemberRim, Ports, Supplier, Vouched, assemb
 use gavel_raft::{DiskId, Incarnation, LogId, NodeSet, Raft};
 use gavel_replication::memory::{Wire, roster_entry};
 use gavel_replication::{ControlEnds, ControlRequest, ReadTicket, Replicator, Roster, RosterEnds};
+use gavel_types::Random;
 use gavel_types::{Index, LogRecord, Nanos, NodeId, RulesVersion, Term};
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;

@@ -5,7 +5,6 @@
 
 use crate::crash::CrashPoint;
 use crate::net::Net;
-use crate::random::Random;
 use gavel_contract::{
     BufferId, Clock, Deadline, Egress, Lane, LeaseClocks, LogDone, LogStore, LogWrite, Now,
     PeerEvent, Peers, SegmentNo, Sent, StoreFault, TailArchive, VoteStore,
@@ -14,6 +13,7 @@ use gavel_journal::format::DurableMark;
 use gavel_journal::memory::MemoryStore;
 use gavel_link::Watermark;
 use gavel_replication::memory::Wire;
+use gavel_types::Random;
 use gavel_types::{ConnId, LogRecord, Nanos, NodeId};
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;

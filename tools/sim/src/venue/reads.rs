@@ -13,7 +13,7 @@ const READS_ONE_IN: u64 = 6;
 
 impl World {
     pub(super) fn begin_read(&mut self, released: LogId) {
-        let at = self.random.place(self.members.len());
+        let at = self.random.index(self.members.len());
         if self.random.one_in(READS_ONE_IN)
             && let Some(process) = &mut self.members[at].process
         {

@@ -165,10 +165,10 @@ impl World {
         let weights: Vec<_> = FAULTS.iter().map(|it| if has(it.1) { it.2 } else { 0 }).collect();
         let (name, _, _, inflict) = FAULTS[random.weighted(&weights)];
         let (hosts, ns) = (self.members.len(), 1 + (random.below(FAULT_NS) >> random.below(4)));
-        let (any, spares_primary) = (random.place(hosts), random.one_in(3));
+        let (any, spares_primary) = (random.index(hosts), random.one_in(3));
         let at = self.primary().filter(|_| !spares_primary).map_or(any, |(at, _)| at);
-        let other = (at + 1 + random.place(hosts - 1)) % hosts;
-        let client = random.place(self.clients.len());
+        let other = (at + 1 + random.index(hosts - 1)) % hosts;
+        let client = random.index(self.clients.len());
         let hit = Hit { at, other, client, ns, until: time + ns, draw: random.word() };
         let may_come = has(Class::Correlated) || (time > self.faults_end && self.is_whole());
         if may_come && self.less.has_fault(number, name) && inflict(self, hit).is_some() {

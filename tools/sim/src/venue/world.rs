@@ -16,7 +16,6 @@ use crate::client::{ClientLimits, SimClient, Turn};
 use crate::forecast::Forecast;
 use crate::less::Less;
 use crate::net::{Net, NetLimits};
-use crate::random::Random;
 use crate::timeline::Happened;
 use gavel_client::initiator::Now as ClientNow;
 use gavel_contract::{AckBounds, ClusterPlan, ClusterTiming, CopyRule, Now, Plan, VerifyPlan};
@@ -24,6 +23,7 @@ use gavel_journal::memory::Random as DiskRandom;
 use gavel_raft::NodeSet;
 use gavel_replication::Mutation;
 use gavel_replication::memory::Net as Wires;
+use gavel_types::Random;
 use gavel_types::{Nanos, NodeId, RulesVersion};
 use std::rc::Rc;
 
@@ -136,7 +136,7 @@ impl World {
         let limits = NetLimits { connections, socket_bytes: node.socket_bytes(&mut random) };
         checkers.borrow_mut().ledger.may_roll_back = may_roll_back;
         checkers.borrow_mut().ledger.may_lose_sessions = has(Class::Restore);
-        let retain_bytes = [0, 2, 64][random.place(3)] * plan.journal.segment_bytes;
+        let retain_bytes = [0, 2, 64][random.index(3)] * plan.journal.segment_bytes;
         let (cluster, wires) = (cluster_plan(profile, retain_bytes), Wires::new(random.word()));
         let began = wires.now.get();
         let setting = Setting { plan, cluster, wires, checkers, mutation, orders_max };
@@ -347,7 +347,7 @@ impl World {
         let time = self.time();
         let (client, place) = &mut self.clients[client];
         if !client.is_connected() {
-            *place = self.client_random.place(self.members.len());
+            *place = self.client_random.index(self.members.len());
         }
         let (submitted, moved) = client.turn(&mut Turn {
             now: ClientNow { mono: Nanos(time), utc: Nanos(DAWN + time) },

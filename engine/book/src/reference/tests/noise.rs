@@ -6,23 +6,20 @@ use alloc::collections::BTreeMap;
 use gavel_contract::Conventions;
 use gavel_types::{
     BandAction, CancelOrder, DefineSymbol, Kill, KillAction, KillScope, MassAction,
-    MassActionScope, MassActionType, OrderId, ReduceOrder, ReplaceOrder, ReportKind, RiskScope,
-    SetBands, SetPhase, SetRisk, TradingPhase, exec_inst,
+    MassActionScope, MassActionType, OrderId, Random, ReduceOrder, ReplaceOrder, ReportKind,
+    RiskScope, SetBands, SetPhase, SetRisk, TradingPhase, exec_inst,
 };
 
-/// xorshift: the same numbers every time.
+/// Draws commands and their fields.
 struct Dice {
-    state: u64,
+    random: Random,
     /// The last new order, which comes again now and then.
     last: Option<NewOrder>,
 }
 
 impl Dice {
     fn below(&mut self, end: u64) -> u64 {
-        self.state ^= self.state << 13;
-        self.state ^= self.state >> 7;
-        self.state ^= self.state << 17;
-        (self.state >> 11) % end
+        self.random.below(end)
     }
 
     fn one_in(&mut self, of: u64) -> bool {
@@ -266,7 +263,7 @@ fn saved(book: &ReferenceBook) -> Vec<u8> {
 
 /// Runs so many commands; counts what came out.
 fn make_noise(seed: u64, plan: &BookPlan, commands: u64, met: &mut BTreeMap<String, u64>) {
-    let mut dice = Dice { state: seed * 0x9E37_79B9 + 1, last: None };
+    let mut dice = Dice { random: Random::new(seed), last: None };
     let mut book = ReferenceBook::new(plan);
     let mut now = 1;
     for index in 1..=commands {

@@ -7,7 +7,7 @@ use super::super::prefix::{Held, Local, sequences};
 use super::super::search::{Found, search};
 use super::super::sequence::Sequence;
 use super::*;
-use crate::random::Random;
+use gavel_types::Random;
 
 /// What the store does wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -119,11 +119,11 @@ impl Run {
             self.fail_over();
         }
         if !self.adrift.is_empty() && self.random.one_in(4) {
-            let place = self.random.place(self.adrift.len());
+            let place = self.random.index(self.adrift.len());
             let id = self.adrift.swap_remove(place);
             self.apply(id);
         }
-        let client = self.random.place(self.clients.len());
+        let client = self.random.index(self.clients.len());
         let is_given_up = self.random.one_in(self.shape.open_one_in);
         match self.clients[client] {
             None if self.history.operations().len() == self.shape.operations => {}
@@ -221,11 +221,11 @@ impl Run {
             }
         }
         if self.is_bug(Bug::Unnamed, 1) && !orphans.is_empty() {
-            let place = self.random.place(orphans.len());
+            let place = self.random.index(orphans.len());
             orphans.swap_remove(place);
         }
         if self.is_bug(Bug::Misnamed, 1) && !self.log.is_empty() {
-            orphans.push(self.log[self.random.place(self.log.len())].0);
+            orphans.push(self.log[self.random.index(self.log.len())].0);
         }
         self.fail_overs.add(self.history.now(), orphans);
     }
