@@ -170,7 +170,7 @@ impl Raft {
     /// I/O layer checks both clocks again immediately before it sends (SAFETY 10).
     #[must_use]
     #[inline]
-    pub fn speaks_until(&self) -> Option<Deadline> {
+    pub fn serves_until(&self) -> Option<Deadline> {
         if self.role != Role::Leader || !self.lead.is_open || self.lead.is_revoked {
             return None;
         }
@@ -192,7 +192,7 @@ impl Raft {
     /// True if this node held a valid lease at the time of its last step.
     #[must_use]
     pub fn is_serving(&self) -> bool {
-        self.speaks_until().is_some_and(|until| !self.now.is_past(until))
+        self.serves_until().is_some_and(|until| !self.now.is_past(until))
     }
 
     /// True if the leader's hold-back is over.

@@ -10,10 +10,16 @@
 
 mod check;
 mod cluster;
+#[cfg(feature = "mutate")]
+mod scenarios;
+#[cfg(feature = "mutate")]
+mod trace;
 mod trio;
 
 pub use check::{Checker, Violation};
 pub use cluster::{Cluster, NodeClock, Slot};
+#[cfg(feature = "mutate")]
+pub use trace::Trace;
 pub use trio::Trio;
 
 use crate::{

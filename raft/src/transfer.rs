@@ -18,7 +18,7 @@ pub(crate) struct Handover {
     to: NodeId,
     since: Now,
     /// True once `TimeoutNow` was sent; the handover can then not be cancelled.
-    is_told: bool,
+    is_notified: bool,
 }
 
 impl Raft {
@@ -29,7 +29,7 @@ impl Raft {
             && !self.hard.barred.has(to)
             && to != self.options.id;
         // Until the target is told, the operator may choose another; the first may be too slow.
-        let is_under_way = |handover: Handover| handover.is_told || handover.to == to;
+        let is_under_way = |handover: Handover| handover.is_notified || handover.to == to;
         out.refused = match self.role {
             Role::Leader if self.lead.handover.is_some_and(is_under_way) => {
                 Some(Refusal::Transferring)
@@ -39,7 +39,7 @@ impl Raft {
             _ => Some(Refusal::NotLeader),
         };
         if out.refused.is_none() {
-            self.lead.handover = Some(Handover { to, since: self.now, is_told: false });
+            self.lead.handover = Some(Handover { to, since: self.now, is_notified: false });
             self.send_to(to, out);
             self.try_handover(out);
         }
@@ -57,10 +57,10 @@ impl Raft {
         let last = self.log.last().index;
         let peer = &self.peers[usize::from(handover.to.0)];
         let is_drained = self.lead.own_first > Index(0) && self.commit == last;
-        if handover.is_told || !is_drained || peer.durable != last {
+        if handover.is_notified || !is_drained || peer.durable != last {
             return;
         }
-        self.lead.handover = Some(Handover { is_told: true, ..handover });
+        self.lead.handover = Some(Handover { is_notified: true, ..handover });
         self.release_lease(out);
         self.say(handover.to, Body::TimeoutNow, out);
     }
@@ -80,7 +80,7 @@ impl Raft {
         if self.now.least_since(handover.since) < self.options.timing.election_ns {
             return;
         }
-        if handover.is_told {
+        if handover.is_notified {
             // The lease is given up, so this node cannot continue to lead.
             self.follow(self.hard.term, None, out);
         } else {
@@ -106,11 +106,11 @@ impl Raft {
     pub(crate) fn abdicate(&mut self, out: &mut Output) {
         self.release_lease(out);
         let config = self.config();
-        let heirs = self.others(config.voters.without(config.witnesses.or(self.hard.barred)));
+        let successors = self.others(config.voters.without(config.witnesses.or(self.hard.barred)));
         let copy =
             |node: &NodeId| (self.peers[usize::from(node.0)].received, core::cmp::Reverse(node.0));
-        if let Some(heir) = heirs.max_by_key(copy) {
-            self.say(heir, Body::TimeoutNow, out);
+        if let Some(successor) = successors.max_by_key(copy) {
+            self.say(successor, Body::TimeoutNow, out);
         }
         self.follow(self.hard.term, None, out);
     }

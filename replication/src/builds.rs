@@ -53,12 +53,12 @@ pub(crate) struct Builds {
 impl Builds {
     /// Records a new connection to a node. Its advert is kept, because it may have arrived first:
     /// each direction has its own connection.
-    pub(crate) fn is_up(&mut self, node: NodeId) {
+    pub(crate) fn on_peer_up(&mut self, node: NodeId) {
         self.connected.insert(node);
         self.sent_to = self.sent_to.without(NodeSet::one(node));
     }
 
-    pub(crate) fn is_down(&mut self, node: NodeId) {
+    pub(crate) fn on_peer_down(&mut self, node: NodeId) {
         self.connected = self.connected.without(NodeSet::one(node));
         self.adverts[usize::from(node.0)] = None;
     }
@@ -137,11 +137,11 @@ mod tests {
         let mut builds = Builds::default();
         assert_eq!(builds.reading_less(members, READS), None, "absent nodes are not asked");
         builds.hear(node, Advert { reads: READS_RULES, ..Advert::default() });
-        builds.is_up(node);
+        builds.on_peer_up(node);
         assert_eq!(builds.reading_less(members, READS_RULES), None, "it came before our dial");
         assert_eq!(builds.reading_less(members, READS), Some(node));
-        builds.is_down(node);
-        builds.is_up(node);
+        builds.on_peer_down(node);
+        builds.on_peer_up(node);
         assert_eq!(builds.reading_less(members, READS_RULES), Some(node), "it may be older now");
     }
 }

@@ -322,7 +322,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 self.votes.replaced = replaced_disks(self.raft.config(), &config.config);
             }
             self.votes.decide(config);
-            self.votes.write_again(self.raft.hard_state(), self.told);
+            self.votes.write_again(self.raft.hard_state(), self.exposed_terms);
         }
         if self.votes.are_settled() {
             let generation = self.generation() + 1;
@@ -338,7 +338,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if first > self.window.last() || planted!(self, TailNotArchived) {
             return true;
         }
-        self.first_told(first).is_none_or(|first| self.tail.has(&self.window, first))
+        self.first_exposed(first).is_none_or(|first| self.tail.has(&self.window, first))
     }
 
     /// Requests a restart once the truncation of the log is durable.

@@ -204,10 +204,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     fn answer(&mut self, request: ControlRequest) -> usize {
         let answer = match request {
             ControlRequest::Status => ControlAnswer::Status(self.status()),
-            ControlRequest::Transfer(to) => match self.heir_for(to) {
-                Ok(heir) => {
-                    self.transfer(heir);
-                    ControlAnswer::Transferring(heir)
+            ControlRequest::Transfer(to) => match self.successor_for(to) {
+                Ok(successor) => {
+                    self.transfer(successor);
+                    ControlAnswer::Transferring(successor)
                 }
                 Err(refusal) => ControlAnswer::Refused(refusal),
             },
@@ -242,7 +242,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             }
             ControlRequest::Resign => {
                 self.fitness.has_resigned = true;
-                self.store_lives();
+                self.store_incarnations();
                 self.step(Input::Resign);
                 ControlAnswer::Resigned
             }
@@ -260,20 +260,20 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     /// Validates or chooses the successor for a leadership transfer.
-    pub(crate) fn heir_for(&self, to: Option<NodeId>) -> Result<NodeId, TransferRefusal> {
+    pub(crate) fn successor_for(&self, to: Option<NodeId>) -> Result<NodeId, TransferRefusal> {
         let raft = self.raft();
         if raft.role() != Role::Leader {
             return Err(TransferRefusal::NotLeader(raft.leader()));
         }
-        if let Some(heir) = self.heir {
-            return Err(TransferRefusal::UnderWay(heir));
+        if let Some(successor) = self.successor {
+            return Err(TransferRefusal::UnderWay(successor));
         }
         let config = raft.config();
         let going = self.members.roster.nodes(|it| !it.stays() || it.role != MemberRole::Voter);
         let able = config.voters.without(config.witnesses.or(going).or(self.builds.declining()));
         let able = able.without(self.verify.suspects);
         let can_lead = |node: NodeId| able.has(node) && node != raft.id();
-        let heir = match to {
+        let successor = match to {
             Some(node) => Some(node).filter(|node| can_lead(*node)),
             None => {
                 let owed = |node| raft.peer(node).map(|peer| self.heartbeats_owed(peer.round));
@@ -282,7 +282,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 others.filter(answers).max_by_key(|node| raft.peer(*node).map(|peer| peer.durable))
             }
         };
-        heir.ok_or(TransferRefusal::CannotLead)
+        successor.ok_or(TransferRefusal::CannotLead)
     }
 
     /// The leader, unless this node has lost touch with it. The core of a node that never

@@ -50,18 +50,18 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         seen.get(usize::from(node.0)).copied().unwrap_or_default()
     }
 
-    pub(crate) fn is_up(&mut self, node: NodeId) {
+    pub(crate) fn on_peer_up(&mut self, node: NodeId) {
         self.outbox.forget(node);
-        self.builds.is_up(node);
-        self.summaries.is_up(node);
+        self.builds.on_peer_up(node);
+        self.summaries.on_peer_up(node);
         self.send_summaries();
         self.down = self.down.without(NodeSet::one(node));
     }
 
-    pub(crate) fn is_down(&mut self, node: NodeId) {
+    pub(crate) fn on_peer_down(&mut self, node: NodeId) {
         self.outbox.forget(node);
         self.members.forget(node);
-        self.builds.is_down(node);
+        self.builds.on_peer_down(node);
         self.summaries.forget(node);
         self.pings.forget(node);
         self.down.insert(node);
@@ -90,7 +90,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.down.iter().for_each(|node| self.probe(node));
     }
 
-    pub(crate) fn is_refused(&mut self, node: NodeId) {
+    pub(crate) fn on_probe_refused(&mut self, node: NodeId) {
         if !self.trusts_refusal || !self.down.has(node) {
             return;
         }

@@ -163,18 +163,20 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.fitness.led_at = Some(self.mono);
         // A ring that feeds a stalled or full disk never drains.
         let is_hindered = self.is_unfit() || self.fitness.impairment().is_some();
-        let is_draining = is_hindered && self.heir.is_some() && !self.is_drained;
+        let is_draining = is_hindered && self.successor.is_some() && !self.is_drained;
         self.fitness.draining_for = if is_draining { self.fitness.draining_for + 1 } else { 0 };
         if self.fitness.draining_for > DRAIN_HEARTBEATS && !planted!(self, DrainsForever) {
             return self.step_down();
         }
         if self.declines_lead()
-            && let Ok(heir) = self.heir_for(None)
-            && self.builds.willing().has(heir)
-            && self.has_caught_up(heir)
+            && let Ok(successor) = self.successor_for(None)
+            && self.builds.willing().has(successor)
+            && self.has_caught_up(successor)
         {
-            self.transfer(heir);
-        } else if self.heir.is_none() && (self.fitness.is_stalled() || self.fitness.is_clock_off) {
+            self.transfer(successor);
+        } else if self.successor.is_none()
+            && (self.fitness.is_stalled() || self.fitness.is_clock_off)
+        {
             // Even a reluctant node is a better leader than this one.
             self.step_down();
         }
@@ -195,9 +197,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// A standby asked for the lead.
     pub(crate) fn on_lead_wanted(&mut self, from: NodeId, term: Term) {
         if term == self.raft.term()
-            && let Ok(heir) = self.heir_for(Some(from))
+            && let Ok(successor) = self.successor_for(Some(from))
         {
-            self.transfer(heir);
+            self.transfer(successor);
         }
     }
 }

@@ -12,19 +12,19 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// Starts a leadership transfer, which completes once `to` has the whole log. Does nothing if
     /// this node does not lead.
     pub fn transfer(&mut self, to: NodeId) {
-        if self.raft.role() == Role::Leader && self.heir.is_none() {
-            (self.heir, self.is_drained) = (Some(to), false);
+        if self.raft.role() == Role::Leader && self.successor.is_none() {
+            (self.successor, self.is_drained) = (Some(to), false);
         }
     }
 
     /// SAFETY 4: a planned transfer drains first. If it fails, the leader's sequencer has already
     /// stopped, so the leader steps down in favour of the peer with the longest log.
     pub(crate) fn look_at_handover(&mut self) {
-        let Some(heir) = self.heir else { return };
+        let Some(successor) = self.successor else { return };
         if self.raft.role() != Role::Leader {
-            self.heir = None;
+            self.successor = None;
         } else if !self.is_drained && self.leads.is_none() && self.ends_due == 0 {
-            self.step(Input::Transfer(heir));
+            self.step(Input::Transfer(successor));
             self.is_drained = true;
         }
         if self.is_drained && self.raft.role() == Role::Leader && self.raft.transferee().is_none() {
@@ -36,6 +36,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     pub(crate) fn step_down(&mut self) {
         self.step(Input::Resign);
         self.step(Input::Fit(self.is_fit));
-        self.heir = None;
+        self.successor = None;
     }
 }

@@ -14,7 +14,7 @@
 //! Inputs -> outputs: peers' summaries and handshakes -> which peers are ignored; [`Directories`].
 //! Invariants: a node with a log of its own takes nothing from a cluster that it does not belong
 //! to.
-//! Not here: old copies within one history (lives.rs), founding (members.rs).
+//! Not here: old copies within one history (incarnations.rs), founding (members.rs).
 //! Source: SAFETY 16.
 
 use crate::replicator::Replicator;
@@ -216,8 +216,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             if matches(&own) { peers.or(NodeSet::one(id)) } else { peers }
         };
         let heard = dialled.iter().filter_map(|node| self.summaries.of(node));
-        let told = dialled.iter().map(|node| self.peers.history_of(node));
-        let generation = heard.map(|it| it.generation).chain(told).fold(own.generation, u32::max);
+        let reported = dialled.iter().map(|node| self.peers.history_of(node));
+        let generation =
+            heard.map(|it| it.generation).chain(reported).fold(own.generation, u32::max);
         let is_newer = |node: &NodeId| {
             generation > own.generation && self.peers.history_of(*node) == generation
         };

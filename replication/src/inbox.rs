@@ -62,9 +62,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                         break;
                     }
                 }
-                PeerEvent::Up(node) => self.is_up(node),
-                PeerEvent::Down(node) => self.is_down(node),
-                PeerEvent::Refused(node) => self.is_refused(node),
+                PeerEvent::Up(node) => self.on_peer_up(node),
+                PeerEvent::Down(node) => self.on_peer_down(node),
+                PeerEvent::Refused(node) => self.on_probe_refused(node),
             }
         }
         taken
@@ -118,7 +118,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             return false;
         }
         if let Body::Snapshot { mark } = frame.msg.body
-            && planted!(self, CommitUntold)
+            && planted!(self, CommitUnreported)
             && mark.index > self.raft.commit()
         {
             self.fetch(from, mark);
@@ -207,7 +207,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if !self.links.inputs.has_room(records + ROLE_SLOTS + 1) {
             return false;
         }
-        match self.first_cut(append).and_then(|first| self.first_told(first)) {
+        match self.first_cut(append).and_then(|first| self.first_exposed(first)) {
             Some(first) if !planted!(self, TailNotArchived) => self.tail.has(&self.window, first),
             _ => true,
         }
@@ -236,12 +236,14 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// The first record from `first` on that may have been acknowledged to clients before its
     /// commit.
-    pub(crate) fn first_told(&self, first: Index) -> Option<Index> {
+    pub(crate) fn first_exposed(&self, first: Index) -> Option<Index> {
         let (runs, last) = (self.raft.log().runs(), self.raft.log().last().index);
         let ends =
             |place: usize| runs.get(place + 1).map_or(last, |next| Index(next.first_index.0 - 1));
         let mut behind = runs.iter().enumerate().filter(|(place, _)| ends(*place) >= first);
-        behind.find(|(_, run)| self.told.has(run.term)).map(|(_, run)| run.first_index.max(first))
+        behind
+            .find(|(_, run)| self.exposed_terms.has(run.term))
+            .map(|(_, run)| run.first_index.max(first))
     }
 
     /// Takes an append's records into the log.

@@ -25,8 +25,8 @@ mod frame;
 mod handover;
 mod history;
 mod inbox;
+mod incarnations;
 mod links;
-mod lives;
 mod members;
 #[cfg(feature = "sim")]
 pub mod memory;
@@ -64,11 +64,11 @@ pub use frame::{BadFrame, FRAME_VERSION, HEAD_BYTES_MAX};
 pub use gavel_contract::{AckRule, CopyRule, CopyRuleAt};
 pub use history::{Directories, Origin, first_term};
 pub use inbox::HOLD_NS;
+pub use incarnations::drawn_disk;
 pub use links::{
     END_OF_TERM, FromReplicator, INPUTS_SLOTS_MIN, ReplicatorLinks, SequencerEnds, Standing,
     Supply, SupplyLinks,
 };
-pub use lives::drawn_disk;
 pub use members::{
     MemberChange, MemberRefusal, ROSTER_BYTES_MAX, Roster, RosterEnds, RosterEntry, RosterLinks,
     RosterUpdate, RosterVersion, Stage, roster_links,

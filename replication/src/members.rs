@@ -180,7 +180,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             self.members.looked_at = self.mono;
             self.note_round();
             self.repeat_summaries();
-            self.look_at_lives();
+            self.check_incarnations();
             self.go_on_with_members();
             self.look_at_digests();
             self.ping();
@@ -194,7 +194,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     fn propose_config(&mut self) {
         let Some((term, config)) = self.members.wanted else { return };
-        if self.raft.role() != Role::Leader || self.raft.term() != term || self.heir.is_some() {
+        if self.raft.role() != Role::Leader || self.raft.term() != term || self.successor.is_some()
+        {
             self.members.wanted = None;
         } else if self.leads == Some(term) && self.links.inputs.has_room(1) {
             self.links.inputs.push(FromReplicator::Propose(config_command(&config)));
@@ -212,7 +213,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 self.found();
             }
         }
-        if self.raft.role() == Role::Leader && self.heir.is_none() {
+        if self.raft.role() == Role::Leader && self.successor.is_none() {
             self.reconcile();
         }
     }
@@ -304,7 +305,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let is_news = index > self.members.decided && index <= self.raft.commit();
         if is_news && !planted!(self, MembersNotKept) {
             self.votes.decide(*self.raft.config_at());
-            self.votes.write_again(self.raft.hard_state(), self.told);
+            self.votes.write_again(self.raft.hard_state(), self.exposed_terms);
             (self.members.decided, self.members.is_unwritten) = (index, true);
         }
         if self.members.is_unwritten && self.votes.are_settled() {

@@ -84,7 +84,7 @@ struct State {
     /// By sender and receiver: the connection's number, and when its last frame arrives.
     streams: [[(u64, u64); NODES]; NODES],
     is_cut: [[bool; NODES]; NODES],
-    lives: [bool; NODES],
+    is_running: [bool; NODES],
     probes: [[u64; NODES]; NODES],
     /// How fast each node's clocks are (parts per million above true time), and how long its host
     /// was suspended.
@@ -111,7 +111,7 @@ impl Net {
             count: 0,
             streams: [[(0, 0); NODES]; NODES],
             is_cut: [[false; NODES]; NODES],
-            lives: [false; NODES],
+            is_running: [false; NODES],
             probes: [[0; NODES]; NODES],
             suspended_ns: [0; NODES],
             frozen_ns: [0; NODES],
@@ -148,14 +148,14 @@ impl Net {
     }
 
     /// A process begins or ends: streams with all others come up, or break.
-    pub fn set_life(&self, id: usize, lives: bool) {
+    pub fn set_life(&self, id: usize, is_running: bool) {
         let mut state = self.state.borrow_mut();
-        state.lives[id] = lives;
+        state.is_running[id] = is_running;
         // Frames in flight to an earlier process are not delivered to this one.
         state.flying[id].clear();
         for other in 1..NODES {
-            if other != id && !state.is_cut[id][other] && state.lives[other] {
-                state.turn(self.now.get(), id, other, lives);
+            if other != id && !state.is_cut[id][other] && state.is_running[other] {
+                state.turn(self.now.get(), id, other, is_running);
             }
         }
     }
@@ -167,7 +167,7 @@ impl Net {
             return;
         }
         (state.is_cut[one][other], state.is_cut[other][one]) = (is_cut, is_cut);
-        if state.lives[one] && state.lives[other] {
+        if state.is_running[one] && state.is_running[other] {
             state.turn(self.now.get(), one, other, !is_cut);
         }
     }
@@ -208,7 +208,7 @@ impl Net {
         self.now.set(now);
         while let Some((_, asker, node, count)) = state.probing.pop_front_if(|it| it.0 <= now) {
             let is_blocked = state.blocked[asker][node].max(state.blocked[node][asker]) > now;
-            if !state.lives[node] && !state.is_cut[asker][node] && !is_blocked {
+            if !state.is_running[node] && !state.is_cut[asker][node] && !is_blocked {
                 let late_ns = state.random.modulo(3_000_000);
                 state.send(now + late_ns, asker, Cargo::Refused { node, count });
             }
@@ -223,7 +223,7 @@ impl State {
     }
 
     fn is_connected(&self, from: usize, to: usize) -> bool {
-        self.lives[to] && !self.is_cut[from][to] && self.dialled[from].has(NodeId(to as u8))
+        self.is_running[to] && !self.is_cut[from][to] && self.dialled[from].has(NodeId(to as u8))
     }
 
     /// Replaces or closes the streams between two nodes, and notifies both.

@@ -1,15 +1,15 @@
 //! Planted bugs, which test that the checkers find plausible mistakes.
 //!
 //! Inputs -> outputs: none; [`crate::Replicator::plant`] plants one.
-//! Not here: the checkers; bugs of the core (gavel-raft's own).
+//! Not here: the checkers.
 
 /// A bug that can be planted in the replicator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Mutation {
     /// Messages are sent before the vote file is durable.
-    SaysBeforeVote,
+    SendsBeforeVote,
     /// Peers are told that a lease was given up before it is revoked locally.
-    SaysBeforeVoid,
+    LeaseVoidedLate,
     /// Acknowledged records are truncated without an archive.
     TailNotArchived,
     /// A process restarts before its log has been truncated to the snapshot.
@@ -26,7 +26,7 @@ pub enum Mutation {
     RuleBeforeCommit,
     /// After a change to a weak rule, a leader releases uncommitted records without first recording
     /// that in its vote file.
-    ToldUnwritten,
+    ExposureUnwritten,
     /// A rule of counts is met by one member less than it asks for.
     OneCopyLess,
     /// A leader acts on a roster that no majority has stored.
@@ -84,7 +84,13 @@ pub enum Mutation {
     /// A snapshot that is being fetched, and the log after it, are not kept.
     TransferUnheld,
     /// A member that has installed a snapshot does not report its new commit index.
-    CommitUntold,
+    CommitUnreported,
     /// Files are never scrubbed. The caller must also set the scrubbing pace to 0.
     NeverScrubs,
+    /// A leader answers clients whether or not it holds the lease.
+    LeaseUnchecked,
+    /// A follower treats every record that it has received as committed.
+    AppliesBeforeCommit,
+    /// A bug of the consensus core.
+    Core(gavel_raft::Mutation),
 }

@@ -30,7 +30,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         self.publish_lease();
         let known = self.known().min(self.config_bound());
-        let (commit, at) = (self.raft.commit().min(known), self.links.commit.at());
+        let is_hasty = planted!(self, AppliesBeforeCommit) && self.leads.is_none();
+        let commit = if is_hasty { self.raft.log().last().index } else { self.raft.commit() };
+        let (commit, at) = (commit.min(known), self.links.commit.at());
         if commit > at.index {
             self.links.commit.raise(LogPosition { index: commit, ..at });
         }
@@ -69,7 +71,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// Converts the core's two-clock deadline to monotone time and publishes it. `mono` was read
     /// before those clocks, so adding the remaining time to it errs on the early side.
     fn publish_lease(&mut self) {
-        let until = self.raft.speaks_until();
+        if planted!(self, LeaseUnchecked) && self.lease_until.is_some() && self.leads.is_some() {
+            return self.links.lease.hold_until(Nanos(self.mono.0 + 1_000_000_000));
+        }
+        let until = self.raft.serves_until();
         let until = until.filter(|_| self.is_complete());
         if until == self.lease_until {
             return;

@@ -109,13 +109,13 @@ pub struct Replicator<P, V, A> {
     pub(crate) outbox: Outbox,
     pub(crate) votes: Votes<V>,
     pub(crate) tail: Tail<A>,
-    pub(crate) told: ExposedTerms,
+    pub(crate) exposed_terms: ExposedTerms,
     pub(crate) members: Members,
     pub(crate) builds: Builds,
     pub(crate) summaries: Summaries,
     pub(crate) history: History,
     /// When the vote file's data on peers was last checked for changes.
-    pub(crate) lives_stored_at: Nanos,
+    pub(crate) incarnations_stored_at: Nanos,
     pub(crate) fitness: Fitness,
     pub(crate) pings: Pings,
     pub(crate) reads: Reads,
@@ -136,7 +136,7 @@ pub struct Replicator<P, V, A> {
     /// The number of truncations of such late records. The core does not know of them.
     pub(crate) cuts_late: u32,
     /// The successor in a leadership transfer. The sequencer stamps nothing more in this term.
-    pub(crate) heir: Option<NodeId>,
+    pub(crate) successor: Option<NodeId>,
     /// True once the rings have drained and the core was told to transfer.
     pub(crate) is_drained: bool,
 
@@ -197,7 +197,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             false => founding(plan),
         };
         let configs = if start.configs.is_empty() { &[founding] } else { start.configs };
-        let Recalled { hard, told, decided, lives } = start.recall(&founding);
+        let Recalled { hard, exposed_terms, decided, incarnations } = start.recall(&founding);
         let now = both(peers.clocks());
         let known = Start {
             hard,
@@ -236,14 +236,19 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             window,
             inbox: Inbox::new(),
             outbox: Outbox::new(),
-            votes: Votes::new(votes, start.vote_seq, (&hard, told), (membership, lives)),
+            votes: Votes::new(
+                votes,
+                start.vote_seq,
+                (&hard, exposed_terms),
+                (membership, incarnations),
+            ),
             tail: Tail::new(archive),
-            told,
+            exposed_terms,
             members: Members::new(plan, start.roster, decided, founding),
             builds: Builds::default(),
             summaries,
             history: History::new(start.origin),
-            lives_stored_at: Nanos(0),
+            incarnations_stored_at: Nanos(0),
             fitness: Fitness::new(&plan.timing),
             pings: Pings::new(plan.timing.clock_offset_max_ns),
             reads: Reads::default(),
@@ -257,7 +262,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             ends_due: 0,
             has_late: false,
             cuts_late: 0,
-            heir: None,
+            successor: None,
             is_drained: false,
             rules: Rules::new(plan.ack, start.rule, behind),
             bounds: plan.bounds,
@@ -288,8 +293,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     #[cfg(feature = "mutate")]
     pub fn plant(&mut self, mutation: Mutation) {
         self.mutation = Some(mutation);
-        if mutation == Mutation::PeersForgotten {
-            self.votes.lives.forget_peers();
+        match mutation {
+            Mutation::PeersForgotten => self.votes.incarnations.forget_peers(),
+            Mutation::Core(bug) => self.raft.plant(bug),
+            _ => {}
         }
     }
 
@@ -339,18 +346,18 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     pub(crate) fn settle(&mut self) {
         if let Some((point, hard)) = self.out.hard_state {
             if self.promise() < AckRule::Quorum && hard.vote == Some(self.raft.id()) {
-                self.told = self.told_in(hard.term);
+                self.exposed_terms = self.exposed_through(hard.term);
             }
-            self.votes.write(point, &hard, self.told);
+            self.votes.write(point, &hard, self.exposed_terms);
         }
         self.keep_config();
-        self.keep_told();
+        self.persist_exposure();
         self.tell_sequencer();
-        if !planted!(self, SaysBeforeVoid) {
+        if !planted!(self, LeaseVoidedLate) {
             self.publish();
         }
         self.send_all();
-        if planted!(self, SaysBeforeVoid) {
+        if planted!(self, LeaseVoidedLate) {
             self.publish();
         }
         self.answer_reads();

@@ -36,7 +36,7 @@ pub(crate) struct Rules {
     /// The term in which this node proposed a rule that the sequencer has not stamped yet.
     proposed: Option<Term>,
     /// True until the vote file records that uncommitted records may be acknowledged in this term.
-    is_untold: bool,
+    is_exposure_pending: bool,
 }
 
 /// True if a record changes the rule.
@@ -63,7 +63,7 @@ impl Rules {
     /// one, and those in the uncommitted records `behind`.
     pub(crate) fn new(given: CopyRule, logged: Option<CopyRuleAt>, behind: &[LogRecord]) -> Self {
         let now = logged.unwrap_or(CopyRuleAt { index: Index(0), rule: given });
-        let mut rules = Self { now, next: None, proposed: None, is_untold: false };
+        let mut rules = Self { now, next: None, proposed: None, is_exposure_pending: false };
         behind.iter().filter_map(rule_of).for_each(|at| rules.hear(at));
         rules
     }
@@ -118,13 +118,13 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// The guarantee to release by now: `quorum` until the vote file allows a weaker one.
     #[inline]
     pub(crate) fn promise_now(&self) -> AckRule {
-        if self.rules.is_untold { AckRule::Quorum } else { self.promise() }
+        if self.rules.is_exposure_pending { AckRule::Quorum } else { self.promise() }
     }
 
     /// Puts a committed rule into force. Under a weak rule, records the term in the vote file
     /// before uncommitted records are acknowledged.
     #[inline]
-    pub(crate) fn keep_told(&mut self) {
+    pub(crate) fn persist_exposure(&mut self) {
         if self.rules.next.is_some() {
             let commit = match planted!(self, RuleBeforeCommit) {
                 true => self.raft.log().last().index,
@@ -133,33 +133,33 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             self.rules.settle(commit);
         }
         let leads = self.raft.role() == Role::Leader;
-        if leads && !self.told.has(self.raft.term()) && self.promise() < AckRule::Quorum {
+        if leads && !self.exposed_terms.has(self.raft.term()) && self.promise() < AckRule::Quorum {
             self.tell_early();
         }
-        if self.rules.is_untold && self.votes.are_settled() {
-            self.rules.is_untold = false;
+        if self.rules.is_exposure_pending && self.votes.are_settled() {
+            self.rules.is_exposure_pending = false;
         }
     }
 
     #[cold]
     fn tell_early(&mut self) {
-        if planted!(self, ToldUnwritten) {
+        if planted!(self, ExposureUnwritten) {
             return;
         }
-        self.told = self.told_in(self.raft.term());
-        self.votes.write_again(self.raft.hard_state(), self.told);
-        self.rules.is_untold = true;
+        self.exposed_terms = self.exposed_through(self.raft.term());
+        self.votes.write_again(self.raft.hard_state(), self.exposed_terms);
+        self.rules.is_exposure_pending = true;
     }
 
     /// The terms in which uncommitted records may have been acknowledged, extended to `term`.
-    pub(crate) fn told_in(&self, term: Term) -> ExposedTerms {
+    pub(crate) fn exposed_through(&self, term: Term) -> ExposedTerms {
         let (mut last, commit) = (self.raft.log().last().index, self.raft.commit());
         for run in self.raft.log().runs().iter().rev() {
             if last <= commit {
                 break;
             }
-            if self.told.has(run.term) {
-                return ExposedTerms { first: self.told.first, last: term };
+            if self.exposed_terms.has(run.term) {
+                return ExposedTerms { first: self.exposed_terms.first, last: term };
             }
             last = Index(run.first_index.0 - 1);
         }
@@ -178,7 +178,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             return Err(RuleRefusal::OldBuild(node));
         }
         let is_pending = self.rules.next.is_some() || self.rules.proposed == Some(term);
-        let is_ready = self.leads == Some(term) && self.heir.is_none() && !config.is_joint();
+        let is_ready = self.leads == Some(term) && self.successor.is_none() && !config.is_joint();
         if is_pending || !is_ready || !self.links.inputs.has_room(1) {
             return Err(RuleRefusal::Busy);
         }

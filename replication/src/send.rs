@@ -39,7 +39,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             if self.is_superseded(place) {
                 continue;
             }
-            if Some(send.after) <= durable || planted!(self, SaysBeforeVote) {
+            if Some(send.after) <= durable || planted!(self, SendsBeforeVote) {
                 self.post(&send.msg);
             } else {
                 self.outbox.wait(send);

@@ -31,7 +31,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// Tells the sequencer of role changes, if its ring has space.
     pub(crate) fn tell_sequencer(&mut self) {
         // A planned transfer drains first (SAFETY 4): nothing more is stamped.
-        let leads = self.raft.role() == Role::Leader && self.heir.is_none();
+        let leads = self.raft.role() == Role::Leader && self.successor.is_none();
         let leads = leads.then(|| self.raft.term());
         if (leads == self.leads && !self.has_late) || !self.links.inputs.has_room(ROLE_SLOTS) {
             return;

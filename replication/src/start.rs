@@ -1,7 +1,7 @@
 //! The replicator's initial state, from recovery.
 
-use crate::lives::Lives;
-use crate::state::{ExposedTerms, LIVES_AT, member_state, membership};
+use crate::incarnations::Incarnations;
+use crate::state::{ExposedTerms, INCARNATIONS_AT, member_state, membership};
 use crate::votes::{forgetting, replaced_disks};
 use crate::{Openings, Origin, RECORDS_PER_APPEND, Roster};
 use alloc::sync::Arc;
@@ -81,16 +81,17 @@ pub(crate) fn founding(plan: &ClusterPlan) -> ConfigAt {
 /// The consensus state recovered from the vote file and the log.
 pub(crate) struct Recalled {
     pub(crate) hard: HardState,
-    pub(crate) told: ExposedTerms,
+    pub(crate) exposed_terms: ExposedTerms,
     /// The newest configuration that is known to be decided.
     pub(crate) decided: Option<ConfigAt>,
-    pub(crate) lives: Lives,
+    pub(crate) incarnations: Incarnations,
 }
 
 impl ReplicatorStart<'_> {
     /// Reads the vote. `founding` stands in where it has no configuration.
     pub(crate) fn recall(&self, founding: &ConfigAt) -> Recalled {
-        let (mut hard, told) = member_state(self.vote).expect("a vote is read as it was written");
+        let (mut hard, exposed_terms) =
+            member_state(self.vote).expect("a vote is read as it was written");
         let is_blank = self.is_newcomer && self.last == Index(0);
         if self.vote.is_empty() && !is_blank {
             // A cluster's terms begin above a single node's.
@@ -105,10 +106,10 @@ impl ReplicatorStart<'_> {
             replaced_disks(voted, &self.configs.last().unwrap_or(founding).config),
         );
         let logged = self.configs.iter().rev().find(|at| at.index <= self.commit).copied();
-        let lives = self.vote.get(LIVES_AT..).unwrap_or_default();
-        let lives = Lives::begin(lives, voted, self.incarnation, self.seed);
+        let incarnations = self.vote.get(INCARNATIONS_AT..).unwrap_or_default();
+        let incarnations = Incarnations::begin(incarnations, voted, self.incarnation, self.seed);
         let decided = stored.into_iter().chain(logged).max_by_key(|at| at.index);
-        Recalled { hard, told, decided, lives }
+        Recalled { hard, exposed_terms, decided, incarnations }
     }
 }
 

@@ -5,7 +5,7 @@
 //! Limits: a configuration's disks are those of [`MEMBERS_MAX`] nodes at most.
 //! Not here: the file, its copies and checksums (gavel-journal, `vote`).
 
-use crate::lives::StoredLives;
+use crate::incarnations::StoredIncarnations;
 use gavel_raft::limits::{MEMBERS_MAX, NODES_MAX};
 use gavel_raft::{ClusterGeneration, Config, ConfigAt, DiskId, HardState, Incarnation, NodeSet};
 use gavel_types::limits::COMMAND_BODY_BYTES;
@@ -28,10 +28,10 @@ pub const MEMBERSHIP_BYTES: usize = 4 + 1 + CONFIG_AT_BYTES;
 
 /// The offset of the start tokens of this node and its peers in a vote: after [`member_bytes`] and
 /// a [`Membership`].
-pub(crate) const LIVES_AT: usize = MEMBER_BYTES + MEMBERSHIP_BYTES;
+pub(crate) const INCARNATIONS_AT: usize = MEMBER_BYTES + MEMBERSHIP_BYTES;
 
 /// Bytes of a vote.
-pub const VOTE_BYTES: usize = LIVES_AT + size_of::<StoredLives>();
+pub const VOTE_BYTES: usize = INCARNATIONS_AT + size_of::<StoredIncarnations>();
 
 const _: () = assert!(CONFIG_HEAD_BYTES + 4 * MEMBERS_MAX <= COMMAND_BODY_BYTES);
 
@@ -102,11 +102,11 @@ pub fn hard_state(bytes: &[u8]) -> Option<HardState> {
 
 /// Encodes the hard state and the exposed terms.
 #[must_use]
-pub fn member_bytes(hard: &HardState, told: ExposedTerms) -> [u8; MEMBER_BYTES] {
+pub fn member_bytes(hard: &HardState, exposed_terms: ExposedTerms) -> [u8; MEMBER_BYTES] {
     let mut bytes = [0; MEMBER_BYTES];
     bytes[..HARD_BYTES].copy_from_slice(&hard_bytes(hard));
-    bytes[HARD_BYTES..HARD_BYTES + 8].copy_from_slice(&told.first.0.to_le_bytes());
-    bytes[HARD_BYTES + 8..].copy_from_slice(&told.last.0.to_le_bytes());
+    bytes[HARD_BYTES..HARD_BYTES + 8].copy_from_slice(&exposed_terms.first.0.to_le_bytes());
+    bytes[HARD_BYTES + 8..].copy_from_slice(&exposed_terms.last.0.to_le_bytes());
     bytes
 }
 
@@ -117,11 +117,11 @@ pub fn member_state(bytes: &[u8]) -> Option<(HardState, ExposedTerms)> {
         return Some((HardState::default(), ExposedTerms::default()));
     }
     let bytes = bytes.get(..MEMBER_BYTES)?;
-    let told = ExposedTerms {
+    let exposed_terms = ExposedTerms {
         first: Term(long(bytes, HARD_BYTES)),
         last: Term(long(bytes, HARD_BYTES + 8)),
     };
-    Some((hard_state(bytes)?, told))
+    Some((hard_state(bytes)?, exposed_terms))
 }
 
 /// Encodes the membership.
@@ -139,7 +139,7 @@ pub fn membership_bytes(membership: &Membership) -> [u8; MEMBERSHIP_BYTES] {
 /// Decodes the membership from a whole vote. None if the vote predates stored memberships.
 #[must_use]
 pub fn membership(vote: &[u8]) -> Option<Membership> {
-    let bytes = vote.get(MEMBER_BYTES..LIVES_AT)?;
+    let bytes = vote.get(MEMBER_BYTES..INCARNATIONS_AT)?;
     let config = if bytes[4] == 1 { config_at(&bytes[5..]) } else { None };
     Some(Membership { disk: DiskId(word(bytes, 0)), config })
 }
@@ -253,12 +253,16 @@ mod tests {
             is_superseded: true,
         };
         hard.seen[31] = Incarnation(u32::MAX);
-        let told = ExposedTerms { first: Term(7), last: Term(u64::MAX) };
-        assert_eq!(member_state(&member_bytes(&hard, told)), Some((hard, told)));
+        let exposed_terms = ExposedTerms { first: Term(7), last: Term(u64::MAX) };
+        assert_eq!(member_state(&member_bytes(&hard, exposed_terms)), Some((hard, exposed_terms)));
         assert_eq!(hard_state(&hard_bytes(&hard)), Some(hard));
         assert_eq!(member_state(&[]), Some((HardState::default(), ExposedTerms::default())));
         assert_eq!(member_state(&[1; MEMBER_BYTES - 1]), None);
-        assert!(told.has(Term(8)) && !told.has(Term(6)) && !ExposedTerms::default().has(Term(0)));
+        assert!(
+            exposed_terms.has(Term(8))
+                && !exposed_terms.has(Term(6))
+                && !ExposedTerms::default().has(Term(0))
+        );
     }
 
     #[test]

@@ -6,12 +6,12 @@
 //!
 //! Inputs -> outputs: this node's state -> summaries; peers' summaries -> the checks below.
 //! Invariants: a summary names only a start and a disk that are in the vote file.
-//! Not here: old copies of a disk (lives.rs), other histories (history.rs), limits (versions.rs),
-//! scrubbing (verify/scrub.rs).
+//! Not here: old copies of a disk (incarnations.rs), other histories (history.rs), limits
+//! (versions.rs), scrubbing (verify/scrub.rs).
 //! Source: SAFETY 11, 15, 16.
 
 use crate::builds::READS_SUMMARIES;
-use crate::lives::Tokens;
+use crate::incarnations::Tokens;
 use crate::notes::Note;
 use crate::replicator::Replicator;
 use gavel_contract::{Lane, Peers, TailArchive, VoteStore};
@@ -131,7 +131,7 @@ impl Summaries {
         self.nodes(|_, it| it.says(fact))
     }
 
-    pub(crate) fn is_up(&mut self, node: NodeId) {
+    pub(crate) fn on_peer_up(&mut self, node: NodeId) {
         self.due.insert(node);
     }
 
@@ -205,7 +205,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             limits: self.versions.supported().limits.named().map(|(_, value)| value),
             scrubs_wanted,
             scrubs_done,
-            tokens: self.votes.lives.tokens(),
+            tokens: self.votes.incarnations.tokens(),
         }
     }
 
@@ -231,8 +231,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     fn hear_lease(&mut self, from: NodeId, summary: &Summary) {
         let (dialled, leases) = (self.dialled(), &mut self.summaries.leases_ns);
         leases[usize::from(from.0)] = (summary.lease_ns, summary.longest_lease_ns);
-        let told = dialled.iter().map(|node| leases[usize::from(node.0)]);
-        let longest_ns = told.map(|(own, heard)| own.max(heard)).max().unwrap_or(0);
+        let reported = dialled.iter().map(|node| leases[usize::from(node.0)]);
+        let longest_ns = reported.map(|(own, heard)| own.max(heard)).max().unwrap_or(0);
         if !planted!(self, OwnLeaseWaited) {
             self.step(Input::LongestLease(longest_ns));
         }

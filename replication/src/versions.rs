@@ -231,12 +231,12 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if self.raft.config().voters.len() == 1 {
             return self.step_down();
         }
-        let Ok(heir) = self.heir_for(None) else { return };
-        let has_rules = self.pings.pong(heir).is_some_and(|pong| pong.rules_next >= next);
-        let has_limits = self.summaries.saying(Fact::RaisesLimits).has(heir);
+        let Ok(successor) = self.successor_for(None) else { return };
+        let has_rules = self.pings.pong(successor).is_some_and(|pong| pong.rules_next >= next);
+        let has_limits = self.summaries.saying(Fact::RaisesLimits).has(successor);
         let gains = (for_rules && has_rules) || (for_limits && has_limits) || for_repair;
-        if gains && self.has_caught_up(heir) {
-            self.transfer(heir);
+        if gains && self.has_caught_up(successor) {
+            self.transfer(successor);
         }
     }
 }

@@ -5,9 +5,10 @@
 //! start is rewritten before any message is sent, because a torn write may have left only one copy.
 //! Not here: what waits for it (outbox.rs).
 
-use crate::lives::Lives;
+use crate::incarnations::Incarnations;
 use crate::state::{
-    ExposedTerms, LIVES_AT, MEMBER_BYTES, Membership, VOTE_BYTES, member_bytes, membership_bytes,
+    ExposedTerms, INCARNATIONS_AT, MEMBER_BYTES, Membership, VOTE_BYTES, member_bytes,
+    membership_bytes,
 };
 use gavel_contract::{StoreFault, VoteStore};
 use gavel_raft::{Config, ConfigAt, DiskId, DurablePoint, HardState, Incarnation, NodeSet};
@@ -40,9 +41,9 @@ pub(crate) struct Votes<V> {
     newest: DurablePoint,
     /// Nodes whose disks a snapshot's configuration replaces, unknown to the core.
     pub(crate) replaced: NodeSet,
-    pub(crate) lives: Lives,
-    /// The encoding of `lives` in the newest version.
-    written_lives: [u8; VOTE_BYTES - LIVES_AT],
+    pub(crate) incarnations: Incarnations,
+    /// The encoding of `incarnations` in the newest version.
+    written_incarnations: [u8; VOTE_BYTES - INCARNATIONS_AT],
     /// The first write that has this start's token and the disk's present name.
     identity_seq: u64,
 }
@@ -52,8 +53,8 @@ impl<V: VoteStore> Votes<V> {
     pub(crate) fn new(
         store: V,
         seq: u64,
-        (hard, told): (&HardState, ExposedTerms),
-        (membership, lives): (Membership, Lives),
+        (hard, exposed_terms): (&HardState, ExposedTerms),
+        (membership, incarnations): (Membership, Incarnations),
     ) -> Self {
         let newest = DurablePoint(0);
         let mut votes = Self {
@@ -65,11 +66,11 @@ impl<V: VoteStore> Votes<V> {
             membership,
             newest,
             replaced: NodeSet::EMPTY,
-            lives,
-            written_lives: [0; _],
+            incarnations,
+            written_incarnations: [0; _],
             identity_seq: seq + 1,
         };
-        votes.write(newest, hard, told);
+        votes.write(newest, hard, exposed_terms);
         votes
     }
 
@@ -95,20 +96,25 @@ impl<V: VoteStore> Votes<V> {
     }
 
     /// Writes a new name of the disk.
-    pub(crate) fn rename_disk(&mut self, disk: DiskId, hard: &HardState, told: ExposedTerms) {
+    pub(crate) fn rename_disk(
+        &mut self,
+        disk: DiskId,
+        hard: &HardState,
+        exposed_terms: ExposedTerms,
+    ) {
         (self.membership.disk, self.identity_seq) = (disk, self.seq + 1);
-        self.write_again(hard, told);
+        self.write_again(hard, exposed_terms);
     }
 
     /// True if more is known of the peers than the newest version says.
-    pub(crate) fn has_news_of_lives(&self) -> bool {
-        self.stored_lives() != self.written_lives
+    pub(crate) fn have_incarnations_changed(&self) -> bool {
+        self.stored_incarnations() != self.written_incarnations
     }
 
-    fn stored_lives(&self) -> [u8; VOTE_BYTES - LIVES_AT] {
+    fn stored_incarnations(&self) -> [u8; VOTE_BYTES - INCARNATIONS_AT] {
         let config = self.membership.config.map(|at| at.config).unwrap_or_default();
         let mut bytes = [0; _];
-        bytes.copy_from_slice(self.lives.stored(&config).as_bytes());
+        bytes.copy_from_slice(self.incarnations.stored(&config).as_bytes());
         bytes
     }
 
@@ -118,19 +124,24 @@ impl<V: VoteStore> Votes<V> {
     }
 
     /// Rewrites the newest hard state, because other data in the vote file has changed.
-    pub(crate) fn write_again(&mut self, hard: &HardState, told: ExposedTerms) {
-        self.write(self.newest, hard, told);
+    pub(crate) fn write_again(&mut self, hard: &HardState, exposed_terms: ExposedTerms) {
+        self.write(self.newest, hard, exposed_terms);
     }
 
     /// Writes a version, now or when the disk is done with the one before.
-    pub(crate) fn write(&mut self, point: DurablePoint, hard: &HardState, told: ExposedTerms) {
+    pub(crate) fn write(
+        &mut self,
+        point: DurablePoint,
+        hard: &HardState,
+        exposed_terms: ExposedTerms,
+    ) {
         self.newest = point;
         let mut bytes = [0; VOTE_BYTES];
         bytes[..MEMBER_BYTES]
-            .copy_from_slice(&member_bytes(&forgetting(*hard, self.replaced), told));
-        bytes[MEMBER_BYTES..LIVES_AT].copy_from_slice(&membership_bytes(&self.membership));
-        self.written_lives = self.stored_lives();
-        bytes[LIVES_AT..].copy_from_slice(&self.written_lives);
+            .copy_from_slice(&member_bytes(&forgetting(*hard, self.replaced), exposed_terms));
+        bytes[MEMBER_BYTES..INCARNATIONS_AT].copy_from_slice(&membership_bytes(&self.membership));
+        self.written_incarnations = self.stored_incarnations();
+        bytes[INCARNATIONS_AT..].copy_from_slice(&self.written_incarnations);
         self.next = Some((point, bytes));
         self.submit();
     }

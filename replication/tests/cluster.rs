@@ -12,8 +12,8 @@ const SEEDS: u64 = 12;
 
 /// The planted bugs that these tests find; the simulator finds the others.
 const BUGS: [Mutation; 11] = [
-    Mutation::SaysBeforeVote,
-    Mutation::SaysBeforeVoid,
+    Mutation::SendsBeforeVote,
+    Mutation::LeaseVoidedLate,
     Mutation::TailNotArchived,
     Mutation::TruncationNotAwaited,
     Mutation::FoundsAlone,
@@ -21,7 +21,7 @@ const BUGS: [Mutation; 11] = [
     Mutation::ServesTooFew,
     Mutation::MembersNotKept,
     Mutation::RuleBeforeCommit,
-    Mutation::ToldUnwritten,
+    Mutation::ExposureUnwritten,
     Mutation::OneCopyLess,
 ];
 
@@ -57,7 +57,7 @@ fn total(seen: &[Seen], of: impl Fn(&Seen) -> usize) -> usize {
 #[test]
 fn under_quorum_no_acknowledged_record_is_lost() {
     let seen = weather(AckRule::Quorum, Begins::Given);
-    assert!(total(&seen, |seen| seen.told) > 10_000, "clients were answered: {seen:?}");
+    assert!(total(&seen, |seen| seen.acknowledged) > 10_000, "clients were answered: {seen:?}");
     assert!(total(&seen, |seen| seen.leaders) > 2 * SEEDS as usize, "leaders changed: {seen:?}");
     assert_eq!(total(&seen, |seen| seen.orphans), 0);
     // SAFETY 15: nothing is lost with wiped disks and snapshot installs either.
@@ -68,7 +68,7 @@ fn under_quorum_no_acknowledged_record_is_lost() {
 #[test]
 fn nodes_without_a_log_found_one_cluster() {
     let seen = weather(AckRule::Quorum, Begins::Founding(None));
-    assert!(total(&seen, |seen| seen.told) > 10_000, "clients were answered: {seen:?}");
+    assert!(total(&seen, |seen| seen.acknowledged) > 10_000, "clients were answered: {seen:?}");
 }
 
 // The first order of a new cluster is as safe as any other.
@@ -86,13 +86,13 @@ fn a_new_cluster_outlives_its_founder() {
 #[test]
 fn a_single_nodes_log_becomes_the_start_of_the_clusters_log() {
     let seen = weather(AckRule::Quorum, Begins::Founding(Some(2)));
-    assert!(total(&seen, |seen| seen.told) > 10_000, "clients were answered: {seen:?}");
+    assert!(total(&seen, |seen| seen.acknowledged) > 10_000, "clients were answered: {seen:?}");
 }
 
 #[test]
 fn under_held_one_log_is_kept() {
     let seen = weather(AckRule::Held, Begins::Given);
-    assert!(total(&seen, |seen| seen.told) > 10_000, "clients were answered: {seen:?}");
+    assert!(total(&seen, |seen| seen.acknowledged) > 10_000, "clients were answered: {seen:?}");
 }
 
 // SAFETY 7: the loss is bounded, and lost records are archived before truncation.
@@ -109,7 +109,7 @@ fn under_local_what_is_lost_is_in_an_archive() {
 fn a_changed_rule_applies_from_its_record_on() {
     for rule in [AckRule::Quorum, AckRule::Local] {
         let seen = weather(rule, Begins::Changing);
-        assert!(total(&seen, |seen| seen.told) > 10_000, "clients were answered: {seen:?}");
+        assert!(total(&seen, |seen| seen.acknowledged) > 10_000, "clients were answered: {seen:?}");
         assert!(total(&seen, |seen| seen.rules) > 2 * SEEDS as usize, "rules changed: {seen:?}");
         assert!(total(&seen, |seen| seen.leaders) > 2 * SEEDS as usize, "leaders changed");
     }
@@ -129,7 +129,7 @@ fn is_found(mutation: Mutation) -> bool {
                 (AckRule::Quorum, Begins::Founding(None)),
                 (AckRule::Quorum, Begins::Founding(Some(3))),
             ],
-            Mutation::RuleBeforeCommit | Mutation::ToldUnwritten | Mutation::OneCopyLess => {
+            Mutation::RuleBeforeCommit | Mutation::ExposureUnwritten | Mutation::OneCopyLess => {
                 [(AckRule::Quorum, Begins::Changing), (AckRule::Local, Begins::Changing)]
             }
             _ => [(AckRule::Local, Begins::Given), (AckRule::Quorum, Begins::Given)],

@@ -27,4 +27,6 @@ pub enum Mutation {
     SessionsNotSaved,
     /// A write does not wait for the clients that cache its key.
     HoldsIgnored,
+    /// A read is answered before its read index is applied.
+    ReadsBeforeApplied,
 }

@@ -257,8 +257,8 @@ impl Checker {
             return Ok(());
         }
         let term = host.raft.term();
-        let reign = (host.raft.hard_state().generation, term);
-        let leader = *self.leaders.entry(reign).or_insert(id);
+        let leadership = (host.raft.hard_state().generation, term);
+        let leader = *self.leaders.entry(leadership).or_insert(id);
         if leader != id {
             return fail("election safety", format!("nodes {leader} and {id} lead in term {term}"));
         }

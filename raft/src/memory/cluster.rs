@@ -206,7 +206,7 @@ impl Cluster {
         let mut speakers = NodeSet::EMPTY;
         for slot in self.slots.values() {
             let now = slot.clock.read(self.now);
-            let until = slot.host.as_ref().and_then(|host| host.raft.speaks_until());
+            let until = slot.host.as_ref().and_then(|host| host.raft.serves_until());
             if until.is_some_and(|until| !now.is_past(until)) {
                 speakers.insert(slot.options.id);
             }

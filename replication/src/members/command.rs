@@ -82,7 +82,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if let Some(node) = others.iter().find(|node| !self.members.sync.has_report(*node)) {
             return Err(MemberRefusal::OldBuild(node));
         }
-        if !self.may_edit_roster() || self.heir.is_some() || !self.is_complete() {
+        if !self.may_edit_roster() || self.successor.is_some() || !self.is_complete() {
             return Err(MemberRefusal::Busy);
         }
         let config = self.raft.config();

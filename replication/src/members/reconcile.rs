@@ -69,7 +69,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             Step::AddWitness(_) => change.witnesses = node,
             Step::Remove => change.remove = node,
             Step::Finish => return self.finish(entry),
-            Step::HandOver => return self.heir_for(None).map_or((), |heir| self.transfer(heir)),
+            Step::HandOver => {
+                return self.successor_for(None).map_or((), |successor| self.transfer(successor));
+            }
         }
         self.step(Input::Change(&change));
     }

@@ -116,7 +116,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             return;
         }
         self.verify.repair.waited += 1;
-        if self.verify.repair.waited <= 2 || self.heir.is_some() {
+        if self.verify.repair.waited <= 2 || self.successor.is_some() {
             return;
         }
         if self.raft.role() == Role::Leader {

@@ -16,7 +16,7 @@ pub(super) struct Files {
     kept: Vec<u64>,
     /// Records up to here are gone from the log.
     base: u64,
-    told: (u64, u64),
+    announced: (u64, u64),
     /// The last snapshot that this process served to a peer.
     handed: u64,
     /// The bytes received so far of another node's snapshot.
@@ -64,8 +64,9 @@ impl Files {
             }
         }
         let now = (self.kept.last().copied().unwrap_or(0), self.base);
-        if now != self.told && now.0 > 0 && now.0 <= log.len() as u64 && links.news.has_room(3) {
-            self.told = now;
+        if now != self.announced && now.0 > 0 && now.0 <= log.len() as u64 && links.news.has_room(3)
+        {
+            self.announced = now;
             let (snapshot, base) = (mark(log, now.0), mark(log, now.1));
             links.news.push(SnapshotNews::Kept { snapshot, base });
         }
@@ -122,7 +123,7 @@ impl Files {
     }
 
     /// Resets the state that does not survive a restart.
-    pub(super) fn forget_told(&mut self) {
-        (self.told, self.handed) = ((0, 0), 0);
+    pub(super) fn forget_announced(&mut self) {
+        (self.announced, self.handed) = ((0, 0), 0);
     }
 }

@@ -30,7 +30,7 @@ const RULE_EVERY_TURNS: u64 = 2_000;
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Seen {
     pub(crate) leaders: usize,
-    pub(crate) told: usize,
+    pub(crate) acknowledged: usize,
     pub(crate) cuts: u64,
     pub(crate) orphans: usize,
     /// Installed snapshots.
@@ -60,7 +60,7 @@ pub(crate) struct World {
     committed: Vec<LogRecord>,
     looked_at: [usize; 4],
     leaders: BTreeMap<Term, usize>,
-    told: Vec<Acknowledged>,
+    acknowledged: Vec<Acknowledged>,
     /// When each active fault ends.
     mends: Vec<(u64, Mend)>,
     /// For each node, the time until which it is paused.
@@ -109,7 +109,7 @@ impl World {
             committed,
             looked_at: [0; 4],
             leaders: BTreeMap::new(),
-            told: Vec::new(),
+            acknowledged: Vec::new(),
             mends: Vec::new(),
             stands: [0; 4],
             cuts: 0,
@@ -147,10 +147,11 @@ impl World {
             self.turn(0)?;
         }
         self.judge()?;
-        let orphans = self.told.iter().filter(|told| !self.has(&told.record)).count();
+        let orphans =
+            self.acknowledged.iter().filter(|acknowledged| !self.has(&acknowledged.record)).count();
         Ok(Seen {
             leaders: self.leaders.len(),
-            told: self.told.len(),
+            acknowledged: self.acknowledged.len(),
             cuts: self.cuts,
             orphans,
             restored: self.restored,
@@ -161,19 +162,19 @@ impl World {
 
     /// Runs a new cluster until it answers its first client. Then the node that did dies for good.
     pub(crate) fn outlives_its_founder(mut self) -> Verdict {
-        let founder = self.until_told()?;
+        let founder = self.until_acknowledged()?;
         self.crash(founder, u64::MAX);
-        self.until_told().map(|_| ())
+        self.until_acknowledged().map(|_| ())
     }
 
     /// Asks a leader with a valid lease for a read, while no time passes for it and no peer runs,
     /// as after a pause that its clocks did not count. Then the peers run again.
     pub(crate) fn confirms_a_read(mut self) -> Verdict {
-        let leader = self.until_told()?;
+        let leader = self.until_acknowledged()?;
         let node = &mut self.nodes[leader - 1];
         let reads = node.process.as_ref().expect("it leads").replicator.read_index();
         let ticket = reads.ask();
-        (0..100).for_each(|_| _ = node.cycle(&self.net, 0, &mut self.told));
+        (0..100).for_each(|_| _ = node.cycle(&self.net, 0, &mut self.acknowledged));
         if reads.poll(ticket).is_some() {
             return Err("a read was answered without a word from a peer".to_owned());
         }
@@ -188,9 +189,9 @@ impl World {
     }
 
     /// Runs until one more client is answered. Returns the node that holds the lease.
-    fn until_told(&mut self) -> Result<usize, String> {
-        let (begins, told) = (self.net.now.get(), self.told.len());
-        while self.told.len() == told {
+    fn until_acknowledged(&mut self) -> Result<usize, String> {
+        let (begins, acknowledged) = (self.net.now.get(), self.acknowledged.len());
+        while self.acknowledged.len() == acknowledged {
             if self.net.now.get() > begins + CALM_NS {
                 return Err(format!("no client is answered: {}", self.state()));
             }
@@ -318,8 +319,8 @@ impl World {
             return Ok(());
         }
         let node = &mut self.nodes[id - 1];
-        let (told, restored) = (self.told.len(), node.restored());
-        let goes_on = node.cycle(&self.net, rate, &mut self.told);
+        let (acknowledged, restored) = (self.acknowledged.len(), node.restored());
+        let goes_on = node.cycle(&self.net, rate, &mut self.acknowledged);
         self.restored += node.restored() - restored;
         if let Some(broken) = node.broken.take() {
             return Err(format!("node {id}: {broken}"));
@@ -331,11 +332,15 @@ impl World {
         // SAFETY 6: an acknowledged record is on as many disks as the rule asks for. Not checked
         // after a wipe, which may directly follow the write.
         if self.wiped == 0 {
-            let copies = |told: &Acknowledged| {
-                self.nodes.iter().filter(|node| node.keeps(&told.record)).count()
+            let copies = |acknowledged: &Acknowledged| {
+                self.nodes.iter().filter(|node| node.keeps(&acknowledged.record)).count()
             };
-            if let Some(told) = self.told[told..].iter().find(|told| copies(told) < told.disks) {
-                let (index, found, disks) = (told.record.stamp.index, copies(told), told.disks);
+            if let Some(acknowledged) = self.acknowledged[acknowledged..]
+                .iter()
+                .find(|acknowledged| copies(acknowledged) < acknowledged.disks)
+            {
+                let (index, found, disks) =
+                    (acknowledged.record.stamp.index, copies(acknowledged), acknowledged.disks);
                 return Err(format!("record {index} was told, and is on {found} of {disks} disks"));
             }
         }
@@ -396,7 +401,7 @@ impl World {
         if !self.nodes[0].log.starts_with(&self.committed) {
             return Err("something committed is lost".to_owned());
         }
-        for Acknowledged { record, exposed, met, promise, .. } in &self.told {
+        for Acknowledged { record, exposed, met, promise, .. } in &self.acknowledged {
             let index = record.stamp.index;
             let bound = if *promise == AckRule::Local { BOUNDS.records } else { 0 };
             if *exposed > bound {

@@ -114,7 +114,7 @@ struct Disk {
     generation: u32,
     /// The commit index stored in the log's blocks.
     commit: Index,
-    lives: u32,
+    incarnations: u32,
     /// The disk id; 1 for all members of a preconfigured cluster.
     name: u32,
     files: Files,
@@ -140,7 +140,7 @@ pub(super) struct Process {
     /// A pending truncation to a snapshot: its last record and the log's new generation.
     turns: Option<(Stamp, u32)>,
     /// The last record of this term that was acknowledged to clients.
-    told: u64,
+    acknowledged: u64,
 }
 
 #[derive(Debug)]
@@ -276,8 +276,8 @@ impl Node {
 
     #[expect(clippy::too_many_lines, reason = "the steps of a start, in their order")]
     pub(super) fn start(&mut self, net: &Rc<Net>) {
-        self.disk.lives += 1;
-        self.disk.files.forget_told();
+        self.disk.incarnations += 1;
+        self.disk.files.forget_announced();
         let last = Index(self.log.len() as u64);
         let at = LogPosition { generation: self.disk.generation, index: last };
         let (stamped, records) = ring();
@@ -314,7 +314,7 @@ impl Node {
             vote: &vote,
             vote_seq,
             disk: self.disk_name(),
-            incarnation: Incarnation(self.disk.lives),
+            incarnation: Incarnation(self.disk.incarnations),
             log_generation: self.disk.generation,
             snapshot: self.disk.files.newest(&self.log),
             snapshot_time: Nanos(0),
@@ -362,7 +362,7 @@ impl Node {
             files,
             operator,
             turns: None,
-            told: 0,
+            acknowledged: 0,
         });
         self.stopped_at = None;
     }
@@ -398,7 +398,12 @@ impl Node {
     }
 
     /// Runs one cycle of all agents. False if the process must restart.
-    pub(super) fn cycle(&mut self, net: &Net, rate: u64, told: &mut Vec<Acknowledged>) -> bool {
+    pub(super) fn cycle(
+        &mut self,
+        net: &Net,
+        rate: u64,
+        acknowledged: &mut Vec<Acknowledged>,
+    ) -> bool {
         let mono = self.stopped_at.take().unwrap_or_else(|| net.clocks(self.id).boot);
         let Some(process) = &mut self.process else { return true };
         process.replicator.duty_cycle(Now { mono, utc: Nanos(0) });
@@ -409,7 +414,7 @@ impl Node {
         self.supply();
         self.keep();
         self.execute();
-        self.speak(net, told);
+        self.speak(net, acknowledged);
         true
     }
 
@@ -431,7 +436,7 @@ impl Node {
                 Some(FromReplicator::Lead { term }) => {
                     assert!(process.leads.is_none(), "a term ends before the next begins");
                     process.leads = Some(term);
-                    process.told = self.log.len() as u64;
+                    process.acknowledged = self.log.len() as u64;
                 }
                 Some(FromReplicator::Propose(command)) => {
                     let term = process.leads.expect("who proposes leads");
@@ -546,7 +551,7 @@ impl Node {
     }
 
     /// Runs the simulated egress, which acknowledges released records.
-    fn speak(&mut self, net: &Net, told: &mut Vec<Acknowledged>) {
+    fn speak(&mut self, net: &Net, acknowledged: &mut Vec<Acknowledged>) {
         let may_speak = self.holds_lease(net);
         let Some(process) = &mut self.process else { return };
         process.standings.iter_mut().for_each(|standings| while standings.pop().is_some() {});
@@ -560,10 +565,10 @@ impl Node {
         // A rule applies from its record on. Earlier records are on a majority's disks by then, and
         // may be released even if the previous rule asked for more copies.
         let mut rules = vec![CopyRuleAt { index: Index(0), rule: self.rule.into() }];
-        if process.told < until && self.rule_changes {
+        if process.acknowledged < until && self.rule_changes {
             rules.extend(self.log.iter().filter_map(rule_of));
         }
-        for index in process.told + 1..=until {
+        for index in process.acknowledged + 1..=until {
             let after = rules.partition_point(|at| at.index.0 <= index);
             let (rule, is_last) = (rules[after - 1].rule, after == rules.len());
             let disks = rule.durable.among(3);
@@ -572,7 +577,7 @@ impl Node {
                 index if index <= held => AckRule::Held,
                 _ => AckRule::Local,
             };
-            told.push(Acknowledged {
+            acknowledged.push(Acknowledged {
                 record: self.log[index as usize - 1],
                 met,
                 exposed: if index > held { index.saturating_sub(commit) } else { 0 },
@@ -580,6 +585,6 @@ impl Node {
                 disks: if is_last || rules[after].index.0 > commit { disks } else { disks.min(2) },
             });
         }
-        process.told = process.told.max(until);
+        process.acknowledged = process.acknowledged.max(until);
     }
 }

@@ -92,7 +92,8 @@ impl Reads {
         for batch in self.batches.iter_mut().take_while(|batch| batch.ticket <= answered) {
             batch.index.get_or_insert(index);
         }
-        let is_current = |batch: &mut Batch| batch.index.is_some_and(|index| index <= applied);
+        let is_hasty = planted!(log.machine().store, ReadsBeforeApplied);
+        let is_current = |it: &mut Batch| it.index.is_some_and(|at| at <= applied || is_hasty);
         while let Some(batch) = self.batches.pop_front_if(is_current) {
             for read in batch.reads {
                 if work < KEYS_PER_POLL && out.outlet.has_room(read.caller.channel) {

@@ -230,7 +230,7 @@ impl Node {
     /// True if it may speak at this instant, by its own clocks.
     #[must_use]
     pub fn may_speak(&self, now: Nanos) -> bool {
-        let until = self.host.as_ref().and_then(|host| host.raft.speaks_until());
+        let until = self.host.as_ref().and_then(|host| host.raft.serves_until());
         until.is_some_and(|until| !self.clocks.read(now).is_past(until))
     }
 

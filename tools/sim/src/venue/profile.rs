@@ -114,15 +114,15 @@ const fn bug(name: &'static str, profile: &'static str, mutation: Mutation) -> B
 
 /// All of them.
 pub const BUGS: &[Bug] = &[
-    bug("sends-before-vote", "venue-quorum", Mutation::SaysBeforeVote),
-    bug("lease-voided-late", "venue-quorum", Mutation::SaysBeforeVoid),
+    bug("sends-before-vote", "venue-quorum", Mutation::SendsBeforeVote),
+    bug("lease-voided-late", "venue-quorum", Mutation::LeaseVoidedLate),
     bug("founds-alone", "venue-quorum", Mutation::FoundsAlone),
     bug("serves-alone", "venue-quorum", Mutation::ServesAlone),
     bug("members-not-kept", "venue-quorum", Mutation::MembersNotKept),
     bug("one-copy-less", "venue-quorum", Mutation::OneCopyLess),
     bug("cut-without-archive", "venue-local", Mutation::TailNotArchived),
     bug("rule-before-commit", "venue-local", Mutation::RuleBeforeCommit),
-    bug("exposure-unwritten", "venue-local", Mutation::ToldUnwritten),
+    bug("exposure-unwritten", "venue-local", Mutation::ExposureUnwritten),
     bug("starts-inherited", "venue-five", Mutation::StartsInherited),
     bug("executor-trusted", "venue-diverge", Mutation::ExecutorTrusted),
     bug("minority-trusted", "venue-diverge", Mutation::MinorityTrusted),
@@ -146,7 +146,7 @@ pub const BUGS: &[Bug] = &[
     bug("peers-forgotten", "venue-hardware", Mutation::PeersForgotten),
     bug("old-copy-stays-barred", "venue-hardware", Mutation::OldCopyStaysBarred),
     bug("transfer-unheld", "venue-hardware", Mutation::TransferUnheld),
-    bug("commit-untold", "venue-hardware", Mutation::CommitUntold),
+    bug("commit-untold", "venue-hardware", Mutation::CommitUnreported),
     bug("never-scrubs", "venue-hardware", Mutation::NeverScrubs),
     bug("terms-reused", "venue-restore", Mutation::TermsReused),
     bug("older-history-serves", "venue-restore", Mutation::OlderServes),

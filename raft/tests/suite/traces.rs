@@ -1,13 +1,13 @@
 //! Random traces over in-memory clusters: the invariants hold, and the cluster recovers afterwards.
 
-use crate::trace::{Trace, kind_of};
+use gavel_raft::memory::Trace;
 
 fn run(seeds: std::ops::Range<u64>, events: u64) {
     let mut reads = 0;
     for seed in seeds {
         let mut trace = Trace::new(seed, None);
         if let Err(violation) = trace.run(events) {
-            panic!("seed {seed}, {:?}: {violation}", kind_of(seed));
+            panic!("seed {seed}: {violation}");
         }
         if let Err(why) = trace.recover() {
             panic!("seed {seed}: {why}");

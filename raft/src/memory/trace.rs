@@ -1,28 +1,31 @@
 //! Random traces: a seed chooses a sequence of legal events for a cluster.
 
-use gavel_raft::memory::{Cluster, Disk, Violation};
-use gavel_raft::{
+use super::{Cluster, Disk, Violation};
+use crate::{
     Change, Config, DiskId, Incarnation, Input, Mutation, NodeSet, Options, ReadKind, Role,
 };
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
 use gavel_types::{Index, NodeId, Random};
 
 const DISK: DiskId = DiskId(1);
-pub(crate) const MS: u64 = 1_000_000;
+pub(super) const MS: u64 = 1_000_000;
 
 /// The cluster shape and features of a trace.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Kind {
+pub(super) struct Kind {
     voters: u8,
     learners: u8,
     witnesses: u8,
-    pub(crate) changes: bool,
+    pub(super) changes: bool,
     wipes: u64,
     pre_vote: bool,
     check_quorum: bool,
 }
 
 /// Chooses the kind of trace by seed, cycling through all kinds.
-pub(crate) fn kind_of(seed: u64) -> Kind {
+fn kind_of(seed: u64) -> Kind {
     let plain = Kind {
         voters: 3,
         learners: 0,
@@ -43,18 +46,21 @@ pub(crate) fn kind_of(seed: u64) -> Kind {
     }
 }
 
-pub(crate) struct Trace {
-    pub(crate) cluster: Cluster,
-    pub(crate) draw: Random,
-    pub(crate) kind: Kind,
+/// A cluster that a seed drives through random events. Its checkers run after each.
+#[derive(Debug)]
+pub struct Trace {
+    pub(super) cluster: Cluster,
+    pub(super) draw: Random,
+    pub(super) kind: Kind,
     wipes_left: u64,
     next_read: u64,
     next_disk: u32,
-    pub(crate) reads_answered: u64,
+    pub reads_answered: u64,
 }
 
 impl Trace {
-    pub(crate) fn new(seed: u64, planted: Option<Mutation>) -> Self {
+    #[must_use]
+    pub fn new(seed: u64, planted: Option<Mutation>) -> Self {
         let kind = kind_of(seed);
         let mut draw = Random::new(seed);
         let all: Vec<u8> = (1..=kind.voters + kind.witnesses + kind.learners).collect();
@@ -77,7 +83,7 @@ impl Trace {
             options.window.appends = 1 + draw.modulo(4) as usize;
             let founding = if all.contains(&id) { config } else { Config::default() };
             cluster.add(options, Disk::new(DISK, founding));
-            let slot = cluster.slots.get_mut(&NodeId(id)).unwrap();
+            let slot = cluster.slots.get_mut(&NodeId(id)).expect("the node is part of the trace");
             slot.clock.drift_ppm = draw.modulo(1_999) as i64 - 999;
             slot.clock.boot_ns = draw.modulo(1_000 * MS);
         }
@@ -85,7 +91,7 @@ impl Trace {
         Self { cluster, draw, kind, wipes_left, next_read: 0, next_disk: 1, reads_answered: 0 }
     }
 
-    pub(crate) fn node(&mut self) -> NodeId {
+    pub(super) fn node(&mut self) -> NodeId {
         NodeId(1 + self.draw.modulo(self.cluster.slots.len() as u64) as u8)
     }
 
@@ -95,7 +101,10 @@ impl Trace {
     }
 
     /// Runs `events` events, or until an invariant is violated.
-    pub(crate) fn run(&mut self, events: u64) -> Result<(), Violation> {
+    ///
+    /// # Errors
+    /// The first violation.
+    pub fn run(&mut self, events: u64) -> Result<(), Violation> {
         for event in 0..events {
             self.event();
             if event % 16 == 0 {
@@ -113,7 +122,7 @@ impl Trace {
             return self.coup();
         }
         if self.draw.modulo(150) == 0 {
-            return self.tale();
+            return self.scenario();
         }
         if self.draw.modulo(100) == 0 {
             return self.calm();
@@ -194,13 +203,13 @@ impl Trace {
         self.read_at(node);
     }
 
-    pub(crate) fn read_at(&mut self, node: NodeId) {
+    pub(super) fn read_at(&mut self, node: NodeId) {
         let kind = if self.draw.modulo(2) == 0 { ReadKind::Lease } else { ReadKind::Index };
         self.next_read += 1;
         let context = self.next_read;
         self.cluster.checker.asked(node, context);
         self.cluster.step(node, Input::Read { context, kind });
-        let answered = |host: &&gavel_raft::memory::Host| {
+        let answered = |host: &&super::Host| {
             host.reads.iter().filter(|read| read.index.is_some()).count() as u64
         };
         self.reads_answered =
@@ -209,7 +218,9 @@ impl Trace {
 
     fn process(&mut self) {
         let node = if self.draw.modulo(3) == 0 { self.leader_or_any() } else { self.node() };
-        let Some(host) = self.cluster.slots.get_mut(&node).unwrap().host.as_mut() else {
+        let Some(host) =
+            self.cluster.slots.get_mut(&node).expect("the node is part of the trace").host.as_mut()
+        else {
             return self.restart(node);
         };
         // Some pending writes may have reached the disk.
@@ -224,8 +235,8 @@ impl Trace {
         if self.wipes_left > 0 && self.draw.modulo(2) == 0 {
             self.wipes_left -= 1;
             self.next_disk += 1;
-            let slot = self.cluster.slots.get_mut(&node).unwrap();
-            let founding = slot.disk.as_ref().unwrap().founding;
+            let slot = self.cluster.slots.get_mut(&node).expect("the node is part of the trace");
+            let founding = slot.disk.as_ref().expect("the node is part of the trace").founding;
             slot.disk = Some(Disk::new(DiskId(self.next_disk), founding));
             self.cluster.checker.disk_replaced(node);
         }
@@ -256,7 +267,7 @@ impl Trace {
     }
 
     /// Messages arrive in order for a while.
-    pub(crate) fn flow(&mut self, messages: u64) {
+    pub(super) fn flow(&mut self, messages: u64) {
         for _ in 0..messages {
             if !self.cluster.wire.is_empty() {
                 self.cluster.deliver(0);
@@ -265,7 +276,7 @@ impl Trace {
     }
 
     /// Runs without faults for a while.
-    pub(crate) fn calm(&mut self) {
+    pub(super) fn calm(&mut self) {
         self.cluster.cuts.clear();
         for id in self.cluster.slots.keys().copied().collect::<Vec<_>>() {
             self.cluster.start(id);
@@ -290,7 +301,8 @@ impl Trace {
             self.cluster.slots.keys().copied().filter(|id| *id != leader).collect();
         // One node is not notified, and keeps following the old leader.
         let deaf = self.node();
-        let life = self.cluster.host(leader).unwrap().disk.incarnation;
+        let life =
+            self.cluster.host(leader).expect("the node is part of the trace").disk.incarnation;
         if self.draw.modulo(2) == 0 {
             for id in &others {
                 self.cluster.cuts.push((leader, *id));
@@ -362,7 +374,7 @@ impl Trace {
         }
     }
 
-    pub(crate) fn change(&mut self, leader: NodeId, node: NodeId) {
+    pub(super) fn change(&mut self, leader: NodeId, node: NodeId) {
         let mut change = Change::default();
         change.disks[usize::from(node.0)] = DISK;
         let set = match self.draw.modulo(4) {
@@ -385,7 +397,7 @@ impl Trace {
     }
 
     /// A leader is asked to add or remove one node.
-    pub(crate) fn change_one(&mut self, leader: NodeId, node: NodeId, adds: bool) {
+    pub(super) fn change_one(&mut self, leader: NodeId, node: NodeId, adds: bool) {
         let mut change = Change::default();
         change.disks[usize::from(node.0)] = DISK;
         let set = if adds { &mut change.voters } else { &mut change.remove };
@@ -394,7 +406,10 @@ impl Trace {
     }
 
     /// Ends all faults, and checks that the cluster commits a new entry on all replicas.
-    pub(crate) fn recover(&mut self) -> Result<(), String> {
+    ///
+    /// # Errors
+    /// The state of each node, if the cluster does not recover.
+    pub fn recover(&mut self) -> Result<(), String> {
         self.cluster.cuts.clear();
         for id in self.cluster.slots.keys().copied().collect::<Vec<_>>() {
             self.cluster.start(id);
@@ -435,7 +450,7 @@ impl Trace {
             && leader.raft.commit() == last
             && leader.entries.len() > 1
             && config.replicas().iter().all(|node| {
-                let host = self.cluster.host(node).unwrap();
+                let host = self.cluster.host(node).expect("the node is part of the trace");
                 let is_member = config.disk_of(node) == host.disk.id;
                 let is_barred = leader.raft.hard_state().barred.has(node);
                 !is_member || is_barred || host.raft.commit() == last

@@ -139,7 +139,7 @@ fn look(state: &mut State, node: usize) -> Result<(), &'static str> {
         }
     }
     let speaks = |host: &&Host| {
-        host.raft.speaks_until().is_some_and(|until| !Small::now(state.step).is_past(until))
+        host.raft.serves_until().is_some_and(|until| !Small::now(state.step).is_past(until))
     };
     if state.hosts.iter().filter(speaks).count() > 1 {
         return Err("lease exclusion");

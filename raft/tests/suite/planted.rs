@@ -2,9 +2,8 @@
 //!
 //! A trace that ends in a failed assertion of the core does not count.
 
-use crate::trace::Trace;
 use gavel_raft::Mutation;
-use gavel_raft::memory::Violation;
+use gavel_raft::memory::{Trace, Violation};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// Most seeds that are tried for one bug.
@@ -26,7 +25,6 @@ fn hunt(mutation: Mutation) -> Option<(u64, Violation)> {
 
 #[test]
 fn every_planted_bug_is_found_by_a_checker() {
-    std::panic::set_hook(Box::new(|_| {}));
     let mut missed = Vec::new();
     println!("{:<20} {:>5}  {:<24} said", "planted", "seeds", "checker");
     for mutation in Mutation::ALL {
@@ -41,6 +39,5 @@ fn every_planted_bug_is_found_by_a_checker() {
             }
         }
     }
-    let _ = std::panic::take_hook();
     assert!(missed.is_empty(), "not found: {missed:?}");
 }

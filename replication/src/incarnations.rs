@@ -1,8 +1,8 @@
 //! Recognises a member whose directory was put back to an older copy, or lost a confirmed write.
 //!
-//! Each start of a node draws a token, and its vote file keeps the last [`LIVES_KEPT`]. Each peer
-//! keeps, in its own vote file, the newest start and token that it has seen of that node, and how
-//! far that node's log was committed and durable. An old copy shows in one of three ways:
+//! Each start of a node draws a token, and its vote file keeps the last [`INCARNATIONS_KEPT`]. Each
+//! peer keeps, in its own vote file, the newest start and token that it has seen of that node, and
+//! how far that node's log was committed and durable. An old copy shows in one of three ways:
 //!
 //! | the node reports | the copy is from |
 //! |---|---|
@@ -15,8 +15,8 @@
 //!
 //! Inputs -> outputs: peers' summaries -> barred nodes, a new name for this node's disk.
 //! Invariants: a peer of which a token is known takes part in no election before it is checked.
-//! Limits: [`LIVES_KEPT`], [`WRITE_EVERY_NS`]. A copy that is newer than all that a peer has seen
-//! cannot be recognised by that peer.
+//! Limits: [`INCARNATIONS_KEPT`], [`WRITE_EVERY_NS`]. A copy that is newer than all that a peer has
+//! seen cannot be recognised by that peer.
 //! Source: SAFETY 15.
 
 use crate::builds::READS_SUMMARIES;
@@ -30,7 +30,7 @@ use zerocopy::little_endian::{U16, U32};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout};
 
 /// Starts whose tokens a node keeps.
-const LIVES_KEPT: usize = 16;
+const INCARNATIONS_KEPT: usize = 16;
 
 /// Minimum time between two vote file writes that only record peers' progress.
 const WRITE_EVERY_NS: u64 = 1_000_000_000;
@@ -44,7 +44,7 @@ const SILENT: u16 = 1;
 const FIRST_DRAWN: u32 = 1_024;
 
 /// The tokens of a node's recent starts, indexed by incarnation modulo the length.
-pub(crate) type Tokens = [u16; LIVES_KEPT];
+pub(crate) type Tokens = [u16; INCARNATIONS_KEPT];
 
 /// Derives a disk id from a random number.
 #[must_use]
@@ -65,9 +65,9 @@ struct Known {
 /// The part of the vote file after the membership. Older builds neither read nor keep it.
 #[derive(Clone, Copy, FromBytes, IntoBytes, Immutable, KnownLayout)]
 #[repr(C)]
-pub(crate) struct StoredLives {
+pub(crate) struct StoredIncarnations {
     incarnation: U32,
-    tokens: [U16; LIVES_KEPT],
+    tokens: [U16; INCARNATIONS_KEPT],
     /// The nodes of `peers`, by rising id. Their disks are those of the vote's configuration.
     nodes: U32,
     peers: [StoredPeer; MEMBERS_MAX - 1],
@@ -84,7 +84,7 @@ pub(crate) struct StoredPeer {
 
 /// This node's tokens, and what it knows of its peers' disks.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Lives {
+pub(crate) struct Incarnations {
     incarnation: u32,
     tokens: Tokens,
     known: [Known; NODES_MAX],
@@ -92,32 +92,34 @@ pub(crate) struct Lives {
     random: u64,
 }
 
-impl Lives {
+impl Incarnations {
     /// Draws the token for a new start. `stored` is what the previous process wrote under this
     /// configuration, if anything.
     pub(crate) fn begin(stored: &[u8], config: &Config, life: Incarnation, seed: u64) -> Self {
         let random = mix(seed);
         let known = [Known::default(); NODES_MAX];
-        let mut lives = Self { incarnation: life.0, tokens: [UNKNOWN; LIVES_KEPT], known, random };
-        if let Ok((stored, _)) = StoredLives::ref_from_prefix(stored) {
-            lives.tokens = stored.tokens.map(U16::get);
-            let silent = (stored.incarnation.get().saturating_add(1)..life.0).take(LIVES_KEPT);
-            silent.for_each(|life| lives.tokens[life as usize % LIVES_KEPT] = SILENT);
+        let mut incarnations =
+            Self { incarnation: life.0, tokens: [UNKNOWN; INCARNATIONS_KEPT], known, random };
+        if let Ok((stored, _)) = StoredIncarnations::ref_from_prefix(stored) {
+            incarnations.tokens = stored.tokens.map(U16::get);
+            let silent =
+                (stored.incarnation.get().saturating_add(1)..life.0).take(INCARNATIONS_KEPT);
+            silent.for_each(|life| incarnations.tokens[life as usize % INCARNATIONS_KEPT] = SILENT);
             let nodes = gavel_raft::NodeSet::from_word(stored.nodes.get());
             for (node, peer) in nodes.iter().zip(&stored.peers) {
                 let kept = peer.kept.iter().rev().fold(0, |all, byte| all << 8 | u64::from(*byte));
                 let (life, token) = (peer.life.get(), peer.token.get());
-                lives.known[usize::from(node.0)] =
+                incarnations.known[usize::from(node.0)] =
                     Known { disk: config.disk_of(node), life, token, kept: Index(kept) };
             }
         }
-        lives.tokens[life.0 as usize % LIVES_KEPT] = (random as u16).max(SILENT + 1);
-        lives
+        incarnations.tokens[life.0 as usize % INCARNATIONS_KEPT] = (random as u16).max(SILENT + 1);
+        incarnations
     }
 
     /// Encodes the tokens and peer data for a vote file with this configuration.
-    pub(crate) fn stored(&self, config: &Config) -> StoredLives {
-        let mut stored = StoredLives::new_zeroed();
+    pub(crate) fn stored(&self, config: &Config) -> StoredIncarnations {
+        let mut stored = StoredIncarnations::new_zeroed();
         (stored.incarnation, stored.tokens) = (self.incarnation.into(), self.tokens.map(U16::new));
         let known = config.members().iter().map(|it| (it, self.of(it, config.disk_of(it))));
         let known = known.filter_map(|(node, known)| Some((node, known?)));
@@ -147,9 +149,9 @@ impl Lives {
     fn is_old_copy(&self, node: NodeId, summary: &Summary) -> bool {
         let Some(known) = self.of(node, DiskId(summary.disk)) else { return false };
         let starts_since = (summary.incarnation as u16).wrapping_sub(known.life) as i16;
-        let token = summary.tokens[usize::from(known.life) % LIVES_KEPT];
+        let token = summary.tokens[usize::from(known.life) % INCARNATIONS_KEPT];
         let is_other_life =
-            starts_since < LIVES_KEPT as i16 && token != known.token && token != UNKNOWN;
+            starts_since < INCARNATIONS_KEPT as i16 && token != known.token && token != UNKNOWN;
         starts_since < 0 || is_other_life || summary.held < known.kept.0
     }
 
@@ -158,7 +160,7 @@ impl Lives {
         let (disk, life) = (DiskId(summary.disk), summary.incarnation as u16);
         let before = self.of(node, disk).copied();
         let kept = before.map_or(Index(0), |it| it.kept).max(Index(summary.kept));
-        let token = summary.tokens[usize::from(life) % LIVES_KEPT];
+        let token = summary.tokens[usize::from(life) % INCARNATIONS_KEPT];
         self.known[usize::from(node.0)] = Known { disk, life, token, kept };
         before.is_none_or(|it| it.life != life)
     }
@@ -178,7 +180,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// True if an election message must be ignored, because its sender's process has not sent a
     /// summary yet.
     pub(crate) fn is_unchecked(&self, msg: &Message) -> bool {
-        self.votes.lives.of(msg.from, msg.disk).is_some()
+        self.votes.incarnations.of(msg.from, msg.disk).is_some()
             && self.summaries.of(msg.from).is_none_or(|it| it.incarnation != msg.incarnation.0)
             && !self.builds.older_than(READS_SUMMARIES).has(msg.from)
     }
@@ -190,12 +192,12 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             return;
         }
         let is_old = summary.incarnation < self.life_of(from).0
-            || self.votes.lives.is_old_copy(from, summary);
+            || self.votes.incarnations.is_old_copy(from, summary);
         if is_old && !planted!(self, OldCopyTrusted) {
             self.step(Input::Bar(from));
-            self.summaries.is_up(from);
-        } else if self.votes.lives.note(from, summary) {
-            self.store_lives();
+            self.summaries.on_peer_up(from);
+        } else if self.votes.incarnations.note(from, summary) {
+            self.store_incarnations();
         }
     }
 
@@ -214,24 +216,24 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// Renames this node's disk if it is barred, and stores peers' progress. Called once per
     /// heartbeat interval.
-    pub(crate) fn look_at_lives(&mut self) {
+    pub(crate) fn check_incarnations(&mut self) {
         let own = self.raft.id();
         // A leader of an older build reports barred nodes only in its heartbeats.
         let is_barred = self.raft.hard_state().barred.has(own);
         if is_barred && self.raft.config().disk_of(own) == self.raft.disk() {
             self.rename_disk();
         }
-        if self.mono.since(self.lives_stored_at) >= WRITE_EVERY_NS {
-            self.store_lives();
+        if self.mono.since(self.incarnations_stored_at) >= WRITE_EVERY_NS {
+            self.store_incarnations();
         }
     }
 
     /// Writes the vote file if its data on peers is out of date. Skipped on a full disk, because a
     /// failed write of the vote file ends the process.
-    pub(crate) fn store_lives(&mut self) {
-        self.lives_stored_at = self.mono;
-        if self.votes.has_news_of_lives() && !self.fitness.is_disk_full {
-            self.votes.write_again(self.raft.hard_state(), self.told);
+    pub(crate) fn store_incarnations(&mut self) {
+        self.incarnations_stored_at = self.mono;
+        if self.votes.have_incarnations_changed() && !self.fitness.is_disk_full {
+            self.votes.write_again(self.raft.hard_state(), self.exposed_terms);
         }
     }
 
@@ -239,9 +241,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if planted!(self, OldCopyStaysBarred) || self.raft.is_superseded() {
             return;
         }
-        let disk = self.votes.lives.next_disk();
+        let disk = self.votes.incarnations.next_disk();
         self.step(Input::RenameDisk(disk));
-        self.votes.rename_disk(disk, self.raft.hard_state(), self.told);
+        self.votes.rename_disk(disk, self.raft.hard_state(), self.exposed_terms);
         self.counts.disks_renamed += 1;
         self.history.renamed_at = Some(self.mono);
     }
@@ -259,24 +261,25 @@ mod tests {
     }
 
     /// The state of the same directory `starts` starts later.
-    fn restarted(lives: &Lives, starts: u32, seed: u64) -> Lives {
-        let life = Incarnation(lives.incarnation + starts);
-        Lives::begin(lives.stored(&config()).as_bytes(), &config(), life, seed)
+    fn restarted(incarnations: &Incarnations, starts: u32, seed: u64) -> Incarnations {
+        let life = Incarnation(incarnations.incarnation + starts);
+        Incarnations::begin(incarnations.stored(&config()).as_bytes(), &config(), life, seed)
     }
 
-    fn summary(lives: &Lives, held: u64) -> Summary {
+    fn summary(incarnations: &Incarnations, held: u64) -> Summary {
         let mut summary = Summary::default();
-        (summary.disk, summary.incarnation, summary.tokens) = (7, lives.incarnation, lives.tokens);
+        (summary.disk, summary.incarnation, summary.tokens) =
+            (7, incarnations.incarnation, incarnations.tokens);
         (summary.held, summary.kept) = (held, held);
         summary
     }
 
     /// Returns a directory's backup image, its state one start later, and a peer that has seen that
     /// start and was restarted since.
-    fn image_and_witness() -> (Lives, Lives, Lives) {
-        let image = Lives::begin(&[], &config(), Incarnation(65_535), 1);
+    fn image_and_witness() -> (Incarnations, Incarnations, Incarnations) {
+        let image = Incarnations::begin(&[], &config(), Incarnation(65_535), 1);
         let later = restarted(&image, 1, 2);
-        let mut witness = Lives::begin(&[], &config(), Incarnation(1), 3);
+        let mut witness = Incarnations::begin(&[], &config(), Incarnation(1), 3);
         assert!(witness.note(PEER, &summary(&later, 1 << 40)));
         (image, later, restarted(&witness, 1, 4))
     }
@@ -286,7 +289,7 @@ mod tests {
     fn an_old_image_is_recognised_after_both_nodes_restarted() {
         let (image, _, witness) = image_and_witness();
         let mut copy = image.clone();
-        for start in 0..LIVES_KEPT as u64 {
+        for start in 0..INCARNATIONS_KEPT as u64 {
             copy = restarted(&copy, 1, 10 + start);
             assert!(witness.is_old_copy(PEER, &summary(&copy, 1 << 40)), "start {start}");
         }
@@ -297,7 +300,7 @@ mod tests {
     #[test]
     fn a_current_directory_is_not_an_old_copy_unless_its_log_is_shorter() {
         let (_, mut later, witness) = image_and_witness();
-        for start in 0..3 * LIVES_KEPT as u64 {
+        for start in 0..3 * INCARNATIONS_KEPT as u64 {
             assert!(!witness.is_old_copy(PEER, &summary(&later, 1 << 40)), "start {start}");
             assert!(witness.is_old_copy(PEER, &summary(&later, (1 << 40) - 1)));
             later = restarted(&later, 1 + start as u32 % 2, 10 + start);
@@ -307,7 +310,8 @@ mod tests {
     #[test]
     fn a_build_without_tokens_in_between_and_another_disk_are_not_suspected() {
         let (image, later, witness) = image_and_witness();
-        let upgraded_again = Lives::begin(&[], &config(), Incarnation(later.incarnation + 2), 5);
+        let upgraded_again =
+            Incarnations::begin(&[], &config(), Incarnation(later.incarnation + 2), 5);
         assert!(!witness.is_old_copy(PEER, &summary(&upgraded_again, 1 << 40)));
         let mut other = summary(&image, 0);
         other.disk = 8;

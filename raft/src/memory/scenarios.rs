@@ -1,22 +1,20 @@
 //! Multi-step scenarios that random events would rarely produce: series of short-lived leaders that
 //! reach few nodes, late answers, and interrupted membership changes.
-//!
-//! Nothing here is more than a network, disks and operators may do; only the order is chosen.
 
-use crate::trace::{MS, Trace};
-use gavel_raft::memory::Envelope;
-use gavel_raft::{Input, NodeSet, Role};
+use super::{Envelope, Trace, trace::MS};
+use crate::{Input, NodeSet, Role};
+use alloc::vec::Vec;
 use gavel_types::NodeId;
 
 /// Longer than any lease, and than any time for which a voter refuses votes.
-const PATIENCE_NS: u64 = 310 * MS;
+const TIMEOUT_NS: u64 = 310 * MS;
 
 /// Messages of an election.
 const ELECTION: &[&str] = &["pre-vote", "pre-vote-answer", "vote", "vote-answer"];
 
 impl Trace {
     /// Runs one randomly chosen scenario.
-    pub(crate) fn tale(&mut self) {
+    pub(super) fn scenario(&mut self) {
         self.cluster.cuts.clear();
         for id in self.ids() {
             self.cluster.start(id);
@@ -33,12 +31,12 @@ impl Trace {
             7 => self.old_answer(),
             8 => {
                 for _ in 0..2 + self.draw.modulo(4) {
-                    self.slow_reign();
+                    self.slow_leadership();
                 }
             }
             _ => {
                 for _ in 0..2 + self.draw.modulo(3) {
-                    self.quick_reign();
+                    self.quick_leadership();
                 }
             }
         }
@@ -118,12 +116,11 @@ impl Trace {
     }
 
     /// After the old lease has expired, a new leader is elected that few nodes hear.
-    fn slow_reign(&mut self) {
-        self.cluster.now.0 += PATIENCE_NS;
+    fn slow_leadership(&mut self) {
+        self.cluster.now.0 += TIMEOUT_NS;
         let (candidate, voters) = (self.node(), self.some());
         if self.draw.modulo(3) == 0 {
-            // A slow disk: its writes are still pending when the next leader overwrites the
-            // entries.
+            // A slow disk: its writes are pending when the next leader overwrites the entries.
             let node = self.node();
             self.cluster.with(node, |host, _, _| host.is_prompt = false);
         }
@@ -150,7 +147,7 @@ impl Trace {
     }
 
     /// The leader is cut off or dies, and another is elected at once; some nodes do not hear of it.
-    fn quick_reign(&mut self) {
+    fn quick_leadership(&mut self) {
         let old = self.cluster.leader();
         let candidate = self.node();
         if old == Some(candidate) {
@@ -277,7 +274,8 @@ impl Trace {
             return;
         }
         self.beat(second, Self::set(&others));
-        let life = self.cluster.host(second).unwrap().disk.incarnation;
+        let life =
+            self.cluster.host(second).expect("the node is part of the trace").disk.incarnation;
         self.cluster.crash(second);
         self.cluster.wire.clear();
         let left = Self::set(&others).without(NodeSet::one(second));
@@ -295,7 +293,8 @@ impl Trace {
         self.cluster.wire.clear();
         let others = self.others(NodeSet::one(first));
         let [second, third, ..] = others[..] else { return };
-        let life = self.cluster.host(first).unwrap().disk.incarnation;
+        let life =
+            self.cluster.host(first).expect("the node is part of the trace").disk.incarnation;
         self.cluster.crash(first);
         for id in others.iter().filter(|id| **id != third) {
             self.cluster.step(*id, Input::Death(first, life));
@@ -319,7 +318,8 @@ impl Trace {
     /// Two leaders make a change each, and neither knows of the other's.
     fn early_changes(&mut self) {
         let Some(first) = self.speaker().filter(|_| self.kind.changes) else { return };
-        let config = *self.cluster.host(first).unwrap().raft.config();
+        let config =
+            *self.cluster.host(first).expect("the node is part of the trace").raft.config();
         let strangers = self.others(config.members());
         let Some(stranger) = strangers.first().copied() else { return };
         let entries = |envelope: &Envelope| {
@@ -334,7 +334,7 @@ impl Trace {
         let others = self.others(NodeSet::one(first).or(NodeSet::one(stranger)));
         let [second, friend, ..] = others[..] else { return };
         self.cluster.wire.clear();
-        self.cluster.now.0 += PATIENCE_NS;
+        self.cluster.now.0 += TIMEOUT_NS;
         if !self.elect(second, Self::set(&others)) {
             return;
         }
@@ -344,7 +344,7 @@ impl Trace {
             entries(envelope) && ends == NodeSet::one(second).or(NodeSet::one(friend))
         });
         self.cluster.wire.clear();
-        self.cluster.now.0 += PATIENCE_NS;
+        self.cluster.now.0 += TIMEOUT_NS;
         let last: Vec<NodeId> =
             others.iter().copied().filter(|id| *id != second && *id != friend).collect();
         self.elect(first, Self::set(&last).or(NodeSet::one(stranger)));
@@ -389,7 +389,7 @@ impl Trace {
         }
         self.appends(first, slow);
         self.cluster.wire.clear();
-        self.cluster.now.0 += PATIENCE_NS;
+        self.cluster.now.0 += TIMEOUT_NS;
         let voters = Self::set(&others).without(NodeSet::one(slow));
         if !self.elect(second, voters) {
             return;
@@ -425,7 +425,7 @@ impl Trace {
         self.cluster.start(first);
         for leader in both {
             self.cluster.wire.clear();
-            self.cluster.now.0 += PATIENCE_NS;
+            self.cluster.now.0 += TIMEOUT_NS;
             if !self.elect(leader, rest) {
                 return;
             }
@@ -439,8 +439,8 @@ impl Trace {
             self.cluster.start(leader);
         }
         self.cluster.wire.clear();
-        let old = self.cluster.host(first).unwrap().entries.len();
-        self.cluster.now.0 += PATIENCE_NS;
+        let old = self.cluster.host(first).expect("the node is part of the trace").entries.len();
+        self.cluster.now.0 += TIMEOUT_NS;
         if !self.elect(first, rest) {
             return;
         }
@@ -459,7 +459,7 @@ impl Trace {
             }
         }
         self.cluster.wire.clear();
-        self.cluster.now.0 += PATIENCE_NS;
+        self.cluster.now.0 += TIMEOUT_NS;
         self.elect(second, rest);
     }
 
