@@ -18,7 +18,7 @@ use crate::figures::Times;
 use crate::workload::Tally;
 use anyhow::{Context, Result, ensure};
 use gavel_book::Book;
-use gavel_contract::{BookPlan, Machine, StepResult, SymbolSpec};
+use gavel_contract::{BookPlan, Machine, OrderMachine, StepResult, SymbolSpec};
 use gavel_types::limits::BURST;
 use gavel_types::{LogRecord, Price, Qty, SessionSlot, StpInstruction, SymbolId};
 use records::Maker;

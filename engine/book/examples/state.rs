@@ -9,23 +9,13 @@
 
 use gavel_book::Book;
 use gavel_contract::{
-    BadState, BookPlan, Machine, Outbox, StateSink, StateSource, StepResult, SymbolSpec,
+    BadState, BookPlan, Discard, Machine, StateSink, StateSource, StepResult, SymbolSpec,
 };
 use gavel_types::*;
 use std::time::{Duration, Instant};
 
 const SESSIONS: u64 = 64;
 const LEVELS: u64 = 2_048;
-
-/// Reports are dropped.
-struct Nowhere;
-
-impl Outbox for Nowhere {
-    fn free(&self) -> usize {
-        usize::MAX
-    }
-    fn push(&mut self, _: Report) {}
-}
 
 struct Held(Vec<u8>);
 
@@ -83,7 +73,7 @@ fn mixed(plan: &BookPlan, orders: usize) -> Book {
     let mut random = Random::new(1);
     let stamp = Stamp { index: Index(1), term: Term(1), time: Nanos(1) };
     let mut run = |command| {
-        let progress = book.apply(&LogRecord { stamp, command }, &mut Nowhere);
+        let progress = book.apply(&LogRecord { stamp, command }, &mut Discard);
         assert_eq!(progress, StepResult::Done);
     };
     let mut live = Vec::with_capacity(orders);

@@ -26,8 +26,8 @@ use crate::symbol::{BookIndex, Places, SymbolBook};
 use crate::timers::Timers;
 use alloc::vec::Vec;
 use gavel_contract::{
-    AuditedOrder, BadState, BookPlan, Conventions, Machine, MoveRefusal, MoveRow, Outbox,
-    StateSink, StateSource, StepResult,
+    AuditedOrder, BadState, BookPlan, Conventions, Machine, MoveRefusal, MoveRow, OrderMachine,
+    Outbox, StateSink, StateSource, StepResult,
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
@@ -318,6 +318,49 @@ impl Machine for Book {
         self.timers.due()
     }
 
+    fn save(&self, out: &mut impl StateSink) {
+        crate::state::save(self, out);
+    }
+
+    fn restore(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
+        crate::state::restore(self, from)
+    }
+
+    fn audit(&self, slots: core::ops::Range<u32>, show: impl FnMut(&AuditedOrder)) -> u32 {
+        self.audit_slots(slots, show)
+    }
+
+    fn digest(&self, session_key: &dyn Fn(SessionSlot) -> u64) -> u64 {
+        let mut digest = StateDigest::new();
+        self.for_each_live(|order| digest.order(order, session_key(order.session)));
+        digest.finish()
+    }
+
+    fn memory_bytes(&self) -> usize {
+        size_of::<Self>()
+            + self.books.capacity() * size_of::<SymbolBook>()
+            + self.places.memory_bytes()
+            + self.pages.memory_bytes()
+            + self.levels.memory_bytes()
+            + self.orders.memory_bytes()
+            + self.cl_ord_ids.memory_bytes()
+            + self.session_orders.memory_bytes()
+            + self.ended.memory_bytes()
+            + self.timers.memory_bytes()
+            + self.risk.memory_bytes()
+            + self.touched.capacity() * size_of::<BookIndex>()
+    }
+}
+
+impl OrderMachine for Book {
+    fn begin_session(&mut self, session: SessionSlot) {
+        self.ended.begin(session);
+    }
+
+    fn show_past(&self, out: &mut impl StateSink) {
+        self.ended_rows().for_each(|row| out.put(row.as_bytes()));
+    }
+
     fn day_orders(&self, before: Nanos) -> Vec<(SymbolId, u64)> {
         self.day_orders_before(before)
     }
@@ -328,14 +371,6 @@ impl Machine for Book {
         } else {
             0
         }
-    }
-
-    fn begin_session(&mut self, session: SessionSlot) {
-        self.ended.begin(session);
-    }
-
-    fn show_past(&self, out: &mut impl StateSink) {
-        self.ended_rows().for_each(|row| out.put(row.as_bytes()));
     }
 
     fn cancel_session(
@@ -368,38 +403,5 @@ impl Machine for Book {
     fn forget_session(&mut self, session: SessionSlot) {
         assert!(self.session_orders.count(session) == 0, "whoever is forgotten has no live order");
         self.risk.forget_session(session);
-    }
-
-    fn save(&self, out: &mut impl StateSink) {
-        crate::state::save(self, out);
-    }
-
-    fn restore(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
-        crate::state::restore(self, from)
-    }
-
-    fn audit(&self, slots: core::ops::Range<u32>, show: impl FnMut(&AuditedOrder)) -> u32 {
-        self.audit_slots(slots, show)
-    }
-
-    fn digest(&self, session_key: &dyn Fn(SessionSlot) -> u64) -> u64 {
-        let mut digest = StateDigest::new();
-        self.for_each_live(|order| digest.order(order, session_key(order.session)));
-        digest.finish()
-    }
-
-    fn memory_bytes(&self) -> usize {
-        size_of::<Self>()
-            + self.books.capacity() * size_of::<SymbolBook>()
-            + self.places.memory_bytes()
-            + self.pages.memory_bytes()
-            + self.levels.memory_bytes()
-            + self.orders.memory_bytes()
-            + self.cl_ord_ids.memory_bytes()
-            + self.session_orders.memory_bytes()
-            + self.ended.memory_bytes()
-            + self.timers.memory_bytes()
-            + self.risk.memory_bytes()
-            + self.touched.capacity() * size_of::<BookIndex>()
     }
 }

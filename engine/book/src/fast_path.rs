@@ -68,7 +68,7 @@ impl SymbolBook {
 
 impl Book {
     /// For tests: from here on every record takes the general path.
-    #[doc(hidden)]
+    #[cfg(feature = "test-hooks")]
     pub fn take_general_path_always(&mut self) {
         self.has_fast_path = false;
     }

@@ -79,7 +79,7 @@ impl Book {
     }
 
     /// For tests: from here on everything is asked for, however little there is.
-    #[doc(hidden)]
+    #[cfg(feature = "test-hooks")]
     pub fn look_ahead_always(&mut self) {
         self.prefetch_from = PrefetchThresholds::ALWAYS;
     }

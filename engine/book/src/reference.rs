@@ -39,7 +39,8 @@ use crate::digest::{LiveOrder, StateDigest};
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use gavel_contract::{
-    BadState, BookPlan, Machine, MoveRefusal, MoveRow, Outbox, StateSink, StateSource, StepResult,
+    BadState, BookPlan, Machine, MoveRefusal, MoveRow, OrderMachine, Outbox, StateSink,
+    StateSource, StepResult,
 };
 use gavel_types::{
     Account, Body, CancelReason, Command, CommandKind, Index, LogRecord, Nanos, Price, Qty, Regime,
@@ -263,6 +264,32 @@ impl Machine for ReferenceBook {
         self.next_expiry()
     }
 
+    fn save(&self, out: &mut impl StateSink) {
+        self.save_state(out);
+    }
+
+    fn restore(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
+        self.restore_state(from)
+    }
+
+    fn digest(&self, session_key: &dyn Fn(SessionSlot) -> u64) -> u64 {
+        let mut digest = StateDigest::new();
+        self.for_each_live(|order| digest.order(order, session_key(order.session)));
+        digest.finish()
+    }
+
+    fn memory_bytes(&self) -> usize {
+        size_of::<Self>()
+            + self.live.capacity() * size_of::<Order>()
+            + self.symbols.len() * size_of::<Symbol>()
+            + (self.sessions.len() + self.accounts.len()) * size_of::<Party>()
+            + self.positions.len() * size_of::<((Account, SymbolId), i128)>()
+            + (self.free_slots.capacity() + self.generations.capacity()) * size_of::<u32>()
+            + self.pending.capacity() * size_of::<Report>()
+    }
+}
+
+impl OrderMachine for ReferenceBook {
     fn begin_session(&mut self, session: SessionSlot) {
         self.past.remove(&session);
     }
@@ -325,30 +352,6 @@ impl Machine for ReferenceBook {
 
     fn forget_session(&mut self, session: SessionSlot) {
         self.sessions.remove(&session);
-    }
-
-    fn save(&self, out: &mut impl StateSink) {
-        self.save_state(out);
-    }
-
-    fn restore(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
-        self.restore_state(from)
-    }
-
-    fn digest(&self, session_key: &dyn Fn(SessionSlot) -> u64) -> u64 {
-        let mut digest = StateDigest::new();
-        self.for_each_live(|order| digest.order(order, session_key(order.session)));
-        digest.finish()
-    }
-
-    fn memory_bytes(&self) -> usize {
-        size_of::<Self>()
-            + self.live.capacity() * size_of::<Order>()
-            + self.symbols.len() * size_of::<Symbol>()
-            + (self.sessions.len() + self.accounts.len()) * size_of::<Party>()
-            + self.positions.len() * size_of::<((Account, SymbolId), i128)>()
-            + (self.free_slots.capacity() + self.generations.capacity()) * size_of::<u32>()
-            + self.pending.capacity() * size_of::<Report>()
     }
 }
 

@@ -12,7 +12,7 @@ mod steering;
 
 use flow::Flow;
 use gavel_book::Book;
-use gavel_contract::{EVENTS_PER_REPORT, Machine, Outbox, StepResult};
+use gavel_contract::{EVENTS_PER_REPORT, Machine, OrderMachine, Outbox, StepResult};
 use gavel_types::Random;
 use gavel_types::limits::BURST;
 use gavel_types::{CancelReason, Event, Index, LogRecord, Report, SessionSlot, Stamp, Term};

@@ -18,6 +18,8 @@ mod credentials;
 mod files;
 mod machine;
 mod moves;
+mod order_machine;
+mod outbox;
 mod peers;
 mod plan;
 mod replicated;
@@ -35,10 +37,10 @@ pub use copies::{BadCopyRule, Copies, CopyRule, CopyRuleAt};
 pub use credentials::{SessionKey, Verifier};
 pub use files::{Codec, FileInfo, FileName, FileStore};
 pub use gavel_types::AckRule;
-pub use machine::{
-    AuditedOrder, BadState, EVENTS_PER_REPORT, Machine, Outbox, StateSink, StateSource, StepResult,
-};
+pub use machine::{AuditedOrder, BadState, Machine, StateSink, StateSource, StepResult};
 pub use moves::{MoveRefusal, MoveRow};
+pub use order_machine::{OrderMachine, WithoutOrders};
+pub use outbox::{Discard, EVENTS_PER_REPORT, ForEach, Outbox, Slots};
 pub use peers::{
     DATAGRAM_BYTES_MAX, Lane, LeaseClocks, PEER_FRAME_BYTES_MAX, PeerEvent, Peers, TailArchive,
     VoteStore,

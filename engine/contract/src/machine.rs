@@ -1,12 +1,8 @@
-//! A deterministic state machine and the place it writes its reports to.
+//! A deterministic state machine.
 
-use crate::{MoveRefusal, MoveRow};
-use alloc::vec::Vec;
+use crate::Outbox;
 use core::ops::Range;
-use gavel_types::{
-    CancelReason, Event, LogRecord, Nanos, OrderId, Price, Regime, Report, SessionSlot, Stamp,
-    SymbolId,
-};
+use gavel_types::{LogRecord, Nanos, OrderId, Price, SessionSlot, Stamp, SymbolId};
 
 /// Whether a machine finished with a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,30 +15,6 @@ pub enum StepResult {
     /// meanwhile.
     Paused,
 }
-
-/// Where a machine puts its reports.
-pub trait Outbox {
-    /// Reports that can be pushed now (slots).
-    fn free(&self) -> usize;
-
-    /// Appends a report.
-    ///
-    /// # Panics
-    /// If there is no free slot: machines check [`Outbox::free`] first.
-    fn push(&mut self, report: Report);
-
-    /// Whether this outbox keeps events. If not, the machine does not produce them.
-    const KEEPS_EVENTS: bool = false;
-
-    /// Appends an event. A machine makes at most [`EVENTS_PER_REPORT`] for each slot that
-    /// [`Outbox::free`] promised.
-    fn event(&mut self, event: &Event) {
-        let _ = event;
-    }
-}
-
-/// The most events that a machine may produce per free slot of an [`Outbox`].
-pub const EVENTS_PER_REPORT: usize = 4;
 
 /// Receives a machine's serialized state, piece by piece.
 pub trait StateSink {
@@ -158,67 +130,6 @@ pub trait Machine {
         Nanos(u64::MAX)
     }
 
-    /// A new session takes this slot: forget the previous session's state. The slot has no live
-    /// order.
-    fn begin_session(&mut self, session: SessionSlot) {
-        let _ = session;
-    }
-
-    /// Writes the history that the machine keeps to answer queries about finished orders. It is
-    /// part of the digest of the whole state. Writes nothing if there is no such history.
-    fn show_past(&self, out: &mut impl StateSink) {
-        let _ = out;
-    }
-
-    /// Counts the live Day orders entered before `before` (to about a second), per symbol,
-    /// ascending. Allocates, and takes time proportional to the live orders: for startup, not for a
-    /// hot thread.
-    fn day_orders(&self, before: Nanos) -> Vec<(SymbolId, u64)> {
-        let _ = before;
-        Vec::new()
-    }
-
-    /// The number of live orders of a session.
-    fn live_orders(&self, session: SessionSlot) -> u32;
-
-    /// Cancels every live order of a session, in the order in which they were entered; each is
-    /// reported Canceled for `why`. Pauses and resumes as [`Machine::apply`] does, but may be
-    /// called with any number of free slots.
-    fn cancel_session(
-        &mut self,
-        stamp: Stamp,
-        session: SessionSlot,
-        why: CancelReason,
-        out: &mut impl Outbox,
-    ) -> StepResult;
-
-    /// Applies one step of a symbol's move between clusters. The session layer has checked the
-    /// order of the steps. Pauses and resumes as [`Machine::apply`] does.
-    ///
-    /// # Errors
-    /// [`MoveRefusal`]: nothing has changed.
-    fn move_symbol(
-        &mut self,
-        stamp: Stamp,
-        row: &MoveRow,
-        out: &mut impl Outbox,
-    ) -> Result<StepResult, MoveRefusal> {
-        let _ = (stamp, row, out);
-        Err(MoveRefusal::Unsupported)
-    }
-
-    /// Sets the limits and matching rules for the following records. A new machine has the limits
-    /// of its Plan and the newest rules. If `regime` has no limits, the current ones stay.
-    ///
-    /// # Errors
-    /// [`BadState`] if the limits exceed what the machine allocated, or conflict with its state.
-    /// Nothing has changed then.
-    fn govern(&mut self, regime: &Regime) -> Result<(), BadState>;
-
-    /// Drops the settings (risk limits, kill switch) of a session that has ended, so that they do
-    /// not apply to the next session in its slot. The session has no live orders.
-    fn forget_session(&mut self, session: SessionSlot);
-
     /// Writes all state that later reports depend on: a machine that restores it answers every
     /// record as this one would. Takes time proportional to the live state and its high-water
     /// marks, not to the configured limits.
@@ -228,7 +139,7 @@ pub trait Machine {
     fn save(&self, out: &mut impl StateSink);
 
     /// Loads the state that [`Machine::save`] wrote. Call it only on a new machine with the same
-    /// instruments, limits and rules (see [`Machine::govern`]) as the saved one.
+    /// instruments, limits and rules (see `OrderMachine::govern`) as the saved one.
     ///
     /// # Errors
     /// [`BadState`] if the bytes are not such a state, or do not fit under this Plan. The machine

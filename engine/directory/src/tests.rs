@@ -9,9 +9,9 @@ use crate::random_calls::RandomCalls;
 use crate::reference::Reference;
 use crate::validate::puts_into_open_delete;
 use crate::{Bytes, Directory, Error, Quota};
-use gavel_contract::{BadState, Machine, Outbox, StateSink, StateSource};
+use gavel_contract::{BadState, Machine, Slots, StateSink, StateSource};
 use gavel_types::limits::COMMAND_BODY_BYTES;
-use gavel_types::{Command, LogRecord, Report, Stamp, Term};
+use gavel_types::{Command, LogRecord, Stamp, Term};
 use std::collections::VecDeque;
 use std::io::Read;
 
@@ -30,16 +30,6 @@ impl StateSource for Tape {
     }
 }
 
-impl Outbox for Tape {
-    fn free(&self) -> usize {
-        usize::MAX
-    }
-
-    fn push(&mut self, _: Report) {
-        panic!("the directory makes no reports");
-    }
-}
-
 #[derive(Default)]
 struct Rig {
     machine: Directory,
@@ -51,7 +41,7 @@ impl Rig {
         self.machine.origin = Some(0);
         let stamp = Stamp { term: Term(self.term), ..Stamp::default() };
         for command in bytes.chunks(COMMAND_BODY_BYTES).map(Command::fragment) {
-            self.machine.apply_whole(&LogRecord { stamp, command }, &mut Tape::default());
+            self.machine.apply_whole(&LogRecord { stamp, command }, &mut Slots::default());
         }
     }
 

@@ -1,19 +1,18 @@
 //! Every block of a log, good or bad, for tools that show a log to a person.
 //!
 //! Inputs -> outputs: a [`LogReader`] -> each header found, its position, whether its block is
-//! intact, and if so its records; the log position before a segment's first block.
+//! intact, and if so its records.
 //! Invariants: fails only on read errors; makes no decision about the log.
 //! Limits: the same as recovery's.
 //! Not here: which of the blocks make the log (recovery decides).
 
 pub use crate::block::Damage;
 use crate::block::{Records, records, strip};
-use crate::format::{BlockFields, LogId, Probe, SECTOR_BYTES, UNIT_BYTES, probe};
+use crate::format::{BlockFields, Probe, SECTOR_BYTES, UNIT_BYTES, probe};
+use crate::recovery::room;
 use crate::recovery::window::Window;
-use crate::recovery::{LogPoint, Place, room};
 use gavel_contract::{LogReader, SegmentNo, StoreFault};
-use gavel_link::LogPosition;
-use gavel_types::{Index, LogRecord, Stamp};
+use gavel_types::{Index, LogRecord};
 
 /// A block as found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,30 +74,4 @@ pub fn blocks<R: LogReader>(
         }
     }
     Ok(())
-}
-
-/// The log position before a segment's first block, as far as its header tells. None if the segment
-/// does not begin with a header.
-///
-/// # Errors
-/// [`StoreFault`] if the segment cannot be read.
-pub fn point_before<R: LogReader>(
-    reader: &mut R,
-    segment: SegmentNo,
-) -> Result<Option<LogPoint>, StoreFault> {
-    let mut window = Window::new(reader);
-    let unit = window.view(segment, 0, UNIT_BYTES)?;
-    if unit.len() < UNIT_BYTES {
-        return Ok(None);
-    }
-    let Probe::Header(fields) = probe(unit) else { return Ok(None) };
-    let BlockFields { name, first_index, term, time_base, chain, .. } = fields;
-    let end = Place { segment, offset_bytes: 0, block_seq: name.block_seq, index: first_index };
-    let last = Stamp { index: Index(first_index.0 - 1), term, time: time_base };
-    let marked = LogPosition { generation: fields.durable.position.generation, index: Index(0) };
-    let (incarnation, commit) = (name.incarnation, Index(0));
-    let floor = LogId::ORIGIN;
-    let point = LogPoint { end, chain, last, incarnation, marked, commit, floor };
-    // The position before block 1 is always the origin.
-    Ok(Some(if name.block_seq == 1 { LogPoint::ORIGIN } else { point }))
 }

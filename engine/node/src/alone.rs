@@ -21,7 +21,7 @@ use gavel_io::clock::SystemClock;
 use gavel_io::storage::LogDirectory;
 use gavel_journal::LogPoint;
 use gavel_journal::vote::{self, VOTE_FILE_BYTES, VOTE_SLOT_BYTES, VoteRecord};
-use gavel_pipeline::{Vouched, assemble, assemble_former_member};
+use gavel_pipeline::{StartMode, Vouched, assemble};
 use gavel_raft::{ClusterGeneration, HardState};
 use gavel_replication::Stage;
 use gavel_replication::state::member_bytes;
@@ -174,10 +174,8 @@ pub(crate) fn start(
         return Err(Failure::new(exit::DIRECTORY, format!("{}: {error}", data.display())));
     }
     let vote = vouched(data).map_err(|what| Failure::new(exit::DIRECTORY, what))?;
-    let node = match vote {
-        None => assemble(plan, make, log, incarnation, clock, ports),
-        Some(vote) => assemble_former_member(plan, make, log, incarnation, clock, ports, vote),
-    };
+    let mode = vote.map_or(StartMode::Single, StartMode::FormerMember);
+    let node = assemble(plan, make, log, incarnation, clock, ports, mode);
     node.map_err(|refusal| {
         let changed = written_under::changed(data, &plan.book);
         Failure::new(exit::RECOVERY, format!("the log in {}: {refusal}{changed}", data.display()))

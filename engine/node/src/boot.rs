@@ -36,7 +36,7 @@ use gavel_io::storage::{self, FileLogStore, LogDirectory, StoreOptions, TailingR
 use gavel_io::tcp::{TcpEgress, TcpIngress};
 use gavel_io::{cpu, hot_alloc, memory};
 use gavel_journal::Journal;
-use gavel_pipeline::{Assembly, Authenticator, AuthenticatorLinks, Handles, Ports};
+use gavel_pipeline::{Assembly, Authenticator, AuthenticatorLinks, Handles, PortTypes, Ports};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -69,16 +69,23 @@ pub fn host() -> Host {
     Host { allowed_cpus, numa_nodes, fifo: false }
 }
 
-/// A factory for the state machine, called once for the executor and once for the shadow.
-pub(crate) type Make<M> = Box<dyn FnMut() -> M + Send>;
+pub(crate) type Make<M> = gavel_pipeline::NewMachine<M>;
 pub(crate) type MakeBook = Make<Book>;
 
-/// The I/O ports of a node's agents.
-pub(crate) type NodePorts<I = TcpIngress, E = TcpEgress> =
-    Ports<Silenced<FileLogStore>, I, E, TailingReader, DataFiles, Zstd>;
+/// The port types of a real host, with this order port.
+pub(crate) struct HostPorts<I = TcpIngress, E = TcpEgress>(std::marker::PhantomData<(I, E)>);
 
-pub(crate) type Node<M = Book, I = TcpIngress, E = TcpEgress> =
-    Assembly<M, Silenced<FileLogStore>, I, E, TailingReader, DataFiles, Zstd, Make<M>>;
+impl<I: gavel_contract::Ingress, E: gavel_contract::Egress> PortTypes for HostPorts<I, E> {
+    type Store = Silenced<FileLogStore>;
+    type Log = TailingReader;
+    type Files = DataFiles;
+    type Codec = Zstd;
+    type Ingress = I;
+    type Egress = E;
+}
+
+pub(crate) type NodePorts<I = TcpIngress, E = TcpEgress> = Ports<HostPorts<I, E>>;
+pub(crate) type Node<M = Book, I = TcpIngress, E = TcpEgress> = Assembly<M, HostPorts<I, E>>;
 
 /// Starts a node and serves until it is asked to stop.
 ///
@@ -270,7 +277,7 @@ fn run(
     mut watch: Watch,
     (ready, address, listener): (&Arc<ReadyFile>, SocketAddr, Option<Listener>),
 ) -> Result<(), Failure> {
-    let Assembly { gateway, sequencer, journal, executor, egress, shadow, mut handles } = node;
+    let Assembly { gateway, sequencer, journal, executor, egress, shadow, mut handles, .. } = node;
     let trace = start.trace.as_ref().map(|path| (Trace::new(clock), path));
     let timed = trace.as_ref().map(|(trace, _)| trace);
     let (probes, readers) = admin::probes(clock, listener.is_some());

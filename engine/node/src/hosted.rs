@@ -20,7 +20,7 @@ use crate::supervisor::Supervisor;
 use crate::watch::Watch;
 use crate::{background, control, events, exit, prepare, say, tile};
 use gavel_config::Settings;
-use gavel_contract::{Agent, Clock, LogReader, Machine, Now, Plan};
+use gavel_contract::{Agent, Clock, LogReader, Now, OrderMachine, Plan};
 use gavel_io::clock::SystemClock;
 use gavel_io::codec::Zstd;
 use gavel_io::doorbell::Sleeper;
@@ -121,7 +121,7 @@ fn open(data: &Path) -> Result<LogDirectory, Failure> {
 ///
 /// # Errors
 /// [`Failure`] with the exit status and what to tell the operator.
-pub fn serve<M: Machine + Default + Send + 'static, S: Service>(
+pub fn serve<M: OrderMachine + Default + Send + 'static, S: Service>(
     start: &Start,
     service: impl FnOnce(Hosted<M>) -> Result<S, Failure>,
 ) -> Result<(), Failure> {
@@ -190,7 +190,7 @@ pub fn serve<M: Machine + Default + Send + 'static, S: Service>(
 
 type Recovered<M> = (Node<M, NoOrders, NoOrders>, Member, Watch, Option<Sleeper>);
 
-fn recover<M: Machine + Default + 'static>(
+fn recover<M: OrderMachine + Default + 'static>(
     start: &Start,
     directory: &mut LogDirectory,
     clock: &SystemClock,

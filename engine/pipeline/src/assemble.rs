@@ -1,277 +1,254 @@
-//! `assemble()`: the one place where agents are made and linked. Production, benchmark and
-//! simulator all call it.
+//! `assemble()`: the one place where agents are made and linked. Production, benchmarks and the
+//! simulator all call it, for a single node as for a cluster member.
 //!
-//! Inputs -> outputs: a Plan, a machine, a log to recover from, the ports -> agents ready to run,
-//! with the log's state in the machine and its newest reports in egress.
-//! Invariants: state is only ever built by recovery, so every run tests it; the first record of
-//! every start disconnects all sessions (SAFETY 21).
+//! Inputs -> outputs: a Plan, a machine factory, a log to recover from, the ports -> agents ready
+//! to run, with the log's state in the machine and its newest reports in egress.
+//! Invariants: state is only ever built by recovery, so every run tests it; a single node's first
+//! record after a start disconnects all sessions (SAFETY 21).
 //! Limits: the Plan's.
-//! Not here: threads; cluster members (assemble/member.rs).
+//! Not here: threads; the replicator.
 
-mod former;
+mod found;
 mod member;
+mod parts;
 
-use crate::authenticator::AuthenticatorLinks;
+pub use found::{MemberFound, ReplicatorInputs};
+pub use member::Member;
+pub use parts::{Assembly, Handles, MemberPorts, PortTypes, Ports, StartMode};
+
 use crate::egress::{Egress, EgressStart};
 use crate::executor::Executor;
-use crate::gateway::{Gateway, GatewayLinks};
+use crate::gateway::Gateway;
 use crate::openings::admin_start;
-use crate::restart::{Loaded, Restart, StartRefusal, load};
-use crate::sequencer::{NextRecord, Sequencer};
-use crate::session::Sessioned;
-use crate::shadow::{Shadow, ShadowLinks, ShadowNews, ShadowPorts};
+use crate::restart::{Loaded, MemberLog, Restart, StartRefusal, Vouched, load, take_received};
+use crate::sequencer::{NextRecord, Sequencer, SequencerLinks};
+use crate::shadow::{NewMachine, Shadow, ShadowPorts};
 use crate::snapshot::CHUNK_BYTES;
 use crate::wires::{Outside, Wires};
+use alloc::boxed::Box;
 use alloc::vec;
 use alloc::vec::Vec;
-pub use former::assemble_former_member;
 use gavel_contract::{
-    Clock, Codec, Egress as EgressPort, FileStore, Ingress, LogReader, LogStore, Machine,
-    MemoryLine, Outbox, Plan, SegmentNo,
+    Clock, Egress as EgressPort, ForEach, LogReader, LogStore, Machine, MemoryLine, OrderMachine,
+    Plan,
 };
 use gavel_journal::recovery::Recovered;
-use gavel_journal::{Journal, JournalLinks, JournalStart};
-use gavel_link::{
-    Counter, CounterWriter, Flag, FlagWriter, LogPosition, Reader, Watermark, Writer, watermark,
-};
-use gavel_types::{Command, Index, LogRecord, Nanos, Report, SessionSlot, SymbolId, Term};
-use gavel_wire::server::TermRun;
-pub use member::{Life, Member, MemberAssembled, MemberFound, MemberRim, assemble_member};
+use gavel_journal::{Journal, JournalStart};
+use gavel_link::{LogPosition, Watermark, WatermarkWriter, watermark};
+use gavel_replication::first_term;
+use gavel_types::{Index, Nanos, Report, SessionSlot, Stamp, SymbolId, Term, TermRun};
+use member::{MemberHooks, MemberStart};
 
 /// The only term of a single node. A cluster's terms are higher, which tells the two kinds of log
 /// apart.
 pub const SINGLE_NODE_TERM: Term = Term(1);
 
-/// The I/O ports of one node.
-#[derive(Debug)]
-pub struct Ports<S, I, E, R, F, C> {
-    /// Where the log is written.
-    pub store: S,
-    /// Reads the log, also while it is written.
-    pub log: R,
-    /// Files beside the log.
-    pub files: F,
-    /// Compresses those files.
-    pub codec: C,
-    /// Clients' bytes in.
-    pub ingress: I,
-    /// Clients' bytes out.
-    pub egress: E,
-}
-
-/// A node, ready to run.
-pub struct Assembly<M, S, I, E, R, F, C, N>
-where
-    S: LogStore,
-{
-    /// Reads clients.
-    pub gateway: Gateway<I>,
-    /// Stamps commands.
-    pub sequencer: Sequencer,
-    /// Makes records durable.
-    pub journal: Journal<S>,
-    /// Applies records.
-    pub executor: Executor<M>,
-    /// Sends reports.
-    pub egress: Egress<E>,
-    /// Writes snapshots and stores reports. Not for a hot tile.
-    pub shadow: Shadow<M, R, F, C, N>,
-    /// Links for monitoring and controlling the node.
-    pub handles: Handles,
-}
-
-/// The result of [`assemble`].
-pub type Assembled<M, S, I, E, R, F, C, N> = Result<Assembly<M, S, I, E, R, F, C, N>, StartRefusal>;
-
-/// The links and facts that the process uses to monitor and control the pipeline.
-#[derive(Debug)]
-pub struct Handles {
-    /// Submits the node's own commands to the sequencer.
-    pub control: Writer<Command>,
-    /// Set it to tell every connection that the node stops.
-    pub stop: FlagWriter,
-    /// Add one to ask the shadow for a snapshot now.
-    pub snapshot_asked: CounterWriter,
-    /// How far the log is durable.
-    pub durable: Watermark,
-    /// How far the log is committed.
-    pub commit: Watermark,
-    /// How far the executor has applied the log.
-    pub applied: Watermark,
-    /// How far the shadow has applied the log.
-    pub shadowed: Watermark,
-    /// Index of the newest snapshot.
-    pub snapshot: Watermark,
-    /// First segment of the log that is still needed.
-    pub floor: Counter<SegmentNo>,
-    /// Notifications from the shadow.
-    pub news: Reader<ShadowNews>,
-    /// Set while intake is stopped because the disk is full.
-    pub intake: Flag,
-    /// The snapshot that recovery used, and its timings.
-    pub restart: Restart,
-    /// What recovery found in the log.
-    pub recovered: Recovered,
-    /// Live Day orders entered before today (UTC), for each symbol without trading hours.
-    pub day_orders: Vec<(SymbolId, u64)>,
-    /// Memory use by component.
-    pub memory: Vec<MemoryLine>,
-    /// The rings for an authenticator, if keys are configured. A housekeeping thread runs it.
-    pub authenticator: Option<AuthenticatorLinks>,
-}
-
-/// An outbox that puts the reports regenerated by recovery into egress's retransmission windows;
-/// never full.
-pub(crate) struct Restore<'a, E>(pub(crate) &'a mut Egress<E>);
-
-impl<E: EgressPort> Outbox for Restore<'_, E> {
-    fn free(&self) -> usize {
-        usize::MAX
-    }
-
-    fn push(&mut self, report: Report) {
-        self.0.restore(&report);
-    }
-}
-
-/// Recovers the state and makes the agents of a single node: term 1, `commit` = `durable` =
-/// `release`, no lease, no replicator. `new_machine` is called once for the executor, once for the
-/// shadow, and once more for each damaged snapshot.
+/// Recovers the state from the newest snapshot and `log`, and makes a node's agents.
 ///
 /// # Errors
 /// [`StartRefusal`] if serving from the log as found, or under this Plan, could lose, repeat or
 /// change something acknowledged.
-pub fn assemble<M, S, I, E, R, F, C, N>(
+pub fn assemble<M: OrderMachine, P: PortTypes>(
     plan: &Plan,
-    mut new_machine: N,
+    mut new_machine: NewMachine<M>,
     log: &mut impl LogReader,
     incarnation: u64,
     clock: &impl Clock,
-    ports: Ports<S, I, E, R, F, C>,
-) -> Assembled<M, S, I, E, R, F, C, N>
-where
-    M: Machine,
-    S: LogStore,
-    I: Ingress,
-    E: EgressPort,
-    R: LogReader,
-    F: FileStore,
-    C: Codec,
-    N: FnMut() -> M,
-{
-    let began = clock.now().mono;
-    let Ports { store, log: tailing, mut files, mut codec, ingress, egress: egress_port } = ports;
-    let wires = Wires::alone(plan);
-    let mut egress = Egress::new(plan, wires.egress, egress_port, single_node());
-    let made = clock.now().mono.since(began);
+    ports: Ports<P>,
+    mode: StartMode<'_, P>,
+) -> Result<Assembly<M, P>, StartRefusal> {
+    let Ports { store, log: tailing, mut files, mut codec, ingress, egress } = ports;
+    if let StartMode::Member { vote, .. } = mode {
+        take_received(plan, &mut files, log, vote)?;
+    }
     let mut loaded = load(plan, &mut new_machine, &mut files, &mut codec, clock)?;
-    go_on(&mut egress, &loaded.machine);
-    let recovered = loaded.replay(plan, log, &mut Restore(&mut egress), clock)?;
-    if recovered.last.term > SINGLE_NODE_TERM {
-        return Err(StartRefusal::Member);
-    }
-    let Loaded { machine, mut restart, .. } = loaded;
-    restart.times.memory.0 += made;
-    let start = recovered.start(incarnation)?;
 
-    let end = NextRecord {
-        next: recovered.last.index.next(),
-        term: SINGLE_NODE_TERM,
-        time: recovered.last.time,
+    let began = clock.now().mono;
+    let (wires, role) = match mode {
+        StartMode::Single => (Wires::alone(plan), Role::Single),
+        StartMode::FormerMember(vote) => {
+            let (wires, marks) = Wires::former(plan);
+            (wires, Role::FormerMember(vote, marks))
+        }
+        StartMode::Member { cluster, ports, vote } => {
+            let points = member::points(plan, &mut files, log, loaded.point);
+            let (wires, start) = MemberStart::new(plan, cluster, ports, vote, points);
+            (wires, Role::Member(Box::new(start)))
+        }
     };
-    let sequencer = Sequencer::new(wires.sequencer, end).with_hours(&plan.hours);
-    let ports = Ports { store, log: tailing, files, codec, ingress, egress };
-    let rest = Rest {
-        gateway: wires.gateway,
-        journal: wires.journal,
-        executor: wires.executor,
-        shadow: wires.shadow,
-        outside: wires.outside,
-        ring_bytes: wires.bytes,
-    };
-    let midnight = midnight(clock.now().utc);
-    let found = Found { machine, restart, recovered, applied: start.durable, start, midnight };
-    let mut assembly = put_together(plan, new_machine, ports, sequencer, rest, found);
-    assembly.handles.control.push(admin_start(plan, incarnation));
-    Ok(assembly)
-}
-
-/// Tells egress the next report number of each session of a restored machine.
-pub(crate) fn go_on<M: Machine, E: EgressPort>(egress: &mut Egress<E>, machine: &Sessioned<M>) {
-    let state = machine.applied();
-    for (slot, session) in machine.sessions().iter().enumerate() {
-        egress.go_on(SessionSlot(slot as u32), session.next_number, state);
+    let mut egress = Egress::new(plan, wires.egress, egress, role.egress_start());
+    for (slot, session) in (0..).map(SessionSlot).zip(loaded.machine.sessions()) {
+        egress.go_on(slot, session.next_number, loaded.machine.applied());
     }
-}
+    loaded.restart.times.memory.0 += clock.now().mono.since(began);
 
-/// The links of the agents that are built the same way for a single node and a cluster member.
-pub(crate) struct Rest {
-    pub(crate) gateway: GatewayLinks,
-    pub(crate) journal: JournalLinks,
-    pub(crate) executor: (Reader<LogRecord>, Writer<Report>, Writer<Nanos>),
-    pub(crate) shadow: ShadowLinks,
-    pub(crate) outside: Outside,
-    pub(crate) ring_bytes: usize,
-}
+    let replay = Replay { plan, log, clock, incarnation, loaded: &mut loaded, egress: &mut egress };
+    let Replayed { recovered, start, applied, sequencer, marks, member } = match role {
+        Role::Single => replay.single(wires.sequencer)?,
+        Role::FormerMember(vote, marks) => replay.former_member(wires.sequencer, vote, marks)?,
+        Role::Member(start) => start.replay(replay, wires.sequencer)?,
+    };
 
-/// The recovered state, and the position at which the log continues.
-pub(crate) struct Found<M> {
-    pub(crate) machine: Sessioned<M>,
-    pub(crate) restart: Restart,
-    pub(crate) recovered: Recovered,
-    pub(crate) start: JournalStart,
-    /// The last record that the machine has applied.
-    pub(crate) applied: LogPosition,
-    /// The start of the current day (UTC).
-    pub(crate) midnight: Nanos,
-}
-
-/// Makes the remaining agents. `ports.egress` holds the finished egress agent instead of its port.
-pub(crate) fn put_together<M, S, I, E, R, F, C, N>(
-    plan: &Plan,
-    new_machine: N,
-    ports: Ports<S, I, Egress<E>, R, F, C>,
-    sequencer: Sequencer,
-    rest: Rest,
-    found: Found<M>,
-) -> Assembly<M, S, I, E, R, F, C, N>
-where
-    M: Machine,
-    S: LogStore,
-    I: Ingress,
-    E: EgressPort,
-    R: LogReader,
-    F: FileStore,
-    C: Codec,
-    N: FnMut() -> M,
-{
-    let Ports { store, log, files, codec, ingress, egress } = ports;
-    let Found { machine, restart, recovered, start, applied, midnight } = found;
-    let (applied_in, applied) = watermark(applied);
-    let block_bytes = store.buffers() * store.buffer_bytes();
-    let machine_bytes = machine.memory_bytes();
-    let mut day_orders = machine.day_orders(midnight);
-    day_orders.retain(|(symbol, _)| plan.hours.iter().all(|hours| hours.symbol != *symbol));
-    let journal = Journal::new(&plan.journal, store, start, rest.journal);
-    let gateway = Gateway::new(&plan.session, rest.gateway, ingress);
-    let (records, reports, ticks) = rest.executor;
+    let Loaded { machine, restart, .. } = loaded;
+    let day_orders = day_orders(plan, machine.machine(), clock.now().utc);
+    let gateway = Gateway::new(&plan.session, wires.gateway, ingress);
+    let memory = memory(plan, &machine, wires.bytes, &egress, gateway.memory_bytes(), &store);
+    let mut journal = Journal::new(&plan.journal, store, start, wires.journal);
+    marks.into_iter().for_each(|marks| journal.tell_marks(marks));
+    let ((applied_in, applied), (records, reports, ticks)) = (watermark(applied), wires.executor);
     let executor = Executor::new(machine, records, reports, applied_in, ticks);
-    let rim = ShadowPorts { log, files, codec };
-    let shadow = Shadow::new(plan, restart.snapshot, new_machine, rim, rest.shadow);
-    let (pool_bytes, conn_bytes) = egress.memory_bytes();
+    let shadow_ports = ShadowPorts { log: tailing, files, codec };
+    let shadow = Shadow::new(plan, restart.snapshot, new_machine, shadow_ports, wires.shadow);
+    let handles = handles(wires.outside, applied, (restart, recovered), day_orders, memory);
+    let mut node =
+        Assembly { gateway, sequencer, journal, executor, egress, shadow, handles, member: None };
+    match member {
+        Some((member, hooks)) => hooks.attach(&mut node, member),
+        None => node.handles.control.push(admin_start(plan, incarnation)),
+    }
+    Ok(node)
+}
+
+/// A [`StartMode`], with the links that only that mode has.
+enum Role<'a, P: PortTypes> {
+    Single,
+    /// The last vote, and the watermark on which the journal publishes its durable blocks.
+    FormerMember(Vouched, WatermarkWriter),
+    Member(Box<MemberStart<'a, P>>),
+}
+
+impl<P: PortTypes> Role<'_, P> {
+    /// Without a term run egress sends nothing: a member's does not yet know who leads.
+    fn egress_start(&self) -> EgressStart {
+        let first = TermRun { term: SINGLE_NODE_TERM, first_index: Index(1) };
+        match self {
+            Self::Single => EgressStart { sender_term: SINGLE_NODE_TERM, term_runs: vec![first] },
+            Self::FormerMember(..) => EgressStart { sender_term: Term(0), term_runs: vec![] },
+            Self::Member(_) => EgressStart { sender_term: SINGLE_NODE_TERM, term_runs: vec![] },
+        }
+    }
+}
+
+/// Applies the log after the snapshot, and puts the regenerated reports into egress's
+/// retransmission windows.
+struct Replay<'a, M, E, L, C> {
+    plan: &'a Plan,
+    log: &'a mut L,
+    clock: &'a C,
+    incarnation: u64,
+    loaded: &'a mut Loaded<M>,
+    egress: &'a mut Egress<E>,
+}
+
+/// Where the log continues after a replay.
+struct Replayed<P: PortTypes> {
+    recovered: Recovered,
+    start: JournalStart,
+    /// The last record that the machine has applied.
+    applied: LogPosition,
+    sequencer: Sequencer,
+    /// Set if the log can contain truncations; the journal publishes its durable blocks there.
+    marks: Option<WatermarkWriter>,
+    member: Option<(Member<P>, MemberHooks)>,
+}
+
+impl<M: OrderMachine, E: EgressPort, L: LogReader, C: Clock> Replay<'_, M, E, L, C> {
+    fn single<P: PortTypes>(self, links: SequencerLinks) -> Result<Replayed<P>, StartRefusal> {
+        let restore = &mut ForEach(|report: Report| self.egress.restore(&report));
+        let recovered = self.loaded.replay(self.plan, self.log, restore, self.clock)?;
+        if recovered.last.term > SINGLE_NODE_TERM {
+            return Err(StartRefusal::Member);
+        }
+        let last = Stamp { term: SINGLE_NODE_TERM, ..recovered.last };
+        self.leading(links, recovered, last, None)
+    }
+
+    fn former_member<P: PortTypes>(
+        mut self,
+        links: SequencerLinks,
+        vote: Vouched,
+        marks: WatermarkWriter,
+    ) -> Result<Replayed<P>, StartRefusal> {
+        let MemberLog { recovered, applied, .. } = self.member_log((Some(vote), true), 1)?;
+        // If the log's term is above the last vote's, an earlier start already ran alone: keep that
+        // term. Otherwise begin a new history, with a term that the cluster never used.
+        let term = match applied.term > vote.term {
+            true => applied.term,
+            false => first_term(vote.term, self.clock.now().utc),
+        };
+        self.egress.lead_alone(TermRun { term, first_index: applied.index.next() });
+        self.leading(links, recovered, Stamp { term, ..applied }, Some(marks))
+    }
+
+    /// Replays a log that a cluster wrote. The arguments are those of [`Loaded::replay_member`].
+    fn member_log(
+        &mut self,
+        vote: (Option<Vouched>, bool),
+        newest_max: usize,
+    ) -> Result<MemberLog, StartRefusal> {
+        let Self { plan, log, clock, loaded, egress, .. } = self;
+        let restore = &mut ForEach(|report: Report| egress.restore(&report));
+        let log = loaded.replay_member(plan, *log, vote, newest_max, restore, *clock)?;
+        egress.restore_runs(loaded.machine.term_runs());
+        Ok(log)
+    }
+
+    /// Continues the log after `last`, in its term, without a replicator.
+    fn leading<P: PortTypes>(
+        &self,
+        links: SequencerLinks,
+        recovered: Recovered,
+        last: Stamp,
+        marks: Option<WatermarkWriter>,
+    ) -> Result<Replayed<P>, StartRefusal> {
+        let start = recovered.start(self.incarnation)?;
+        let sequencer = Sequencer::new(links, after(last)).with_hours(&self.plan.hours);
+        Ok(Replayed { recovered, applied: start.durable, start, sequencer, marks, member: None })
+    }
+}
+
+fn after(last: Stamp) -> NextRecord {
+    NextRecord { next: last.index.next(), term: last.term, time: last.time }
+}
+
+/// Counts the live Day orders from before today (UTC), for each symbol without trading hours.
+fn day_orders(plan: &Plan, machine: &impl OrderMachine, now: Nanos) -> Vec<(SymbolId, u64)> {
+    const DAY_NS: u64 = 86_400_000_000_000;
+    let mut counts = machine.day_orders(Nanos(now.0 - now.0 % DAY_NS));
+    counts.retain(|(symbol, _)| plan.hours.iter().all(|hours| hours.symbol != *symbol));
+    counts
+}
+
+fn memory(
+    plan: &Plan,
+    machine: &impl Machine,
+    ring_bytes: usize,
+    egress: &Egress<impl EgressPort>,
+    gateway_bytes: usize,
+    store: &impl LogStore,
+) -> Vec<MemoryLine> {
+    let (machine_bytes, (pool_bytes, conn_bytes)) = (machine.memory_bytes(), egress.memory_bytes());
     let shadow_bytes = machine_bytes + plan.reports.gather_bytes_max + 2 * CHUNK_BYTES;
-    let memory = vec![
+    vec![
         MemoryLine { what: "machine (books, sessions)", bytes: machine_bytes },
-        MemoryLine { what: "rings", bytes: rest.ring_bytes },
+        MemoryLine { what: "rings", bytes: ring_bytes },
         MemoryLine { what: "reports for retransmission", bytes: pool_bytes },
-        MemoryLine { what: "connections", bytes: conn_bytes + gateway.memory_bytes() },
-        MemoryLine { what: "log blocks", bytes: block_bytes },
+        MemoryLine { what: "connections", bytes: conn_bytes + gateway_bytes },
+        MemoryLine { what: "log blocks", bytes: store.buffers() * store.buffer_bytes() },
         MemoryLine { what: "the shadow, once it follows", bytes: shadow_bytes },
-    ];
-    let Outside { control, stop, snapshot_asked, durable, shadowed, snapshot, floor, news, .. } =
-        rest.outside;
-    let Outside { intake, commit, authenticator, .. } = rest.outside;
-    let handles = Handles {
+    ]
+}
+
+fn handles(
+    outside: Outside,
+    applied: Watermark,
+    (restart, recovered): (Restart, Recovered),
+    day_orders: Vec<(SymbolId, u64)>,
+    memory: Vec<MemoryLine>,
+) -> Handles {
+    let Outside { control, stop, snapshot_asked, durable, commit, intake, .. } = outside;
+    let Outside { shadowed, snapshot, floor, news, authenticator, .. } = outside;
+    Handles {
         control,
         stop,
         snapshot_asked,
@@ -288,18 +265,5 @@ where
         day_orders,
         memory,
         authenticator,
-    };
-    Assembly { gateway, sequencer, journal, executor, egress, shadow, handles }
-}
-
-/// The start of the UTC day that contains `time`.
-pub(crate) fn midnight(time: Nanos) -> Nanos {
-    const DAY_NS: u64 = 86_400_000_000_000;
-    Nanos(time.0 - time.0 % DAY_NS)
-}
-
-/// The initial state of egress on a single node.
-fn single_node() -> EgressStart {
-    let first = TermRun { term: SINGLE_NODE_TERM, first_index: Index(1) };
-    EgressStart { sender_term: SINGLE_NODE_TERM, term_runs: vec![first] }
+    }
 }

@@ -10,13 +10,13 @@
 //! Not here: when markers are logged, and the comparison between nodes (gavel-replication).
 //! Source: SAFETY 23.
 
-use crate::session::Sessioned;
 use crate::shadow::Auditor;
 use alloc::format;
 use alloc::string::String;
-use gavel_contract::{AuditedOrder, Machine};
+use gavel_contract::{AuditedOrder, OrderMachine};
 use gavel_link::{Writer, touched_ring};
 use gavel_replication::{SliceDone, SliceSums, VerifyEnds};
+use gavel_session::Sessioned;
 use gavel_types::Index;
 
 /// Order slots, and session slots, of one slice: 64 KiB of orders.
@@ -43,7 +43,7 @@ impl AuditLinks {
     /// Sends the slice's digest after the executor has applied its marker. If a ring is full the
     /// message is dropped, and the round is incomplete on this node.
     #[cold]
-    pub(crate) fn report<M: Machine>(&mut self, machine: &Sessioned<M>, slice: u32) {
+    pub(crate) fn report<M: OrderMachine>(&mut self, machine: &Sessioned<M>, slice: u32) {
         let digest = SliceDigest::of(machine, slice, |_| {});
         if self.to_shadow.has_room(1) {
             self.to_shadow.push(digest);
@@ -77,7 +77,7 @@ fn mix(one: u64, other: u64) -> u64 {
 
 impl SliceDigest {
     /// Computes a slice's digest, and calls `see` for each of its live orders.
-    pub(crate) fn of<M: Machine>(
+    pub(crate) fn of<M: OrderMachine>(
         machine: &Sessioned<M>,
         slice: u32,
         mut see: impl FnMut(&AuditedOrder),

@@ -50,8 +50,8 @@ impl Batch {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::session::Sessioned;
-    use crate::testing::{Deaf, Tally, negotiate, order, plan};
+    use crate::testing::{Tally, negotiate, order, plan};
+    use gavel_session::Sessioned;
     use gavel_types::{Command, Index, Nanos, Stamp, Term};
 
     fn record(index: u64, command: Command) -> LogRecord {
@@ -64,12 +64,16 @@ mod tests {
         for count in [0, 1, RECORDS - 1, RECORDS, RECORDS + 1, 3 * RECORDS, 100] {
             let mut machine = Sessioned::new(&plan().session, Tally::default());
             let mut batch = Batch::new();
-            batch.push(&record(1, negotiate(0)), &mut machine, &mut Deaf);
+            batch.push(&record(1, negotiate(0)), &mut machine, &mut gavel_contract::Discard);
             for n in 1..=count as u64 {
-                batch.push(&record(n + 1, order(0, n, n % 5)), &mut machine, &mut Deaf);
+                batch.push(
+                    &record(n + 1, order(0, n, n % 5)),
+                    &mut machine,
+                    &mut gavel_contract::Discard,
+                );
             }
-            batch.finish(&mut machine, &mut Deaf);
-            batch.finish(&mut machine, &mut Deaf);
+            batch.finish(&mut machine, &mut gavel_contract::Discard);
+            batch.finish(&mut machine, &mut gavel_contract::Discard);
             assert_eq!(machine.applied(), Index(count as u64 + 1));
             let names: Vec<u64> = (1..=count as u64).collect();
             assert_eq!(machine.machine().orders, names);

@@ -8,9 +8,9 @@
 //! Limits: one set of hours per symbol; a check scans two weeks.
 //! Not here: the effects of a day's end (the machine); parsing the configured hours.
 
-use crate::session::NEVER;
 use alloc::vec::Vec;
 use gavel_contract::TradingHours;
+use gavel_session::NEVER;
 use gavel_types::{Command, Nanos, Price, SeqNo, SessionSlot, SetPhase, TradingPhase};
 
 const DAY_S: i64 = 86_400;

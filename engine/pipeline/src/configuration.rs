@@ -8,10 +8,10 @@
 //! Limits: [`CANDIDATES_MAX`] attempts to find the limits of a log that records only their digest.
 //! Not here: what a start does about a difference (`restart`).
 
-use crate::session::Sessioned;
 use alloc::string::String;
 use alloc::vec::Vec;
-use gavel_contract::{BookPlan, Conventions, Machine, Plan};
+use gavel_contract::{BookPlan, Conventions, OrderMachine, Plan};
+use gavel_session::Sessioned;
 use gavel_types::{
     AdminStart, Body, CommandKind, LogRecord, NamedLimit, Regime, RulesVersion, StpInstruction,
     SymbolId, VenueLimits,
@@ -184,7 +184,7 @@ impl Given {
     ///
     /// # Errors
     /// [`Difference`] if the record is incompatible with the configuration.
-    pub fn admit<M: Machine>(
+    pub fn admit<M: OrderMachine>(
         &self,
         record: &LogRecord,
         machine: &mut Sessioned<M>,

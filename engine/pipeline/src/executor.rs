@@ -9,10 +9,10 @@
 //! Not here: clocks, I/O, deciding when a report may be sent (egress checks `release`).
 
 use crate::audit::AuditLinks;
-use crate::session::{NEVER, Sessioned};
-use gavel_contract::{Agent, Machine, Now, Outbox, StepResult};
+use gavel_contract::{Agent, Machine, Now, OrderMachine, Outbox, StepResult};
 use gavel_link::{LogPosition, Reader, WatermarkWriter, Writer};
 use gavel_replication::marker_slice;
+use gavel_session::{NEVER, Sessioned};
 use gavel_types::limits::BURST;
 use gavel_types::{LogRecord, Nanos, Report};
 
@@ -62,7 +62,7 @@ impl Outbox for ReportRing {
     }
 }
 
-impl<M: Machine> Executor<M> {
+impl<M: OrderMachine> Executor<M> {
     /// An executor that continues from the state of `machine`.
     #[must_use]
     pub fn new(
@@ -140,15 +140,12 @@ impl<M: Machine> Executor<M> {
 
     /// Plants a bug, to test the simulator's checkers.
     #[cfg(feature = "mutate")]
-    pub fn plant(&mut self, mutation: crate::Mutation) {
-        match mutation {
-            crate::Mutation::SequencesForgotten => self.machine.forget_sequences(),
-            rules => self.machine.plant(rules),
-        }
+    pub fn plant(&mut self, mutation: gavel_session::Mutation) {
+        self.machine.plant(mutation);
     }
 }
 
-impl<M: Machine> Agent for Executor<M> {
+impl<M: OrderMachine> Agent for Executor<M> {
     fn name(&self) -> &'static str {
         "executor"
     }

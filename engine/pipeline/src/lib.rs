@@ -29,7 +29,6 @@ mod repair;
 mod replica;
 mod restart;
 mod sequencer;
-pub mod session;
 mod shadow;
 pub mod snapshot;
 mod stored_pages;
@@ -40,8 +39,8 @@ mod throttle;
 mod wires;
 
 pub use assemble::{
-    Assembled, Assembly, Handles, Life, Member, MemberAssembled, MemberFound, MemberRim, Ports,
-    SINGLE_NODE_TERM, assemble, assemble_former_member, assemble_member,
+    Assembly, Handles, Member, MemberFound, MemberPorts, PortTypes, Ports, ReplicatorInputs,
+    SINGLE_NODE_TERM, StartMode, assemble,
 };
 pub use authenticator::{Authenticator, AuthenticatorLinks, CLAIMS_PER_CYCLE};
 pub use configuration::{Difference, Given, configuration};
@@ -56,6 +55,7 @@ pub use gateway::{
     AuthenticatorRings, EVENTS_PER_CYCLE, Gateway, GatewayLinks, HELD_BYTES, READ_BYTES_MAX,
     TURNS_PER_CYCLE,
 };
+pub use gavel_session as session;
 #[cfg(feature = "mutate")]
 pub use mutation::Mutation;
 pub use replica::{NoOrders, Replica, ReplicaParts};
@@ -66,7 +66,7 @@ pub use sequencer::{
 };
 pub use shadow::store::scan::scan_reports;
 pub use shadow::{
-    BLOCKS_PER_CYCLE, FETCHES_PER_CYCLE, NEWS_MAX, Shadow, ShadowCounts, ShadowLinks, ShadowNews,
-    ShadowPorts, TruncationLinks,
+    BLOCKS_PER_CYCLE, FETCHES_PER_CYCLE, NEWS_MAX, NewMachine, Shadow, ShadowCounts, ShadowLinks,
+    ShadowNews, ShadowPorts, TruncationLinks,
 };
 pub use supplier::Supplier;

@@ -13,12 +13,6 @@ pub enum Mutation {
     ReleaseIgnored,
     /// The gateway drops a message when [`TIGHT`] commands wait in the ring to the sequencer.
     DropsWhenTight,
-    /// A recovered machine expects every session to restart its sequence numbers.
-    SequencesForgotten,
-    /// Cancel-on-disconnect fires although the client reconnected in time.
-    CancelsAlthoughBack,
-    /// A leader's start forgets the pending cancel-on-disconnect timers.
-    TimersForgotten,
     /// The shadow applies what is in the log's files, durable or not.
     ShadowAheadOfDurable,
     /// A snapshot names the record after the one that its state holds.

@@ -15,11 +15,11 @@
 //! Not here: checking the shadow's state and the result of the repair (gavel-replication).
 //! Source: SAFETY 23.
 
-use crate::session::Sessioned;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
-use gavel_contract::{BadState, Machine, StateSink, StateSource};
+use gavel_contract::{BadState, Machine, OrderMachine, StateSink, StateSource};
 use gavel_link::{Counter, Reader, Writer, ring};
+use gavel_session::Sessioned;
 use gavel_types::{Index, LogRecord, Report, ReportNo, SessionSlot};
 
 /// A session, its next report number, and the index of the copied state. Older reports come from
@@ -64,7 +64,7 @@ pub(crate) struct Target<M> {
     resets: Writer<Reset>,
 }
 
-impl<M: Machine> Target<M> {
+impl<M: OrderMachine> Target<M> {
     /// True while the executor must take no record.
     #[inline]
     pub(crate) fn is_due(&self) -> bool {
@@ -119,7 +119,7 @@ pub(crate) struct Source<M> {
     spent: Reader<Box<Sessioned<M>>>,
 }
 
-impl<M: Machine> Source<M> {
+impl<M: OrderMachine> Source<M> {
     /// Sends a copy of `machine` if the executor waits for one; true if it did. A state that
     /// cannot be copied leaves the executor waiting, until the replicator restarts the node.
     pub(crate) fn serve(

@@ -6,10 +6,10 @@
 //! Limits: the machine must make no reports.
 
 use crate::connection::speak_for;
-use crate::{Assembly, Executor, Handles, Sequencer, Shadow, SpeakerLinks};
+use crate::{Assembly, Executor, Handles, PortTypes, Sequencer, Shadow, SpeakerLinks};
 use alloc::collections::VecDeque;
 use gavel_contract::{
-    Agent, Deadline, Egress, Ingress, IngressEvent, Leadership, LogStore, Machine, Now, Received,
+    Agent, Deadline, Egress, Ingress, IngressEvent, Leadership, Now, OrderMachine, Received,
     ReplicatedLog, Sent,
 };
 use gavel_journal::Journal;
@@ -45,11 +45,11 @@ impl Egress for NoOrders {
 }
 
 /// The parts of a member that a service runs.
-pub struct ReplicaParts<M, S: LogStore, R, F, C, N> {
+pub struct ReplicaParts<M, P: PortTypes> {
     pub replica: Replica<M>,
     pub sequencer: Sequencer,
-    pub journal: Journal<S>,
-    pub shadow: Shadow<M, R, F, C, N>,
+    pub journal: Journal<P::Store>,
+    pub shadow: Shadow<M, P::Log, P::Files, P::Codec>,
     pub handles: Handles,
 }
 
@@ -68,10 +68,10 @@ pub struct Replica<M> {
     answered: (u64, Index),
 }
 
-impl<M, S: LogStore, I: Ingress, E: Egress, R, F, C, N> Assembly<M, S, I, E, R, F, C, N> {
+impl<M, P: PortTypes> Assembly<M, P> {
     /// Replaces a member's gateway and egress by a [`Replica`].
-    pub fn into_replica(self, reads: ReadIndex) -> ReplicaParts<M, S, R, F, C, N> {
-        let Self { gateway, mut sequencer, journal, executor, egress, shadow, handles } = self;
+    pub fn into_replica(self, reads: ReadIndex) -> ReplicaParts<M, P> {
+        let Self { gateway, mut sequencer, journal, executor, egress, shadow, handles, .. } = self;
         sequencer.execute_committed_only();
         let replica = Replica {
             executor,
@@ -97,7 +97,7 @@ impl<M> Replica<M> {
     }
 }
 
-impl<M: Machine> ReplicatedLog for Replica<M> {
+impl<M: OrderMachine> ReplicatedLog for Replica<M> {
     type Machine = M;
 
     fn poll(&mut self, now: Now) -> usize {

@@ -20,13 +20,13 @@ mod received;
 
 use crate::batch::Batch;
 use crate::configuration::{Difference, Given};
-use crate::session::Sessioned;
 use crate::snapshot::{self, BadSnapshot};
 use alloc::vec::Vec;
 use gavel_contract::{
-    BadState, Clock, Codec, FileStore, LogReader, Machine, Outbox, Plan, StoreFault,
+    BadState, Clock, Codec, FileStore, LogReader, OrderMachine, Outbox, Plan, StoreFault,
 };
 use gavel_journal::recovery::{self, Breach, LogPoint, Recovered, Refusal};
+use gavel_session::Sessioned;
 use gavel_types::{Index, LogRecord, Nanos};
 pub(crate) use member::MemberLog;
 pub use member::Vouched;
@@ -83,7 +83,7 @@ pub struct Loaded<M> {
 ///
 /// # Errors
 /// [`StartRefusal`] if the newest undamaged snapshot is for another build or configuration.
-pub fn load<M: Machine, F: FileStore, C: Codec>(
+pub fn load<M: OrderMachine, F: FileStore, C: Codec>(
     plan: &Plan,
     new_machine: &mut impl FnMut() -> M,
     files: &mut F,
@@ -121,7 +121,7 @@ pub fn load<M: Machine, F: FileStore, C: Codec>(
     Ok(Loaded { machine, point, restart })
 }
 
-impl<M: Machine> Loaded<M> {
+impl<M: OrderMachine> Loaded<M> {
     /// Applies the log after the snapshot. `out` receives the regenerated reports, and must never
     /// be full.
     ///
@@ -158,7 +158,7 @@ impl Restart {
 }
 
 /// Applies the log from a point on to the machine.
-fn replay<M: Machine>(
+fn replay<M: OrderMachine>(
     plan: &Plan,
     log: &mut impl LogReader,
     from: &LogPoint,
@@ -184,7 +184,7 @@ fn replay<M: Machine>(
 
 /// Checks a record against the configuration, and keeps the first mismatch in `refusal`. Replay
 /// under another configuration could produce other outcomes.
-fn admit<M: Machine>(
+fn admit<M: OrderMachine>(
     given: &Given,
     record: &LogRecord,
     machine: &mut Sessioned<M>,
@@ -199,7 +199,10 @@ fn admit<M: Machine>(
 
 /// Checks that the recovered state is valid under the configured limits, which the next record will
 /// put in force.
-fn try_limits<M: Machine>(given: &Given, machine: &mut Sessioned<M>) -> Result<(), StartRefusal> {
+fn try_limits<M: OrderMachine>(
+    given: &Given,
+    machine: &mut Sessioned<M>,
+) -> Result<(), StartRefusal> {
     let before = *machine.regime();
     if !before.has_limits() || before.limits == given.limits() {
         return Ok(());

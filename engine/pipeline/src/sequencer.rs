@@ -18,10 +18,10 @@ mod step_guard;
 
 use crate::calendar::Calendar;
 use crate::counts::Occupancy;
-use crate::session::NEVER;
 use alloc::boxed::Box;
 use gavel_contract::{Agent, ClusterTiming, Now, TradingHours};
 use gavel_link::{LogPosition, Reader, Writer};
+use gavel_session::NEVER;
 use gavel_types::{Command, Index, LogRecord, Nanos, Stamp, Term};
 use member::Member;
 pub use member::{MemberLinks, MemberTail, RestartCause, RestartRequest, TailLimits};

@@ -3,16 +3,17 @@
 use super::numbering::Numbering;
 use super::timers::Pause;
 use super::{Sessioned, TERM_RUNS_MAX};
-use alloc::vec::Vec;
-use gavel_contract::{BadState, CopyRuleAt, Machine, Outbox, StateSink, StateSource, StepResult};
+use gavel_contract::{
+    BadState, CopyRuleAt, Machine, OrderMachine, Outbox, StateSink, StateSource, StepResult,
+};
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Body, BusinessRejectReason, CancelReason, Command, Index, LogRecord, Nanos, Regime,
-    RejectedMessage, Report, SeqNo, SessionSlot, SessionUuid, Stamp, SymbolId, TermRun,
+    Body, BusinessRejectReason, Command, Index, LogRecord, Nanos, RejectedMessage, Report, SeqNo,
+    SessionSlot, SessionUuid, Stamp, TermRun,
 };
 use gavel_wire::client::{business_reject, refusal};
 
-impl<M: Machine> Machine for Sessioned<M> {
+impl<M: OrderMachine> Machine for Sessioned<M> {
     fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         assert!(self.pause.is_none(), "a paused record is finished before the next enters");
         assert!(record.stamp.index == self.applied.next(), "records are applied in log order");
@@ -65,36 +66,6 @@ impl<M: Machine> Machine for Sessioned<M> {
 
     fn due(&self) -> Nanos {
         self.deadlines.due().min(self.machine.due())
-    }
-
-    fn day_orders(&self, before: Nanos) -> Vec<(SymbolId, u64)> {
-        self.machine.day_orders(before)
-    }
-
-    fn live_orders(&self, session: SessionSlot) -> u32 {
-        self.machine.live_orders(session)
-    }
-
-    /// # Panics
-    /// Always: only a Tick record may cancel a session's orders, so that replay reproduces it.
-    fn cancel_session(
-        &mut self,
-        _stamp: Stamp,
-        _session: SessionSlot,
-        _why: CancelReason,
-        _out: &mut impl Outbox,
-    ) -> StepResult {
-        panic!("a session's orders are cancelled by a record")
-    }
-
-    fn govern(&mut self, regime: &Regime) -> Result<(), BadState> {
-        self.take_regime(regime)
-    }
-
-    /// # Panics
-    /// Always: only a record may remove a session.
-    fn forget_session(&mut self, _session: SessionSlot) {
-        panic!("a session is forgotten by a record")
     }
 
     fn save(&self, out: &mut impl StateSink) {
@@ -172,7 +143,7 @@ impl Right {
     }
 }
 
-impl<M: Machine> Sessioned<M> {
+impl<M: OrderMachine> Sessioned<M> {
     /// True if the record will reach the inner machine, which then fires its own due timers.
     #[inline]
     fn enters(&self, command: &Command, body: &Body<'_>) -> bool {

@@ -3,7 +3,7 @@
 
 use super::numbering::Numbering;
 use super::{NEVER, Sessioned};
-use gavel_contract::{Machine, Outbox, StepResult};
+use gavel_contract::{OrderMachine, Outbox, StepResult};
 use gavel_types::limits::GAP_MAX;
 use gavel_types::{
     AdminStart, ConnectionClosed, DisconnectCause, DisconnectSession, EstablishSession,
@@ -18,7 +18,7 @@ const COD_ON_DISCONNECT: u8 = 1;
 /// Bit of a cancel-on-disconnect type: the client sent Terminate.
 const COD_ON_TERMINATE: u8 = 2;
 
-impl<M: Machine> Sessioned<M> {
+impl<M: OrderMachine> Sessioned<M> {
     /// Handles AdminStart. A new leader has no connections, so every session is disconnected, and
     /// all cancel-on-disconnect and expiry timers restart (SAFETY 21).
     pub(super) fn start(&mut self, stamp: Stamp, start: &AdminStart) -> StepResult {
@@ -50,10 +50,10 @@ impl<M: Machine> Sessioned<M> {
         let was_kept = self.gives_way();
         let is_said = start.regime.rules != RulesVersion::default();
         let rules = if is_said { start.regime.rules } else { RulesVersion::FIRST };
-        if self.take_regime(&Regime { rules, ..start.regime }).is_err() {
+        if self.govern(&Regime { rules, ..start.regime }).is_err() {
             // The new limits conflict with a symbol that was listed after they were configured.
             // Every node reaches the same result, and keeps its current limits.
-            let kept = self.take_regime(&Regime { rules, ..self.regime });
+            let kept = self.govern(&Regime { rules, ..self.regime });
             kept.expect("the limits in force fit the state");
         }
         let is_kept = self.gives_way();

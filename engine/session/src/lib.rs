@@ -38,6 +38,10 @@
 //! signatures (a key that opens a session has been verified before the record is made).
 //! Source: FIXP 1.1 (idempotent client flow, recoverable server flow, finalization); SAFETY 17, 18,
 //! 21.
+#![cfg_attr(not(test), no_std)]
+#![forbid(unsafe_code)]
+
+extern crate alloc;
 
 mod apply;
 mod connect;
@@ -53,7 +57,7 @@ pub use timers::TICK_NS;
 
 use alloc::vec::Vec;
 use apply::Right;
-use gavel_contract::{CopyRuleAt, Machine, SessionPlan};
+use gavel_contract::{CopyRuleAt, OrderMachine, SessionPlan};
 use gavel_types::{
     ConnId, Index, KeyRole, Nanos, Regime, ReportNo, RulesVersion, SeqNo, SessionSlot, SessionUuid,
     Term, TermRun, VenueLimits,
@@ -73,6 +77,18 @@ pub const AWAITED_NS: u64 = 10_000_000_000;
 
 /// The deadline of a timer that is not set.
 pub const NEVER: Nanos = Nanos(u64::MAX);
+
+/// A bug that can be planted in the session layer, to test the simulator's checkers.
+#[cfg(feature = "mutate")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Mutation {
+    /// Every session is expected to restart its sequence numbers.
+    SequencesForgotten,
+    /// Cancel-on-disconnect fires although the client reconnected in time.
+    CancelsAlthoughBack,
+    /// A leader's start forgets the pending cancel-on-disconnect timers.
+    TimersForgotten,
+}
 
 /// The replicated state of one session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -173,10 +189,10 @@ pub struct Sessioned<M> {
     applied: Index,
     pause: Option<Pause>,
     #[cfg(feature = "mutate")]
-    mutation: Option<crate::Mutation>,
+    mutation: Option<Mutation>,
 }
 
-impl<M: Machine> Sessioned<M> {
+impl<M: OrderMachine> Sessioned<M> {
     /// Wraps a machine, with no sessions.
     #[must_use]
     pub fn new(plan: &SessionPlan, machine: M) -> Self {
@@ -238,7 +254,8 @@ impl<M: Machine> Sessioned<M> {
         &self.machine
     }
 
-    pub(crate) fn machine_mut(&mut self) -> &mut M {
+    /// The inner machine, to change what is not replicated state.
+    pub fn machine_mut(&mut self) -> &mut M {
         &mut self.machine
     }
 
@@ -272,15 +289,10 @@ impl<M: Machine> Sessioned<M> {
 
     /// Plants a bug in the session rules.
     #[cfg(feature = "mutate")]
-    pub fn plant(&mut self, mutation: crate::Mutation) {
+    pub fn plant(&mut self, mutation: Mutation) {
         self.mutation = Some(mutation);
-    }
-
-    /// A planted bug: every session's expected sequence number is reset to 1.
-    #[cfg(feature = "mutate")]
-    pub(crate) fn forget_sequences(&mut self) {
-        for session in &mut self.sessions {
-            session.expected_seq = SeqNo(1);
+        if mutation == Mutation::SequencesForgotten {
+            self.sessions.iter_mut().for_each(|session| session.expected_seq = SeqNo(1));
         }
     }
 

@@ -21,7 +21,7 @@ pub use table::{MoveReceipt, MoveState, SYMBOLS_MAX};
 use super::Sessioned;
 use super::numbering::Numbering;
 use super::timers::Pause;
-use gavel_contract::{Machine, MoveRefusal, MoveRow, Outbox, StepResult};
+use gavel_contract::{MoveRefusal, MoveRow, OrderMachine, Outbox, StepResult};
 use gavel_types::{
     Body, BusinessRejectReason, Command, Index, LogRecord, MassActionScope, MoveCommand, MoveStep,
     Nanos, Price, RejectedMessage, RulesVersion, SeqNo, SessionSlot, SetPhase, Stamp, SymbolId,
@@ -30,7 +30,7 @@ use gavel_types::{
 use gavel_wire::client::refusal;
 use table::Entry;
 
-impl<M: Machine> Sessioned<M> {
+impl<M: OrderMachine> Sessioned<M> {
     /// True if the matching rules in force support moves.
     #[must_use]
     pub fn has_moves(&self) -> bool {

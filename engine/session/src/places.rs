@@ -7,19 +7,22 @@
 //! Not here: expiry by timer (timers.rs).
 
 use super::{AWAITED_NS, Session, Sessioned};
-use gavel_contract::{BadState, Machine};
+use gavel_contract::{BadState, OrderMachine};
 use gavel_types::{
     Identity, Nanos, NegotiateSession, Regime, RulesVersion, SessionSlot, VenueLimits,
 };
 
-impl<M: Machine> Sessioned<M> {
+impl<M: OrderMachine> Sessioned<M> {
     /// True if the rules in force allow eviction.
     pub(super) fn gives_way(&self) -> bool {
         self.regime.rules >= RulesVersion::SESSIONS_GIVE_WAY
     }
 
     /// Switches to new limits and rules, from the next record on.
-    pub(super) fn take_regime(&mut self, regime: &Regime) -> Result<(), BadState> {
+    ///
+    /// # Errors
+    /// As [`OrderMachine::govern`].
+    pub fn govern(&mut self, regime: &Regime) -> Result<(), BadState> {
         let has_room = !regime.has_limits() || regime.places() <= self.places;
         if !has_room {
             return Err(BadState::new("the state has more session slots than were allocated"));
@@ -35,9 +38,12 @@ impl<M: Machine> Sessioned<M> {
 
     /// Sets the limits for a log or snapshot that does not record its own. They apply until the log
     /// sets others.
-    pub(crate) fn assume(&mut self, limits: VenueLimits) -> Result<(), BadState> {
+    ///
+    /// # Errors
+    /// [`BadState`] if the machine was made for less.
+    pub fn assume(&mut self, limits: VenueLimits) -> Result<(), BadState> {
         let rules = self.regime.rules;
-        self.take_regime(&Regime { limits, rules })
+        self.govern(&Regime { limits, rules })
     }
 
     /// True if a slot is available for the requested session, after evicting others if necessary.

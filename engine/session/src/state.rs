@@ -16,7 +16,7 @@
 //! Not here: files, checksums.
 
 use super::{NEVER, Session, Sessioned, TERM_RUNS_MAX};
-use gavel_contract::{BadState, CopyRule, CopyRuleAt, Machine, StateSink, StateSource};
+use gavel_contract::{BadState, CopyRule, CopyRuleAt, OrderMachine, StateSink, StateSource};
 use gavel_types::{
     ConnId, Index, KeyRole, Nanos, Regime, ReportNo, RulesVersion, SeqNo, SessionSlot, SessionUuid,
     SetAck, Term, TermRun,
@@ -161,7 +161,7 @@ impl SavedSession {
     }
 }
 
-impl<M: Machine> Sessioned<M> {
+impl<M: OrderMachine> Sessioned<M> {
     pub(super) fn save_sessions(&self, out: &mut impl StateSink) {
         let head = Head {
             magic: match self.ack {
@@ -228,7 +228,7 @@ impl<M: Machine> Sessioned<M> {
         self.deadlines.rebuild(&self.sessions);
         self.restore_terms(head.term_runs, from)?;
         if head.magic == MAGIC_1 {
-            return self.take_regime(&Regime { rules: RulesVersion::FIRST, ..self.regime });
+            return self.govern(&Regime { rules: RulesVersion::FIRST, ..self.regime });
         }
         self.restore_regime(from)?;
         if head.magic == MAGIC {
@@ -261,7 +261,7 @@ impl<M: Machine> Sessioned<M> {
         need(is_known, "this build does not have the state's rules version")?;
         // Set first, so that the caller can name the limit that does not fit.
         self.regime = regime;
-        self.take_regime(&regime)?;
+        self.govern(&regime)?;
         for session in &mut self.sessions {
             let SavedAbsence { away_since, is_awaited } = take(from)?;
             need(is_awaited <= 1, "a session's awaited flag is neither 0 nor 1")?;

@@ -11,7 +11,7 @@ use super::*;
 use alloc::collections::VecDeque;
 use alloc::vec;
 use echo::Echo;
-use gavel_contract::{Outbox, StepResult};
+use gavel_contract::{Machine, Outbox, StepResult};
 use gavel_types::limits::GAP_MAX;
 use gavel_types::{
     AdminStart, ClOrdId, Command, DisconnectCause, DisconnectSession, EstablishSession,

@@ -10,7 +10,7 @@
 use super::numbering::Numbering;
 use super::{LINGER_NS, NEVER, Session, Sessioned};
 use alloc::vec::Vec;
-use gavel_contract::{Machine, Outbox, StepResult};
+use gavel_contract::{Machine, OrderMachine, Outbox, StepResult};
 use gavel_types::limits::BURST;
 use gavel_types::{CancelReason, LogRecord, Nanos, SessionSlot, Stamp};
 
@@ -80,7 +80,7 @@ impl Deadlines {
     }
 }
 
-impl<M: Machine> Sessioned<M> {
+impl<M: OrderMachine> Sessioned<M> {
     /// When a Tick is wanted (log time), or [`NEVER`]: at most [`TICK_NS`] after the earliest timer
     /// of a session or of the inner machine.
     #[must_use]

@@ -11,6 +11,7 @@
 #![forbid(unsafe_code)]
 
 mod command;
+mod decimal;
 mod event;
 pub mod limits;
 mod number;
@@ -31,6 +32,7 @@ pub use command::{
     OrderStatusQuery, ReduceOrder, RejectedMessage, ReplaceOrder, RiskLimits, SetAck, SetBands,
     SetPhase, SetRisk, SkipSequence, routing,
 };
+pub use decimal::Decimal;
 pub use event::{Event, EventKind};
 pub use number::{
     Account, ClOrdId, ConnId, ExecId, Index, MdReqId, Nanos, NodeId, OrderId, Price, Qty, ReportNo,

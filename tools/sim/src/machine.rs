@@ -5,7 +5,9 @@
 
 use crate::mutation::Mutation;
 use gavel_book::Book;
-use gavel_contract::{AuditedOrder, BadState, Machine, Outbox, StateSink, StateSource, StepResult};
+use gavel_contract::{
+    AuditedOrder, BadState, Machine, OrderMachine, Outbox, StateSink, StateSource, StepResult,
+};
 use gavel_types::{
     Body, CancelReason, Command, Event, LogRecord, Nanos, NewOrder, OrderId, Price, Qty, Regime,
     Report, ReportBody, SessionSlot, Side, Stamp, SymbolId,
@@ -152,6 +154,32 @@ impl Machine for SimBook {
         self.book.due()
     }
 
+    fn save(&self, out: &mut impl StateSink) {
+        self.book.save(out);
+    }
+
+    fn restore(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
+        self.book.restore(from)
+    }
+
+    fn audit(&self, slots: core::ops::Range<u32>, mut show: impl FnMut(&AuditedOrder)) -> u32 {
+        if self.divergence.get() == Divergence::StrayOrder {
+            let (id, symbol, price) = (OrderId(0), SymbolId(1), Price(1));
+            show(&AuditedOrder { slot: slots.start, id, symbol, price, content: 1, queue: 0 });
+        }
+        self.book.audit(slots, show)
+    }
+
+    fn digest(&self, session_key: &dyn Fn(SessionSlot) -> u64) -> u64 {
+        self.book.digest(session_key)
+    }
+
+    fn memory_bytes(&self) -> usize {
+        self.book.memory_bytes()
+    }
+}
+
+impl OrderMachine for SimBook {
     fn begin_session(&mut self, session: SessionSlot) {
         self.book.begin_session(session);
     }
@@ -184,29 +212,5 @@ impl Machine for SimBook {
 
     fn forget_session(&mut self, session: SessionSlot) {
         self.book.forget_session(session);
-    }
-
-    fn save(&self, out: &mut impl StateSink) {
-        self.book.save(out);
-    }
-
-    fn restore(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
-        self.book.restore(from)
-    }
-
-    fn audit(&self, slots: core::ops::Range<u32>, mut show: impl FnMut(&AuditedOrder)) -> u32 {
-        if self.divergence.get() == Divergence::StrayOrder {
-            let (id, symbol, price) = (OrderId(0), SymbolId(1), Price(1));
-            show(&AuditedOrder { slot: slots.start, id, symbol, price, content: 1, queue: 0 });
-        }
-        self.book.audit(slots, show)
-    }
-
-    fn digest(&self, session_key: &dyn Fn(SessionSlot) -> u64) -> u64 {
-        self.book.digest(session_key)
-    }
-
-    fn memory_bytes(&self) -> usize {
-        self.book.memory_bytes()
     }
 }

@@ -167,10 +167,12 @@ impl Mutation {
     /// A bug of the session rules. The oracle's machine has it as well, so that it need not show as
     /// a difference between the two.
     #[must_use]
-    pub fn of_rules(self) -> Option<gavel_pipeline::Mutation> {
+    pub fn of_rules(self) -> Option<gavel_pipeline::session::Mutation> {
         match self {
-            Self::CancelsAlthoughBack => Some(gavel_pipeline::Mutation::CancelsAlthoughBack),
-            Self::TimersForgotten => Some(gavel_pipeline::Mutation::TimersForgotten),
+            Self::CancelsAlthoughBack => {
+                Some(gavel_pipeline::session::Mutation::CancelsAlthoughBack)
+            }
+            Self::TimersForgotten => Some(gavel_pipeline::session::Mutation::TimersForgotten),
             _ => None,
         }
     }

@@ -17,7 +17,7 @@ use gavel_book::Book;
 use gavel_contract::{Agent, Clock, Now, Plan, SegmentNo};
 use gavel_journal::memory::MemoryDisk;
 use gavel_pipeline::snapshot::Plain;
-use gavel_pipeline::{Assembly, Handles, Ports, ShadowNews, assemble};
+use gavel_pipeline::{Assembly, Handles, PortTypes, Ports, ShadowNews, StartMode, assemble};
 use gavel_types::Index;
 
 /// Agents of a node.
@@ -26,7 +26,16 @@ pub const AGENTS: usize = 6;
 /// The shadow's place among them.
 pub const SHADOW: usize = 5;
 
-type MakeBook = Box<dyn FnMut() -> SimBook>;
+struct NodePorts;
+
+impl PortTypes for NodePorts {
+    type Store = SimStore;
+    type Log = SimReader;
+    type Files = SimFiles;
+    type Codec = Plain;
+    type Ingress = SimIngress;
+    type Egress = SimEgress;
+}
 
 /// Time stands still while a process starts.
 struct StartClock(Now);
@@ -39,8 +48,7 @@ impl Clock for StartClock {
 
 /// A running process.
 pub struct Node {
-    assembly:
-        Assembly<SimBook, SimStore, SimIngress, SimEgress, SimReader, SimFiles, Plain, MakeBook>,
+    assembly: Assembly<SimBook, NodePorts>,
     crash: CrashPoint,
     /// The newest snapshot that the checkers know to be announced, and the segment below which the
     /// log is given up.
@@ -118,13 +126,14 @@ impl Node {
             egress: SimEgress::new(net, rim),
         };
         let of_book = plan.book.clone();
-        let new_book: MakeBook = Box::new(move || SimBook::new(Book::new(&of_book), mutation));
+        let new_book = Box::new(move || SimBook::new(Book::new(&of_book), mutation));
         let number = match mutation {
             Some(Mutation::IncarnationReused) => incarnation.min(1),
             _ => incarnation,
         };
         let clock = StartClock(now);
-        let assembled = assemble(plan, new_book, &mut log, number, &clock, ports);
+        let assembled =
+            assemble(plan, new_book, &mut log, number, &clock, ports, StartMode::Single);
         let assembly = match assembled {
             Ok(assembly) => assembly,
             Err(_) if failed() != failed_before => return Ok(None),
@@ -146,6 +155,7 @@ impl Node {
     fn plant(&mut self, mutation: Option<Mutation>) {
         use gavel_journal::Mutation as InJournal;
         use gavel_pipeline::Mutation as InPipeline;
+        use gavel_pipeline::session::Mutation as InSessions;
         let Assembly { gateway, journal, executor, egress, shadow, .. } = &mut self.assembly;
         match mutation {
             Some(Mutation::DurableAtSubmit) => journal.plant(InJournal::DurableAtSubmit),
@@ -154,7 +164,7 @@ impl Node {
             }
             Some(Mutation::ReleaseIgnored) => egress.plant(InPipeline::ReleaseIgnored),
             Some(Mutation::GatewayDropsWhenTight) => gateway.plant(InPipeline::DropsWhenTight),
-            Some(Mutation::SequencesForgotten) => executor.plant(InPipeline::SequencesForgotten),
+            Some(Mutation::SequencesForgotten) => executor.plant(InSessions::SequencesForgotten),
             Some(Mutation::ShadowAheadOfDurable) => shadow.plant(InPipeline::ShadowAheadOfDurable),
             Some(Mutation::SnapshotIndexOffByOne) => {
                 shadow.plant(InPipeline::SnapshotIndexOffByOne);

@@ -6,7 +6,8 @@ use super::shadow::{Collected, Shadow};
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, LiveOrder};
 use gavel_contract::{
-    BadState, BookPlan, EVENTS_PER_REPORT, Machine, Outbox, StateSink, StateSource, StepResult,
+    BadState, BookPlan, EVENTS_PER_REPORT, Machine, OrderMachine, Outbox, StateSink, StateSource,
+    StepResult,
 };
 use gavel_types::Random;
 use gavel_types::limits::BURST;

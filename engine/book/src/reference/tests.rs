@@ -8,17 +8,6 @@ use gavel_types::{
     ClOrdId, NewOrder, OrdType, OrderRejectReason, ReportBody, SeqNo, StpInstruction, TimeInForce,
 };
 
-struct All(Vec<Report>);
-
-impl Outbox for All {
-    fn free(&self) -> usize {
-        usize::MAX
-    }
-    fn push(&mut self, report: Report) {
-        self.0.push(report);
-    }
-}
-
 fn symbol() -> SymbolSpec {
     SymbolSpec {
         symbol: SymbolId(1),
@@ -57,12 +46,12 @@ fn bid(name: u64, price: i64, time_in_force: TimeInForce) -> NewOrder {
 }
 
 fn run(book: &mut ReferenceBook, order: &NewOrder) -> Vec<Report> {
-    let mut out = All(Vec::new());
+    let mut out = Vec::<Report>::new();
     let command = Command::new_order(SessionSlot(0), SeqNo(1), order);
     let record = LogRecord { stamp: book.stamp, command };
     assert_eq!(book.apply(&record, &mut out), StepResult::Done);
     book.verify();
-    out.0
+    out
 }
 
 /// No test lives long enough to use up a generation, so the book is set near its end.
@@ -112,8 +101,8 @@ fn a_record_of_an_unknown_kind_only_moves_the_time() {
     assert_eq!(run(&mut book, &order).len(), 1);
     let command = Command { kind: 200, ..Command::tick() };
     let stamp = Stamp { time: Nanos(5), ..book.stamp };
-    let mut out = All(Vec::new());
+    let mut out = Vec::<Report>::new();
     assert_eq!(book.apply(&LogRecord { stamp, command }, &mut out), StepResult::Done);
-    assert!(matches!(out.0[0].parse(), Ok(ReportBody::Canceled(_))), "{:?}", out.0);
-    assert_eq!(out.0.len(), 1);
+    assert!(matches!(out[0].parse(), Ok(ReportBody::Canceled(_))), "{:?}", out);
+    assert_eq!(out.len(), 1);
 }

@@ -20,7 +20,7 @@ mod steering;
 mod stops;
 
 use crate::support::{Held, Left, Subject, both as examples, limit};
-use gavel_contract::{BookPlan, Conventions, Outbox, StepResult, SymbolSpec};
+use gavel_contract::{BookPlan, Conventions, Slots, StepResult, SymbolSpec};
 use gavel_types::limits::BURST;
 use gavel_types::*;
 
@@ -60,23 +60,6 @@ fn plan() -> BookPlan {
     BookPlan { symbols: vec![plain, coarse], ..BookPlan::for_orders(50) }
 }
 
-/// An outbox that tells how much room there is left.
-#[derive(Default)]
-struct Out {
-    reports: Vec<Report>,
-    free: usize,
-}
-
-impl Outbox for Out {
-    fn free(&self) -> usize {
-        self.free
-    }
-    fn push(&mut self, report: Report) {
-        self.free = self.free.checked_sub(1).expect("a machine looks for room first");
-        self.reports.push(report);
-    }
-}
-
 struct Desk<M> {
     plan: BookPlan,
     machine: M,
@@ -109,7 +92,7 @@ impl<M: Subject> Desk<M> {
         self.index += 1;
         let (index, time) = (Index(self.index), Nanos(self.now));
         let record = LogRecord { stamp: Stamp { index, term: Term(1), time }, command };
-        let mut out = Out { reports: Vec::new(), free: BURST };
+        let mut out = Slots { reports: Vec::new(), free: BURST };
         let mut progress = self.machine.apply(&record, &mut out);
         let mut turns = 0;
         while progress == StepResult::Paused {

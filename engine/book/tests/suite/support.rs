@@ -3,8 +3,9 @@
 
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, LiveOrder};
+pub(crate) use gavel_contract::Slots;
 use gavel_contract::{
-    BadState, BookPlan, Machine, Outbox, StateSink, StateSource, StepResult, SymbolSpec,
+    BadState, BookPlan, Machine, OrderMachine, StateSink, StateSource, StepResult, SymbolSpec,
 };
 use gavel_types::limits::BURST;
 use gavel_types::*;
@@ -13,7 +14,7 @@ use gavel_types::*;
 pub(crate) type Shown = Vec<(i64, u64)>;
 
 /// What a test needs of either implementation.
-pub(crate) trait Subject: Machine {
+pub(crate) trait Subject: OrderMachine {
     fn make(plan: &BookPlan) -> Self;
     /// Checks the state against itself.
     fn check(&self);
@@ -68,23 +69,6 @@ pub(crate) fn spec(symbol: u32, tick: i64, lot: u64) -> SymbolSpec {
 pub(crate) fn plan(orders_max: u32, levels_max: u32) -> BookPlan {
     let symbols = vec![spec(1, 1, 1), spec(2, 1, 1)];
     BookPlan { symbols, levels_max, ..BookPlan::for_orders(orders_max) }
-}
-
-/// An outbox with so many slots, no more.
-pub(crate) struct Slots {
-    pub(crate) reports: Vec<Report>,
-    pub(crate) free: usize,
-}
-
-impl Outbox for Slots {
-    fn free(&self) -> usize {
-        self.free
-    }
-    fn push(&mut self, report: Report) {
-        assert!(self.free > 0, "a machine looks for room first");
-        self.free -= 1;
-        self.reports.push(report);
-    }
 }
 
 /// A state that is held in memory.

@@ -4,7 +4,7 @@
 use crate::support::*;
 use gavel_book::Book;
 use gavel_book::reference::ReferenceBook;
-use gavel_contract::{BookPlan, Machine};
+use gavel_contract::{BookPlan, OrderMachine};
 use gavel_types::*;
 use proptest::prelude::*;
 use std::collections::BTreeMap;

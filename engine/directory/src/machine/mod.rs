@@ -23,8 +23,10 @@ use crate::{Bytes, Error};
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::ops::Range;
-use gavel_contract::{AuditedOrder, BadState, Machine, Outbox, StateSink, StateSource, StepResult};
-use gavel_types::{CancelReason, CommandKind, LogRecord, OrderId, Price, Regime, planted};
+use gavel_contract::{
+    AuditedOrder, BadState, Machine, Outbox, StateSink, StateSource, StepResult, WithoutOrders,
+};
+use gavel_types::{CommandKind, LogRecord, OrderId, Price, planted};
 use gavel_types::{SessionSlot, Stamp, SymbolId};
 use holds::Holds;
 use sessions::Sessions;
@@ -245,27 +247,6 @@ impl Machine for Directory {
         panic!("the directory never pauses")
     }
 
-    // The next four concern order sessions and books, which a directory does not have.
-    fn live_orders(&self, _: SessionSlot) -> u32 {
-        0
-    }
-
-    fn cancel_session(
-        &mut self,
-        _: Stamp,
-        _: SessionSlot,
-        _: CancelReason,
-        _: &mut impl Outbox,
-    ) -> StepResult {
-        StepResult::Done
-    }
-
-    fn govern(&mut self, _: &Regime) -> Result<(), BadState> {
-        Ok(())
-    }
-
-    fn forget_session(&mut self, _: SessionSlot) {}
-
     fn save(&self, out: &mut impl StateSink) {
         self.write_state(&mut |bytes| out.put(bytes));
     }
@@ -296,3 +277,5 @@ impl Machine for Directory {
         size_of::<Self>() + self.usage().live_bytes + self.usage().history_bytes
     }
 }
+
+impl WithoutOrders for Directory {}

@@ -6,7 +6,7 @@
 
 use gavel_admin::model::{self, Limits, Member, Symbol, Venue};
 use gavel_book::{Book, Controls, SymbolSummary};
-use gavel_contract::{Machine, SymbolSpec};
+use gavel_contract::{OrderMachine, SymbolSpec};
 use gavel_link::{Reader, Writer, touched_ring};
 use gavel_pipeline::session::{Session, Sessioned};
 use gavel_types::{Account, Nanos, RiskLimits, SessionSlot};

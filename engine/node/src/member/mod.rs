@@ -16,7 +16,7 @@ mod votes;
 use crate::boot::{Failure, Make, Node, NodePorts};
 use crate::{control, events, exit, say, written_under};
 use gavel_config::ClusterSettings;
-use gavel_contract::{Agent, Egress, Ingress, LogReader, Machine, Now, Plan};
+use gavel_contract::{Agent, Egress, Ingress, LogReader, Now, OrderMachine, Plan};
 use gavel_io::clock::{SystemClock, lease_clocks};
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
@@ -25,7 +25,9 @@ use gavel_io::peers::{ClusterKey, PeerNet, PeerOptions, listen_address};
 use gavel_io::signals;
 use gavel_io::storage::TailingReader;
 use gavel_io::{cpu, hot_alloc};
-use gavel_pipeline::{Difference, Given, Life, MemberRim, Supplier, Vouched, assemble_member};
+use gavel_pipeline::{
+    Difference, Given, MemberPorts, ReplicatorInputs, StartMode, Supplier, Vouched,
+};
 use gavel_raft::Incarnation;
 use gavel_replication::{Replicator, ReplicatorFault, Roster};
 use orphans::OrphanFiles;
@@ -62,7 +64,7 @@ pub(crate) struct Member {
 ///
 /// # Errors
 /// [`Failure`] with the exit status and what to tell the operator.
-pub(crate) fn assemble<M: Machine, I: Ingress, E: Egress>(
+pub(crate) fn assemble<M: OrderMachine, I: Ingress, E: Egress>(
     cluster: &ClusterSettings,
     (data, plan): (&Path, &Plan),
     make: Make<M>,
@@ -79,14 +81,15 @@ pub(crate) fn assemble<M: Machine, I: Ingress, E: Egress>(
     let archive = orphans::open(data).map_err(|error| Failure::new(exit::DIRECTORY, error))?;
     let codec = Zstd::new().map_err(|error| Failure::new(exit::USAGE, error))?;
     let files = DataFiles::new(data, 0);
-    let rim = MemberRim { supply, files, codec, vote: vouched(data, &vote)? };
-    let assembled =
-        assemble_member((plan, &cluster.plan), make, log, incarnation, clock, ports, rim);
-    let (node, mut member) = assembled.map_err(|refusal| {
+    let (more, last_vote) = (MemberPorts { supply, files, codec }, vouched(data, &vote)?);
+    let mode = StartMode::Member { cluster: &cluster.plan, ports: more, vote: last_vote };
+    let assembled = gavel_pipeline::assemble(plan, make, log, incarnation, clock, ports, mode);
+    let mut node = assembled.map_err(|refusal| {
         let changed = written_under::changed(data, &plan.book);
         let what = format!("the log in {}: {refusal}{changed}", data.display());
         Failure::new(exit::RECOVERY, what)
     })?;
+    let mut member = node.member.take().expect("the node was assembled as a member");
     if member.found.unsure != Default::default() {
         say::event!(
             DiskDamage,
@@ -110,7 +113,7 @@ pub(crate) fn assemble<M: Machine, I: Ingress, E: Egress>(
         member.found.belong(&[]);
     }
     let body = member.found.vote(&vote.body);
-    let life = Life {
+    let life = ReplicatorInputs {
         vote: &body,
         vote_seq: vote.seq,
         disk: named.unwrap_or_else(|| votes::name_disk(&vote)),

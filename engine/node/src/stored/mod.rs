@@ -14,7 +14,7 @@ use crate::{alone, hosted, written_under};
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_book::Book;
 use gavel_config::Settings;
-use gavel_contract::{LogReader, Machine, Outbox, Plan, SegmentInfo};
+use gavel_contract::{LogReader, Machine, OrderMachine, Outbox, Plan, SegmentInfo};
 use gavel_directory::Directory;
 use gavel_io::clock::SystemClock;
 use gavel_io::codec::Zstd;
@@ -149,7 +149,7 @@ impl StoredLog {
         settings: &Settings,
         from: &LogPoint,
     ) -> Result<(Stamp, [u64; 2])> {
-        fn of<M: Machine>(Replayed { machine, last }: Replayed<M>) -> (Stamp, [u64; 2]) {
+        fn of<M: OrderMachine>(Replayed { machine, last }: Replayed<M>) -> (Stamp, [u64; 2]) {
             (last, [machine.node_digest(), machine.book_digest()])
         }
         if !hosted::is_hosted(&self.directory) {
@@ -159,7 +159,7 @@ impl StoredLog {
         self.replay_into(Directory::default(), &plan, (from, None), &mut |_, _| ()).map(of)
     }
 
-    fn replay_into<M: Machine>(
+    fn replay_into<M: OrderMachine>(
         &self,
         empty: M,
         plan: &Plan,

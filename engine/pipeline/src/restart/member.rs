@@ -15,16 +15,16 @@
 use super::{Loaded, StartRefusal, admit, try_limits};
 use crate::batch::Batch;
 use crate::configuration::Given;
-use crate::session::Sessioned;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
-use gavel_contract::{Clock, LogReader, Machine, Outbox, Plan};
+use gavel_contract::{Clock, LogReader, OrderMachine, Outbox, Plan};
 use gavel_journal::JournalStart;
 use gavel_journal::format::{DurableMark, LogId};
 use gavel_journal::recovery::{Breach, Recovered, Refusal, Step, scan_member};
 use gavel_link::LogPosition;
 use gavel_raft::{ClusterGeneration, ConfigAt};
 use gavel_replication::state::{config_of, member_state};
+use gavel_session::Sessioned;
 use gavel_types::{Index, LogRecord, Nanos, Stamp, Term};
 
 /// The facts about the log that the newest vote records.
@@ -93,7 +93,7 @@ struct Reading<'a, M, O> {
     is_broken: bool,
 }
 
-impl<M: Machine, O: Outbox> Reading<'_, M, O> {
+impl<M: OrderMachine, O: Outbox> Reading<'_, M, O> {
     fn take(&mut self, step: &Step<'_>) {
         match *step {
             Step::Record(record) => {
@@ -127,7 +127,7 @@ impl<M: Machine, O: Outbox> Reading<'_, M, O> {
     }
 }
 
-impl<M: Machine> Loaded<M> {
+impl<M: OrderMachine> Loaded<M> {
     /// Applies the committed records after the snapshot, or all records if the node is to run
     /// alone. `out` receives the regenerated reports, and must never be full. The last `newest_max`
     /// records (at least 1) are also returned.

@@ -8,12 +8,12 @@
 
 use super::ShadowNews;
 use crate::audit::SliceDigest;
-use crate::session::Sessioned;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
-use gavel_contract::{AuditedOrder, Machine};
+use gavel_contract::{AuditedOrder, OrderMachine};
 use gavel_link::{Counter, Reader, Writer};
 use gavel_replication::{ScrubEnds, SliceDone, SliceSums, Verdict, VerifyEnds};
+use gavel_session::Sessioned;
 use gavel_types::{Index, NodeId};
 
 /// Most slices that wait for the executor; older ones are dropped.
@@ -95,7 +95,7 @@ impl Auditor {
     }
 
     /// Computes a slice's digest after the shadow has applied its marker.
-    pub(super) fn on_marker<M: Machine>(&mut self, machine: &Sessioned<M>, slice: u32) {
+    pub(super) fn on_marker<M: OrderMachine>(&mut self, machine: &Sessioned<M>, slice: u32) {
         if machine.applied() <= self.recovered {
             return;
         }

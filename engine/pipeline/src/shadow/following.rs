@@ -8,20 +8,20 @@ use super::store::ReportStore;
 use super::{BLOCKS_PER_CYCLE, Rim, ShadowNews, Sizes, TruncationLinks};
 use crate::configuration::Given;
 use crate::decided::DecidedTail;
-use crate::session::Sessioned;
 use crate::snapshot::{self, Header, Written};
 use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use gavel_contract::{
-    Codec, FileName, FileStore, LogReader, Machine, Now, Outbox, SegmentNo, SnapshotPlan,
-    StoreFault,
+    Codec, FileName, FileStore, LogReader, Machine, Now, OrderMachine, Outbox, SegmentNo,
+    SnapshotPlan, StoreFault,
 };
 use gavel_journal::recovery::{LogPoint, Refusal};
 use gavel_journal::tail::Tail;
 use gavel_link::{LogPosition, Watermark, Writer};
 use gavel_replication::marker_slice;
+use gavel_session::Sessioned;
 use gavel_types::{Index, LogRecord, Nanos, Regime, Report, ReportBody, RulesVersion, SessionSlot};
 
 /// Longest time between two attempts at a snapshot (ns).
@@ -139,7 +139,7 @@ impl<F: FileStore, C: Codec> Outbox for Gather<'_, F, C> {
     }
 }
 
-impl<M: Machine, R: LogReader> Following<M, R> {
+impl<M: OrderMachine, R: LogReader> Following<M, R> {
     /// Restores the snapshot that recovery began with, and opens the store as it was then.
     ///
     /// # Errors
@@ -458,7 +458,7 @@ impl<M: Machine, R: LogReader> Following<M, R> {
     #[cfg(feature = "mutate")]
     fn err_before<F, C>(&mut self, rim: &mut Rim<F, C>, kept: Kept) {
         if rim.errs(crate::Mutation::SessionsNotSaved) {
-            self.machine.forget_sequences();
+            self.machine.plant(gavel_session::Mutation::SequencesForgotten);
         }
         if rim.errs(crate::Mutation::FloorBeforeDurable) {
             raise_floor(rim, kept.point.end.segment);

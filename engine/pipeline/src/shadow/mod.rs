@@ -31,18 +31,18 @@ pub(crate) use auditor::Auditor;
 
 use crate::configuration::Given;
 use crate::repair;
-use crate::session::Sessioned;
 use crate::stored_pages::{Fetch, Fetched};
 use alloc::string::String;
 use desk::Desk;
 use following::{Following, Origin};
 use gavel_contract::{
-    Agent, Clock, Codec, FileStore, LogReader, Machine, Now, Plan, ReportStorePlan, SegmentNo,
+    Agent, Clock, Codec, FileStore, LogReader, Now, OrderMachine, Plan, ReportStorePlan, SegmentNo,
     SessionPlan, SnapshotPlan,
 };
 use gavel_journal::LogPoint;
 use gavel_link::{Counter, CounterWriter, LogPosition, Reader, Watermark, WatermarkWriter, Writer};
 use gavel_replication::Needed;
+use gavel_session::Sessioned;
 use gavel_types::{Index, NodeId};
 
 /// Most blocks of the log applied in one duty cycle.
@@ -213,9 +213,12 @@ enum State<M, R> {
     Stopped,
 }
 
+/// Makes an empty machine: for the executor, for the shadow, and after each damaged snapshot.
+pub type NewMachine<M> = alloc::boxed::Box<dyn FnMut() -> M + Send>;
+
 /// Follows the log.
-pub struct Shadow<M, R, F, C, N> {
-    new_machine: N,
+pub struct Shadow<M, R, F, C> {
+    new_machine: NewMachine<M>,
     state: State<M, R>,
     rim: Rim<F, C>,
     repair: Option<repair::Source<M>>,
@@ -228,7 +231,7 @@ pub struct Shadow<M, R, F, C, N> {
     reads_at: gavel_types::Nanos,
 }
 
-impl<M, R, F, C, N> Shadow<M, R, F, C, N> {
+impl<M, R, F, C> Shadow<M, R, F, C> {
     pub(crate) fn verify_with(&mut self, auditor: Auditor, repair: repair::Source<M>) {
         (self.rim.auditor, self.repair) = (Some(auditor), Some(repair));
     }
@@ -250,20 +253,19 @@ pub struct ShadowPorts<R, F, C> {
     pub codec: C,
 }
 
-impl<M, R, F, C, N> Shadow<M, R, F, C, N>
+impl<M, R, F, C> Shadow<M, R, F, C>
 where
-    M: Machine,
+    M: OrderMachine,
     R: LogReader,
     F: FileStore,
     C: Codec,
-    N: FnMut() -> M,
 {
     /// A shadow that begins where recovery did: at this snapshot, or at the log's beginning.
     #[must_use]
     pub fn new(
         plan: &Plan,
         snapshot: Option<Index>,
-        new_machine: N,
+        new_machine: NewMachine<M>,
         ports: ShadowPorts<R, F, C>,
         links: ShadowLinks,
     ) -> Self {
@@ -396,13 +398,12 @@ where
     }
 }
 
-impl<M, R, F, C, N> Agent for Shadow<M, R, F, C, N>
+impl<M, R, F, C> Agent for Shadow<M, R, F, C>
 where
-    M: Machine,
+    M: OrderMachine,
     R: LogReader,
     F: FileStore,
     C: Codec,
-    N: FnMut() -> M,
 {
     fn name(&self) -> &'static str {
         "shadow"

@@ -2,12 +2,12 @@
 
 use super::kept::{Kept, KeptList};
 use super::{NoTime, Rim, ShadowNews, Sizes};
-use crate::session::Sessioned;
 use crate::snapshot::{self, Header};
 use alloc::format;
 use alloc::vec::Vec;
-use gavel_contract::{Codec, FileName, FileStore, Machine, StoreFault};
+use gavel_contract::{Codec, FileName, FileStore, OrderMachine, StoreFault};
 use gavel_journal::LogPoint;
+use gavel_session::Sessioned;
 use gavel_types::Index;
 
 /// The state that a shadow begins with.
@@ -22,7 +22,7 @@ pub(super) struct Restored<M> {
 /// Restores the snapshot that recovery used, if any. If that has become unreadable since, falls
 /// back to an older one or to the log's beginning; the log is complete from the oldest kept
 /// snapshot on.
-pub(super) fn restore<M: Machine, F: FileStore, C: Codec>(
+pub(super) fn restore<M: OrderMachine, F: FileStore, C: Codec>(
     taken: Option<Index>,
     new_machine: &mut impl FnMut() -> M,
     sizes: &Sizes,

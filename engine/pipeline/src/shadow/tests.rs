@@ -3,7 +3,7 @@
 use super::*;
 use crate::snapshot::{self, Plain};
 use crate::stored_pages::{Answer, Flow, Page};
-use crate::testing::{Deaf, LogRig, Tally, negotiate, order, plan, uuid};
+use crate::testing::{LogRig, Tally, negotiate, order, plan, uuid};
 use gavel_contract::{FileName, Machine as _, SegmentNo, StoreFaultKind};
 use gavel_journal::memory::Random;
 use gavel_types::{ConnId, ReportNo, SessionSlot, Term};
@@ -41,7 +41,7 @@ fn snapshots(rig: &LogRig) -> Vec<u64> {
 /// unneeded one may remain if its removal failed.
 fn assert_snapshots_true(rig: &LogRig) {
     for index in snapshot::list(&mut rig.disk.files()).unwrap().into_iter().take(2) {
-        let mut machine = crate::session::Sessioned::new(&rig.plan.session, Tally::default());
+        let mut machine = gavel_session::Sessioned::new(&rig.plan.session, Tally::default());
         let given = crate::Given::of(&rig.plan);
         let mut files = rig.disk.files();
         let read = snapshot::restore(&mut files, &mut Plain, index, &given, &mut machine, &NoTime)
@@ -55,7 +55,7 @@ fn assert_snapshots_true(rig: &LogRig) {
         let durable = rig.durable.read().index;
         while tail
             .next(durable, &mut |record| {
-                machine.apply_whole(record, &mut Deaf);
+                machine.apply_whole(record, &mut gavel_contract::Discard);
             })
             .unwrap()
             .is_some()

@@ -5,12 +5,12 @@ use super::format::{
     MACHINE_VERSION, MACHINE_VERSION_1, MARK_BYTES, Mark, PACKED_BYTES_MAX,
 };
 use crate::configuration::{Difference, Given};
-use crate::session::Sessioned;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::{
-    BadState, Clock, Codec, FileName, FileStore, Machine, StateSource, StoreFault,
+    BadState, Clock, Codec, FileName, FileStore, Machine, OrderMachine, StateSource, StoreFault,
 };
+use gavel_session::Sessioned;
 use gavel_types::{Index, Nanos};
 
 /// Why a snapshot file cannot be restored.
@@ -161,7 +161,7 @@ pub(super) fn check_file<F: FileStore, C: Codec>(
 ///
 /// # Errors
 /// [`BadSnapshot`]; the machine is to be thrown away then.
-pub fn restore<M: Machine, F: FileStore, C: Codec>(
+pub fn restore<M: OrderMachine, F: FileStore, C: Codec>(
     files: &mut F,
     codec: &mut C,
     index: Index,
@@ -200,7 +200,7 @@ pub fn restore<M: Machine, F: FileStore, C: Codec>(
 
 /// Checks the header's configuration against `given`. A version 1 state does not record its limits,
 /// so they are recovered from the header's digest and set on the machine.
-fn prepare<M: Machine>(
+fn prepare<M: OrderMachine>(
     header: &Header,
     given: &Given,
     machine: &mut Sessioned<M>,

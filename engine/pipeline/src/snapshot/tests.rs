@@ -3,12 +3,12 @@
 use super::format::{HEADER_BYTES, Mark};
 use super::*;
 use crate::Given;
-use crate::session::Sessioned;
 use crate::shadow::NoTime;
-use crate::testing::{Deaf, Tally, negotiate, plan};
+use crate::testing::{Tally, negotiate, plan};
 use gavel_contract::{Machine, StepResult, StoreFaultKind};
 use gavel_journal::memory::MemoryDisk;
 use gavel_journal::recovery::LogPoint;
+use gavel_session::Sessioned;
 use gavel_types::{Command, LogRecord, Nanos, Stamp, Term};
 use zerocopy::IntoBytes;
 
@@ -20,7 +20,7 @@ fn machine(words: usize) -> Sessioned<Tally> {
         let stamp = Stamp { index: Index(index), term: Term(1), time: Nanos(index) };
         let command = if index == 1 { negotiate(0) } else { Command::tick() };
         let record = LogRecord { stamp, command };
-        assert_eq!(machine.apply(&record, &mut Deaf), StepResult::Done);
+        assert_eq!(machine.apply(&record, &mut gavel_contract::Discard), StepResult::Done);
     }
     machine
 }

@@ -1,12 +1,11 @@
 //! A log on a simulated disk, and a shadow that follows it.
 
 use super::{Tally, uuid};
-use crate::session::Sessioned;
 use crate::snapshot::Plain;
 use crate::stored_pages::{Fetch, Fetched};
 use crate::{Shadow, ShadowLinks, ShadowNews, ShadowPorts};
 use gavel_contract::{
-    AckRule, Agent, BookPlan, JournalPlan, Machine, Now, Outbox, Plan, ReportStorePlan,
+    AckRule, Agent, BookPlan, Discard, JournalPlan, Machine, Now, Plan, ReportStorePlan,
     RetransmitPlan, RingPlan, SegmentNo, SessionPlan, SnapshotPlan,
 };
 use gavel_journal::memory::{MemoryDisk, MemoryFiles, MemoryReader, MemoryStore, Pace};
@@ -15,10 +14,11 @@ use gavel_journal::{Journal, JournalLinks};
 use gavel_link::{
     Counter, CounterWriter, LogPosition, Reader, Watermark, Writer, counter, flag, ring, watermark,
 };
+use gavel_session::Sessioned;
 use gavel_types::{
     Account, ClOrdId, Command, ConnId, Index, KeyRole, LogRecord, Nanos, NegotiateSession,
-    NewOrder, OrdType, Price, Qty, Report, SeqNo, SessionSlot, Side, Stamp, StpInstruction,
-    SymbolId, Term, TimeInForce,
+    NewOrder, OrdType, Price, Qty, SeqNo, SessionSlot, Side, Stamp, StpInstruction, SymbolId, Term,
+    TimeInForce,
 };
 
 const SEGMENT_BYTES: u64 = 32 << 10;
@@ -108,18 +108,7 @@ pub(crate) fn order(slot: u32, seq: u64, reports: u64) -> Command {
     Command::new_order(SessionSlot(slot), SeqNo(seq), &body)
 }
 
-type ShadowOf = Shadow<Tally, MemoryReader, MemoryFiles, Plain, fn() -> Tally>;
-
-/// An outbox that discards all reports.
-pub(crate) struct Deaf;
-
-impl Outbox for Deaf {
-    fn free(&self) -> usize {
-        usize::MAX
-    }
-
-    fn push(&mut self, _report: Report) {}
-}
+type ShadowOf = Shadow<Tally, MemoryReader, MemoryFiles, Plain>;
 
 /// A journal on a simulated disk, a reference machine, and a shadow.
 pub(crate) struct LogRig {
@@ -201,8 +190,7 @@ impl LogRig {
             news: news_in,
         };
         let ports = ShadowPorts { log: disk.reader(), files: disk.files(), codec: Plain };
-        let make: fn() -> Tally = Tally::default;
-        let shadow = Shadow::new(&plan, snapshot, make, ports, links);
+        let shadow = Shadow::new(&plan, snapshot, Box::new(Tally::default), ports, links);
         let next = scanned.last.index.next();
         Self {
             plan,
@@ -249,7 +237,7 @@ impl LogRig {
         let stamp = Stamp { index: self.next, term: Term(1), time: Nanos(self.next.0 * 1_000) };
         self.next = self.next.next();
         let record = LogRecord { stamp, command };
-        self.truth.apply_whole(&record, &mut Deaf);
+        self.truth.apply_whole(&record, &mut Discard);
         while !self.records.has_room(1) {
             self.journal();
         }

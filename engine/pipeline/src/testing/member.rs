@@ -4,8 +4,7 @@
 use super::{Net, Tally, plan};
 use crate::snapshot::Plain;
 use crate::{
-    Assembly, Member, MemberRim, Ports, StartRefusal, Vouched, assemble, assemble_former_member,
-    assemble_member,
+    Assembly, Member, MemberPorts, PortTypes, Ports, StartMode, StartRefusal, Vouched, assemble,
 };
 use gavel_contract::{
     AckBounds, Agent, Clock, ClusterPlan, ClusterTiming, CopyRule, MemberAddress, MemberPlan,
@@ -18,9 +17,18 @@ use gavel_replication::{END_OF_TERM, FromReplicator, Standing};
 use gavel_types::{Index, LogRecord, Nanos, NodeId, Term};
 use std::net::SocketAddr;
 
-type PortsOf = Ports<MemoryStore, Net, Net, MemoryReader, MemoryFiles, Plain>;
-pub(crate) type Node =
-    Assembly<Tally, MemoryStore, Net, Net, MemoryReader, MemoryFiles, Plain, fn() -> Tally>;
+pub(crate) struct InMemory;
+
+impl PortTypes for InMemory {
+    type Store = MemoryStore;
+    type Log = MemoryReader;
+    type Files = MemoryFiles;
+    type Codec = Plain;
+    type Ingress = Net;
+    type Egress = Net;
+}
+
+pub(crate) type Node = Assembly<Tally, InMemory>;
 
 struct Still;
 
@@ -61,7 +69,7 @@ fn member_plan() -> Plan {
     Plan { members: (0..3).map(address).collect(), ..plan() }
 }
 
-fn ports(disk: &MemoryDisk, net: &Net) -> PortsOf {
+fn ports(disk: &MemoryDisk, net: &Net) -> Ports<InMemory> {
     Ports {
         store: disk.store(3, plan().journal.block_bytes_max),
         log: disk.reader(),
@@ -80,11 +88,8 @@ pub(crate) fn alone(
 ) -> Result<Node, StartRefusal> {
     disk.set_pace(Pace::AtOnce);
     let (log, ports) = (&mut disk.reader(), ports(disk, &Net::default()));
-    let make: fn() -> Tally = Tally::default;
-    match vote {
-        None => assemble(&plan(), make, log, incarnation, &Still, ports),
-        Some(vote) => assemble_former_member(&plan(), make, log, incarnation, &Still, ports, vote),
-    }
+    let mode = vote.map_or(StartMode::Single, StartMode::FormerMember);
+    assemble(&plan(), Box::new(Tally::default), log, incarnation, &Still, ports, mode)
 }
 
 /// Runs `count` duty cycles of all agents of a node, a millisecond apart.
@@ -108,7 +113,7 @@ fn work(node: &mut Node, now: Now) -> usize {
 
 pub(crate) struct MemberRig {
     pub(crate) node: Node,
-    pub(crate) member: Member<MemoryReader, MemoryFiles, Plain>,
+    pub(crate) member: Member<InMemory>,
     pub(crate) net: Net,
     pub(crate) disk: MemoryDisk,
     pub(crate) now: Nanos,
@@ -147,19 +152,12 @@ impl MemberRig {
     ) -> Result<Self, StartRefusal> {
         disk.set_pace(Pace::AtOnce);
         let net = Net::default();
-        let make: fn() -> Tally = Tally::default;
-        let rim = MemberRim { supply: disk.reader(), files: disk.files(), codec: Plain, vote };
-        let mut log = disk.reader();
-        let made = assemble_member(
-            (plan, &cluster(0)),
-            make,
-            &mut log,
-            incarnation,
-            &Still,
-            ports(&disk, &net),
-            rim,
-        );
-        let (node, member) = made?;
+        let ports_of_member =
+            MemberPorts { supply: disk.reader(), files: disk.files(), codec: Plain };
+        let mode = StartMode::Member { cluster: &cluster(0), ports: ports_of_member, vote };
+        let (log, make, ports) = (&mut disk.reader(), Box::new(Tally::default), ports(&disk, &net));
+        let mut node = assemble(plan, make, log, incarnation, &Still, ports, mode)?;
+        let member = node.member.take().unwrap();
         Ok(Self { node, member, net, disk, now: Nanos(0), term: Term(0) })
     }
 

@@ -5,7 +5,7 @@ mod member;
 mod net;
 mod tally;
 
-pub(crate) use log::{Deaf, LogRig, negotiate, order, plan};
+pub(crate) use log::{LogRig, negotiate, order, plan};
 pub(crate) use member::{MemberRig, alone, orders, turns};
 pub(crate) use net::{Heard, Net};
 pub(crate) use tally::{Tally, report};
@@ -20,10 +20,10 @@ pub(crate) fn uuid(n: u64) -> SessionUuid {
 }
 
 /// Sessions that have sent no message yet.
-pub(crate) fn sessions(count: u64) -> Vec<crate::session::Session> {
+pub(crate) fn sessions(count: u64) -> Vec<gavel_session::Session> {
     use gavel_contract::{Machine, SessionPlan};
     let plan = SessionPlan { sessions_max: count as u32, ..plan().session };
-    let mut machine = crate::session::Sessioned::new(&plan, Tally::default());
+    let mut machine = gavel_session::Sessioned::new(&plan, Tally::default());
     for n in 0..count {
         let stamp = gavel_types::Stamp {
             index: gavel_types::Index(n + 1),
@@ -31,7 +31,7 @@ pub(crate) fn sessions(count: u64) -> Vec<crate::session::Session> {
             time: gavel_types::Nanos(n),
         };
         let record = gavel_types::LogRecord { stamp, command: negotiate(n) };
-        let progress = machine.apply(&record, &mut Deaf);
+        let progress = machine.apply(&record, &mut gavel_contract::Discard);
         assert_eq!(progress, gavel_contract::StepResult::Done);
     }
     machine.sessions().to_vec()

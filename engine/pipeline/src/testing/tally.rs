@@ -2,7 +2,7 @@
 //! pauses after every two reports even if the outbox has space, as any machine may.
 
 use core::cell::RefCell;
-use gavel_contract::{BadState, Machine, Outbox, StateSink, StateSource, StepResult};
+use gavel_contract::{BadState, Machine, OrderMachine, Outbox, StateSink, StateSource, StepResult};
 use gavel_types::{
     Body, CancelReason, ClOrdId, ExecId, ExecNew, Index, LogRecord, OrdStatus, OrderId, OrderState,
     Price, Qty, Regime, Report, SessionSlot, Side, Stamp, SymbolId,
@@ -65,26 +65,6 @@ impl Machine for Tally {
         self.shown.borrow_mut().extend(records.iter().map(|record| record.stamp.index));
     }
 
-    fn live_orders(&self, session: SessionSlot) -> u32 {
-        if session.0 == 0 { self.orders.len() as u32 } else { 0 }
-    }
-
-    fn cancel_session(
-        &mut self,
-        _stamp: Stamp,
-        _session: SessionSlot,
-        _why: CancelReason,
-        _out: &mut impl Outbox,
-    ) -> StepResult {
-        StepResult::Done
-    }
-
-    fn govern(&mut self, _regime: &Regime) -> Result<(), BadState> {
-        Ok(())
-    }
-
-    fn forget_session(&mut self, _session: SessionSlot) {}
-
     fn save(&self, out: &mut impl StateSink) {
         assert!(self.owed.is_none(), "no record is paused");
         out.put(&(self.orders.len() as u64).to_le_bytes());
@@ -115,4 +95,26 @@ impl Machine for Tally {
     fn memory_bytes(&self) -> usize {
         0
     }
+}
+
+impl OrderMachine for Tally {
+    fn live_orders(&self, session: SessionSlot) -> u32 {
+        if session.0 == 0 { self.orders.len() as u32 } else { 0 }
+    }
+
+    fn cancel_session(
+        &mut self,
+        _stamp: Stamp,
+        _session: SessionSlot,
+        _why: CancelReason,
+        _out: &mut impl Outbox,
+    ) -> StepResult {
+        StepResult::Done
+    }
+
+    fn govern(&mut self, _regime: &Regime) -> Result<(), BadState> {
+        Ok(())
+    }
+
+    fn forget_session(&mut self, _session: SessionSlot) {}
 }

@@ -4,9 +4,9 @@
 //! changes the checksum, so such a copy cannot be sealed.
 
 use super::table::Entry;
-use crate::session::{AWAITED_NS, NEVER, Sessioned};
+use crate::{AWAITED_NS, NEVER, Sessioned};
 use alloc::vec::Vec;
-use gavel_contract::{Machine, MoveRefusal, MoveRow, Outbox};
+use gavel_contract::{MoveRefusal, MoveRow, OrderMachine, Outbox};
 use gavel_types::{
     ConnId, KeyRole, MoveCommand, MoveStep, Nanos, NegotiateSession, SessionSlot, SessionUuid,
     Stamp,
@@ -64,7 +64,7 @@ fn checksum(before: u64, command: &MoveCommand) -> u64 {
     xxh3_64_with_seed(MoveCommand { request_id: 0, ..*command }.as_bytes(), before)
 }
 
-impl<M: Machine> Sessioned<M> {
+impl<M: OrderMachine> Sessioned<M> {
     /// Adds the session's data to a row that the machine exported. Returns `None` for a finished
     /// session's row that no live order depends on.
     #[must_use]

@@ -1,7 +1,7 @@
 //! A fake machine. It answers an order of quantity n with n New reports, and keeps the order live
 //! until it is cancelled or its ExpireTime passes.
 
-use gavel_contract::{BadState, Machine, Outbox, StateSink, StateSource, StepResult};
+use gavel_contract::{BadState, Machine, OrderMachine, Outbox, StateSink, StateSource, StepResult};
 use gavel_types::{
     Body, CancelReason, ClOrdId, ExecCanceled, ExecId, ExecNew, LogRecord, Nanos, OrdStatus,
     OrderId, OrderState, Price, Qty, Regime, Report, SessionSlot, Side, Stamp, SteeringReport,
@@ -143,27 +143,6 @@ impl Machine for Echo {
         StepResult::Done
     }
 
-    fn live_orders(&self, session: SessionSlot) -> u32 {
-        self.live.iter().filter(|live| live.session == session).count() as u32
-    }
-
-    fn cancel_session(
-        &mut self,
-        stamp: Stamp,
-        session: SessionSlot,
-        why: CancelReason,
-        out: &mut impl Outbox,
-    ) -> StepResult {
-        self.left = Some(Left::Cancels(stamp, session, why));
-        self.resume(out)
-    }
-
-    fn govern(&mut self, _regime: &Regime) -> Result<(), BadState> {
-        Ok(())
-    }
-
-    fn forget_session(&mut self, _session: SessionSlot) {}
-
     fn save(&self, out: &mut impl StateSink) {
         assert!(self.left.is_none());
         out.put(&(self.live.len() as u64).to_le_bytes());
@@ -201,4 +180,27 @@ impl Machine for Echo {
     fn memory_bytes(&self) -> usize {
         0
     }
+}
+
+impl OrderMachine for Echo {
+    fn live_orders(&self, session: SessionSlot) -> u32 {
+        self.live.iter().filter(|live| live.session == session).count() as u32
+    }
+
+    fn cancel_session(
+        &mut self,
+        stamp: Stamp,
+        session: SessionSlot,
+        why: CancelReason,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        self.left = Some(Left::Cancels(stamp, session, why));
+        self.resume(out)
+    }
+
+    fn govern(&mut self, _regime: &Regime) -> Result<(), BadState> {
+        Ok(())
+    }
+
+    fn forget_session(&mut self, _session: SessionSlot) {}
 }

@@ -98,7 +98,7 @@ fn due_orders_expire_before_any_record_is_handled() {
         let reports = bench.apply(command);
         assert_eq!(expired(&reports), [(2, 1, 1)], "{name}");
         assert_eq!(reports.len(), 1 + answers, "{name}: and then it is handled");
-        assert_eq!(bench.machine.live_orders(SessionSlot(1)), 0, "{name}");
+        assert_eq!(bench.machine.machine().live_orders(SessionSlot(1)), 0, "{name}");
     }
     // For a record that reaches the inner machine, that machine expires the order, exactly once.
     let mut bench = dated(1_000);

@@ -255,7 +255,7 @@ fn a_read_key_may_query_but_not_trade() {
     assert_eq!(reject.reason, BusinessRejectReason::NotAuthorized);
     assert_eq!((reject.ref_seq, reject.ref_id, reject.ref_template), (SeqNo(1), 1, 100));
     assert_eq!(reports.len(), 1);
-    assert_eq!(bench.machine.live_orders(SessionSlot(0)), 0);
+    assert_eq!(bench.machine.machine().live_orders(SessionSlot(0)), 0);
     let query = OrderStatusQuery {
         cl_ord_id: ClOrdId(1),
         order_id: gavel_types::OrderId(0),

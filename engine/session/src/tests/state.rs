@@ -95,7 +95,7 @@ fn check(machine: &Sessioned<Echo>) {
     assert!(is_met || due == NEVER && tick_at == NEVER, "a Tick is wanted when something is due");
     for (slot, session) in (0..).map(SessionSlot).zip(sessions) {
         assert!(session.conn.is_none() || session.due() == NEVER);
-        assert!(session.is_negotiated() || machine.live_orders(slot) == 0);
+        assert!(session.is_negotiated() || machine.machine().live_orders(slot) == 0);
         assert!(session.is_negotiated() == machine.find(&session.uuid).is_ok());
     }
 }

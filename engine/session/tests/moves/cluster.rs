@@ -3,8 +3,8 @@
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, Export};
 use gavel_contract::*;
-use gavel_pipeline::session::Sessioned;
-use gavel_pipeline::session::moves::{MoveState, commands_of};
+use gavel_session::Sessioned;
+use gavel_session::moves::{MoveState, commands_of};
 use gavel_types::*;
 use gavel_wire::client::Application;
 use zerocopy::{FromZeros, TryFromBytes};
@@ -103,28 +103,14 @@ pub(crate) fn zeroed<T: TryFromBytes>() -> T {
     T::try_read_from_prefix(&Command::new_zeroed().body).ok().unwrap().0
 }
 
-/// An outbox with limited space: the reports so far, and the free slots.
-struct Narrow(Vec<Report>, usize);
-
-impl Outbox for Narrow {
-    fn free(&self) -> usize {
-        self.1
-    }
-
-    fn push(&mut self, report: Report) {
-        self.1 = self.1.checked_sub(1).unwrap();
-        self.0.push(report);
-    }
-}
-
 fn run(machine: &mut impl Machine, record: &LogRecord) -> Vec<Report> {
-    let mut out = Narrow(Vec::new(), limits::BURST + 1);
+    let mut out = Slots { reports: Vec::new(), free: limits::BURST + 1 };
     let mut progress = machine.apply(record, &mut out);
     while progress == StepResult::Paused {
-        out.1 = limits::BURST + 1;
+        out.free = limits::BURST + 1;
         progress = machine.resume(&mut out);
     }
-    out.0
+    out.reports
 }
 
 struct Snapshot(Vec<u8>, usize);
@@ -143,7 +129,7 @@ impl StateSource for Snapshot {
     }
 }
 
-fn restart<M: Machine>(machine: &mut Sessioned<M>, new: M) {
+fn restart<M: OrderMachine>(machine: &mut Sessioned<M>, new: M) {
     let (mut snapshot, digest) = (Snapshot(Vec::new(), 0), machine.node_digest());
     machine.save(&mut snapshot);
     *machine = Sessioned::new(&SESSIONS, new);

@@ -2,7 +2,7 @@
 
 use crate::cluster::*;
 use gavel_contract::{BookPlan, MoveRefusal as No};
-use gavel_pipeline::session::AWAITED_NS;
+use gavel_session::AWAITED_NS;
 use gavel_types::MoveStep::{Discard, Freeze, Open, Release, Thaw};
 use gavel_types::*;
 use gavel_wire::client::Application;

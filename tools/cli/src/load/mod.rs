@@ -23,7 +23,7 @@ use crate::session;
 use anyhow::{Context, Result, ensure};
 use gavel_book::reference::ReferenceBook;
 use gavel_client::{Client, ClientConfig, Event};
-use gavel_contract::{Machine, Plan};
+use gavel_contract::{OrderMachine, Plan};
 use gavel_types::limits::MD_DEPTH_MAX;
 use gavel_types::{Price, Qty, SessionUuid, Side, SymbolId};
 use ledger::{Book, Counts, Ledger};
@@ -336,7 +336,7 @@ impl Fleet {
         self.finish_with(plan, gavel_book::Book::new(&plan.book))
     }
 
-    fn finish_with(self, plan: &Plan, book: impl Machine) -> Findings {
+    fn finish_with(self, plan: &Plan, book: impl OrderMachine) -> Findings {
         let counts = self.counts();
         let sessions: Vec<_> =
             self.desks.iter().map(|desk| (desk.uuid, desk.ledger.answered())).collect();

@@ -9,7 +9,7 @@
 //! Not here: whether the machine itself is right (its own tests, and `gavel replay`, say that).
 
 use super::ledger::{Answered, digest_report};
-use gavel_contract::{Machine, Outbox, Plan};
+use gavel_contract::{Machine, OrderMachine, Outbox, Plan};
 use gavel_pipeline::session::Sessioned;
 use gavel_types::{
     AckRule, Command, ConnId, Index, KeyRole, LogRecord, Nanos, NegotiateSession, Report, SeqNo,
@@ -39,7 +39,7 @@ impl Outbox for Reports {
 }
 
 /// Runs it.
-pub(crate) fn run<M: Machine>(
+pub(crate) fn run<M: OrderMachine>(
     plan: &Plan,
     book: M,
     sessions: &[(SessionUuid, &[Answered])],

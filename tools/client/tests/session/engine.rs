@@ -1,7 +1,7 @@
 //! The real machine behind one connection that a test feeds and cuts.
 
 use gavel_book::Book;
-use gavel_contract::{BookPlan, Machine, Outbox, SessionPlan, StepResult, SymbolSpec};
+use gavel_contract::{BookPlan, Machine, SessionPlan, StepResult, SymbolSpec};
 use gavel_pipeline::session::Sessioned;
 use gavel_types::{
     AckRule, AdminStart, Command, ConnId, DisconnectCause, Index, LogRecord, Nanos, Price, Qty,
@@ -20,19 +20,6 @@ const LIMITS: Limits = Limits {
     cod_window_max_ms: 60_000,
     needs_credentials: false,
 };
-
-/// Collects all reports of one record.
-struct All(Vec<Report>);
-
-impl Outbox for All {
-    fn free(&self) -> usize {
-        usize::MAX
-    }
-
-    fn push(&mut self, report: Report) {
-        self.0.push(report);
-    }
-}
 
 struct Conn {
     id: ConnId,
@@ -179,16 +166,16 @@ impl Engine {
         let time = Nanos(self.index);
         let stamp = Stamp { index: Index(self.index), term: Term(self.term), time };
         let record = LogRecord { stamp, command };
-        let mut all = All(Vec::new());
+        let mut all = Vec::<Report>::new();
         let mut progress = self.machine.apply(&record, &mut all);
         while progress == StepResult::Paused {
             progress = self.machine.resume(&mut all);
         }
-        if command.client_seq > SeqNo(0) && all.0.iter().any(Report::is_sequenced) {
+        if command.client_seq > SeqNo(0) && all.iter().any(Report::is_sequenced) {
             self.log.push(record);
         }
         let mut parts = Vec::new();
-        for report in all.0 {
+        for report in all {
             if !report.is_sequenced() {
                 self.answer(&report);
                 continue;

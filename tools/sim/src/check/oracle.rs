@@ -12,7 +12,7 @@
 use super::ledger::ENVELOPE;
 use super::{Absence, Conserve, Sights, Verdict, Violation};
 use gavel_book::reference::ReferenceBook;
-use gavel_contract::{LogReader, Machine, Outbox, Plan, SegmentNo};
+use gavel_contract::{LogReader, Machine, OrderMachine, Outbox, Plan, SegmentNo};
 use gavel_journal::memory::MemoryDisk;
 use gavel_journal::recovery::{self, LogPoint, Recovered};
 use gavel_journal::tail::Tail;
@@ -264,7 +264,7 @@ impl Oracle {
     }
 
     /// Plants a bug of the session rules.
-    pub fn plant(&mut self, mutation: gavel_pipeline::Mutation) {
+    pub fn plant(&mut self, mutation: gavel_pipeline::session::Mutation) {
         self.history.machine.plant(mutation);
     }
 
@@ -275,7 +275,7 @@ impl Oracle {
     }
 
     /// The node's state agrees.
-    pub fn agree<M: Machine>(&self, machine: &Sessioned<M>, when: &str) -> Verdict {
+    pub fn agree<M: OrderMachine>(&self, machine: &Sessioned<M>, when: &str) -> Verdict {
         if machine.applied() != self.applied() {
             return Err(Violation::new(
                 CHECKER,

@@ -52,7 +52,7 @@ pub struct Snapshots {
     /// Where the newest announced snapshot is.
     machine: Sessioned<ReferenceBook>,
     /// A bug that all machines have.
-    mutation: Option<gavel_pipeline::Mutation>,
+    mutation: Option<gavel_pipeline::session::Mutation>,
     /// Announced, or found at a start, and surely there then: where the log goes on.
     announced: BTreeMap<Index, LogPoint>,
     /// A bit of these was turned.
@@ -64,7 +64,7 @@ pub struct Snapshots {
 impl Snapshots {
     /// Of an empty disk.
     #[must_use]
-    pub fn new(plan: &Plan, mutation: Option<gavel_pipeline::Mutation>) -> Self {
+    pub fn new(plan: &Plan, mutation: Option<gavel_pipeline::session::Mutation>) -> Self {
         Self {
             machine: reference(plan, mutation),
             mutation,
@@ -207,7 +207,10 @@ impl Snapshots {
     }
 }
 
-fn reference(plan: &Plan, mutation: Option<gavel_pipeline::Mutation>) -> Sessioned<ReferenceBook> {
+fn reference(
+    plan: &Plan,
+    mutation: Option<gavel_pipeline::session::Mutation>,
+) -> Sessioned<ReferenceBook> {
     let mut machine = Sessioned::new(&plan.session, ReferenceBook::new(&plan.book));
     mutation.into_iter().for_each(|mutation| machine.plant(mutation));
     machine

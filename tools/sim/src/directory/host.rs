@@ -13,8 +13,8 @@ use gavel_directory::service::{Channel, Identity, Outlet, Service};
 use gavel_directory::{Directory, Mutation, Quota};
 use gavel_journal::memory::{MemoryDisk, MemoryReader, MemoryStore};
 use gavel_pipeline::snapshot::Plain;
-use gavel_pipeline::{Handles, Life, MemberAssembled, MemberRim, NoOrders, Ports, Replica};
-use gavel_pipeline::{Vouched, assemble_member};
+use gavel_pipeline::{Assembly, Handles, MemberPorts, NoOrders, PortTypes, Ports, Replica};
+use gavel_pipeline::{ReplicatorInputs, StartMode, StartRefusal, Vouched, assemble};
 use gavel_raft::{DiskId, Incarnation};
 use gavel_replication::memory::{Wire, roster_entry};
 use gavel_replication::{ControlEnds, ControlRequest, Replicator, Roster, RosterEnds};
@@ -104,17 +104,16 @@ pub(super) struct Host {
     random: Random,
 }
 
-type Make = Box<dyn FnMut() -> Directory>;
-type Assembled = MemberAssembled<
-    Directory,
-    Mortal<MemoryStore>,
-    NoOrders,
-    NoOrders,
-    MemoryReader,
-    SimFiles,
-    Plain,
-    Make,
->;
+struct HostPorts;
+
+impl PortTypes for HostPorts {
+    type Store = Mortal<MemoryStore>;
+    type Log = MemoryReader;
+    type Files = SimFiles;
+    type Codec = Plain;
+    type Ingress = NoOrders;
+    type Egress = NoOrders;
+}
 
 impl Host {
     pub(super) fn new(
@@ -144,7 +143,7 @@ impl Host {
         cluster: &ClusterPlan,
         now: Now,
         crash: &CrashPoint,
-    ) -> Assembled {
+    ) -> Result<Assembly<Directory, HostPorts>, StartRefusal> {
         let (countdown, checkers) = (Countdown::new(None), setting.checkers.clone());
         let rim = Rim { crash: crash.clone(), countdown, checkers, mutation: None };
         let (disk, plan, mutation) = (&self.disk, &setting.plan, self.mutation);
@@ -155,10 +154,11 @@ impl Host {
         let stored = &self.votes.borrow().stored;
         let vote = Vouched::of(stored.mark, &stored.body).filter(|_| stored.seq > 0);
         let files = SimFiles::new(disk, rim);
-        let rim = MemberRim { supply: disk.reader(), files, codec: Plain, vote };
-        let make: Make = Box::new(move || Directory::planted(mutation));
+        let more = MemberPorts { supply: disk.reader(), files, codec: Plain };
+        let mode = StartMode::Member { cluster, ports: more, vote };
+        let make = Box::new(move || Directory::planted(mutation));
         let (log, clock) = (&mut disk.reader(), &StartClock(now));
-        assemble_member((plan, cluster), make, log, self.lives, clock, ports, rim)
+        assemble(plan, make, log, self.lives, clock, ports, mode)
     }
 
     pub(super) fn start(&mut self, setting: &Setting, now: Now) -> Verdict {
@@ -168,8 +168,8 @@ impl Host {
         let cluster = ClusterPlan { node: NodeId(self.id), members, ..setting.cluster.clone() };
         let crash = CrashPoint::default();
         let assembled = self.assemble(setting, &cluster, now, &crash);
-        let (node, mut parts) =
-            assembled.map_err(|why| Violation::new("recovery", why.to_string()))?;
+        let mut node = assembled.map_err(|why| Violation::new("recovery", why.to_string()))?;
+        let mut parts = node.member.take().expect("the node was assembled as a member");
         if let Some(bad) = node.handles.restart.passed_over.first() {
             return Err(Violation::new("recovery", format!("a snapshot is unusable: {bad:?}")));
         }
@@ -177,7 +177,8 @@ impl Host {
         let disk = parts.found.belong(&vote.body).unwrap_or(DiskId(100 + u32::from(self.id)));
         let (body, incarnation) = (parts.found.vote(&vote.body), Incarnation(self.lives as u32));
         let (seed, roster) = (self.random.word(), &self.roster);
-        let life = Life { vote: &body, vote_seq: vote.seq, disk, incarnation, seed, roster };
+        let life =
+            ReplicatorInputs { vote: &body, vote_seq: vote.seq, disk, incarnation, seed, roster };
         let kept_term = Rc::new(Cell::new(term(&body)));
         let votes = Votes {
             file: Rc::clone(&self.votes),

@@ -1,4 +1,4 @@
-//! One host of a venue: its disk, and the process that `assemble_member()` makes on it.
+//! One host of a venue: its disk, and the process that `assemble()` makes on it.
 //!
 //! Inputs -> outputs: what a crash left -> agents to be given turns.
 //! Invariants: as in production, recovery is the only way to a state.
@@ -16,7 +16,10 @@ use gavel_contract::{Agent, ClusterPlan, ClusterTiming, FileName, MemberPlan, No
 use gavel_journal::memory::{MemoryDisk, MemoryReader, MemoryStore};
 use gavel_link::Lease;
 use gavel_pipeline::snapshot::Plain;
-use gavel_pipeline::{Assembly, Life, MemberRim, Ports, Supplier, Vouched, assemble_member};
+use gavel_pipeline::{
+    Assembly, MemberPorts, PortTypes, Ports, ReplicatorInputs, StartMode, Supplier, Vouched,
+    assemble,
+};
 use gavel_raft::{DiskId, Incarnation, LogId, NodeSet, Raft};
 use gavel_replication::memory::{Wire, roster_entry};
 use gavel_replication::{ControlEnds, ControlRequest, ReadTicket, Replicator, Roster, RosterEnds};
@@ -34,11 +37,18 @@ const SUPPLIER: usize = 7;
 /// What a slow host takes for a part of a snapshot.
 const SLOW_PART_NS: u64 = 4_000 * MS;
 
-type MakeBook = Box<dyn FnMut() -> SimBook>;
-type Store = Mortal<MemoryStore>;
-type Node =
-    Assembly<SimBook, Store, SimIngress, LeasedEgress, MemoryReader, SimFiles, Plain, MakeBook>;
-type Parts = gavel_pipeline::Member<MemoryReader, SimFiles, Plain>;
+pub(super) struct HostPorts;
+
+impl PortTypes for HostPorts {
+    type Store = Mortal<MemoryStore>;
+    type Log = MemoryReader;
+    type Files = SimFiles;
+    type Codec = Plain;
+    type Ingress = SimIngress;
+    type Egress = LeasedEgress;
+}
+
+type Node = Assembly<SimBook, HostPorts>;
 
 /// A running process.
 pub(super) struct Process {
@@ -196,12 +206,13 @@ impl Member {
             ..setting.cluster.clone()
         };
         let crash = CrashPoint::default();
-        let (node, mut parts) = self.assemble(setting, &cluster, now, &crash)?;
+        let mut node = self.assemble(setting, &cluster, now, &crash)?;
+        let mut parts = node.member.take().expect("the node was assembled as a member");
         let vote = self.votes.borrow().stored.clone();
         self.former.into_iter().for_each(|former| parts.found.comes_from(former));
         let disk = parts.found.belong(&vote.body).unwrap_or(self.disk_id);
         let body = parts.found.vote(&vote.body);
-        let life = Life {
+        let life = ReplicatorInputs {
             vote: &body,
             vote_seq: vote.seq,
             disk,
@@ -252,7 +263,7 @@ impl Member {
         cluster: &ClusterPlan,
         now: Now,
         crash: &CrashPoint,
-    ) -> Result<(Node, Parts), String> {
+    ) -> Result<Node, String> {
         let (countdown, checkers) = (Countdown::new(None), setting.checkers.clone());
         let rim = Rim { crash: crash.clone(), countdown, checkers, mutation: None };
         let mut plan = setting.plan.clone();
@@ -268,13 +279,14 @@ impl Member {
             egress: LeasedEgress { net: self.net.clone(), mono, crash: crash.clone() },
         };
         let book = plan.book.clone();
-        let make: MakeBook = Box::new(move || SimBook::new(Book::new(&book), None));
+        let make = Box::new(move || SimBook::new(Book::new(&book), None));
         let stored = &self.votes.borrow().stored;
         let vote = Vouched::of(stored.mark, &stored.body).filter(|_| stored.seq > 0);
         let files = SimFiles::new(disk, rim);
-        let rim = MemberRim { supply: disk.reader(), files, codec: Plain, vote };
+        let more = MemberPorts { supply: disk.reader(), files, codec: Plain };
+        let mode = StartMode::Member { cluster, ports: more, vote };
         let (log, clock) = (&mut disk.reader(), &StartClock(now));
-        assemble_member((plan, cluster), make, log, self.lives, clock, ports, rim)
+        assemble(plan, make, log, self.lives, clock, ports, mode)
             .map_err(|refusal| format!("node {} refuses to start: {refusal}", self.id))
     }
 

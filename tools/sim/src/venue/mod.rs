@@ -2,7 +2,7 @@
 //! clients with the SDK's own session, on simulated disks, wires and clocks, under one seed.
 //!
 //! ```text
-//! clients (SDK) <-> assemble_member() <-> Replicator <-> wires <-> the other members
+//! clients (SDK) <-> assemble() <-> Replicator <-> wires <-> the other members
 //!                         ^ faults (weather.rs), an operator (operator.rs), checkers (check.rs)
 //! ```
 //!

@@ -36,8 +36,8 @@ impl Report {
         report
     }
 
-    /// Takes a line of `cargo test -- --show-output`. Returns false for the output of passing tests,
-    /// which is not worth showing.
+    /// Takes a line of `cargo test -- --show-output`. Returns false for the output of passing
+    /// tests, which is not worth showing.
     pub(super) fn take_libtest_line(&mut self, line: &str) -> bool {
         if line == "successes:" || line == "failures:" || line.starts_with("test result:") {
             (self.is_in_successes, self.printing) = (line == "successes:", None);

@@ -46,6 +46,7 @@ const PIPELINE: &[&str] = &[
     "directory",
     "journal",
     "replication",
+    "session",
 ];
 const NODE: &[&str] = &[
     "types",
@@ -58,6 +59,7 @@ const NODE: &[&str] = &[
     "directory",
     "journal",
     "replication",
+    "session",
     "pipeline",
     "text",
     "config",
@@ -87,6 +89,7 @@ const ROOMS: &[Room] = &[
     room("engine/directory", Layer::Parts, &["types", "contract", "simd"]),
     room("engine/journal", Layer::Log, &["types", "contract", "link"]),
     room("replication", Layer::Log, &["types", "contract", "link", "raft"]),
+    room("engine/session", Layer::Log, &["types", "contract", "wire"]),
     room("engine/pipeline", Layer::Pipeline, PIPELINE),
     room("engine/text", Layer::Rim, &[]),
     room("engine/config", Layer::Rim, &["types", "contract", "text"]),

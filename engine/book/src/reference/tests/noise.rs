@@ -271,9 +271,9 @@ fn make_noise(seed: u64, plan: &BookPlan, commands: u64, met: &mut BTreeMap<Stri
         let command = dice.command(now);
         let stamp = Stamp { index: Index(index), term: Term(1), time: Nanos(now) };
         let record = LogRecord { stamp, command };
-        let mut out = All(Vec::new());
+        let mut out = Vec::<Report>::new();
         assert_eq!(book.apply(&record, &mut out), StepResult::Done);
-        for report in &out.0 {
+        for report in &out {
             let outcome = match report.parse().expect("a report is well formed") {
                 ReportBody::Rejected(r) => format!("Rejected {}", r.order.detail),
                 ReportBody::Canceled(r) => format!("Canceled {}", r.order.detail),

@@ -2,10 +2,10 @@
 
 use super::chunk::{CHUNK_HEAD_BYTES, Chunk, ChunkBytes};
 use super::{CHUNK_WEIGHT_MIN, ChunkAt, History, ReportStore, StoredFile};
-use crate::session::Session;
 use alloc::format;
 use alloc::vec::Vec;
 use gavel_contract::{FileInfo, FileName, FileStore, ReportStorePlan, StoreFault};
+use gavel_session::Session;
 
 impl ReportStore {
     /// Opens the store up to file `last`, as recorded by the snapshot that `sessions` come from.

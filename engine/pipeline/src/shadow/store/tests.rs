@@ -2,11 +2,11 @@
 
 use super::serve::Found;
 use super::*;
-use crate::session::Session;
 use crate::snapshot::Plain;
 use crate::stored_pages::{Fetch, Flow, Page};
 use crate::testing::{report, uuid};
 use gavel_journal::memory::{MemoryDisk, MemoryFiles, Random};
+use gavel_session::Session;
 use gavel_types::{ConnId, Nanos, Stamp, Term};
 use gavel_wire::numbers::Numbers;
 use gavel_wire::server::Stamps;

@@ -1,0 +1,82 @@
+//! Where a machine puts its reports, and outboxes for callers that have no ring.
+
+use alloc::vec::Vec;
+use gavel_types::{Event, Report};
+
+/// Where a machine puts its reports.
+pub trait Outbox {
+    /// Reports that can be pushed now (slots).
+    fn free(&self) -> usize;
+
+    /// Appends a report.
+    ///
+    /// # Panics
+    /// If there is no free slot: machines check [`Outbox::free`] first.
+    fn push(&mut self, report: Report);
+
+    /// Whether this outbox keeps events. If not, the machine does not produce them.
+    const KEEPS_EVENTS: bool = false;
+
+    /// Appends an event. A machine makes at most [`EVENTS_PER_REPORT`] for each slot that
+    /// [`Outbox::free`] promised.
+    fn event(&mut self, event: &Event) {
+        let _ = event;
+    }
+}
+
+/// The most events that a machine may produce per free slot of an [`Outbox`].
+pub const EVENTS_PER_REPORT: usize = 4;
+
+/// Collects every report; never full.
+impl Outbox for Vec<Report> {
+    fn free(&self) -> usize {
+        usize::MAX
+    }
+
+    fn push(&mut self, report: Report) {
+        Vec::push(self, report);
+    }
+}
+
+/// Passes every report to a function; never full.
+pub struct ForEach<F>(pub F);
+
+impl<F: FnMut(Report)> Outbox for ForEach<F> {
+    fn free(&self) -> usize {
+        usize::MAX
+    }
+
+    fn push(&mut self, report: Report) {
+        (self.0)(report);
+    }
+}
+
+/// Drops every report; never full.
+#[derive(Clone, Copy, Debug)]
+pub struct Discard;
+
+impl Outbox for Discard {
+    fn free(&self) -> usize {
+        usize::MAX
+    }
+
+    fn push(&mut self, _: Report) {}
+}
+
+/// Collects reports until its free slots are used up, so that a machine has to pause.
+#[derive(Clone, Debug, Default)]
+pub struct Slots {
+    pub reports: Vec<Report>,
+    pub free: usize,
+}
+
+impl Outbox for Slots {
+    fn free(&self) -> usize {
+        self.free
+    }
+
+    fn push(&mut self, report: Report) {
+        self.free = self.free.checked_sub(1).expect("a machine checks for a free slot first");
+        self.reports.push(report);
+    }
+}
