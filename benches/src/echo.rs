@@ -19,7 +19,7 @@ pub const CONNECTIONS: usize = 1_000;
 const MESSAGE_BYTES: usize = 64;
 /// How long the server polls after its last message.
 const POLL_NS: u64 = 2_000_000;
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Serves until standard input ends. Each answer begins with the time spent so far in rounds that
 /// had a message (ns).
@@ -90,7 +90,7 @@ impl Echo {
         output.read_exact(&mut [0]).context("the echo server did not start")?;
         let mut echo = Self { server, connections: Vec::new(), next: 0, server_busy_ns: 0 };
         for _ in 0..CONNECTIONS {
-            let stream = TcpStream::connect_timeout(&address, PATIENCE)?;
+            let stream = TcpStream::connect_timeout(&address, TIMEOUT)?;
             stream.set_nodelay(true)?;
             stream.set_nonblocking(true)?;
             echo.connections.push(stream);
@@ -108,7 +108,7 @@ impl Echo {
         let began = Instant::now();
         stream.write_all(&message)?;
         while let Err(error) = stream.read_exact(&mut message) {
-            ensure!(error.kind() == ErrorKind::WouldBlock && began.elapsed() < PATIENCE, error);
+            ensure!(error.kind() == ErrorKind::WouldBlock && began.elapsed() < TIMEOUT, error);
         }
         self.server_busy_ns = u64::from_le_bytes(message[..8].try_into()?);
         Ok(began.elapsed().as_nanos() as u64)

@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 /// Time that the last answers may take.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// How often the client looks: between two looks it sleeps, so that others on its CPU have turns.
 const LOOK_EVERY: Duration = Duration::from_micros(50);
@@ -58,7 +58,7 @@ impl OpenLoop {
         while !self.waiting.is_empty() {
             self.take(&mut record)?;
             std::thread::park_timeout(LOOK_EVERY);
-            anyhow::ensure!(began.elapsed() < PATIENCE, "no answers within {PATIENCE:?}");
+            anyhow::ensure!(began.elapsed() < TIMEOUT, "no answers within {TIMEOUT:?}");
         }
         Ok(())
     }

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 const SYMBOL: SymbolId = SymbolId(1);
 const TICK: i64 = 100_000;
 /// Time that a session may take to be established, or an answer to come.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A session that adds orders and cancels them again, so that the book stays small.
 pub struct Flow {
@@ -48,7 +48,7 @@ impl Flow {
         let began = Instant::now();
         while !client.is_established() {
             client.poll(&mut |_| {}).context("establishing a session")?;
-            anyhow::ensure!(began.elapsed() < PATIENCE, "no session within {PATIENCE:?}");
+            anyhow::ensure!(began.elapsed() < TIMEOUT, "no session within {TIMEOUT:?}");
         }
         let (window, resting_levels) = (in_flight_max, None);
         Ok(Self { client, window, next: 0, answered: 0, resting_levels, sleeps: false })
@@ -76,7 +76,7 @@ impl Flow {
             if got != moved.0 {
                 moved = (got, Instant::now());
             }
-            anyhow::ensure!(moved.1.elapsed() < PATIENCE, "no report for {PATIENCE:?}");
+            anyhow::ensure!(moved.1.elapsed() < TIMEOUT, "no report for {TIMEOUT:?}");
         }
         client.close();
         Ok(got)
@@ -124,7 +124,7 @@ impl Flow {
 
     fn rest(&mut self) -> Result<()> {
         if self.sleeps {
-            self.client.wait(PATIENCE)?;
+            self.client.wait(TIMEOUT)?;
         }
         Ok(())
     }
@@ -199,7 +199,7 @@ impl Flow {
             while self.answered == before {
                 self.rest()?;
                 self.poll()?;
-                anyhow::ensure!(began.elapsed() < PATIENCE, "no answer within {PATIENCE:?}");
+                anyhow::ensure!(began.elapsed() < TIMEOUT, "no answer within {TIMEOUT:?}");
             }
             record(began.elapsed().as_nanos() as u64);
         }
@@ -230,7 +230,7 @@ impl Flow {
             if self.answered != moved.0 {
                 moved = (self.answered, Instant::now());
             }
-            anyhow::ensure!(moved.1.elapsed() < PATIENCE, "no answers for {PATIENCE:?}");
+            anyhow::ensure!(moved.1.elapsed() < TIMEOUT, "no answers for {TIMEOUT:?}");
         }
         Ok(began.elapsed())
     }

@@ -5,7 +5,7 @@
 use anyhow::{Context, Result};
 use clap::Parser;
 use gavel_benches::figures::{Times, median};
-use gavel_benches::node::{self, Node};
+use gavel_benches::node;
 use gavel_benches::open_loop::OpenLoop;
 use gavel_benches::orders::Flow;
 use serde_json::json;
@@ -44,26 +44,16 @@ const WINDOW: usize = 16_384;
 const AWAY: u8 = 1;
 
 fn main() -> ExitCode {
-    if let Some(code) = node::as_node() {
-        return code;
-    }
-    let args = Args::parse();
-    match measure(&args) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            eprintln!("catch-up: {error:#}");
-            ExitCode::from(2)
-        }
-    }
+    node::main("catch-up", || measure(&Args::parse()).map(|()| true))
 }
 
 fn measure(args: &Args) -> Result<()> {
     let folder = node::folder(args.data.as_deref(), "catch-up-")?;
-    let node = Node::start_with(folder.path(), CONFIG)?;
-    let mut away = Flow::open(node.address, AWAY, WINDOW)?;
+    let mut node = node::start(folder.path(), CONFIG)?;
+    let mut away = Flow::open(node.addr(), AWAY, WINDOW)?;
     away.pipelined(args.reports.next_multiple_of(2))?;
     drop(away);
-    let mut flow = OpenLoop::new(Flow::open(node.address, 2, WINDOW)?, args.rate);
+    let mut flow = OpenLoop::new(Flow::open(node.addr(), 2, WINDOW)?, args.rate);
     flow.run_for(FIRST_TURN, |_| {})?;
     let (mut quiet, mut busy) = (Times::new(), Times::new());
     let (mut ratios, mut lengths) = (Vec::new(), Vec::new());
@@ -71,7 +61,7 @@ fn measure(args: &Args) -> Result<()> {
     for round in 0..args.rounds {
         let mut without = Times::new();
         flow.run_for(turn, |ns| without.record(ns))?;
-        let (with, took) = while_catching_up(node.address, args.reports, &mut flow)?;
+        let (with, took) = while_catching_up(node.addr(), args.reports, &mut flow)?;
         turn = took;
         lengths.push(took.as_secs_f64());
         ratios.push(with.us(99.0) / without.us(99.0));

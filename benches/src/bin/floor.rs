@@ -10,9 +10,10 @@ use clap::Parser;
 use gavel_benches::disk::Disk;
 use gavel_benches::figures::Times;
 use gavel_benches::network::Echo;
-use gavel_benches::node::{self, Node};
+use gavel_benches::node;
 use gavel_benches::orders::Flow;
 use gavel_benches::stages;
+use gavel_lab::node::{PrivateNode, Setup};
 use serde_json::json;
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -52,18 +53,7 @@ struct Args {
 }
 
 fn main() -> ExitCode {
-    if let Some(code) = node::as_node() {
-        return code;
-    }
-    let args = Args::parse();
-    match measure(&args) {
-        Ok(true) => ExitCode::SUCCESS,
-        Ok(false) => ExitCode::from(1),
-        Err(error) => {
-            eprintln!("floor: {error:#}");
-            ExitCode::from(2)
-        }
-    }
+    node::main("floor", || measure(&Args::parse()))
 }
 
 /// What one run found.
@@ -91,8 +81,8 @@ fn measure(args: &Args) -> Result<bool> {
     let (mut bare, mut bare_server) = (Times::new(), Echo::writing_to(Some(Disk::new(place)?))?);
     // The traced node is for the stages only: what is compared with the floor is a node as it
     // ships.
-    let plain = Node::start(&place.join("plain"), &args.node)?;
-    let mut flow = Flow::open(plain.address, 1, args.window)?;
+    let mut plain = start(&place.join("plain"), &args.node)?;
+    let mut flow = Flow::open(plain.addr(), 1, args.window)?;
     flow.one_at_a_time(args.samples, |_| {})?;
     for round in 0..args.rounds {
         for _ in 0..args.samples {
@@ -120,14 +110,18 @@ fn measure(args: &Args) -> Result<bool> {
     print(args, &found)
 }
 
+fn start(data: &std::path::Path, flags: &[OsString]) -> Result<PrivateNode> {
+    PrivateNode::start(&Setup { data: Some(data.into()), flags: flags.into(), ..Setup::default() })
+}
+
 fn traced(
     args: &Args,
     place: &std::path::Path,
     options: &[OsString],
     trace: &std::path::Path,
 ) -> Result<(Vec<Times>, Times)> {
-    let traced = Node::start(&place.join("traced"), options)?;
-    let mut flow = Flow::open(traced.address, 2, args.window)?;
+    let mut traced = start(&place.join("traced"), options)?;
+    let mut flow = Flow::open(traced.addr(), 2, args.window)?;
     flow.one_at_a_time(args.samples * 5, |_| {})?;
     drop(flow);
     traced.stop()?;

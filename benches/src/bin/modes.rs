@@ -7,7 +7,7 @@
 use anyhow::{Context, Result};
 use clap::Parser;
 use gavel_benches::figures::Times;
-use gavel_benches::node::{self, Node};
+use gavel_benches::node;
 use gavel_benches::orders::Flow;
 use serde_json::json;
 use std::path::{Path, PathBuf};
@@ -48,22 +48,11 @@ struct Found {
 }
 
 fn main() -> ExitCode {
-    if let Some(code) = node::as_node() {
-        return code;
-    }
-    match compare(&Args::parse()) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            eprintln!("modes: {error:#}");
-            ExitCode::from(2)
-        }
-    }
+    node::main("modes", || compare(&Args::parse()).map(|()| true))
 }
 
 fn compare(args: &Args) -> Result<()> {
-    let parent = args.data.clone().unwrap_or_else(|| "target".into());
-    std::fs::create_dir_all(&parent)?;
-    let folder = tempfile::Builder::new().prefix("modes-").tempdir_in(parent)?;
+    let folder = node::folder(args.data.as_deref(), "modes-")?;
     let mut found: Vec<Found> =
         MODES.iter().map(|_| Found { order: Times::new(), per_s: Vec::new() }).collect();
     for round in 0..args.rounds {
@@ -107,11 +96,9 @@ fn compare(args: &Args) -> Result<()> {
 
 fn turn(args: &Args, mode: &str, place: &Path, found: &mut Found) -> Result<()> {
     std::fs::create_dir_all(place)?;
-    let config = place.join("gavel.toml");
     let lines = args.journal.join("\n");
-    std::fs::write(&config, format!("[journal]\nmode = \"{mode}\"\n{lines}\n"))?;
-    let node = Node::start(place, &["--config".into(), config.into()])?;
-    let mut flow = Flow::open(node.address, 1, args.window)?;
+    let mut node = node::start(place, &format!("[journal]\nmode = \"{mode}\"\n{lines}\n"))?;
+    let mut flow = Flow::open(node.addr(), 1, args.window)?;
     flow.one_at_a_time(args.samples / 10 + 1, |_| {})?;
     flow.one_at_a_time(args.samples, |ns| found.order.record(ns))?;
     let count = args.pipelined.next_multiple_of(2);

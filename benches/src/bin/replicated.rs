@@ -7,10 +7,11 @@
 use anyhow::{Context, Result};
 use clap::Parser;
 use gavel_benches::figures::{Times, median};
-use gavel_benches::node::{self, Node};
+use gavel_benches::node;
 use gavel_benches::orders::Flow;
 use gavel_benches::replicated::Bare;
-use gavel_cli::cluster::{ClusterSetup, PrivateCluster};
+use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
+use gavel_lab::node::PrivateNode;
 use serde_json::json;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -57,17 +58,7 @@ struct Args {
 }
 
 fn main() -> ExitCode {
-    if let Some(code) = node::as_node() {
-        return code;
-    }
-    let args = Args::parse();
-    match measure(&args) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            eprintln!("replicated: {error:#}");
-            ExitCode::from(2)
-        }
-    }
+    node::main("replicated", || measure(&Args::parse()).map(|()| true))
 }
 
 /// Nodes under measurement, and a session with whichever leads.
@@ -90,17 +81,15 @@ impl Venue {
         Ok(Self { what, flow, process, one_at_a_time: Times::new(), per_s, cpu_ns })
     }
 
-    fn single(node: &Node, args: &Args) -> Result<Self> {
-        Self::new("one node", Flow::open(node.address, 1, args.window)?, node.process())
+    fn single(node: &PrivateNode, args: &Args) -> Result<Self> {
+        let process = node.process().context("the node runs")?;
+        Self::new("one node", Flow::open(node.addr(), 1, args.window)?, process)
     }
 
     fn cluster(what: &'static str, cluster: &PrivateCluster, args: &Args) -> Result<Self> {
         let flow = Flow::open_any(&cluster.addrs(), 1, args.window)?;
         let leads = flow.address().context("the session is connected")?;
-        let mut nodes = cluster.nodes();
-        let process =
-            nodes.find_map(|(_, orders, _, process)| (orders == leads).then_some(process));
-        Self::new(what, flow, process.context("one of the nodes leads")?)
+        Self::new(what, flow, cluster.process(leads).context("one of the nodes leads")?)
     }
 
     fn latency_turn(&mut self, args: &Args) -> Result<()> {
@@ -173,7 +162,7 @@ fn measure(args: &Args) -> Result<()> {
     let text =
         if args.split { format!("[node]\ntopology = {topology:?}\n") } else { String::new() };
     std::fs::write(&config, &text)?;
-    let node = Node::start_with(&place, &text)?;
+    let mut node = node::start(&place, &text)?;
     let mut single = Venue::single(&node, args)?;
     let mut least = Times::new();
     let mut clusters = Vec::new();

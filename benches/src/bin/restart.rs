@@ -10,11 +10,13 @@
 use anyhow::{Context, Result};
 use clap::Parser;
 use gavel_benches::figures::median;
-use gavel_benches::node::{self, Node};
+use gavel_benches::node;
 use gavel_benches::orders::Flow;
+use gavel_lab::node::{PrivateNode, Setup};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::time::Instant;
 
 /// Measures restarts.
 #[derive(Debug, Parser)]
@@ -51,18 +53,7 @@ const WINDOW: usize = 16_384;
 const CONFIG: &str = "[snapshots]\nevery_records = 1_000_000_000_000\n";
 
 fn main() -> ExitCode {
-    if let Some(code) = node::as_node() {
-        return code;
-    }
-    let args = Args::parse();
-    match measure(&args) {
-        Ok(true) => ExitCode::SUCCESS,
-        Ok(false) => ExitCode::from(1),
-        Err(error) => {
-            eprintln!("restart: {error:#}");
-            ExitCode::from(2)
-        }
-    }
+    node::main("restart", || measure(&Args::parse()))
 }
 
 fn measure(args: &Args) -> Result<bool> {
@@ -108,14 +99,13 @@ fn log_ms(said: &str) -> Result<f64> {
 
 /// A log with a snapshot in it.
 fn write_log(args: &Args, place: &Path) -> Result<()> {
-    let node = Node::start_with(place, CONFIG)?;
-    let mut flow = Flow::open(node.address, 1, WINDOW)?;
+    let mut node = node::start(place, CONFIG)?;
+    let mut flow = Flow::open(node.addr(), 1, WINDOW)?;
     flow.rest_from_now_on(4_096);
     flow.pipelined(args.live)?;
     flow.cancel_from_now_on();
     flow.pipelined(args.snapshot_at.saturating_sub(args.live).next_multiple_of(2))?;
-    node.ask_for_snapshot()?;
-    let took = node.wait_for_snapshot(None)?;
+    let took = node.take_snapshot()?;
     eprintln!("{} commands are in the log, and a snapshot ({took:.1?})", args.snapshot_at);
     let tail = args.commands.saturating_sub(args.snapshot_at).next_multiple_of(2);
     let took = flow.pipelined(tail)?;
@@ -126,9 +116,13 @@ fn write_log(args: &Args, place: &Path) -> Result<()> {
 
 fn restarts(args: &Args, place: &Path, config: &str, what: &str) -> Result<Found> {
     let mut found = Found { seconds: Vec::new(), log_ms: Vec::new(), said: String::new() };
+    let output = place.join("output.txt");
+    let setup = Setup { output: Some(output.clone()), ..node::setup(place, config)? };
     for round in 0..args.rounds {
-        let (node, took) = Node::start_timed(place, config)?;
-        found.said = node.said()?;
+        let began = Instant::now();
+        let mut node = PrivateNode::start(&setup)?;
+        let took = began.elapsed();
+        found.said = std::fs::read_to_string(&output)?;
         found.log_ms.push(log_ms(&found.said)?);
         node.stop()?;
         found.seconds.push(took.as_secs_f64());

@@ -9,9 +9,10 @@
 use anyhow::{Context, Result};
 use clap::Parser;
 use gavel_benches::figures::{Times, median};
-use gavel_benches::node::{self, Node};
+use gavel_benches::node;
 use gavel_benches::open_loop::OpenLoop;
 use gavel_benches::orders::Flow;
+use gavel_lab::node::PrivateNode;
 use serde_json::json;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -46,32 +47,21 @@ const FIRST_TURN: Duration = Duration::from_secs(1);
 const WINDOW: usize = 8_192;
 
 fn main() -> ExitCode {
-    if let Some(code) = node::as_node() {
-        return code;
-    }
-    let args = Args::parse();
-    match measure(&args) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            eprintln!("snapshot-cost: {error:#}");
-            ExitCode::from(2)
-        }
-    }
+    node::main("snapshot-cost", || measure(&Args::parse()).map(|()| true))
 }
 
 fn measure(args: &Args) -> Result<()> {
     let folder = node::folder(args.data.as_deref(), "snapshot-cost-")?;
-    let node = Node::start_with(folder.path(), CONFIG)?;
-    let mut resting = Flow::open(node.address, 1, WINDOW)?;
+    let mut node = node::start(folder.path(), CONFIG)?;
+    let mut resting = Flow::open(node.addr(), 1, WINDOW)?;
     resting.rest_from_now_on(4_096);
     let took = resting.pipelined(args.orders)?;
     drop(resting);
     eprintln!("{} orders rest after {took:.1?}", args.orders);
-    node.ask_for_snapshot()?;
-    let took = node.wait_for_snapshot(None)?;
+    let took = node.take_snapshot()?;
     eprintln!("the first snapshot, with the way to it, took {took:.1?}");
 
-    let mut flow = OpenLoop::new(Flow::open(node.address, 2, WINDOW)?, args.rate);
+    let mut flow = OpenLoop::new(Flow::open(node.addr(), 2, WINDOW)?, args.rate);
     let (mut quiet, mut busy) = (Times::new(), Times::new());
     let (mut ratios, mut lengths) = (Vec::new(), Vec::new());
     let mut turn = FIRST_TURN;
@@ -121,14 +111,12 @@ fn measure(args: &Args) -> Result<()> {
 }
 
 /// Orders from the request for a snapshot until it is there.
-fn with_snapshot(node: &Node, flow: &mut OpenLoop) -> Result<(Times, Duration)> {
-    let before = node.newest_snapshot()?;
+fn with_snapshot(node: &PrivateNode, flow: &mut OpenLoop) -> Result<(Times, Duration)> {
     let is_there = AtomicBool::new(false);
     let mut times = Times::new();
     let took = std::thread::scope(|scope| {
         let waiter = scope.spawn(|| {
-            let took =
-                node.ask_for_snapshot().and_then(|()| node.wait_for_snapshot(before.as_ref()));
+            let took = node.take_snapshot();
             is_there.store(true, Ordering::Release);
             took
         });

@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 use clap::Parser;
 use gavel_benches::node;
 use gavel_benches::orders::Flow;
-use gavel_cli::cluster::{ClusterSetup, PrivateCluster};
+use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_node::control::{Answer, Request, Status, ask};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -36,13 +36,7 @@ struct Args {
 }
 
 fn main() -> ExitCode {
-    node::as_node().unwrap_or_else(|| match measure(&Args::parse()) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            eprintln!("standby_lag: {error:#}");
-            ExitCode::from(2)
-        }
-    })
+    node::main("standby_lag", || measure(&Args::parse()).map(|()| true))
 }
 
 fn measure(args: &Args) -> Result<()> {
@@ -62,7 +56,7 @@ fn measure(args: &Args) -> Result<()> {
     let away = cluster.addrs().into_iter().find(|addr| *addr != primary).context("a standby")?;
     cluster.kill(away)?;
     flow.pipelined(args.away)?;
-    cluster.revive(away)?;
+    cluster.restart(away)?;
     let (served, took) = beside(&mut flow, half, || {
         let began = Instant::now();
         while leader_status(&data)?.peers.iter().any(|peer| peer.behind > WINDOW as u64) {

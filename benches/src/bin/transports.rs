@@ -8,9 +8,9 @@ use gavel_benches::echo::{self, CONNECTIONS, Echo};
 use gavel_benches::figures::{Times, median};
 use gavel_benches::node;
 use gavel_benches::orders::Flow;
-use gavel_cli::hosts::{self, Hosts};
-use gavel_cli::private_node::{self, PrivateNode, Setup};
 use gavel_io::cpu;
+use gavel_lab::hosts::{self, Hosts};
+use gavel_lab::node::{PrivateNode, Setup};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -42,17 +42,15 @@ struct Side {
 }
 
 fn main() -> ExitCode {
-    let done = match &std::env::args().collect::<Vec<_>>()[..] {
-        [_, verb, ..] if verb == private_node::VERB => return gavel_cli::run(std::env::args_os()),
-        [_, verb, transport, address, socket] if verb == echo::VERB => address
-            .parse()
-            .map_err(Into::into)
-            .and_then(|at| echo::serve(transport, at, socket.as_ref())),
-        _ => measure(&Args::parse()),
-    };
-    let Err(error) = done else { return ExitCode::SUCCESS };
-    eprintln!("transports: {error:#}");
-    ExitCode::from(2)
+    node::main("transports", || {
+        match &std::env::args().collect::<Vec<_>>()[..] {
+            [_, verb, transport, address, socket] if verb == echo::VERB => {
+                echo::serve(transport, address.parse()?, socket.as_ref())?;
+            }
+            _ => measure(&Args::parse())?,
+        }
+        Ok(true)
+    })
 }
 
 fn measure(args: &Args) -> Result<()> {
@@ -91,9 +89,9 @@ impl Side {
         let receive = if hosts.uses_xdp { "epoll" } else { transport };
         let config = folder.join(format!("{transport}.toml"));
         std::fs::write(&config, format!("[orders]\nreceive = {receive:?}\n"))?;
-        let entrance = hosts.prepare_node(host, &binary, &config)?;
+        let prefix = hosts.prepare_node(host, &binary, &config)?;
         let (data, address) = (Some(folder.join(transport)), addresses[usize::from(host) - 1].1);
-        let setup = Setup { data, config: Some(config), entrance, ..Setup::default() };
+        let setup = Setup { data, config: Some(config), prefix, ..Setup::default() };
         let mut node = PrivateNode::spawn_as(binary, &setup, Some(address))?;
         node.wait_ready()?;
         let flow = Flow::open(address, 1, SAMPLES)?;

@@ -5,12 +5,13 @@
 //! round. CPU time is that of the main thread, which collects the samples, and the HTTP threads.
 #![forbid(unsafe_code)]
 
-use anyhow::{Result, anyhow, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use clap::Parser;
 use gavel_admin::client::{Client, Credentials};
 use gavel_benches::figures::median;
-use gavel_benches::node::{self, Node};
+use gavel_benches::node;
 use gavel_benches::orders::Flow;
+use gavel_lab::node::{PrivateNode, Setup};
 use serde_json::json;
 use std::fs;
 use std::path::PathBuf;
@@ -49,11 +50,11 @@ struct Turn {
     cpu_ms_per_s: f64,
 }
 
-fn main() -> Result<ExitCode> {
-    if let Some(code) = node::as_node() {
-        return Ok(code);
-    }
-    let args = Args::parse();
+fn main() -> ExitCode {
+    node::main("watched", || measure(Args::parse()).map(|()| true))
+}
+
+fn measure(args: Args) -> Result<()> {
     let mut turns: [Vec<Turn>; 3] = Default::default();
     for round in 0..usize::from(args.rounds) {
         for mode in (round..round + MODES.len()).map(|nth| nth % MODES.len()) {
@@ -79,18 +80,15 @@ fn main() -> Result<ExitCode> {
     if args.json {
         println!("{report}");
     }
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }
 
 fn turn(args: &Args, mode: &str) -> Result<Turn> {
     let folder = node::folder(args.data.as_deref(), "watched-")?;
-    let config = folder.path().join("gavel.toml");
-    fs::write(&config, CONFIG)?;
-    let mut flags = vec!["--config".into(), config.into()];
-    flags.extend((mode == "off").then(|| "--admin=off".into()));
-    let node = Node::start(folder.path(), &flags)?;
+    let flags = Vec::from_iter((mode == "off").then(|| "--admin=off".into()));
+    let node = PrivateNode::start(&Setup { flags, ..node::setup(folder.path(), CONFIG)? })?;
     let watcher = (mode == "watched").then(|| connect(&node)).transpose()?;
-    let mut flow = Flow::open(node.address, 1, WINDOW)?;
+    let mut flow = Flow::open(node.addr(), 1, WINDOW)?;
     flow.pipelined(BATCH)?;
     let (stop, stopped) = mpsc::channel::<()>();
     let watching = std::thread::spawn(move || {
@@ -114,7 +112,7 @@ fn turn(args: &Args, mode: &str) -> Result<Turn> {
 }
 
 /// The first request is not timed: it also checks the tuning, as one does every five minutes.
-fn connect(node: &Node) -> Result<Client> {
+fn connect(node: &PrivateNode) -> Result<Client> {
     let url = fs::read_to_string(node.data().join(gavel_admin::URL_FILE))?;
     let client = Client::new(&url, &Credentials::default()).map_err(|error| anyhow!(error))?;
     look(&client).map(|()| client)
@@ -128,8 +126,8 @@ fn look(client: &Client) -> Result<()> {
     Ok(())
 }
 
-fn housekeeping_ns(node: &Node) -> Result<u64> {
-    let (process, mut total) = (node.process().to_string(), 0);
+fn housekeeping_ns(node: &PrivateNode) -> Result<u64> {
+    let (process, mut total) = (node.process().context("the node runs")?.to_string(), 0);
     for task in fs::read_dir(format!("/proc/{process}/task"))? {
         let task = task?.path();
         let name = fs::read_to_string(task.join("comm")).unwrap_or_default();

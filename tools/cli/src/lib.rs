@@ -1,60 +1,51 @@
-//! `gavel`: replays recorded days, runs matching cases, shows what a node survives, steers it, and
-//! inspects its log.
+//! `gavel`: the operator's command line, with its verbs grouped by noun (args.rs).
 //!
 //! Inputs -> outputs: a command line -> a verb's work and its exit status: 0 agrees, 1 disagrees or
 //! falls short, 2 could not run.
 //! Invariants: with `--json`, standard output is exactly one line of JSON and everything else goes
-//! to standard error; only what a client received is judged. If standard output is closed, the
-//! process exits quietly with status 141.
-//! Limits: memory follows what is in flight and live, not the length of a script.
-//! Not here: the session (gavel-client), the node (gavel-node, which this binary runs as a process
-//! of its own).
+//! to standard error. If standard output is closed, the process exits quietly with status 141.
+//! Not here: the code of `gavel lab` and of the `up` verbs (gavel-drills), private nodes
+//! (gavel-lab), the node itself (gavel-node).
 #![forbid(unsafe_code)]
 
 mod admin;
+mod aliases;
 mod args;
 mod backup;
-pub mod cases;
 mod closed_pipe;
-pub mod cluster;
-pub mod demo;
-pub mod directory;
-pub mod drill;
+mod cluster;
+mod data_verbs;
+mod directory;
 mod execution;
-pub mod hosts;
-pub mod journal;
+mod journal;
+mod lab;
 mod ladder;
-pub mod load;
 mod manual;
-mod outcome;
-mod pause;
 mod postmortem;
-pub mod private_node;
-mod progress;
-pub mod replay;
-mod session;
-pub mod snapshot;
-pub mod steer;
-pub mod storm;
+mod snapshot;
+mod steer;
 mod trade;
 
 use args::{Args, Verb};
-use clap::Parser;
+use clap::{CommandFactory, FromArgMatches};
+use gavel_lab::{outcome, pause, progress, session};
 use outcome::Outcome;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
 /// Runs the command line.
 pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let args: Vec<OsString> = args.into_iter().collect();
-    // The hidden verb: this process is a private node. It has gaveld's own command line.
-    if args.get(1).is_some_and(|verb| verb == private_node::VERB) {
-        private_node::end_with_parent();
-        return gavel_node::cli::run(private_node::with_admin_port(args).skip(1));
+    let args = aliases::expand(args.into_iter().collect());
+    let asks_for_help = args.get(2).is_some_and(|flag| flag == "--help" || flag == "-h");
+    if !asks_for_help && let Some(status) = gavel_lab::run_as_node(&args) {
+        return status;
     }
     closed_pipe::ends_quietly();
-    let args = match Args::try_parse_from(args) {
-        Ok(args) => args,
+    let parsed = Args::command()
+        .try_get_matches_from(args)
+        .and_then(|matches| Ok((Args::from_arg_matches(&matches)?, args::has_json(&matches))));
+    let (args, json) = match parsed {
+        Ok(parsed) => parsed,
         Err(error) => {
             // A closed pipe is not an error.
             let _ = error.print();
@@ -65,28 +56,19 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
             };
         }
     };
-    let json = args.verb.is_json();
     let done = match &args.verb {
-        Verb::Admin(verb) => admin::run(verb),
-        Verb::Replay(args) => replay::run(args),
-        Verb::Cases(args) => cases::run(args),
-        Verb::Demo(args) => demo::run(args),
-        Verb::Storm(args) => storm::run(args),
-        Verb::Journal(verb) => journal::run(verb),
-        Verb::Snapshot(verb) => snapshot::run(verb),
-        Verb::Trace(args) => journal::trace::run(args),
-        Verb::ReplayLog(args) => journal::replay_log::run(args),
-        Verb::Backup(args) => backup::backup(args),
-        Verb::Restore(args) => backup::restore(args),
+        Verb::Status(connection) => admin::status(connection),
+        Verb::Top(connection) => admin::top(connection),
         Verb::Trade(args) => trade::run(args),
-        Verb::Postmortem(args) => postmortem::run(args),
-        Verb::Completions(args) => manual::completions(args),
-        Verb::Man(args) => manual::pages(args),
-        Verb::Steer(args) => steer::run(args),
+        Verb::Venue(verb) => admin::venue::run(verb),
         Verb::Cluster(verb) => cluster::run(verb),
+        Verb::Node(verb) => admin::node_verbs::run(verb),
+        Verb::Data(verb) => data_verbs::run(verb),
         Verb::Directory(directory::DirectoryVerb::Serve(args)) => return directory::serve(args),
         Verb::Directory(directory::DirectoryVerb::Client(verb)) => directory::run(verb),
-        Verb::Drill(verb) => drill::run(verb),
+        Verb::Lab(verb) => lab::run(verb),
+        Verb::Completions(args) => manual::completions(args),
+        Verb::Man(args) => manual::pages(args),
     };
     done.unwrap_or_else(|error| {
         eprintln!("gavel: {error:#}");

@@ -49,18 +49,9 @@ pub(crate) enum SnapshotVerb {
     },
 }
 
-impl SnapshotVerb {
-    /// True if standard output is to be one line of JSON.
-    pub(crate) fn is_json(&self) -> bool {
-        match self {
-            Self::Inspect { json, .. } | Self::Verify { json, .. } => *json,
-        }
-    }
-}
-
 /// One snapshot.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct Inspected {
+pub(crate) struct Inspected {
     /// Its file.
     pub file: String,
     /// Record after which it was taken.
@@ -101,7 +92,7 @@ pub struct Inspected {
 
 /// The result of inspecting or verifying snapshots.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Snapshots {
+pub(crate) struct Snapshots {
     /// Newest first.
     pub snapshots: Vec<Inspected>,
     /// Every check passed.
@@ -120,7 +111,8 @@ pub(crate) fn run(verb: &SnapshotVerb) -> Result<Outcome> {
             look(path, Some(&stored::configuration(directory, config.as_deref())?.1))?
         }
     };
-    if verb.is_json() {
+    let (SnapshotVerb::Inspect { json, .. } | SnapshotVerb::Verify { json, .. }) = verb;
+    if *json {
         println!("{}", serde_json::to_string(&found)?);
     } else {
         found.snapshots.iter().for_each(print);
@@ -132,7 +124,7 @@ pub(crate) fn run(verb: &SnapshotVerb) -> Result<Outcome> {
 ///
 /// # Errors
 /// If there is none.
-pub fn look(path: &Path, settings: Option<&Settings>) -> Result<Snapshots> {
+pub(crate) fn look(path: &Path, settings: Option<&Settings>) -> Result<Snapshots> {
     let is_directory =
         std::fs::metadata(path).with_context(|| path.display().to_string())?.is_dir();
     let (directory, named) = if is_directory {

@@ -12,10 +12,10 @@ mod cluster;
 use crate::load::{Findings, Fleet, REST};
 use crate::outcome::Outcome;
 use crate::pause::pause;
-use crate::private_node::{PrivateNode, Setup};
-use crate::{journal, progress};
+use crate::{digest, progress};
 use anyhow::{Context, Result};
 use gavel_config::Settings;
+use gavel_lab::node::{PrivateNode, Setup};
 use hdrhistogram::Histogram;
 use indicatif::ProgressBar;
 use serde::Serialize;
@@ -129,7 +129,7 @@ impl DemoReport {
 ///
 /// # Errors
 /// If node or sessions failed.
-pub(crate) fn run(args: &DemoArgs) -> Result<Outcome> {
+pub fn run(args: &DemoArgs) -> Result<Outcome> {
     if let Some(DemoKind::Cluster(args)) = &args.what {
         return cluster::run(args);
     }
@@ -215,7 +215,7 @@ pub fn demo(
     args: &DemoArgs,
     start: impl FnOnce(&Setup) -> Result<PrivateNode>,
 ) -> Result<(DemoReport, Vec<String>)> {
-    let settings = journal::settings(args.config.as_deref())?;
+    let settings = digest::settings(args.config.as_deref())?;
     let bar = progress::bar(args.orders, "demo");
     bar.set_message("starting a node");
     let node =
@@ -312,7 +312,7 @@ impl Demo {
         let Findings { counts, faults, streams_bad, expected_digest, reports_digest } =
             self.fleet.finish(&settings.plan);
         self.node.stop()?;
-        let log = journal::digest(self.node.data(), settings)?;
+        let log = digest::digest(self.node.data(), settings)?;
         let since = |from: fn(&Death) -> Instant| {
             let death = self.death.as_ref()?;
             Some(death.first_new?.duration_since(from(death)).as_secs_f64() * 1e3)
@@ -334,7 +334,7 @@ impl Demo {
             duplicated: counts.duplicates,
             faults: counts.faults + streams_bad + words.len() as u64,
             book_digest: log.book_digest,
-            expected_digest: journal::show(expected_digest),
+            expected_digest: digest::show(expected_digest),
             reports_digest,
         };
         words.extend(faults);

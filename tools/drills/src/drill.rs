@@ -29,7 +29,7 @@ use crate::cluster::{ClusterSetup, NODES, PrivateCluster};
 use crate::hosts::{self, Hosts};
 use crate::load::Fleet;
 use crate::outcome::Outcome;
-use crate::{journal, progress};
+use crate::{digest, progress};
 use anyhow::Result;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -43,6 +43,9 @@ const DEFAULT_CONFIG: &str = "[snapshots]\nevery_records = 10_000\n";
 /// Subcommands of `gavel drill`.
 #[derive(Clone, Debug, clap::Subcommand)]
 pub enum DrillVerb {
+    /// Kill a single node at random moments under load, and check that every acknowledged order
+    /// survives.
+    Crash(crate::storm::StormArgs),
     /// Fail the primary of a loaded cluster repeatedly, and measure each outage.
     Failover(DrillArgs),
     /// Overcommit the CPUs of a cluster under load, and count false failovers.
@@ -106,13 +109,18 @@ struct ClusterArgs {
 impl ClusterArgs {
     /// Starts the nodes, with further lines of `[cluster]`, and establishes the sessions.
     fn start(&self, hosts: Option<Hosts>, keys: &str) -> Result<(PrivateCluster, Flow)> {
-        let settings = journal::settings(self.config.as_deref())?;
+        let settings = digest::settings(self.config.as_deref())?;
         let Self { nodes, ack, config, .. } = self.clone();
         let default = tempfile::NamedTempFile::new()?;
         std::fs::write(&default, DEFAULT_CONFIG)?;
         let config = config.or_else(|| Some(default.path().into()));
         let setup = ClusterSetup { nodes, ack, dir: None, config };
-        let cluster = PrivateCluster::start_on(&setup, hosts, &(self.keys() + keys))?;
+        let cluster = PrivateCluster::start_with(
+            &gavel_lab::node::own_binary()?,
+            &setup,
+            hosts,
+            &(self.keys() + keys),
+        )?;
         let mut fleet = Fleet::new(&settings.plan, cluster.addrs(), SESSIONS, 1)?;
         fleet.may_roll_back = self.ack == "local";
         fleet.establish()?;
@@ -135,9 +143,10 @@ impl ClusterArgs {
 ///
 /// # Errors
 /// If the cluster or the sessions failed, so that there is nothing to judge.
-pub(crate) fn run(verb: &DrillVerb) -> Result<Outcome> {
+pub fn run(verb: &DrillVerb) -> Result<Outcome> {
     let args = match verb {
         DrillVerb::Failover(args) => args,
+        DrillVerb::Crash(args) => return crate::storm::run(args),
         DrillVerb::Steady(args) => return steady::run(args),
         DrillVerb::Storm(args) => return storm::run(args),
         DrillVerb::Reader { data } => return storm::readers::serve(data),

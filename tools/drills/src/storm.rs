@@ -14,10 +14,10 @@
 use crate::load::{Findings, Fleet, REST, Random};
 use crate::outcome::Outcome;
 use crate::pause::pause;
-use crate::private_node::{PrivateNode, Setup};
-use crate::{journal, progress};
+use crate::{digest, progress};
 use anyhow::{Context, Result};
 use gavel_config::Settings;
+use gavel_lab::node::{PrivateNode, Setup};
 use serde::Serialize;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -65,7 +65,7 @@ pub struct StormArgs {
 
 /// The result of a storm.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct StormReport {
+struct StormReport {
     /// Times that the node was killed.
     pub kills: u64,
     /// Of these, while it was recovering.
@@ -117,7 +117,7 @@ pub struct StormReport {
 impl StormReport {
     /// True if everything that was acknowledged stands, once.
     #[must_use]
-    pub fn agrees(&self) -> bool {
+    fn agrees(&self) -> bool {
         let bad = self.missing + self.duplicated + self.gaps + self.faults;
         bad + self.books_different + self.streams_different == 0
             && self.book_digest == self.expected_digest
@@ -125,7 +125,7 @@ impl StormReport {
 
     /// True if it went over rotations and snapshots.
     #[must_use]
-    pub fn is_over_snapshots(&self) -> bool {
+    fn is_over_snapshots(&self) -> bool {
         self.rotations > 0 && self.snapshots > 0 && self.recoveries_from_snapshot > 0
     }
 }
@@ -135,7 +135,7 @@ impl StormReport {
 /// # Errors
 /// If node or sessions failed, so that there is nothing to judge.
 pub(crate) fn run(args: &StormArgs) -> Result<Outcome> {
-    let (report, faults) = storm(args, PrivateNode::start)?;
+    let (report, faults) = storm(args)?;
     if args.json {
         println!("{}", serde_json::to_string(&report)?);
     } else {
@@ -241,14 +241,11 @@ struct Storm {
 ///
 /// # Errors
 /// As for `gavel storm`.
-pub fn storm(
-    args: &StormArgs,
-    start: impl FnOnce(&Setup) -> Result<PrivateNode>,
-) -> Result<(StormReport, Vec<String>)> {
+fn storm(args: &StormArgs) -> Result<(StormReport, Vec<String>)> {
     let (config, _scratch) = busy_configuration(args)?;
-    let settings = journal::settings(config.as_deref())?;
+    let settings = digest::settings(config.as_deref())?;
     let began = Instant::now();
-    let node = start(&Setup { data: args.data.clone(), config, ..Setup::default() })?;
+    let node = PrivateNode::start(&Setup { data: args.data.clone(), config, ..Setup::default() })?;
     let sessions = usize::from(args.sessions);
     let fleet = Fleet::new(&settings.plan, vec![node.addr()], sessions, args.seed)?;
     let mut storm = Storm {
@@ -372,7 +369,7 @@ impl Storm {
             self.fleet.finish(&settings.plan);
         self.node.stop()?;
         self.traces.look(self.node.data())?;
-        let log = journal::digest(self.node.data(), settings)?;
+        let log = digest::digest(self.node.data(), settings)?;
         self.settled_ms.sort_by(f64::total_cmp);
         let report = StormReport {
             kills: self.kills,
@@ -394,7 +391,7 @@ impl Storm {
             books_different: self.different.len() as u64,
             streams_different: streams_bad,
             book_digest: log.book_digest,
-            expected_digest: journal::show(expected_digest),
+            expected_digest: digest::show(expected_digest),
             settled_ms_p50: self.settled_ms.get(self.settled_ms.len() / 2).copied().unwrap_or(0.0),
             settled_ms_max: self.settled_ms.last().copied().unwrap_or(0.0),
             elapsed_s: began.elapsed().as_secs_f64(),

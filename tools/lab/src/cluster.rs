@@ -1,16 +1,18 @@
 //! A private cluster: child nodes on loopback, or each in its own network namespace.
 //!
-//! Inputs -> outputs: how many, under which rule, where -> processes, and the addresses of clients.
-//! Invariants: no process outlives its [`PrivateCluster`]; a node that comes back keeps its
-//! addresses.
+//! Inputs -> outputs: a [`ClusterSetup`] -> processes and their order addresses, by which the
+//! methods name a node.
+//! Invariants: no process outlives its [`PrivateCluster`]; a restarted node keeps its addresses.
 //! Limits: [`NODES`] nodes.
-//! Not here: one process (private_node.rs), hosts (hosts.rs), what the nodes do.
+//! Not here: one process (node.rs), network namespaces (hosts.rs).
 
+use crate::Signal;
 use crate::hosts::{Hosts, Net};
-use crate::private_node::{PrivateNode, Setup};
+use crate::node::{PrivateNode, Setup, own_binary, scratch_dir};
 use anyhow::{Context, Result, bail, ensure};
 use gavel_config::Settings;
 use gavel_contract::ClusterTiming;
+use gavel_node::control::{Answer, Request, Status, ask};
 use std::fmt::Write;
 use std::fs::{self, OpenOptions};
 use std::io::Write as _;
@@ -20,27 +22,27 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 
-/// How many nodes a cluster of ours may have.
+/// How many nodes a private cluster may have.
 pub const NODES: RangeInclusive<u8> = 1..=7;
 
-/// How a private cluster is made.
+/// How to start a private cluster.
 #[derive(Clone, Debug)]
 pub struct ClusterSetup {
     pub nodes: u8,
-    /// When an order counts as acknowledged: quorum, held or local.
+    /// The acknowledgement rule: quorum, held or local.
     pub ack: String,
-    /// A directory for all nodes; what is there is gone on with. None for one that is removed.
+    /// A directory for all nodes; existing data is reused. None for a temporary one.
     pub dir: Option<PathBuf>,
     /// gaveld's configuration file for every node, without a `[cluster]` section; None for
     /// defaults.
     pub config: Option<PathBuf>,
 }
 
-/// One node and its addresses.
 #[derive(Debug)]
 struct Member {
     id: u8,
-    peers: SocketAddr,
+    /// None for a node without a `[cluster]` section.
+    peers: Option<SocketAddr>,
     node: PrivateNode,
 }
 
@@ -51,44 +53,58 @@ pub struct PrivateCluster {
     hosts: Option<Hosts>,
     timing: ClusterTiming,
     dir: PathBuf,
-    /// The temporary directory, unless the user named one.
+    /// The temporary directory, unless the setup names one.
     _scratch: Option<tempfile::TempDir>,
 }
 
 impl PrivateCluster {
-    /// Starts all nodes and waits until each has its port for orders open.
-    ///
-    /// # Errors
-    /// If one does not start, with what it said on standard error left there.
+    /// Runs this executable as every node, and waits until all order ports are open.
     pub fn start(setup: &ClusterSetup) -> Result<Self> {
-        Self::start_as(
-            &std::env::current_exe().context("cannot find the path of this executable")?,
-            setup,
-        )
+        Self::start_as(&own_binary()?, setup)
     }
 
-    /// As [`PrivateCluster::start`], with `binary` for the own binary: tests are not `gavel`.
-    ///
-    /// # Errors
-    /// As for [`PrivateCluster::start`].
+    /// As [`PrivateCluster::start`], with another binary.
     pub fn start_as(binary: &Path, setup: &ClusterSetup) -> Result<Self> {
         Self::start_with(binary, setup, None, "")
     }
 
-    /// As [`PrivateCluster::start`], with a host for each node, and with further keys of the
-    /// `[cluster]` section, a line for each.
-    ///
-    /// # Errors
-    /// As for [`PrivateCluster::start`].
-    pub(crate) fn start_on(setup: &ClusterSetup, hosts: Option<Hosts>, keys: &str) -> Result<Self> {
-        let binary = std::env::current_exe().context("cannot find the path of this executable")?;
-        Self::start_with(&binary, setup, hosts, keys)
+    /// As [`PrivateCluster::start_with`], except that a single node runs without a `[cluster]`
+    /// section, as `gaveld` does by default. `setup.dir` is then its data directory, and must not
+    /// hold a log yet.
+    pub fn start_venue(
+        binary: &Path,
+        setup: &ClusterSetup,
+        mut hosts: Option<Hosts>,
+        keys: &str,
+    ) -> Result<Self> {
+        if setup.nodes != 1 {
+            return Self::start_with(binary, setup, hosts, keys);
+        }
+        let (data, config) = (setup.dir.clone(), setup.config.clone());
+        let (mut single, mut addr) = (Setup { data, config, ..Setup::default() }, None);
+        if let Some(hosts) = &mut hosts {
+            let config =
+                setup.config.as_deref().context("a node on a host needs a configuration")?;
+            single.prefix = hosts.prepare_node(1, binary, config)?;
+            addr = Some(hosts.addresses()[0].1);
+        }
+        let mut node = PrivateNode::spawn_as(binary.to_owned(), &single, addr)?;
+        node.wait_ready()?;
+        let (dir, timing) = (node.data().to_owned(), ClusterTiming::default());
+        Ok(Self {
+            members: vec![Member { id: 1, peers: None, node }],
+            hosts,
+            timing,
+            dir,
+            _scratch: None,
+        })
     }
 
-    /// The general form of the above.
+    /// Starts a cluster, each node on one of `hosts` if there are any. `keys` are further lines of
+    /// the `[cluster]` section.
     ///
     /// # Errors
-    /// As for [`PrivateCluster::start`].
+    /// If a node does not start. Its own message is on standard error.
     pub fn start_with(
         binary: &Path,
         setup: &ClusterSetup,
@@ -99,7 +115,7 @@ impl PrivateCluster {
         let (dir, scratch) = match &setup.dir {
             Some(dir) => (dir.clone(), None),
             None => {
-                let scratch = crate::private_node::scratch_dir()?;
+                let scratch = scratch_dir()?;
                 (scratch.path().to_owned(), Some(scratch))
             }
         };
@@ -132,12 +148,13 @@ impl PrivateCluster {
             cluster.timing = settings.cluster.context("it has a [cluster] section")?.plan.timing;
             fs::write(&config, text).with_context(|| format!("writing {}", config.display()))?;
             let data = Some(dir.join(format!("node-{id}")));
-            let entrance =
+            let prefix =
                 cluster.hosts.as_mut().map(|hosts| hosts.prepare_node(id, binary, &config));
-            let entrance = entrance.transpose()?.unwrap_or_default();
-            let setup = Setup { data, config: Some(config), goes_on: true, entrance };
+            let prefix = prefix.transpose()?.unwrap_or_default();
+            let setup =
+                Setup { data, config: Some(config), reuses_log: true, prefix, ..Setup::default() };
             let node = PrivateNode::spawn_as(binary.to_owned(), &setup, Some(*orders))?;
-            cluster.members.push(Member { id, peers: *peers, node });
+            cluster.members.push(Member { id, peers: Some(*peers), node });
         }
         for member in &mut cluster.members {
             member.node.wait_ready().with_context(|| format!("node {}", member.id))?;
@@ -145,122 +162,115 @@ impl PrivateCluster {
         Ok(cluster)
     }
 
-    /// Where the nodes' logs are.
+    /// The directory that holds all nodes' files.
     #[must_use]
     pub fn dir(&self) -> &Path {
         &self.dir
     }
 
-    /// What lasts how long in it.
+    /// The nodes' heartbeat, election and lease times.
     #[must_use]
-    pub(crate) fn timing(&self) -> ClusterTiming {
+    pub fn timing(&self) -> ClusterTiming {
         self.timing
     }
 
-    /// The data directory of the node that serves clients at this address.
+    /// The data directory of a node.
     #[must_use]
     pub fn data(&self, addr: SocketAddr) -> Option<&Path> {
-        let member = self.members.iter().find(|member| member.node.addr() == addr);
-        member.map(|member| member.node.data())
+        self.member(addr).ok().map(|member| member.node.data())
     }
 
-    /// Where clients find the nodes.
+    /// The process id of a node, unless it was killed or stopped.
+    #[must_use]
+    pub fn process(&self, addr: SocketAddr) -> Option<u32> {
+        self.member(addr).ok()?.node.process()
+    }
+
+    /// The address at which the other nodes reach a node.
+    #[must_use]
+    pub fn peer_addr(&self, addr: SocketAddr) -> Option<SocketAddr> {
+        self.member(addr).ok()?.peers
+    }
+
+    /// A node's status, from its control socket; None if it does not answer.
+    #[must_use]
+    pub fn status(&self, addr: SocketAddr) -> Option<Status> {
+        status_of(self.data(addr)?)
+    }
+
+    /// The order addresses, in the order of the nodes' ids.
     #[must_use]
     pub fn addrs(&self) -> Vec<SocketAddr> {
         self.members.iter().map(|member| member.node.addr()).collect()
     }
 
-    /// Each node's id, where clients and other nodes find it, and its process.
-    pub fn nodes(&self) -> impl Iterator<Item = (u8, SocketAddr, SocketAddr, u32)> {
-        self.members.iter().map(|member| {
-            (member.id, member.node.addr(), member.peers, member.node.process().unwrap_or(0))
-        })
+    /// Each node's id, order address and process id (0 if it does not run).
+    pub fn nodes(&self) -> impl Iterator<Item = (u8, SocketAddr, u32)> {
+        self.members
+            .iter()
+            .map(|Member { id, node, .. }| (*id, node.addr(), node.process().unwrap_or(0)))
     }
 
-    fn node(&mut self, addr: SocketAddr) -> Result<&mut PrivateNode> {
+    fn member(&self, addr: SocketAddr) -> Result<&Member> {
+        let member = self.members.iter().find(|member| member.node.addr() == addr);
+        member.with_context(|| format!("no node serves {addr}"))
+    }
+
+    /// The node with this order address.
+    pub fn node(&mut self, addr: SocketAddr) -> Result<&mut PrivateNode> {
         let member = self.members.iter_mut().find(|member| member.node.addr() == addr);
         Ok(&mut member.with_context(|| format!("no node serves {addr}"))?.node)
     }
 
-    /// Kills the node that serves clients at this address (SIGKILL).
-    ///
-    /// # Errors
-    /// If there is none, or it does not run.
+    /// Sends SIGKILL to a node and waits for its exit.
     pub fn kill(&mut self, addr: SocketAddr) -> Result<()> {
         self.node(addr)?.kill()
     }
 
-    /// The same, without waiting for its end.
-    ///
-    /// # Errors
-    /// As [`PrivateCluster::kill`].
-    pub fn strike(&mut self, addr: SocketAddr) -> Result<()> {
-        self.node(addr)?.strike()
+    /// Sends SIGKILL to a node and returns at once.
+    pub fn send_kill(&mut self, addr: SocketAddr) -> Result<()> {
+        self.node(addr)?.send_kill()
     }
 
-    /// Starts a node again that was struck, without waiting until it serves.
-    ///
-    /// # Errors
-    /// If there is none, or the process cannot be made.
-    pub fn revive(&mut self, addr: SocketAddr) -> Result<()> {
+    /// Waits for a node's exit and starts it again, without waiting until it serves.
+    pub fn restart(&mut self, addr: SocketAddr) -> Result<()> {
         let node = self.node(addr)?;
-        node.bury()?;
+        node.wait()?;
         node.restart()
     }
 
-    /// True once it serves again.
-    ///
-    /// # Errors
-    /// If it ended instead.
+    /// See [`PrivateNode::is_ready`].
     pub fn is_ready(&mut self, addr: SocketAddr) -> Result<bool> {
         self.node(addr)?.is_ready()
     }
 
-    /// Lets the node that serves clients at this address stand still, until it gets SIGCONT.
-    ///
-    /// # Errors
-    /// If there is none, or it does not.
+    /// See [`PrivateNode::suspend`].
     pub fn suspend(&mut self, addr: SocketAddr) -> Result<()> {
         self.node(addr)?.suspend()
     }
 
-    /// Sends a signal to the node that serves clients at this address.
-    ///
-    /// # Errors
-    /// If there is none, or it does not run.
-    pub fn signal(&mut self, addr: SocketAddr, name: &str) -> Result<()> {
-        self.node(addr)?.signal(name)
+    pub fn signal(&mut self, addr: SocketAddr, signal: Signal) -> Result<()> {
+        self.node(addr)?.signal(signal)
     }
 
-    /// Silently disconnects the node with this order address from these networks.
-    ///
-    /// # Errors
-    /// If it has no host of its own, or the system refuses.
-    pub(crate) fn cut(&self, addr: SocketAddr, nets: &[Net]) -> Result<()> {
+    /// Silently disconnects a node from these networks. It must have a host of its own.
+    pub fn cut(&self, addr: SocketAddr, nets: &[Net]) -> Result<()> {
         let (hosts, id) = self.host(addr)?;
         hosts.cut(id, nets)
     }
 
     /// Undoes [`PrivateCluster::cut`].
-    ///
-    /// # Errors
-    /// As for [`PrivateCluster::cut`].
-    pub(crate) fn mend(&self, addr: SocketAddr) -> Result<()> {
+    pub fn reconnect(&self, addr: SocketAddr) -> Result<()> {
         let (hosts, id) = self.host(addr)?;
-        hosts.mend(id)
+        hosts.reconnect(id)
     }
 
-    /// The hosts, and which of them has this order address.
-    pub(crate) fn host(&self, addr: SocketAddr) -> Result<(&Hosts, u8)> {
-        let member = self.members.iter().find(|member| member.node.addr() == addr);
-        let id = member.with_context(|| format!("no node serves {addr}"))?.id;
-        Ok((self.hosts.as_ref().context("all nodes are on one host")?, id))
+    /// The hosts, and the number of the one on which a node runs.
+    pub fn host(&self, addr: SocketAddr) -> Result<(&Hosts, u8)> {
+        Ok((self.hosts.as_ref().context("all nodes are on one host")?, self.member(addr)?.id))
     }
 
     /// Describes a node that exited unexpectedly, if any did.
-    ///
-    /// # Errors
-    /// If the system does not say.
     pub fn ended(&mut self) -> Result<Option<String>> {
         for member in &mut self.members {
             if let Some(status) = member.node.ended()? {
@@ -273,12 +283,12 @@ impl PrivateCluster {
     /// Restarts a node that was killed from outside, and returns a message about it.
     ///
     /// # Errors
-    /// If one ended by itself, or cannot be started.
+    /// If a node exited by itself, or cannot be started.
     pub fn bring_back(&mut self) -> Result<Option<String>> {
         for Member { id, node, .. } in &mut self.members {
             let Some(status) = node.ended()? else { continue };
             ensure!(status.signal().is_some(), "node {id} ended with {status}");
-            node.bury()?;
+            node.wait()?;
             node.restart()?;
             return Ok(Some(format!(
                 "Node {id} was killed ({status}). The others go on, and it is started again."
@@ -290,7 +300,7 @@ impl PrivateCluster {
     /// Asks all nodes to stop, and waits until they have.
     ///
     /// # Errors
-    /// If one does not end in good order.
+    /// If a node's exit status is not success.
     pub fn stop(&mut self) -> Result<()> {
         for member in &mut self.members {
             if member.node.process().is_some() {
@@ -301,11 +311,20 @@ impl PrivateCluster {
     }
 }
 
-/// A new key, readable by its owner only.
+/// The status of the cluster member with this data directory; None if it does not answer.
+#[must_use]
+pub fn status_of(data: &Path) -> Option<Status> {
+    match ask(data, Request::Status) {
+        Ok(Answer::Status(status)) => Some(status),
+        _ => None,
+    }
+}
+
+/// Writes a new cluster key to a file that only its owner can read.
 ///
 /// # Errors
 /// If the file is there already, or cannot be written.
-pub(crate) fn make_key(path: &Path) -> Result<()> {
+pub fn make_key(path: &Path) -> Result<()> {
     let mut bytes = [0; 32];
     std::io::Read::read_exact(&mut fs::File::open("/dev/urandom")?, &mut bytes)
         .context("cannot read random bytes from the system")?;
@@ -321,7 +340,7 @@ pub(crate) fn make_key(path: &Path) -> Result<()> {
     .with_context(|| format!("{} cannot be written", path.display()))
 }
 
-/// The addresses of a directory's cluster: as they were the last time, else free ones.
+/// The peer and order addresses of the nodes in `dir`: those of the last run, or else free ports.
 pub(crate) fn addresses(dir: &Path, nodes: u8) -> Result<Vec<(SocketAddr, SocketAddr)>> {
     let path = dir.join("addresses");
     if let Ok(text) = fs::read_to_string(&path) {
@@ -341,7 +360,7 @@ pub(crate) fn addresses(dir: &Path, nodes: u8) -> Result<Vec<(SocketAddr, Socket
         }
         return Ok(known);
     }
-    // Held until all are chosen, so that none is chosen twice.
+    // The sockets stay bound until all ports are chosen, so that none is chosen twice.
     let mut held = Vec::new();
     let mut chosen = Vec::new();
     for _ in 0..nodes {

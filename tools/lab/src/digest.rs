@@ -1,4 +1,4 @@
-//! `gavel journal digest`: the state at the end of a stopped node's log.
+//! Replays a stopped node's log, and computes digests of the final state.
 //!
 //! Inputs -> outputs: a log directory and the configuration that it was written under -> digests.
 //! Invariants: the log is locked while it is read, and nothing of it is changed but leftovers of a
@@ -6,13 +6,11 @@
 //! Limits: memory of one machine, as configured.
 //! Not here: repair.
 
-use super::{DigestArgs, segment_bytes};
-use crate::outcome::Outcome;
 use crate::progress;
 use anyhow::{Result, bail, ensure};
 use gavel_book::Book;
 use gavel_config::Settings;
-use gavel_contract::{Machine, Outbox};
+use gavel_contract::{LogReader, Machine, Outbox};
 use gavel_io::clock::SystemClock;
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
@@ -48,35 +46,8 @@ pub struct LogDigest {
     pub undecided: u64,
 }
 
-/// Runs the verb.
-///
-/// # Errors
-/// If the log cannot be read, or must not be served.
-pub(super) fn run(args: &DigestArgs) -> Result<Outcome> {
-    let digest = digest(&args.dir, &stored::configuration(&args.dir, args.config.as_deref())?.1)?;
-    if args.json {
-        println!("{}", serde_json::to_string(&digest)?);
-        return Ok(Outcome::Agrees);
-    }
-    println!("book digest  {}", digest.book_digest);
-    println!("node digest  {}", digest.node_digest);
-    println!(
-        "last record  index {}, term {}",
-        digest.last_index,
-        gavel_types::Term(digest.last_term)
-    );
-    println!("log          {} blocks, {} sessions", digest.blocks, digest.sessions);
-    if let Some(cut) = &digest.cut {
-        println!("cut          {cut}");
-    }
-    if digest.undecided > 0 {
-        println!("undecided    the last {} records may still be cut off", digest.undecided);
-    }
-    Ok(Outcome::Agrees)
-}
-
 /// The settings of a configuration file, or the defaults.
-pub(crate) fn settings(config: Option<&Path>) -> Result<Settings> {
+pub fn settings(config: Option<&Path>) -> Result<Settings> {
     let Some(path) = config else { return Ok(Settings::embedded()) };
     let name = path.display().to_string();
     let text = gavel_text::read(path)?;
@@ -129,7 +100,8 @@ pub fn digest(dir: &Path, settings: &Settings) -> Result<LogDigest> {
         }
     }
     let mut reader = SegmentReader::new(dir);
-    let segment_bytes = segment_bytes(&mut reader)?.unwrap_or(settings.plan.journal.segment_bytes);
+    let segment_bytes =
+        stored::usual_bytes(&reader.segments()?).unwrap_or(settings.plan.journal.segment_bytes);
     let bar = progress::count("records");
     let mut differs = None;
     let mut apply = |record: &LogRecord| {
@@ -177,6 +149,6 @@ pub fn digest(dir: &Path, settings: &Settings) -> Result<LogDigest> {
 }
 
 /// A digest as it is printed everywhere.
-pub(crate) fn show(digest: u64) -> String {
+pub fn show(digest: u64) -> String {
     format!("{digest:016x}")
 }

@@ -2,11 +2,11 @@
 //!
 //! Invariants: no process outlives it; a folder keeps its addresses from one run to the next.
 
-use crate::cluster::private::{addresses, make_key, section};
-use crate::private_node::{PrivateNode, READY_MAX, Setup};
+use crate::cluster::{addresses, make_key, section, status_of};
+use crate::node::{PrivateNode, READY_MAX, Setup};
 use anyhow::{Context, Result, ensure};
 use gavel_directory_client::{ClientError, Config, Directory, Error};
-use gavel_node::control::{Answer, Request, ask};
+use std::ffi::OsString;
 use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -43,21 +43,21 @@ impl PrivateDirectory {
         if !key.exists() {
             make_key(&key)?;
         }
-        let verb = [vec!["directory".into(), "serve".into()], setup.flags.clone()].concat();
+        let mut line = vec![binary.into(), "directory".into(), "serve".into()];
+        line.extend(setup.flags.iter().map(OsString::from));
         let (mut nodes, is_founding) = (Vec::new(), is_new(dir));
         for (id, (_, clients)) in (1..).zip(&addresses) {
             let (config, data) =
                 (dir.join(format!("node-{id}.toml")), dir.join(format!("node-{id}")));
             let text = format!("{}\n{}", setup.config, section(id, "quorum", &key, &addresses));
             fs::write(&config, text).with_context(|| format!("writing {}", config.display()))?;
-            let node =
-                Setup { data: Some(data), config: Some(config), goes_on: true, ..Setup::default() };
-            nodes.push(PrivateNode::spawn_verb(
-                binary.into(),
-                verb.clone(),
-                &node,
-                Some(*clients),
-            )?);
+            let node = Setup {
+                data: Some(data),
+                config: Some(config),
+                reuses_log: true,
+                ..Setup::default()
+            };
+            nodes.push(PrivateNode::spawn_line(line.clone(), &node, Some(*clients))?);
         }
         nodes.iter_mut().try_for_each(PrivateNode::wait_ready)?;
         for node in &nodes {
@@ -85,14 +85,11 @@ impl PrivateDirectory {
 }
 
 fn voters(node: &PrivateNode) -> usize {
-    match ask(node.data(), Request::Status) {
-        Ok(Answer::Status(status)) => status.voters,
-        _ => 0,
-    }
+    status_of(node.data()).map_or(0, |status| status.voters)
 }
 
 /// True until a node has run in this folder.
-pub(super) fn is_new(dir: &Path) -> bool {
+pub fn is_new(dir: &Path) -> bool {
     !dir.join("node-1").exists()
 }
 

@@ -35,7 +35,7 @@ const TOOLS: [(&str, &str); 4] = [
 
 /// What a host's link leads to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Net {
+pub enum Net {
     /// Clients.
     Orders,
     /// The other nodes.
@@ -43,7 +43,7 @@ pub(crate) enum Net {
 }
 
 impl Net {
-    pub(crate) const ALL: [Self; 2] = [Self::Orders, Self::Peers];
+    pub const ALL: [Self; 2] = [Self::Orders, Self::Peers];
 
     /// Of the bridge, and of each host's end of its link.
     fn name(self) -> &'static str {
@@ -54,7 +54,7 @@ impl Net {
     }
 
     /// An address in the benchmarking range (RFC 2544), which is not routed.
-    pub(crate) fn address(self, host: u8) -> Ipv4Addr {
+    pub fn address(self, host: u8) -> Ipv4Addr {
         Ipv4Addr::new(198, 18, self as u8, host)
     }
 }
@@ -91,7 +91,7 @@ pub fn move_in() -> Result<()> {
              run it as root, or try --kill host in a drill"
         );
     };
-    let own = std::env::current_exe().context("cannot find the path of this executable")?;
+    let own = crate::node::own_binary()?;
     let mut command = Command::new("unshare");
     command.args(*way).arg("--").arg(own).args(std::env::args_os().skip(1)).env(INSIDE, "yes");
     Err(command.exec()).context("`unshare` cannot be run")
@@ -156,7 +156,7 @@ impl Hosts {
     }
 
     /// Runs the program that its further arguments name on a host.
-    pub(crate) fn command(&self, host: u8) -> Command {
+    pub fn command(&self, host: u8) -> Command {
         let entrance = self.entrance(host);
         let mut command = Command::new(&entrance[0]);
         command.args(&entrance[1..]);
@@ -168,7 +168,7 @@ impl Hosts {
     ///
     /// # Errors
     /// If the system refuses.
-    pub(crate) fn drop_incoming(&self, host: u8, matching: Option<&str>) -> Result<()> {
+    pub fn drop_incoming(&self, host: u8, matching: Option<&str>) -> Result<()> {
         let mut rules = "add table faults; add chain faults in { type filter hook input \
                          priority 0; }; flush table faults"
             .to_owned();
@@ -182,7 +182,7 @@ impl Hosts {
     ///
     /// # Errors
     /// If the system refuses.
-    pub(crate) fn cut(&self, host: u8, nets: &[Net]) -> Result<()> {
+    pub fn cut(&self, host: u8, nets: &[Net]) -> Result<()> {
         set(host, nets, "disabled")
     }
 
@@ -190,7 +190,7 @@ impl Hosts {
     ///
     /// # Errors
     /// If the system refuses.
-    pub(crate) fn mend(&self, host: u8) -> Result<()> {
+    pub fn reconnect(&self, host: u8) -> Result<()> {
         set(host, &Net::ALL, "forwarding")
     }
 }

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 /// A promise of the node's that did not hold: a disagreement, although there is nothing to count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Broken {
+pub enum Broken {
     /// The node's log lacks reports that it had sent.
     RolledBack,
     /// The node broke a rule of the session.
@@ -25,7 +25,7 @@ impl std::fmt::Display for Broken {
 impl std::error::Error for Broken {}
 
 /// Tells a node that broke its promise from one that could not be reached.
-pub(crate) fn judge(error: ClientError) -> anyhow::Error {
+pub fn judge(error: ClientError) -> anyhow::Error {
     match error {
         ClientError::Fatal(DisconnectReason::Protocol(rule)) => Broken::Protocol(rule).into(),
         ClientError::Fatal(reason) => match in_the_way(&reason) {
@@ -70,7 +70,7 @@ pub enum Outcome {
 impl Outcome {
     /// What an error comes to.
     #[must_use]
-    pub(crate) fn of(error: &anyhow::Error) -> Self {
+    pub fn of(error: &anyhow::Error) -> Self {
         let disagrees = error.is::<Broken>() || error.is::<gavel_node::backup::Damaged>();
         if disagrees { Self::Disagrees } else { Self::CouldNotRun }
     }

@@ -4,7 +4,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 
 /// A count of what has no known end.
 #[must_use]
-pub(crate) fn count(what: &'static str) -> ProgressBar {
+pub fn count(what: &'static str) -> ProgressBar {
     let bar = ProgressBar::new_spinner();
     if let Ok(style) = ProgressStyle::with_template("{prefix:>8} {spinner} {human_pos}  {per_sec}")
     {
@@ -16,7 +16,7 @@ pub(crate) fn count(what: &'static str) -> ProgressBar {
 
 /// A bar that counts to `total`.
 #[must_use]
-pub(crate) fn bar(total: u64, what: &'static str) -> ProgressBar {
+pub fn bar(total: u64, what: &'static str) -> ProgressBar {
     let bar = ProgressBar::new(total);
     let template = "{prefix:>8} {bar:40} {percent:>3}%  {human_pos}  {per_sec}  {msg}";
     if let Ok(style) = ProgressStyle::with_template(template) {
@@ -27,7 +27,7 @@ pub(crate) fn bar(total: u64, what: &'static str) -> ProgressBar {
 }
 
 /// Shows a spinner while `work` runs.
-pub(crate) fn during<T>(what: &'static str, work: impl FnOnce() -> T) -> T {
+pub fn during<T>(what: &'static str, work: impl FnOnce() -> T) -> T {
     let spinner = ProgressBar::new_spinner().with_message(what);
     spinner.enable_steady_tick(std::time::Duration::from_millis(100));
     let done = work();

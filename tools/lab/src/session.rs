@@ -12,7 +12,7 @@ use std::path::Path;
 
 /// A session's name that no other client has: 128 random bits in the form of a UUID, version 4.
 #[must_use]
-pub(crate) fn new_uuid() -> SessionUuid {
+pub fn new_uuid() -> SessionUuid {
     let mut bytes = [0; 16];
     for (i, half) in bytes.as_chunks_mut::<8>().0.iter_mut().enumerate() {
         // The standard library's only source of randomness: a hasher seeded by the system.
@@ -26,7 +26,7 @@ pub(crate) fn new_uuid() -> SessionUuid {
 
 /// Such a name that says that its client steers the venue: one that is full has room for it.
 #[must_use]
-pub(crate) fn new_operator_uuid() -> SessionUuid {
+pub fn new_operator_uuid() -> SessionUuid {
     let SessionUuid(mut bytes) = new_uuid();
     bytes[..8].copy_from_slice(&SessionUuid::OPERATOR);
     SessionUuid(bytes)
@@ -34,7 +34,7 @@ pub(crate) fn new_operator_uuid() -> SessionUuid {
 
 /// The addresses behind `HOST:PORT`, or behind several with commas between them: the nodes of a
 /// cluster. A name that has no address now is left out while another has one: its node may be down.
-pub(crate) fn resolve(text: &str) -> Result<Vec<SocketAddr>> {
+pub fn resolve(text: &str) -> Result<Vec<SocketAddr>> {
     let (mut addrs, mut unknown) = (Vec::new(), Vec::new());
     for node in text.split(',').map(str::trim) {
         match node.to_socket_addrs() {
@@ -51,7 +51,7 @@ pub(crate) fn resolve(text: &str) -> Result<Vec<SocketAddr>> {
 }
 
 /// A client's key, as `gaveld --make-key` wrote it.
-pub(crate) fn read_key(path: &Path) -> Result<Key> {
+pub fn read_key(path: &Path) -> Result<Key> {
     Key::read(path).map_err(|error| match error {
         gavel_text::Error::Text { .. } => {
             anyhow::Error::new(error).context("this is not a key file from gaveld --make-key")
@@ -61,9 +61,14 @@ pub(crate) fn read_key(path: &Path) -> Result<Key> {
 }
 
 /// Bytes as lower-case hex digits.
-pub(crate) fn hex(bytes: &[u8]) -> String {
+pub fn hex(bytes: &[u8]) -> String {
     bytes.iter().fold(String::new(), |mut hex, byte| {
         let _ = write!(hex, "{byte:02x}");
         hex
     })
+}
+
+/// Addresses with commas between them, as [`resolve`] reads them.
+pub fn joined(addresses: &[SocketAddr]) -> String {
+    addresses.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
 }

@@ -3,7 +3,7 @@
 use crate::schedule::Arrivals;
 use crate::validity::HostClass;
 use clap::builder::RangedU64ValueParser;
-use gavel_cli::load::Mix;
+use gavel_lab::load::Mix;
 use std::path::{Path, PathBuf};
 
 /// Most messages a second that can be asked for.
@@ -105,7 +105,7 @@ pub(crate) enum Network {
 impl Network {
     /// The first call for a network of namespaces runs the command line again in a new one.
     pub(crate) fn enter(self) -> anyhow::Result<()> {
-        if self == Self::Loopback { Ok(()) } else { gavel_cli::hosts::move_in() }
+        if self == Self::Loopback { Ok(()) } else { gavel_lab::hosts::move_in() }
     }
 }
 

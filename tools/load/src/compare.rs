@@ -9,7 +9,7 @@ use crate::report::{Page, Table};
 use crate::results::{self, Percentiles, Summary};
 use crate::{Verdict, chart};
 use anyhow::{Result, ensure};
-use gavel_cli::load::Random;
+use gavel_lab::load::Random;
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::path::PathBuf;

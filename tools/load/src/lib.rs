@@ -8,7 +8,7 @@
 //! status 0 valid, 1 invalid or short of its aim, 2 could not run.
 //! Invariants: latency counts from the intended send time; thresholds are fixed before a run.
 //! Limits: [`schedule::MESSAGES_MAX`] messages a run.
-//! Not here: the order flow and its check against the reference book (gavel-cli, load).
+//! Not here: the order flow and its check against the reference book (gavel-lab).
 //! Source: Gil Tene, wrk2, on coordinated omission.
 #![forbid(unsafe_code)]
 
@@ -19,7 +19,6 @@ mod compare;
 mod drive;
 mod hlog;
 mod interrupt;
-mod launcher;
 mod measure;
 mod report;
 mod results;
@@ -34,7 +33,6 @@ use args::{Args, Verb};
 use clap::Parser;
 use std::ffi::OsString;
 use std::io::Write;
-use std::path::Path;
 use std::process::ExitCode;
 
 /// What a verb came to.
@@ -47,14 +45,8 @@ struct Verdict {
 /// Runs the command line.
 #[must_use]
 pub fn run(args: Vec<OsString>) -> ExitCode {
-    if args.get(1).is_some_and(|verb| verb == gavel_cli::private_node::VERB) {
-        let program = Path::new(&args[0]);
-        if !program.ends_with(launcher::NAME) {
-            return gavel_cli::run(args);
-        }
-        let Err(error) = launcher::exec(program, &args[2..]);
-        eprintln!("gavel-load: starting gaveld: {error:#}");
-        return ExitCode::from(2);
+    if let Some(status) = gavel_lab::run_as_node(&args) {
+        return status;
     }
     let args = Args::try_parse_from(&args).unwrap_or_else(|error| {
         if error.use_stderr() && args.iter().any(|arg| arg == "--json") {

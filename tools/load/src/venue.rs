@@ -2,14 +2,13 @@
 
 use crate::args::{Network, Scenario};
 use crate::interrupt::Cleanup;
-use crate::launcher;
 use crate::results::Stage;
 use anyhow::{Context, Result, anyhow};
 use gavel_admin::client::{Client, Credentials};
-use gavel_cli::cluster::{ClusterSetup, PrivateCluster};
-use gavel_cli::hosts::Hosts;
-use gavel_cli::private_node::{PrivateNode, Setup};
 use gavel_config::Settings;
+use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
+use gavel_lab::hosts::Hosts;
+use gavel_lab::node::own_binary;
 use rustix::process::Pid;
 use std::collections::HashMap;
 use std::fs;
@@ -23,17 +22,11 @@ const STAGES: [&str; 8] =
 /// A node refuses a smaller retransmission pool.
 const SESSIONS_PER_POOL_MIB: u64 = 8;
 
-enum Nodes {
-    One(PrivateNode),
-    Cluster(PrivateCluster),
-}
-
 pub(crate) struct Venue {
     cleanup: Cleanup,
-    nodes: Nodes,
+    nodes: PrivateCluster,
     /// What the reference book matches under.
     pub(crate) settings: Settings,
-    _hosts: Option<Hosts>,
     _dir: tempfile::TempDir,
 }
 
@@ -56,51 +49,31 @@ impl Venue {
         let cleanup = Cleanup::of(dir.path());
         let config = dir.path().join("nodes.toml");
         fs::write(&config, table.to_string())?;
-        let binary = launcher::program(scenario.binary.as_deref(), dir.path())?;
+        let binary = scenario.binary.clone().map_or_else(own_binary, Ok)?;
         let data = Some(dir.path().join("data"));
         let has_hosts = scenario.network != Network::Loopback;
         let mut hosts = has_hosts.then(|| Hosts::new(scenario.nodes)).transpose()?;
         hosts.iter_mut().for_each(|hosts| hosts.uses_xdp = scenario.network == Network::Xdp);
-        let nodes = if scenario.nodes == 1 {
-            let entrance = hosts.as_mut().map(|hosts| hosts.prepare_node(1, &binary, &config));
-            let entrance = entrance.transpose()?.unwrap_or_default();
-            let setup = Setup { data, config: Some(config), entrance, ..Setup::default() };
-            let address = hosts.as_ref().map(|hosts| hosts.addresses()[0].1);
-            let mut node = PrivateNode::spawn_as(binary, &setup, address)?;
-            node.wait_ready()?;
-            Nodes::One(node)
-        } else {
-            let (nodes, ack) = (scenario.nodes, scenario.ack.clone());
-            let setup = ClusterSetup { nodes, ack, dir: data, config: Some(config) };
-            Nodes::Cluster(PrivateCluster::start_with(&binary, &setup, hosts.take(), "")?)
-        };
-        let venue = Self { cleanup, nodes, settings, _hosts: hosts, _dir: dir };
+        let (nodes, ack) = (scenario.nodes, scenario.ack.clone());
+        let setup = ClusterSetup { nodes, ack, dir: data, config: Some(config) };
+        let nodes = PrivateCluster::start_venue(&binary, &setup, hosts, "")?;
+        let venue = Self { cleanup, nodes, settings, _dir: dir };
         let processes = venue.addrs().into_iter().filter_map(|addr| venue.process(addr));
         processes.for_each(|process| venue.cleanup.add(process));
         Ok(venue)
     }
 
     pub(crate) fn addrs(&self) -> Vec<SocketAddr> {
-        match &self.nodes {
-            Nodes::One(node) => vec![node.addr()],
-            Nodes::Cluster(cluster) => cluster.addrs(),
-        }
+        self.nodes.addrs()
     }
 
     pub(crate) fn process(&self, addr: SocketAddr) -> Option<Pid> {
-        let id = match &self.nodes {
-            Nodes::One(node) => node.process()?,
-            Nodes::Cluster(cluster) => cluster.nodes().find(|node| node.1 == addr)?.3,
-        };
-        Pid::from_raw(id.cast_signed())
+        Pid::from_raw(self.nodes.process(addr)?.cast_signed())
     }
 
     /// Fails for a node that was killed, or whose admin API is off or asks for credentials.
     pub(crate) fn counters(&self, addr: SocketAddr) -> Result<Counters> {
-        let data = match &self.nodes {
-            Nodes::One(node) => node.data(),
-            Nodes::Cluster(cluster) => cluster.data(addr).context("no such node")?,
-        };
+        let data = self.nodes.data(addr).context("no such node")?;
         let url = fs::read_to_string(data.join(gavel_admin::URL_FILE))?;
         let process = self.process(addr).context("the node does not run")?;
         let scrape = || {

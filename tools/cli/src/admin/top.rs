@@ -3,7 +3,7 @@
 //! Invariants: the terminal is restored on every exit; figures of a node that has stopped answering
 //! are not shown.
 
-use super::node::Node;
+use super::client::Node;
 use super::screen::{self, Line};
 use crate::outcome::Outcome;
 use anyhow::Result;

@@ -16,7 +16,7 @@ use std::path::PathBuf;
 
 /// Arguments of `gavel cluster alone`.
 #[derive(Clone, Debug, clap::Args)]
-pub struct AloneArgs {
+pub(crate) struct AloneArgs {
     /// Data directory of the surviving node. All nodes must be stopped.
     pub dir: PathBuf,
     /// The cluster's name, as confirmation that every other node is permanently stopped. Prompted

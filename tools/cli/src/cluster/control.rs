@@ -20,7 +20,7 @@ const HANDOVER_MAX: Duration = Duration::from_secs(10);
 
 /// Arguments of `gavel cluster status` and `upgrade`.
 #[derive(Clone, Debug, clap::Args)]
-pub struct StatusArgs {
+pub(crate) struct StatusArgs {
     /// The data directory of a node on this host, or the directory of `gavel cluster up --dir`.
     pub dir: PathBuf,
     /// Print one line of JSON.
@@ -30,7 +30,7 @@ pub struct StatusArgs {
 
 /// Arguments of `gavel cluster transfer`.
 #[derive(Clone, Debug, clap::Args)]
-pub struct TransferArgs {
+pub(crate) struct TransferArgs {
     /// The leader's data directory, or the directory of `gavel cluster up --dir`.
     pub dir: PathBuf,
     /// Id of the new leader; by default the node with the longest log.
@@ -178,7 +178,7 @@ fn print_node(status: &Status, findings: &[Finding]) {
 ///
 /// # Errors
 /// If nobody leads, the node refuses, or it takes too long.
-pub(super) fn transfer(args: &TransferArgs) -> Result<Outcome> {
+pub(crate) fn transfer(args: &TransferArgs) -> Result<Outcome> {
     let members = members(&args.dir)?;
     let leader = leader_of(&members)?;
     let began = Instant::now();

@@ -23,7 +23,7 @@ const POLL: Duration = Duration::from_millis(10);
 
 /// A change of the members.
 #[derive(Clone, Debug, clap::Subcommand)]
-pub enum MemberVerb {
+pub(crate) enum MemberVerb {
     /// Add a node: it copies the log as a learner, then gets its role.
     Add {
         #[command(flatten)]
@@ -51,7 +51,7 @@ pub enum MemberVerb {
 
 /// What every change is told.
 #[derive(Clone, Debug, clap::Args)]
-pub struct Target {
+pub(crate) struct Target {
     /// The data directory of the node that leads, or the directory of `gavel cluster up --dir`.
     dir: PathBuf,
     /// The node's id.
@@ -66,7 +66,7 @@ pub struct Target {
 
 /// A node that joins.
 #[derive(Clone, Copy, Debug, clap::Args)]
-pub struct NewNode {
+pub(crate) struct NewNode {
     /// Where the other nodes reach the new one.
     #[arg(long, value_name = "HOST:PORT")]
     address: Address,
@@ -79,10 +79,6 @@ pub struct NewNode {
 }
 
 impl MemberVerb {
-    pub(super) fn is_json(&self) -> bool {
-        self.change().0.json
-    }
-
     fn change(&self) -> (&Target, Change) {
         let add = |node, NewNode { address, orders, role }, replaces| Change::Add {
             node,

@@ -10,7 +10,7 @@ use super::control::{leader_of, members, status_of};
 use crate::outcome::Outcome;
 use crate::pause::pause;
 use anyhow::{Context, Result, bail, ensure};
-use gavel_contract::{BadCopyRule, CopyRule};
+use gavel_contract::CopyRule;
 use gavel_node::control::{Answer, Request, Status, ask};
 use gavel_types::SetAck;
 use std::path::PathBuf;
@@ -21,7 +21,7 @@ const CHANGE_MAX: Duration = Duration::from_secs(10);
 
 /// Arguments of `gavel cluster rule`.
 #[derive(Clone, Debug, clap::Args)]
-pub struct RuleArgs {
+pub(crate) struct RuleArgs {
     /// The leader's data directory, or the directory of `gavel cluster up --dir`.
     pub dir: PathBuf,
     /// quorum, held, local, or how many nodes must have an order: durable=2,held=3.
@@ -29,14 +29,6 @@ pub struct RuleArgs {
     /// Print one line of JSON.
     #[arg(long)]
     pub json: bool,
-}
-
-/// A rule's name, if it is one.
-///
-/// # Errors
-/// [`BadCopyRule`].
-pub(super) fn named(text: &str) -> Result<String, BadCopyRule> {
-    text.parse().map(|rule: CopyRule| rule.to_string())
 }
 
 /// Changes the rule, and waits until the change is committed.

@@ -24,7 +24,7 @@ const SCRUB_WAIT: Duration = Duration::from_secs(10);
 
 /// What `gavel cluster verify` is told.
 #[derive(Clone, Debug, clap::Args)]
-pub struct VerifyArgs {
+pub(crate) struct VerifyArgs {
     /// The data directory of any member, or the directory of `gavel cluster up --dir`.
     dir: PathBuf,
     /// How long to wait for all members' digests.

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 #[derive(Debug, clap::Args)]
-pub(super) struct Connection {
+pub(crate) struct Connection {
     /// The directory's nodes [default: $ETCDCTL_ENDPOINTS, else 127.0.0.1:2379].
     #[arg(long, global = true, value_name = "HOST:PORT,...")]
     endpoints: Option<String>,
@@ -48,7 +48,7 @@ fn file(flag: Option<&Path>, name: &str) -> Result<Option<String>> {
 }
 
 impl Connection {
-    pub(super) fn config(&self) -> Result<Config> {
+    pub(crate) fn config(&self) -> Result<Config> {
         let named = self.endpoints.clone().or_else(|| variable("ENDPOINTS"));
         let named = named.as_deref().unwrap_or("127.0.0.1:2379");
         let mut config = Config::new(resolve(named)?);
@@ -107,7 +107,7 @@ impl Connection {
     }
 
     /// Prints the JSON, or a line for each of its fields.
-    pub(super) fn print_fields(&self, json: &serde_json::Value) {
+    pub(crate) fn print_fields(&self, json: &serde_json::Value) {
         let fields = json.as_object().into_iter().flatten();
         self.print(json, fields.map(|(name, value)| format!("{name:<16}{value}")));
     }

@@ -1,25 +1,20 @@
 //! `gavel directory`: runs directory nodes, and uses their maps of symbols and shards.
 
-mod bench;
 mod connection;
 mod mover;
-mod private;
-mod scale;
 mod shards;
 mod symbols;
-mod up;
-
-pub use private::{DirectorySetup, PrivateDirectory};
 
 use crate::outcome::Outcome;
-use anyhow::{Context, Result};
-use connection::{Connection, resolve};
+use anyhow::Result;
+pub(crate) use connection::Connection;
+use connection::resolve;
 use gavel_directory_server::QuotaFlags;
+use gavel_drills::directory::{QuotaArgs, up};
+use gavel_lab::pause::stop_flag;
+use gavel_lab::session::joined;
 use std::ffi::OsString;
-use std::net::SocketAddr;
 use std::process::ExitCode;
-use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum DirectoryVerb {
@@ -39,23 +34,6 @@ pub(crate) enum ClientVerb {
     Register(symbols::RegisterArgs),
     /// Show or change which group has which shard, or use the sharded keys.
     Shards(shards::ShardsArgs),
-    /// Measure reads or writes of a directory or of etcd. It writes keys under /bench/.
-    Bench(bench::BenchArgs),
-    /// Time many watchers, leases or keys, and what another client sees meanwhile.
-    Scale(scale::ScaleArgs),
-}
-
-impl DirectoryVerb {
-    pub(crate) fn is_json(&self) -> bool {
-        match self {
-            Self::Serve(_) | Self::Client(ClientVerb::Up(_)) => false,
-            Self::Client(ClientVerb::Symbols(args)) => args.connection.json,
-            Self::Client(ClientVerb::Register(args)) => args.connection.json,
-            Self::Client(ClientVerb::Shards(args)) => args.connection.json,
-            Self::Client(ClientVerb::Bench(args)) => args.connection.json,
-            Self::Client(ClientVerb::Scale(args)) => args.connection.json,
-        }
-    }
 }
 
 pub(crate) fn run(verb: &ClientVerb) -> Result<Outcome> {
@@ -64,32 +42,7 @@ pub(crate) fn run(verb: &ClientVerb) -> Result<Outcome> {
         ClientVerb::Symbols(args) => symbols::run(args),
         ClientVerb::Register(args) => symbols::register(args),
         ClientVerb::Shards(args) => shards::run(args),
-        ClientVerb::Bench(args) => bench::run(args),
-        ClientVerb::Scale(args) => scale::run(args),
     }
-}
-
-fn joined(addresses: &[SocketAddr]) -> String {
-    addresses.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
-}
-
-/// A flag that Ctrl-C and SIGTERM set.
-fn stop_flag() -> Result<Arc<AtomicBool>> {
-    let flag = Arc::default();
-    for signal in [signal_hook::consts::SIGINT, signal_hook::consts::SIGTERM] {
-        signal_hook::flag::register(signal, Arc::clone(&flag)).context("taking signals")?;
-    }
-    Ok(flag)
-}
-
-#[derive(Clone, Copy, Debug, clap::Args)]
-struct QuotaArgs {
-    /// Memory for live keys and leases; past it puts are refused (directory_server.quota_mib).
-    #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(1..))]
-    quota_mib: Option<u32>,
-    /// Memory for older versions; past it the oldest are compacted (directory_server.history_mib).
-    #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(1..))]
-    history_mib: Option<u32>,
 }
 
 #[derive(Debug, clap::Args)]
@@ -120,7 +73,7 @@ pub(crate) struct ServeArgs {
 }
 
 pub(crate) fn serve(args: &ServeArgs) -> ExitCode {
-    crate::private_node::end_with_parent();
+    gavel_lab::end_with_parent();
     let mut line =
         vec!["gavel".into(), "--admin=off".into(), "--config".into(), args.config.clone()];
     for (flag, value) in

@@ -22,13 +22,10 @@ mod words;
 
 use crate::outcome::Outcome;
 use anyhow::{Context, Result};
-pub(crate) use digest::settings;
-pub(crate) use digest::show;
-pub use digest::{LogDigest, digest};
 use gavel_config::Settings;
+pub(crate) use gavel_lab::digest::show;
 use gavel_node::stored::{self, StoredLog};
 use std::path::{Path, PathBuf};
-use survey::segment_bytes;
 pub(crate) use words::time;
 
 /// Arguments of `gavel journal`.
@@ -116,19 +113,6 @@ impl Source {
     fn open(&self) -> Result<(StoredLog, Settings)> {
         let dir = self.dir()?;
         Ok((StoredLog::open(dir)?, stored::configuration(dir, self.config.as_deref())?.1))
-    }
-}
-
-impl JournalVerb {
-    /// True if an error is to be told in a line of JSON.
-    pub(crate) fn is_json(&self) -> bool {
-        match self {
-            Self::Ls(which) | Self::Verify(which) | Self::Stats(which) => which.json,
-            Self::Cat(args) => args.which.json,
-            Self::Diff(args) => args.json,
-            Self::Orphans(source) => source.json,
-            Self::Digest(args) => args.json,
-        }
     }
 }
 

@@ -174,14 +174,6 @@ impl Survey {
     }
 }
 
-/// Bytes of a segment of the log in a directory: none needs to say how it is configured.
-///
-/// # Errors
-/// If it cannot be listed.
-pub(crate) fn segment_bytes(log: &mut impl LogReader) -> Result<Option<u64>> {
-    Ok(usual_bytes(&log.segments()?))
-}
-
 /// The last place of the log that a way found: behind it is nothing of the log.
 pub(super) fn is_behind(seen: &BlockSeen, end: &Recovered) -> bool {
     (seen.segment, seen.offset_bytes) >= (end.end.segment, end.end.offset_bytes)

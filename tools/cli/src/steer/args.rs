@@ -16,7 +16,7 @@ use std::path::PathBuf;
 /// Arguments of `gavel steer`.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = AFTER_HELP)]
-pub struct SteerArgs {
+pub(crate) struct SteerArgs {
     /// The node's order address.
     #[arg(long, global = true, value_name = "HOST:PORT", default_value = "127.0.0.1:9010")]
     pub connect: String,
@@ -54,7 +54,7 @@ each request takes the place of the one before.
 
 /// One request.
 #[derive(Clone, Debug, Subcommand)]
-pub enum Request {
+pub(crate) enum Request {
     /// Add a symbol (it is closed at first), or change one.
     DefineSymbol(DefineArgs),
     /// Move a symbol to a phase.
@@ -72,7 +72,7 @@ pub enum Request {
 
 /// SecurityDefinitionRequest.
 #[derive(Clone, Debug, Args)]
-pub struct DefineArgs {
+pub(crate) struct DefineArgs {
     /// The symbol's number.
     #[arg(long, value_name = "ID", value_parser = symbol)]
     symbol: SymbolId,
@@ -104,7 +104,7 @@ pub struct DefineArgs {
 
 /// SecurityStatusRequest.
 #[derive(Clone, Debug, Args)]
-pub struct PhaseArgs {
+pub(crate) struct PhaseArgs {
     /// The symbol's number.
     #[arg(long, value_name = "ID", value_parser = symbol)]
     symbol: SymbolId,
@@ -118,7 +118,7 @@ pub struct PhaseArgs {
 /// PriceBandsRequest.
 #[derive(Clone, Debug, Args)]
 #[command(group = ArgGroup::new("band").args(["low", "high", "dynamic"]).multiple(true))]
-pub struct BandsArgs {
+pub(crate) struct BandsArgs {
     /// The symbol's number.
     #[arg(long, value_name = "ID", value_parser = symbol)]
     symbol: SymbolId,
@@ -150,7 +150,7 @@ struct RiskWhose {
 
 /// PartyRiskLimitsRequest.
 #[derive(Clone, Debug, Args)]
-pub struct RiskArgs {
+pub(crate) struct RiskArgs {
     #[command(flatten)]
     whose: RiskWhose,
     /// Largest quantity of one order.
@@ -202,7 +202,7 @@ struct KillWhose {
 
 /// PartyActionRequest.
 #[derive(Clone, Debug, Args)]
-pub struct KillArgs {
+pub(crate) struct KillArgs {
     #[command(flatten)]
     whose: KillWhose,
     /// The new state of the switch.
@@ -261,7 +261,7 @@ fn stp_parser() -> impl TypedValueParser<Value = StpInstruction> {
 impl Request {
     /// True if limits or a switch of an account are asked for.
     #[must_use]
-    pub fn limits_an_account(&self) -> bool {
+    pub(crate) fn limits_an_account(&self) -> bool {
         match self {
             Self::Risk(args) => args.whose.account.is_some(),
             Self::Kill(args) => args.whose.account.is_some(),
@@ -271,7 +271,7 @@ impl Request {
 
     /// The message.
     #[must_use]
-    pub fn message(&self, request_id: u64) -> Application {
+    pub(crate) fn message(&self, request_id: u64) -> Application {
         let steer = Steer(request_id);
         match self {
             Self::DefineSymbol(args) => steer.define_symbol(args.symbol, &args.rules()),
@@ -302,7 +302,7 @@ impl Request {
 
     /// Its name on the command line.
     #[must_use]
-    pub fn name(&self) -> &'static str {
+    pub(crate) fn name(&self) -> &'static str {
         match self {
             Self::DefineSymbol(_) => "define-symbol",
             Self::Phase(_) => "phase",

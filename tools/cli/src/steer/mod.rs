@@ -8,7 +8,7 @@
 
 mod args;
 
-pub use args::SteerArgs;
+pub(crate) use args::SteerArgs;
 
 use crate::outcome::{self, Broken, Outcome};
 use crate::session;
@@ -27,7 +27,7 @@ const NOT_HELD: &str = "note: this applies to orders that name the account. Orde
 
 /// What the node answered.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Answer {
+pub(crate) struct Answer {
     /// What was asked for.
     pub request: &'static str,
     /// The request's name.
@@ -90,7 +90,7 @@ fn explained(result: &str) -> &'static str {
 ///
 /// # Errors
 /// If there was no answer: no node, no session, no time.
-pub fn run(args: &SteerArgs) -> Result<Outcome> {
+pub(crate) fn run(args: &SteerArgs) -> Result<Outcome> {
     let answer = ask(args)?;
     if args.json {
         println!("{}", serde_json::to_string(&answer)?);

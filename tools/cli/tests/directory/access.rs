@@ -1,12 +1,13 @@
 //! TLS, users and roles on the directory's port, and their withdrawal at a reload.
 
 use crate::commands::{gavel, succeed};
-use crate::{GAVEL, PATIENCE, Running, SMALL, config, folder, is_installed, leader_of, until};
-use gavel_cli::directory::{DirectorySetup, PrivateDirectory};
-use gavel_cli::private_node::{PrivateNode, Setup};
+use crate::{GAVEL, Running, SMALL, TIMEOUT, config, folder, is_installed, leader_of, until};
 use gavel_directory::protocol::Forward;
 use gavel_directory_client::etcd::WatchCreate;
 use gavel_directory_client::{Api, Call, ClientError, Config, Directory, Error, Tls, User};
+use gavel_lab::Signal;
+use gavel_lab::directory::{DirectorySetup, PrivateDirectory};
+use gavel_lab::node::{PrivateNode, Setup};
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
 use std::os::unix::fs::PermissionsExt;
@@ -113,7 +114,7 @@ fn every_node_requires_tls_and_a_user_and_standbys_still_forward_writes() {
 
 #[test]
 fn what_is_withdrawn_at_a_reload_ends_open_watches() {
-    let mut secured = Secured::start(1);
+    let secured = Secured::start(1);
     let mut root = secured.client(0, Api::Binary, "root");
     root.watch(WatchCreate::prefix("map/")).unwrap();
     let [toml, ca] = ["node-1.toml", "clients.crt"].map(|name| secured.text(name));
@@ -130,13 +131,13 @@ fn what_is_withdrawn_at_a_reload_ends_open_watches() {
             watcher.watch(WatchCreate::prefix("map/")).unwrap();
         }
         secured.write(file, &text);
-        secured.cluster.nodes[0].signal("HUP").unwrap();
+        secured.cluster.nodes[0].signal(Signal::HUP).unwrap();
         until("the reload", || can_read(&secured, user).is_none().then_some(()));
         root.put("map/a", file).unwrap();
-        assert_eq!(root.next_events(PATIENCE).unwrap().events.len(), 1, "other users go on");
+        assert_eq!(root.next_events(TIMEOUT).unwrap().events.len(), 1, "other users go on");
         for watcher in &mut watchers {
             // Without a trusted certificate the client cannot even connect to learn of its end.
-            let wait = if user == "alice" { Duration::from_millis(200) } else { PATIENCE };
+            let wait = if user == "alice" { Duration::from_millis(200) } else { TIMEOUT };
             let last = watcher.next_events(wait);
             let has_ended = last.as_ref().map_or(user == "alice", |it| it.canceled);
             assert!(has_ended, "{file}: {last:?}");
@@ -144,7 +145,7 @@ fn what_is_withdrawn_at_a_reload_ends_open_watches() {
         secured.write("node-1.toml", &toml);
         secured.write("app.token", "app-0123456789abcdef");
         secured.write("clients.crt", &ca);
-        secured.cluster.nodes[0].signal("HUP").unwrap();
+        secured.cluster.nodes[0].signal(Signal::HUP).unwrap();
     }
 }
 
@@ -156,7 +157,7 @@ fn can_read(secured: &Secured, user: &str) -> Option<()> {
 
 #[test]
 fn etcdctl_the_verbs_and_a_matching_node_log_in() {
-    let mut secured = Secured::start(1);
+    let secured = Secured::start(1);
     let at = secured.cluster.nodes[0].addr();
     let run = |line: &str| {
         let line = format!("directory {line} --endpoints https://{at} --cacert ca.crt");
@@ -187,7 +188,7 @@ fn etcdctl_the_verbs_and_a_matching_node_log_in() {
     let mut events = BufReader::new(watch.0.stdout.take().unwrap()).lines();
     assert_eq!(events.next().unwrap().unwrap(), "PUT");
     secured.write("app.token", "another-password-altogether");
-    secured.cluster.nodes[0].signal("HUP").unwrap();
+    secured.cluster.nodes[0].signal(Signal::HUP).unwrap();
     until("the watch's end", || watch.0.try_wait().unwrap());
     let mut said = String::new();
     watch.0.stderr.take().unwrap().read_to_string(&mut said).unwrap();

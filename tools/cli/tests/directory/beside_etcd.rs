@@ -1,6 +1,6 @@
 //! The same calls against Debian's etcd and against the directory.
 
-use crate::{PATIENCE, Running, config, folder, is_installed, start, until};
+use crate::{Running, TIMEOUT, config, folder, is_installed, start, until};
 use gavel_directory::random_calls::RandomCalls;
 use gavel_directory_client::etcd::*;
 use gavel_directory_client::{Api, Call, Directory, Reply, symbols};
@@ -41,7 +41,7 @@ fn is_comparable(txn: &TxnRequest) -> bool {
 fn events(client: &mut Directory, last: i64) -> Vec<Event> {
     let mut events: Vec<Event> = Vec::new();
     while events.last().is_none_or(|event| event.kv.mod_revision < last) {
-        events.extend(client.next_events(PATIENCE).unwrap().events);
+        events.extend(client.next_events(TIMEOUT).unwrap().events);
     }
     events
 }
@@ -92,8 +92,8 @@ fn use_leases_and_the_map(directory: &mut Directory) {
         directory.assign(symbol, None, "west").unwrap_err().to_string(),
         "symbol 7 belongs to east"
     );
-    assert_eq!(&*directory.next_events(PATIENCE).unwrap().events[0].kv.value, b"east");
-    let lease = directory.register("east", node, 10 * PATIENCE).unwrap();
+    assert_eq!(&*directory.next_events(TIMEOUT).unwrap().events[0].kv.value, b"east");
+    let lease = directory.register("east", node, 10 * TIMEOUT).unwrap();
     assert_eq!(directory.locate(symbol, SessionUuid([1; 16])).unwrap().addrs, [node]);
     assert!(directory.keep_alive(lease).unwrap());
     directory.revoke(lease).unwrap();

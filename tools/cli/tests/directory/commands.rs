@@ -1,8 +1,8 @@
 //! `gavel directory`, and etcd's public clients against what it starts.
 
-use crate::{GAVEL, PATIENCE, Running, SMALL, client, folder, is_installed, start, until};
-use gavel_cli::private_node::{PrivateNode, Setup};
+use crate::{GAVEL, Running, SMALL, TIMEOUT, client, folder, is_installed, start, until};
 use gavel_client::Client;
+use gavel_lab::node::{PrivateNode, Setup};
 use gavel_types::{SessionUuid, SymbolId};
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -56,7 +56,7 @@ fn clients_get_descriptors_up_to_the_hard_limit_but_not_those_of_the_journal() {
     let mut served = [0; 120].map(|_| client(&[at]));
     served.iter_mut().for_each(|client| drop(client.get("k").unwrap()));
     let mut surplus = [0; 300].map(|_| std::net::TcpStream::connect(at).unwrap());
-    surplus[299].set_read_timeout(Some(PATIENCE / 3)).unwrap();
+    surplus[299].set_read_timeout(Some(TIMEOUT / 3)).unwrap();
     assert_eq!(std::io::Read::read(&mut surplus[299], &mut [0]).unwrap(), 0);
     // They fill a segment of the journal.
     (0..4).for_each(|_| _ = served[0].put("k", vec![1; 1_000_000]).unwrap());
@@ -94,7 +94,7 @@ fn a_client_finds_the_registered_cluster_of_its_symbol() {
     let found =
         until("a registration", || directory.locate(SymbolId(1), SessionUuid([1; 16])).ok());
     let mut orders = Client::connect(found).unwrap();
-    assert!(orders.poll_until(PATIENCE, &mut |_| {}, Client::is_established).unwrap());
+    assert!(orders.poll_until(TIMEOUT, &mut |_| {}, Client::is_established).unwrap());
     engine.kill().unwrap();
     let mut map = gavel(&format!("directory symbols map --endpoints {at}"));
     until("the lease's end", || (succeed(&mut map) == "1 east \n").then_some(()));

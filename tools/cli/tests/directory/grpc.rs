@@ -1,6 +1,7 @@
 //! The port against the specifications of gRPC, WebSocket and etcd's probes.
 
-use crate::{PATIENCE, client, http, is_installed, start, until};
+use crate::{TIMEOUT, client, http, is_installed, start, until};
+use gavel_lab::Signal;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::process::{Command, Stdio};
@@ -59,7 +60,7 @@ impl Frames {
 
     fn open(node: SocketAddr) -> Self {
         let mut frames = Self(TcpStream::connect(node).unwrap());
-        frames.0.set_read_timeout(Some(PATIENCE)).unwrap();
+        frames.0.set_read_timeout(Some(TIMEOUT)).unwrap();
         frames.0.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").unwrap();
         frames.send(Self::SETTINGS, 0, 0, &[]);
         frames
@@ -120,10 +121,10 @@ fn a_request_that_states_its_length_is_refused_only_after_its_body() {
 
 #[test]
 fn a_node_that_stops_sends_goaway() {
-    let (_dir, mut cluster) = start(1);
+    let (_dir, cluster) = start(1);
     let mut frames = Frames::open(cluster.nodes[0].addr());
     frames.next().unwrap();
-    cluster.nodes[0].signal("TERM").unwrap();
+    cluster.nodes[0].signal(Signal::TERM).unwrap();
     assert!(frames.any(|(kind, _)| kind == Frames::GOAWAY));
 }
 
@@ -133,7 +134,7 @@ fn a_watch_over_a_websocket_has_one_message_a_frame_and_no_history_from_a_negati
     let mut writer = client(&cluster.endpoints());
     writer.put("k", "old").unwrap();
     let mut stream = TcpStream::connect(cluster.nodes[0].addr()).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     let upgrade = "GET /v3/watch HTTP/1.1\r\nHost: a\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\
                    Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\n\r\n";
     stream.write_all(upgrade.as_bytes()).unwrap();

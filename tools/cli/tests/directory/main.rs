@@ -12,8 +12,8 @@ mod sdk;
 mod shards;
 mod silence;
 
-use gavel_cli::directory::{DirectorySetup, PrivateDirectory};
 use gavel_directory_client::{Api, Config, Directory};
+use gavel_lab::directory::{DirectorySetup, PrivateDirectory};
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::process::{Child, Command};
@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
 const GAVEL: &str = env!("CARGO_BIN_EXE_gavel");
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const SMALL: &str = "[journal]\nsegment_mib = 4\n[snapshots]\nevery_records = 20000\n";
 
 fn folder() -> TempDir {
@@ -42,7 +42,7 @@ fn start(nodes: u8) -> (TempDir, PrivateDirectory) {
 
 fn config(endpoints: &[SocketAddr], api: Api) -> Config {
     let mut config = Config::new(endpoints);
-    (config.api, config.timeout, config.silence) = (api, PATIENCE, PATIENCE / 4);
+    (config.api, config.timeout, config.silence) = (api, TIMEOUT, TIMEOUT / 4);
     config
 }
 
@@ -56,7 +56,7 @@ fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
         if let Some(found) = look() {
             return found;
         }
-        assert!(began.elapsed() < PATIENCE, "timed out: {what}");
+        assert!(began.elapsed() < TIMEOUT, "timed out: {what}");
         std::thread::park_timeout(Duration::from_millis(5));
     }
 }
@@ -73,7 +73,7 @@ fn leader_of(client: &mut Directory) -> usize {
 /// Sends a request such as `GET /health`, and leaves the response unread.
 fn send(node: SocketAddr, request: &str, body: &str) -> TcpStream {
     let mut stream = TcpStream::connect(node).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     let text = format!("{request} HTTP/1.0\r\nContent-Length: {}\r\n\r\n{body}", body.len());
     stream.write_all(text.as_bytes()).unwrap();
     stream

@@ -2,14 +2,14 @@
 
 use crate::commands::{gavel, succeed};
 use crate::{
-    GAVEL, PATIENCE, Running, SMALL, beside_etcd, config, folder, is_installed, start, until,
+    GAVEL, Running, SMALL, TIMEOUT, beside_etcd, config, folder, is_installed, start, until,
 };
-use gavel_cli::cluster::{ClusterSetup, PrivateCluster};
-use gavel_cli::private_node::{PrivateNode, Setup};
 use gavel_client::{ClientConfig, Event, Key, Order, SequencedBody};
 use gavel_directory_client::etcd::DeleteRequest;
 use gavel_directory_client::router::Router;
 use gavel_directory_client::{Api, Directory};
+use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
+use gavel_lab::node::{PrivateNode, Setup};
 use gavel_types::{ClOrdId, Price, Qty, SessionUuid, Side, SymbolId};
 use std::io::Read;
 use std::net::SocketAddr;
@@ -105,14 +105,14 @@ fn enter(router: &mut Router, names: Range<u64>, cluster: &str) -> usize {
             other => panic!("{from}: {other:?}"),
         }
     };
-    assert!(router.poll_until(PATIENCE, &mut sink, |it| it.unanswered() == 0).unwrap());
+    assert!(router.poll_until(TIMEOUT, &mut sink, |it| it.unanswered() == 0).unwrap());
     assert_eq!(accepted, Vec::from_iter(names));
     restated
 }
 
 fn restart(node: &mut PrivateNode) {
     until("a restart", || {
-        node.bury().and_then(|()| node.restart()).and_then(|()| node.wait_ready()).ok()
+        node.wait().and_then(|()| node.restart()).and_then(|()| node.wait_ready()).ok()
     });
 }
 
@@ -275,7 +275,7 @@ fn busy_symbols_do_not_starve_another_of_the_same_cluster() {
             let order = Order::market(ClOrdId(1), symbol, Side::Buy, Qty(1));
             *count += u32::from(router.submit(&order.into()).is_ok());
         }
-        assert!(router.poll_until(PATIENCE, &mut |_, _| {}, |it| it.unanswered() < 3).unwrap());
+        assert!(router.poll_until(TIMEOUT, &mut |_, _| {}, |it| it.unanswered() < 3).unwrap());
     }
     assert!(taken.iter().all(|count| *count >= 10), "{taken:?}");
     let brief = std::time::Duration::from_millis(20);

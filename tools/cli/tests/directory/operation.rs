@@ -1,9 +1,10 @@
 //! Locks that are asked for twice, nodes that are new or removed, and what operators are told.
 
 use crate::commands::{gavel, succeed};
-use crate::{GAVEL, PATIENCE, Running, client, http, leader, metric, send, start, until};
+use crate::{GAVEL, Running, TIMEOUT, client, http, leader, metric, send, start, until};
 use gavel_directory_client::etcd::{DeleteRequest, RangeRequest, WatchCreate};
 use gavel_directory_client::{Directory, Error};
+use gavel_lab::Signal;
 use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;
 use std::process::Command;
@@ -16,7 +17,7 @@ fn candidates(client: &mut Directory) -> Vec<Vec<u8>> {
 
 #[test]
 fn a_repeated_lock_call_that_is_given_up_leaves_the_holder_its_lock() {
-    let (_dir, mut cluster) = start(3);
+    let (_dir, cluster) = start(3);
     let own = (leader(&cluster) + 1) % 3;
     let (at, mut reader) = (cluster.nodes[own].addr(), client(&cluster.endpoints()[own..=own]));
     for id in [1, 2] {
@@ -34,7 +35,7 @@ fn a_repeated_lock_call_that_is_given_up_leaves_the_holder_its_lock() {
         drop(repeat);
         until("its withdrawal", || has_written(2));
     }
-    others.iter().for_each(|node| cluster.nodes[*node].signal("CONT").unwrap());
+    others.iter().for_each(|node| cluster.nodes[*node].signal(Signal::CONT).unwrap());
     let waiter = send(at, "POST /v3/lock/lock", &job(2));
     until("a waiter", || candidates(&mut reader).contains(&b"job/2".into()).then_some(()));
     drop(waiter);
@@ -66,7 +67,7 @@ fn a_node_with_a_new_disk_serves_nothing_until_it_has_caught_up_once() {
         assert_eq!(http(at, &format!("GET {path}"), "").0, 503);
     }
     assert_eq!(http(at, "GET /livez", "").0, 200);
-    (0..2).for_each(|node| cluster.nodes[node].signal("CONT").unwrap());
+    (0..2).for_each(|node| cluster.nodes[node].signal(Signal::CONT).unwrap());
     let mut results =
         BufReader::new(watch).lines().map(Result::unwrap).filter(|it| it.contains("result"));
     assert!(results.next().unwrap().contains("created"));
@@ -100,18 +101,18 @@ fn a_removed_member_ends_its_watches_and_refuses_reads() {
     assert!(lines.any(|line| line.contains("was removed")));
     assert!(local_read(endpoints[0]).unwrap().contains("503"));
     client(&endpoints).put("k", "v").unwrap();
-    assert_eq!(watcher.next_events(PATIENCE / 6).unwrap().events.len(), 1);
+    assert_eq!(watcher.next_events(TIMEOUT / 6).unwrap().events.len(), 1);
 }
 
 #[test]
 fn a_full_store_says_so_until_its_quota_is_raised_by_a_reload() {
-    let (dir, mut cluster) = start(1);
+    let (dir, cluster) = start(1);
     let (at, mut writer) = (cluster.nodes[0].addr(), client(&cluster.endpoints()));
     let file = dir.path().join("node-1.toml");
     let text = std::fs::read_to_string(&file).unwrap();
-    let mut set_quota = |mib: u64| {
+    let set_quota = |mib: u64| {
         std::fs::write(&file, format!("{text}\n[directory_server]\nquota_mib = {mib}\n")).unwrap();
-        cluster.nodes[0].signal("HUP").unwrap();
+        cluster.nodes[0].signal(Signal::HUP).unwrap();
         until("the quota", || (metric(at, "quota_bytes") == Some(mib << 20)).then_some(()));
     };
     set_quota(1);
@@ -139,14 +140,14 @@ fn a_full_store_says_so_until_its_quota_is_raised_by_a_reload() {
 
 #[test]
 fn progress_is_reported_at_the_configured_interval() {
-    let (dir, mut cluster) = start(1);
+    let (dir, cluster) = start(1);
     let file = dir.path().join("node-1.toml");
     let text = std::fs::read_to_string(&file).unwrap();
     std::fs::write(&file, text + "\n[directory_server]\nprogress_ms = 100\n").unwrap();
-    cluster.nodes[0].signal("HUP").unwrap();
+    cluster.nodes[0].signal(Signal::HUP).unwrap();
     let mut watcher = client(&cluster.endpoints());
     let id = watcher.watch(WatchCreate { progress_notify: true, ..WatchCreate::key("k") }).unwrap();
-    let report = watcher.next_events(PATIENCE).unwrap();
+    let report = watcher.next_events(TIMEOUT).unwrap();
     assert_eq!((report.watch_id, report.events.len(), report.canceled), (id, 0, false));
 }
 

@@ -1,7 +1,8 @@
 //! Backup, restore and the loss of a majority, by the commands of a matching cluster.
 
 use crate::{GAVEL, SMALL, client, folder, start, until};
-use gavel_cli::directory::{DirectorySetup, PrivateDirectory};
+use gavel_lab::Signal;
+use gavel_lab::directory::{DirectorySetup, PrivateDirectory};
 use std::path::Path;
 use std::process::Command;
 
@@ -18,12 +19,12 @@ fn found(dir: &Path, nodes: u8) -> PrivateDirectory {
 
 #[test]
 fn keys_and_revisions_come_back_from_a_backup_and_from_the_last_survivor() {
-    let (dir, mut directory) = start(3);
+    let (dir, directory) = start(3);
     let mut first = client(&directory.endpoints()[..1]);
     first.put("symbol", "north").unwrap();
     first.get("symbol").unwrap();
     until("a snapshot is taken", || {
-        directory.nodes[0].signal("USR1").unwrap();
+        directory.nodes[0].signal(Signal::USR1).unwrap();
         let mut files = std::fs::read_dir(dir.path().join("node-1")).unwrap().flatten();
         files.find(|file| file.path().extension().is_some_and(|ending| ending == "gvs"))
     });

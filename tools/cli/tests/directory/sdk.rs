@@ -1,6 +1,6 @@
 //! The binary protocol, through the SDK.
 
-use crate::{PATIENCE, client, config, leader, metric, start, until};
+use crate::{TIMEOUT, client, config, leader, metric, start, until};
 use gavel_directory::codec::Message;
 use gavel_directory::protocol::{PREFACE, Response};
 use gavel_directory_client::etcd::{
@@ -35,7 +35,7 @@ fn pipelined_appends_and_their_events_come_once_and_in_order_while_leaders_die()
         let found = client(&[cluster.nodes[victim].addr()]).get("log").unwrap().unwrap();
         assert_eq!(String::from_utf8_lossy(&found.value), expected);
     }
-    let events = std::iter::from_fn(|| watcher.next_events(PATIENCE)).flat_map(|it| it.events);
+    let events = std::iter::from_fn(|| watcher.next_events(TIMEOUT)).flat_map(|it| it.events);
     assert!(events.take(1_200).map(|event| event.kv.version).eq(1..=1_200));
 }
 
@@ -115,7 +115,7 @@ fn a_watcher_that_does_not_read_costs_no_memory_and_misses_nothing() {
     for mut watcher in watchers {
         let mut versions = [0; 21];
         for _ in 0..600 {
-            let response = watcher.next_events(PATIENCE).unwrap();
+            let response = watcher.next_events(TIMEOUT).unwrap();
             versions[response.watch_id as usize] += 1;
             assert_eq!(response.events[0].kv.version, versions[response.watch_id as usize]);
         }
@@ -143,8 +143,8 @@ fn a_frame_that_is_too_large_or_malformed_is_refused_before_the_log() {
 fn a_lease_id_of_one_directory_means_nothing_in_another() {
     let directories = [1; 2].map(start);
     let [mut old, mut new] = directories.each_ref().map(|it| client(&it.1.endpoints()));
-    new.grant(PATIENCE).unwrap();
-    assert_eq!(new.keep_alive(old.grant(PATIENCE).unwrap()), Ok(false));
+    new.grant(TIMEOUT).unwrap();
+    assert_eq!(new.keep_alive(old.grant(TIMEOUT).unwrap()), Ok(false));
 }
 
 #[test]
@@ -177,7 +177,7 @@ fn a_watch_of_a_quiet_key_resumes_after_a_compaction() {
     cluster.nodes[0].kill().unwrap();
     cluster.nodes[0].restart().unwrap();
     client.put("quiet", "v").unwrap();
-    assert_eq!(client.next_events(PATIENCE).unwrap().events.len(), 1);
+    assert_eq!(client.next_events(TIMEOUT).unwrap().events.len(), 1);
 }
 
 #[test]

@@ -1,11 +1,11 @@
 //! Shards that move between groups while clients write.
 
 use crate::{GAVEL, SMALL, client, config, folder, start, until};
-use gavel_cli::directory::{DirectorySetup, PrivateDirectory};
 use gavel_directory::keys::{shard_of, shard_prefix};
 use gavel_directory_client::etcd::{DeleteRequest, RangeRequest};
 use gavel_directory_client::shards::{Change, Sharded};
 use gavel_directory_client::{Api, Directory};
+use gavel_lab::directory::{DirectorySetup, PrivateDirectory};
 use std::time::Duration;
 
 #[test]

@@ -1,8 +1,9 @@
 //! The SDK at a node that falls silent without closing its connections.
 
-use crate::{PATIENCE, client, config, leader, start};
+use crate::{TIMEOUT, client, config, leader, start};
 use gavel_directory_client::etcd::{PutRequest, WatchCreate};
 use gavel_directory_client::{Api, Call, ClientError, Directory};
+use gavel_lab::Signal;
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::time::Duration;
 
@@ -15,13 +16,13 @@ fn prober(endpoints: &[SocketAddr], api: Api, timeout: Duration) -> Directory {
 
 #[test]
 fn a_client_leaves_a_paused_leader_or_standby_and_writes_once() {
-    let (_dir, mut cluster) = start(3);
+    let (_dir, cluster) = start(3);
     for offset in [0, 1] {
         let (victim, key) = ((leader(&cluster) + offset) % 3, format!("log{offset}"));
         let mut endpoints = cluster.endpoints();
         endpoints.rotate_left(victim);
         let [mut writer, mut watcher, mut reader] =
-            [Api::Binary, Api::Binary, Api::Etcd].map(|it| prober(&endpoints, it, PATIENCE / 3));
+            [Api::Binary, Api::Binary, Api::Etcd].map(|it| prober(&endpoints, it, TIMEOUT / 3));
         watcher.watch(WatchCreate::key(&key)).unwrap();
         assert_eq!([&mut writer, &mut reader].map(|it| it.get(&key)), [Ok(None), Ok(None)]);
         cluster.nodes[victim].suspend().unwrap();
@@ -30,10 +31,10 @@ fn a_client_leaves_a_paused_leader_or_standby_and_writes_once() {
         }
         assert_eq!(std::iter::from_fn(|| writer.receive()).filter(|it| it.1.is_ok()).count(), 50);
         assert_eq!(reader.get(&key).unwrap().unwrap().version, 50);
-        let events = std::iter::from_fn(|| watcher.next_events(PATIENCE / 3));
+        let events = std::iter::from_fn(|| watcher.next_events(TIMEOUT / 3));
         assert!(events.flat_map(|it| it.events).take(50).map(|it| it.kv.version).eq(1..=50));
         // The node now reads the same appends from its socket.
-        cluster.nodes[victim].signal("CONT").unwrap();
+        cluster.nodes[victim].signal(Signal::CONT).unwrap();
         let mut late = client(&endpoints[..1]);
         late.append(&key, [50]).unwrap();
         assert_eq!(*late.get(&key).unwrap().unwrap().value, Vec::from_iter(0..=50));
@@ -61,5 +62,5 @@ fn a_host_that_accepts_no_connection_is_skipped() {
     let dead = listener.local_addr().unwrap();
     // Once the backlog is full, the kernel drops further attempts.
     while TcpStream::connect_timeout(&dead, Duration::from_millis(100)).is_ok() {}
-    prober(&[dead, cluster.nodes[0].addr()], Api::Binary, PATIENCE / 3).put("k", "v").unwrap();
+    prober(&[dead, cluster.nodes[0].addr()], Api::Binary, TIMEOUT / 3).put("k", "v").unwrap();
 }

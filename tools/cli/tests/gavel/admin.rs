@@ -2,8 +2,8 @@
 
 use crate::{gavel, gavel_json, place};
 use gavel_admin::client::{Client, Credentials};
-use gavel_cli::cluster::{ClusterSetup, PrivateCluster};
-use gavel_cli::private_node::{PrivateNode, Setup};
+use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
+use gavel_lab::node::{PrivateNode, Setup};
 use serde_json::Value;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -89,7 +89,8 @@ fn after_a_crash_the_survivors_say_who_leads_and_what_is_wrong() {
     }
     let (dead, _) =
         cluster.until(all, "status", |_, status| status["replication"]["primary"] == true);
-    let (_, orders, address, _) = cluster.nodes.nodes().nth(usize::from(dead) - 1).unwrap();
+    let orders = cluster.nodes.addrs()[usize::from(dead) - 1];
+    let address = cluster.nodes.peer_addr(orders).unwrap();
     cluster.nodes.kill(orders).unwrap();
     assert_eq!(cluster.run(dead, "status").0, 2);
     let rest = &[dead % 3 + 1, (dead + 1) % 3 + 1];
@@ -106,7 +107,7 @@ fn after_a_crash_the_survivors_say_who_leads_and_what_is_wrong() {
     cluster.change(rest, &format!("leave {dead}"));
     cluster.until(rest, "status", |_, status| status["replication"]["voters"] == 2);
     std::fs::remove_dir_all(cluster.nodes.data(orders).unwrap()).unwrap();
-    cluster.nodes.revive(orders).unwrap();
+    cluster.nodes.restart(orders).unwrap();
     cluster.change(rest, &format!("join {dead} --address {address} --orders {orders}"));
     cluster.until(&[dead], "status", |node, status| {
         finds(status, "kill_switch") && cluster.probe(node, "/readyz") == Some(200)

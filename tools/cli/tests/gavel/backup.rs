@@ -3,6 +3,7 @@
 use crate::gavel;
 use crate::venue::{GAVEL, Venue, WITHIN, fill_a_segment, trade, wait};
 use gavel_client::{Client, ClientConfig, Event, Order};
+use gavel_lab::Signal;
 use gavel_types::{ClOrdId, Price, Qty, SessionUuid, Side, SymbolId};
 use std::fs;
 use std::net::SocketAddr;
@@ -44,7 +45,7 @@ fn a_backup_under_load_holds_what_was_acknowledged_and_clients_learn_what_is_los
     let (addr, mut client) = (node.addr(), connect(vec![node.addr()]));
     buy(&mut client, 1);
     fill_a_segment(addr);
-    venue.snapshot("data", || node.signal("USR1").unwrap());
+    venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
     buy(&mut client, 2);
     let made = std::thread::scope(|scope| {
         let backup = scope.spawn(|| venue.json(0, "backup data backup"));
@@ -68,7 +69,7 @@ fn a_backup_under_load_holds_what_was_acknowledged_and_clients_learn_what_is_los
     fill_a_segment(addr);
     assert!(trade(addr, "book").contains(" 2    5.00"));
     assert_eq!(rolled_back(&mut client), 1);
-    venue.snapshot("data", || node.signal("USR1").unwrap());
+    venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
     node.stop().and_then(|()| node.restart()).and_then(|()| node.wait_ready()).unwrap();
     assert!(trade(addr, "book").contains(" 2    5.00"));
 }
@@ -107,7 +108,7 @@ fn a_whole_cluster_comes_back_from_one_members_backup() {
     };
     buy(&mut client, 1);
     holds(2, 1);
-    venue.snapshot("nodes/node-2", || cluster.signal(addrs[1], "USR1").unwrap());
+    venue.snapshot("nodes/node-2", || cluster.signal(addrs[1], Signal::USR1).unwrap());
     buy(&mut client, 2);
     holds(2, 2);
     venue.json(0, "backup nodes/node-2 backup");
@@ -122,7 +123,7 @@ fn a_whole_cluster_comes_back_from_one_members_backup() {
     addrs.iter().for_each(|addr| fs::remove_dir_all(cluster.data(*addr).unwrap()).unwrap());
 
     venue.json(0, "restore backup nodes/node-3");
-    addrs.iter().for_each(|addr| cluster.revive(*addr).unwrap());
+    addrs.iter().for_each(|addr| cluster.restart(*addr).unwrap());
     assert_eq!(rolled_back(&mut client), 1);
     client.confirm_rollback();
     assert!(client.poll_until(WITHIN, &mut |_| {}, Client::is_established).unwrap());

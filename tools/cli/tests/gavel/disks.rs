@@ -4,8 +4,9 @@
 use crate::members::operate;
 use crate::rule::{cluster, leader, status, trade, wait};
 use crate::{gavel, place};
-use gavel_cli::cluster::PrivateCluster;
-use gavel_cli::private_node::{PrivateNode, Setup};
+use gavel_lab::Signal;
+use gavel_lab::cluster::PrivateCluster;
+use gavel_lab::node::{PrivateNode, Setup};
 use gavel_node::control::{Answer, Request, ask};
 use gavel_node::diagnosis::Finding;
 use std::net::SocketAddr;
@@ -59,18 +60,18 @@ fn an_old_image_elects_nobody_with_a_restarted_standby_and_joins_again_by_itself
     nodes.kill(reverted).unwrap();
     copy(&own, &image);
     // One start only: after the revert its count of starts is the same again.
-    nodes.revive(reverted).unwrap();
+    nodes.restart(reverted).unwrap();
     heal(dir, &nodes);
-    nodes.signal(serviced, "TERM").unwrap();
+    nodes.signal(serviced, Signal::TERM).unwrap();
     wait("it stops", &mut || nodes.ended().unwrap());
     trade(nodes.addrs(), 1, 10);
     [reverted, primary].into_iter().for_each(|addr| nodes.kill(addr).unwrap());
     std::fs::remove_dir_all(&own).unwrap();
     copy(&image, &own);
-    [reverted, serviced].into_iter().for_each(|addr| nodes.revive(addr).unwrap());
+    [reverted, serviced].into_iter().for_each(|addr| nodes.restart(addr).unwrap());
     assert!(advice(&data(&nodes, serviced), "old_copy").starts_with("Start node"));
     advice(&own, "old_copy");
-    nodes.revive(primary).unwrap();
+    nodes.restart(primary).unwrap();
     heal(dir, &nodes);
     let book = crate::gavel_json(dir, &["replay-log", own.to_str().unwrap(), "--book", "1"]).1;
     assert_eq!(book["book"]["bids"][0]["qty"], 55, "all ten orders are there");
@@ -88,7 +89,7 @@ fn leave(data: &Path) -> Result<(), String> {
 
 fn start_alone(data: &Path, config: PathBuf) -> PrivateNode {
     let (data, config) = (Some(data.to_owned()), Some(config));
-    let setup = Setup { data, config, goes_on: true, ..Setup::default() };
+    let setup = Setup { data, config, reuses_log: true, ..Setup::default() };
     let mut node = PrivateNode::spawn_as(crate::rule::binary(), &setup, None).unwrap();
     node.wait_ready().unwrap();
     node
@@ -107,10 +108,10 @@ fn old_members_do_not_serve_beside_a_survivor_that_lists_only_itself() {
     let mut config: toml::Table = text.parse().unwrap();
     config["cluster"]["peers"].as_array_mut().unwrap().truncate(1);
     std::fs::write(own.with_extension("toml"), config.to_string()).unwrap();
-    nodes.revive(nodes.addrs()[0]).unwrap();
+    nodes.restart(nodes.addrs()[0]).unwrap();
     trade(vec![nodes.addrs()[0]], 2, 4);
 
-    nodes.addrs()[1..].iter().for_each(|addr| nodes.revive(*addr).unwrap());
+    nodes.addrs()[1..].iter().for_each(|addr| nodes.restart(*addr).unwrap());
     for addr in nodes.addrs() {
         let dir = data(&nodes, addr);
         wait("both are named", &mut || {
@@ -131,10 +132,10 @@ fn a_reload_that_failed_is_a_finding_until_one_succeeds() {
     let key = own.with_file_name(config["cluster"]["key"].as_str().unwrap());
     let good = std::fs::read(&key).unwrap();
     std::fs::write(&key, "no key").unwrap();
-    nodes.signal(addr, "HUP").unwrap();
+    nodes.signal(addr, Signal::HUP).unwrap();
     advice(&own, "reload_failed");
     std::fs::write(&key, good).unwrap();
-    nodes.signal(addr, "HUP").unwrap();
+    nodes.signal(addr, Signal::HUP).unwrap();
     wait("it ends", &mut || {
         findings(&own)?.iter().all(|it| it.code != "reload_failed").then_some(())
     });
@@ -153,7 +154,7 @@ fn a_damaged_log_does_not_go_on_alone() {
     log.write_all_at(b"rot", 4_096 + 40).unwrap();
     assert!(leave(&own).unwrap_err().contains("choose another member"));
     // The start cuts the log, and finds no primary to get the rest from.
-    nodes.revive(addr).unwrap();
+    nodes.restart(addr).unwrap();
     advice(&own, "log_repair");
     nodes.kill(addr).unwrap();
     assert!(leave(&own).unwrap_err().contains("choose another member"));
@@ -170,7 +171,7 @@ fn old_members_do_not_serve_beside_a_node_that_went_on_alone_and_it_grows_back_t
     let own = data(&nodes, survivor);
     leave(&own).unwrap();
     // The operator forgets to take the section [cluster] out, which undoes nothing.
-    nodes.revive(survivor).unwrap();
+    nodes.restart(survivor).unwrap();
     assert!(advice(&own, "founding").contains("never with their old ones"));
     nodes.kill(survivor).unwrap();
     assert!(leave(&own).unwrap_err().contains("already left"));
@@ -178,7 +179,7 @@ fn old_members_do_not_serve_beside_a_node_that_went_on_alone_and_it_grows_back_t
     trade(vec![alone.addr()], 2, 4);
     alone.stop().unwrap();
 
-    nodes.addrs().into_iter().for_each(|addr| nodes.revive(addr).unwrap());
+    nodes.addrs().into_iter().for_each(|addr| nodes.restart(addr).unwrap());
     for addr in nodes.addrs() {
         wait("both are named", &mut || {
             advice(&data(&nodes, addr), "two_histories")
@@ -190,7 +191,7 @@ fn old_members_do_not_serve_beside_a_node_that_went_on_alone_and_it_grows_back_t
     for addr in old {
         nodes.kill(addr).unwrap();
         std::fs::remove_dir_all(data(&nodes, addr)).unwrap();
-        nodes.revive(addr).unwrap();
+        nodes.restart(addr).unwrap();
     }
     heal(dir, &nodes);
     let book = crate::gavel_json(dir, &["replay-log", "nodes/node-3", "--book", "1"]).1;

@@ -1,14 +1,14 @@
 //! The client SDK at a cluster of real processes: sent to the primary, and on when that dies.
 
 use crate::place;
-use gavel_cli::cluster::{ClusterSetup, PrivateCluster};
 use gavel_client::{Client, ClientConfig, Event, Follow, Limit, SequencedBody};
+use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_types::{ClOrdId, Price, Qty, SessionUuid, Side, SymbolId, TimeInForce};
 use std::net::SocketAddr;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn client(addr: SocketAddr, session: u8) -> Client {
     let config = ClientConfig::new(addr, SessionUuid([session; 16]));
@@ -40,12 +40,12 @@ fn a_client_that_knows_one_node_finds_every_primary() {
     let binary = Path::new(env!("CARGO_BIN_EXE_gavel"));
     let mut cluster = PrivateCluster::start_as(binary, &setup).unwrap();
     let mut scout = client(cluster.addrs()[0], 1);
-    assert!(scout.poll_until(PATIENCE, &mut |_| {}, Client::is_established).unwrap());
+    assert!(scout.poll_until(TIMEOUT, &mut |_| {}, Client::is_established).unwrap());
     let primary = scout.address().unwrap();
     let standbys: Vec<_> = cluster.addrs().into_iter().filter(|addr| *addr != primary).collect();
 
     let mut client = client(standbys[0], 2);
-    assert!(client.poll_until(PATIENCE, &mut |_| {}, Client::is_established).unwrap());
+    assert!(client.poll_until(TIMEOUT, &mut |_| {}, Client::is_established).unwrap());
     assert_eq!((client.address(), client.cluster().redirects), (Some(primary), 1));
     let mut accepted = Vec::new();
     let mut sink = |event: Event<'_>| match event {
@@ -61,12 +61,12 @@ fn a_client_that_knows_one_node_finds_every_primary() {
         submit(&mut client, id);
         client.poll(&mut sink).unwrap();
         if id == 100 {
-            cluster.strike(primary).unwrap();
+            cluster.send_kill(primary).unwrap();
             killed = Some(Instant::now());
         }
     }
     let is_done = |client: &Client| client.is_established() && client.in_flight() == 0;
-    assert!(client.poll_until(PATIENCE, &mut sink, is_done).unwrap());
+    assert!(client.poll_until(TIMEOUT, &mut sink, is_done).unwrap());
     println!("all was answered {:?} after the kill", killed.unwrap().elapsed());
     assert_eq!(accepted, (1..=200).collect::<Vec<_>>());
     assert!(standbys.contains(&client.address().unwrap()));

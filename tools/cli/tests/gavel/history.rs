@@ -1,6 +1,7 @@
 //! `gavel trace`, `replay-log` and `journal diff`, all without `--config`.
 
 use crate::venue::{Venue, fill_a_segment, trade, trade_with, wait};
+use gavel_lab::Signal;
 use serde_json::{Value, json};
 
 fn kinds(trace: &Value) -> Vec<&str> {
@@ -33,7 +34,7 @@ fn an_order_is_traced_and_its_book_replayed_also_once_the_log_is_gone() {
     venue.refuses(2, "replay-log data --book 9", "no symbol 9");
 
     wait("the first segment is recycled", || {
-        venue.snapshot("data", || node.signal("USR1").unwrap());
+        venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
         fill_a_segment(node.addr());
         !venue.path("data/wal-0000000000000001.seg").exists()
     });

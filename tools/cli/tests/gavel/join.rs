@@ -1,9 +1,10 @@
 //! Members that lost everything: real processes, one of whose directories is removed.
 
 use crate::{gavel, gavel_json, place};
-use gavel_cli::cluster::{ClusterSetup, PrivateCluster};
-use gavel_cli::private_node::{PrivateNode, Setup};
 use gavel_client::{Client, ClientConfig, Limit};
+use gavel_lab::Signal;
+use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
+use gavel_lab::node::{PrivateNode, Setup};
 use gavel_node::control::{Answer, Request, ask};
 use gavel_types::{ClOrdId, Price, Qty, SessionUuid, Side, SymbolId, TimeInForce};
 use serde_json::Value;
@@ -84,7 +85,7 @@ fn a_node_whose_directory_is_gone_comes_back_with_the_same_book() {
 
     cluster.kill(addrs[2]).unwrap();
     std::fs::remove_dir_all(&third).unwrap();
-    cluster.revive(addrs[2]).unwrap();
+    cluster.restart(addrs[2]).unwrap();
     wait("it has a snapshot of the others", &mut || newest(dir.path(), &third).is_some());
     wait("it begins anew", &mut || cluster.is_ready(addrs[2]).unwrap());
 
@@ -98,7 +99,7 @@ fn a_node_whose_directory_is_gone_comes_back_with_the_same_book() {
         let [Some(one), Some(two), Some(new)] = all else { return false };
         new.voters == 3 && new.durable.min(new.commit) >= one.last.max(two.last)
     });
-    cluster.signal(addrs[0], "USR1").unwrap();
+    cluster.signal(addrs[0], Signal::USR1).unwrap();
     cluster.stop().unwrap();
     let digest = |id: u8| {
         let node = dir.path().join(format!("nodes/node-{id}"));
@@ -119,7 +120,7 @@ fn a_node_whose_directory_is_gone_comes_back_with_the_same_book() {
     assert_eq!(digest(3), digest(2));
 
     // A cluster that was stopped whole knows its members.
-    addrs.iter().for_each(|addr| cluster.revive(*addr).unwrap());
+    addrs.iter().for_each(|addr| cluster.restart(*addr).unwrap());
     trade(addrs, *b"after it is back", 10);
     cluster.stop().unwrap();
 }
@@ -154,13 +155,13 @@ fn a_single_node_becomes_a_cluster_and_loses_nothing() {
     assert_eq!(status, 0, "{report}");
 
     for addr in cluster.addrs() {
-        cluster.revive(addr).unwrap();
+        cluster.restart(addr).unwrap();
     }
     for (data, addr) in data.iter().zip(cluster.addrs()) {
         wait("it has a snapshot", &mut || newest(dir.path(), data).is_some());
         wait("it serves", &mut || cluster.is_ready(addr).unwrap());
         wait("it has all that the single node had", &mut || {
-            cluster.signal(addr, "USR1").unwrap();
+            cluster.signal(addr, Signal::USR1).unwrap();
             newest(dir.path(), data).is_some_and(|one| one["book_digest"] == report["book_digest"])
         });
     }

@@ -19,7 +19,7 @@ fn a_larger_limit_waits_for_every_member_and_a_member_that_lacks_it_ends_with_it
         for (at, addr) in addrs.iter().enumerate() {
             nodes.kill(*addr).unwrap();
             set(at, "65536", "131072");
-            nodes.revive(*addr).unwrap();
+            nodes.restart(*addr).unwrap();
             if at == 0 {
                 wait("node 1 leads", &mut || {
                     crate::gavel(dir, &["cluster", "transfer", "nodes", "--to", "1"]);
@@ -43,7 +43,7 @@ fn a_larger_limit_waits_for_every_member_and_a_member_that_lacks_it_ends_with_it
     std::fs::remove_dir_all(data(2)).unwrap();
     set(2, "131072", "65536");
     // It may end before it is seen to listen.
-    let _ = nodes.revive(addrs[2]);
+    let _ = nodes.restart(addrs[2]);
     wait("the key is named", &mut || {
         let said = crate::gavel(dir, &["postmortem", "nodes/node-3"]).stdout;
         let named = "book.orders_max is 65536 in the configuration and 131072 in the log";

@@ -2,8 +2,8 @@
 
 use crate::rule::{WITHIN, binary, cluster, connect, leader, status, submit, trade, wait};
 use crate::{gavel, gavel_json, place};
-use gavel_cli::private_node::{PrivateNode, Setup};
 use gavel_client::{Client, Event};
+use gavel_lab::node::{PrivateNode, Setup};
 use gavel_node::control::{Request, ask};
 use serde_json::Value;
 use std::net::{SocketAddr, TcpListener};
@@ -22,7 +22,8 @@ fn newcomer(dir: &Path, id: u8) -> (PrivateNode, String) {
     let data = dir.join(format!("nodes/node-{id}"));
     let config = data.with_extension("toml");
     std::fs::write(&config, text).unwrap();
-    let setup = Setup { data: Some(data), config: Some(config), goes_on: true, ..Setup::default() };
+    let setup =
+        Setup { data: Some(data), config: Some(config), reuses_log: true, ..Setup::default() };
     let mut node = PrivateNode::spawn_as(binary(), &setup, Some(orders)).unwrap();
     node.wait_ready().unwrap();
     (node, format!("--address {address} --orders {orders}"))
@@ -97,14 +98,14 @@ fn members_are_added_replaced_and_removed_while_a_client_trades() {
     // one of them, and redirects clients there.
     fifth.stop().unwrap();
     old.stop().unwrap();
-    old.revive(addrs[1]).unwrap();
+    old.restart(addrs[1]).unwrap();
     wait("node 4 leads", &mut || {
         ask(&dir.join("nodes/node-2"), Request::Maintenance(true)).ok()?;
         status(fourth.data()).filter(|status| status.serves)
     });
     assert_eq!(trade(vec![addrs[1]], 1, 5).len(), 5);
     // A node that was down when it was removed learns of it, and can be added again.
-    old.revive(addrs[2]).unwrap();
+    old.restart(addrs[2]).unwrap();
     let third = dir.join("nodes/node-3");
     let own = wait("node 3 knows", &mut || {
         status(&third)?.members.into_iter().find(|it| it.node == 3 && it.state == "removed")

@@ -3,8 +3,9 @@
 use crate::members::while_trading;
 use crate::rule::{binary, cluster, trade, wait};
 use crate::{gavel, place};
-use gavel_cli::cluster::PrivateCluster;
-use gavel_cli::private_node::{PrivateNode, Setup};
+use gavel_lab::Signal;
+use gavel_lab::cluster::PrivateCluster;
+use gavel_lab::node::{PrivateNode, Setup};
 use gavel_node::control::{Answer, Request, ask};
 use std::fs;
 use std::net::TcpListener;
@@ -44,7 +45,7 @@ fn members_with_host_names_form_a_cluster_and_redirect_clients() {
         let section = format!("name = 'v'\nnode = {id}\nkey = {key:?}\nlisten = '{listen}'");
         fs::write(&config, format!("{small}[cluster]\n{section}\npeers = [{peers}]\n")).unwrap();
         let setup =
-            Setup { data: Some(data), config: Some(config), goes_on: true, ..Setup::default() };
+            Setup { data: Some(data), config: Some(config), reuses_log: true, ..Setup::default() };
         PrivateNode::spawn_as(binary(), &setup, Some(at[id - 1])).unwrap()
     });
     await_health(dir);
@@ -56,7 +57,7 @@ fn members_with_host_names_form_a_cluster_and_redirect_clients() {
 /// Reloads one node, and waits until it has read the key file for the `nth` time.
 fn reload(nodes: &mut PrivateCluster, id: usize, nth: usize) {
     let address = nodes.addrs()[id];
-    nodes.signal(address, "HUP").unwrap();
+    nodes.signal(address, Signal::HUP).unwrap();
     let data = nodes.data(address).unwrap();
     wait("the key is read", &mut || {
         let events = gavel(data, &["postmortem", "."]).stdout;

@@ -2,11 +2,11 @@
 //! alone, and the log of one that cut off its end.
 
 use crate::{gavel, gavel_json, place};
-use gavel_cli::cluster::{ClusterSetup, PrivateCluster};
-use gavel_cli::private_node::{PrivateNode, Setup};
 use gavel_client::{Client, ClientConfig, Event, Follow, Limit};
 use gavel_io::storage::SegmentReader;
 use gavel_journal::recovery::{LogPoint, scan};
+use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
+use gavel_lab::node::{PrivateNode, Setup};
 use gavel_node::control::{Answer, Request, Status, ask};
 use gavel_types::{AckRule, ClOrdId, Price, Qty, SessionUuid, Side, SymbolId, TimeInForce};
 use serde_json::Value;
@@ -143,9 +143,9 @@ fn a_rule_that_is_changed_outlives_failover_and_restart() {
 
     // The next leader keeps the rule, although its configuration names another.
     let first = leader(&nodes);
-    nodes.strike(first).unwrap();
+    nodes.send_kill(first).unwrap();
     wait("another leads", &mut || (leader(&nodes) != first).then_some(()));
-    nodes.revive(first).unwrap();
+    nodes.restart(first).unwrap();
     assert_eq!(rule_of_all(&nodes), ("local".into(), since));
     nodes.stop().unwrap();
     drop(nodes);
@@ -202,7 +202,7 @@ fn a_member_goes_on_alone_once_the_clusters_name_is_typed() {
     let setup = Setup {
         data: Some(data.clone()),
         config: Some(dir.path().join("small.toml")),
-        goes_on: true,
+        reuses_log: true,
         ..Setup::default()
     };
     for session in 2..4 {
@@ -222,7 +222,7 @@ fn write_alone(nodes: &mut PrivateCluster, session: u8) -> Option<SocketAddr> {
     let first = leader(nodes);
     let others: Vec<_> = nodes.addrs().into_iter().filter(|addr| *addr != first).collect();
     let mut client = connect(vec![first], session);
-    others.iter().for_each(|addr| nodes.strike(*addr).unwrap());
+    others.iter().for_each(|addr| nodes.send_kill(*addr).unwrap());
     (1..=5).for_each(|id| submit(&mut client, id));
     let data = nodes.data(first).unwrap();
     let is_ahead = wait("its disk has all of its log, and it leads no more", &mut || {
@@ -231,9 +231,9 @@ fn write_alone(nodes: &mut PrivateCluster, session: u8) -> Option<SocketAddr> {
         (is_ahead || status.role != "leader").then_some(is_ahead)
     });
     if is_ahead {
-        nodes.strike(first).unwrap();
+        nodes.send_kill(first).unwrap();
     }
-    others.iter().for_each(|addr| nodes.revive(*addr).unwrap());
+    others.iter().for_each(|addr| nodes.restart(*addr).unwrap());
     is_ahead.then_some(first)
 }
 
@@ -246,7 +246,7 @@ fn the_log_of_a_member_that_cut_off_its_end_has_the_digest_of_the_others() {
     let data = nodes.data(first).unwrap().to_owned();
     let others = nodes.addrs().into_iter().filter(|addr| *addr != first);
     trade(others.collect(), 9, 20);
-    nodes.revive(first).unwrap();
+    nodes.restart(first).unwrap();
     wait("it has what the others have", &mut || {
         let [own, other] = [first, leader(&nodes)].map(|addr| status(nodes.data(addr).unwrap()));
         own.zip(other).filter(|(own, other)| own.commit == other.last && own.durable == own.last)
@@ -295,7 +295,7 @@ fn a_session_keeps_its_stronger_rule_through_a_failover() {
     for id in 1..=200 {
         submit(&mut client, id);
         if id == 100 {
-            nodes.strike(client.address().unwrap()).unwrap();
+            nodes.send_kill(client.address().unwrap()).unwrap();
         }
         assert!(client.poll_until(WITHIN, &mut hear, |client| client.in_flight() == 0).unwrap());
     }
@@ -314,14 +314,14 @@ fn standbys_that_wait_for_a_restart_elect_the_old_primary_again() {
         let waits = "[cluster]\nlocal_failover = 'wait_for_restart(50000)'\nelection_ms = 600\n";
         let text = std::fs::read_to_string(&config).unwrap().replace("[cluster]\n", waits);
         std::fs::write(&config, text).unwrap();
-        nodes.revive(addr).unwrap();
+        nodes.restart(addr).unwrap();
     }
     trade(nodes.addrs(), 2, 20);
     let follows = |addr: &SocketAddr| status(nodes.data(*addr)?)?.leader;
     wait("all follow", &mut || nodes.addrs().iter().map(follows).collect::<Option<Vec<_>>>());
     let first = leader(&nodes);
-    nodes.strike(first).unwrap();
-    nodes.revive(first).unwrap();
+    nodes.send_kill(first).unwrap();
+    nodes.restart(first).unwrap();
     assert_eq!(leader(&nodes), first);
     assert_eq!(trade(nodes.addrs(), 3, 20).len(), 20);
 }

@@ -2,6 +2,7 @@
 
 use crate::gavel;
 use crate::venue::{GAVEL, Venue, WITHIN, fill_a_segment, trade, wait};
+use gavel_lab::Signal;
 use serde_json::Value;
 use std::fs::{self, File};
 use std::os::unix::net::UnixDatagram;
@@ -117,13 +118,13 @@ fn a_member_restarts_itself_with_its_cpus_after_an_upgrade_removed_its_binary() 
     fs::remove_dir_all(venue.path("nodes/node-3")).unwrap();
     fill_a_segment(addrs[0]);
     for (addr, data) in addrs.iter().zip(["nodes/node-1", "nodes/node-2"]) {
-        venue.snapshot(data, || cluster.signal(*addr, "USR1").unwrap());
+        venue.snapshot(data, || cluster.signal(*addr, Signal::USR1).unwrap());
     }
     addrs[..2].iter().for_each(|addr| cluster.suspend(*addr).unwrap());
-    cluster.revive(addrs[2]).unwrap();
+    cluster.restart(addrs[2]).unwrap();
     wait("it runs", || cluster.is_ready(addrs[2]).unwrap());
     fs::remove_file(venue.path("gavel")).unwrap();
-    addrs[..2].iter().for_each(|addr| cluster.signal(*addr, "CONT").unwrap());
+    addrs[..2].iter().for_each(|addr| cluster.signal(*addr, Signal::CONT).unwrap());
     wait("it serves again", || {
         recorded(&venue, "nodes/node-3", "serving") >= 2 && cluster.is_ready(addrs[2]).unwrap()
     });

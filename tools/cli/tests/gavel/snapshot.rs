@@ -2,12 +2,8 @@
 
 use crate::{gavel, gavel_json, place};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
-
-/// Longest wait for a node to do what it was asked.
-const WITHIN: Duration = Duration::from_secs(60);
 
 /// A directory with the log of a node that was killed, `log`, with a snapshot.
 fn left_behind() -> TempDir {
@@ -20,27 +16,14 @@ fn left_behind() -> TempDir {
     dir
 }
 
-/// Runs a node on `log` until there is a snapshot, which it is asked for, and kills it.
+/// Runs a node on `log` until there is a snapshot, and kills it.
 pub(crate) fn run_until_snapshot(dir: &Path, config: &str) {
-    let mut node = Command::new(env!("CARGO_BIN_EXE_gavel"))
-        .current_dir(dir)
-        .args(["node", "--quiet", "--listen", "127.0.0.1:0", "--ready-file", "ready"])
-        .args(["--config", config, "--data", "log"])
-        .spawn()
-        .unwrap();
-    let wait = |what: &str, is_so: &dyn Fn() -> bool| {
-        let began = Instant::now();
-        while !is_so() {
-            assert!(began.elapsed() < WITHIN, "{what}");
-            std::thread::park_timeout(Duration::from_millis(1));
-        }
-    };
-    wait("the node serves", &|| dir.join("ready").exists());
-    let asked = Command::new("kill").args(["-s", "USR1", &node.id().to_string()]).status();
-    assert!(asked.unwrap().success());
-    wait("the node writes a snapshot", &|| !snapshots(dir).is_empty());
-    node.kill().unwrap();
-    node.wait().unwrap();
+    let (node, began) = (crate::steer::Node::start(dir, config), Instant::now());
+    node.process.signal(gavel_lab::Signal::USR1).unwrap();
+    while snapshots(dir).is_empty() {
+        assert!(began.elapsed() < Duration::from_secs(60), "the node writes a snapshot");
+        gavel_lab::pause::pause(Duration::from_millis(1));
+    }
 }
 
 fn snapshots(dir: &Path) -> Vec<PathBuf> {

@@ -1,49 +1,29 @@
 //! `gavel steer` against real nodes: accepted requests, refused requests, and no node.
 
 use crate::{gavel, gavel_json, place};
+use gavel_lab::node::{PrivateNode, Setup};
 use serde_json::Value;
 use std::path::Path;
-use std::process::{Child, Command};
-use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
-/// Longest wait for a node to serve.
-const WITHIN: Duration = Duration::from_secs(60);
-
-/// A node on a port of its own, killed at the end.
+/// A private node with its log in `log`, and its order address as text.
 pub(crate) struct Node {
-    process: Child,
+    pub(crate) process: PrivateNode,
     pub(crate) addr: String,
 }
 
 impl Node {
     pub(crate) fn start(dir: &Path, config: &str) -> Self {
-        let process = Command::new(env!("CARGO_BIN_EXE_gavel"))
-            .current_dir(dir)
-            .args(["node", "--quiet", "--listen", "127.0.0.1:0", "--ready-file", "ready"])
-            .args(["--config", config, "--data", "log"])
-            .spawn()
-            .unwrap();
-        let mut node = Self { process, addr: String::new() };
-        let began = Instant::now();
-        while !node.addr.ends_with('\n') {
-            assert!(began.elapsed() < WITHIN, "the node serves");
-            std::thread::park_timeout(Duration::from_millis(1));
-            node.addr = std::fs::read_to_string(dir.join("ready")).unwrap_or_default();
-        }
-        node.addr = node.addr.trim().to_owned();
-        node
+        let (data, config) = (Some(dir.join("log")), Some(dir.join(config)));
+        // The configuration may name files relative to `dir`.
+        let prefix = vec!["env".into(), "-C".into(), dir.into()];
+        let setup = Setup { data, config, prefix, reuses_log: true, ..Setup::default() };
+        let process = PrivateNode::start_as(env!("CARGO_BIN_EXE_gavel").into(), &setup).unwrap();
+        Self { addr: process.addr().to_string(), process }
     }
 
     fn steer(&self, dir: &TempDir, request: &[&str]) -> (i32, Value) {
         gavel_json(dir.path(), &[&["steer", "--connect", &self.addr], request].concat())
-    }
-}
-
-impl Drop for Node {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
     }
 }
 

@@ -22,7 +22,7 @@ fn new_matching_rules_begin_by_command_once_every_member_has_them() {
     for (at, addr) in addrs.iter().enumerate() {
         std::fs::remove_dir_all(data(at)).unwrap();
         install(at, OLD);
-        nodes.revive(*addr).unwrap();
+        nodes.restart(*addr).unwrap();
     }
     let follows =
         |at| wait("it follows", &mut || status(&data(at)).filter(|it| it.leader.is_some()));
@@ -35,7 +35,7 @@ fn new_matching_rules_begin_by_command_once_every_member_has_them() {
                 refused(dir, "upgrade nodes", "node 3 does not answer, or lacks");
             }
             install(at, "");
-            nodes.revive(*addr).unwrap();
+            nodes.restart(*addr).unwrap();
             assert_eq!(follows(at).matching_rules, 1, "a new build changes no rule by itself");
         }
         assert_eq!(operate(dir, "upgrade nodes")["matching_rules"], 3);
@@ -45,6 +45,6 @@ fn new_matching_rules_begin_by_command_once_every_member_has_them() {
     assert_eq!(operate(dir, "upgrade nodes")["changed"], false);
     nodes.kill(addrs[0]).unwrap();
     install(0, OLD);
-    nodes.revive(addrs[0]).unwrap();
+    nodes.restart(addrs[0]).unwrap();
     assert!(wait("the old build refuses", &mut || nodes.ended().unwrap()).starts_with("node 1"));
 }

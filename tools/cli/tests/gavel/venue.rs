@@ -2,8 +2,8 @@
 //! tool that ignores the directory's configuration fails.
 
 use crate::{gavel_json, place};
-use gavel_cli::cluster::{ClusterSetup, PrivateCluster};
-use gavel_cli::private_node::{PrivateNode, Setup};
+use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
+use gavel_lab::node::{PrivateNode, Setup};
 use serde_json::Value;
 use std::io::{Seek, Write};
 use std::net::SocketAddr;

@@ -71,8 +71,14 @@ fn the_command_line_explains_itself() {
     let output = gavel(dir.path(), &["--help"]);
     assert_eq!(output.status.code(), Some(0));
     let help = String::from_utf8(output.stdout).unwrap();
-    for verb in ["replay", "cases", "demo", "storm", "journal", "snapshot", "steer"] {
-        assert!(help.contains(verb), "{help}");
+    let verbs = help.lines().skip_while(|line| *line != "Commands:").skip(1);
+    let verbs = verbs.take_while(|line| !line.is_empty()).count();
+    assert!((1..=12).contains(&verbs) && help.lines().count() <= 24, "{help}");
+    assert!(help.lines().all(|line| line.len() <= 80), "{help}");
+    for words in [&["node", "--help"][..], &["help", "node"]] {
+        let help = String::from_utf8(gavel(dir.path(), words).stdout).unwrap();
+        assert!(help.contains("postmortem"), "{help}");
     }
+    assert!(gavel(dir.path(), &["help", "replay-log"]).status.success());
     assert_eq!(gavel(dir.path(), &["fly"]).status.code(), Some(2));
 }

@@ -3,8 +3,8 @@
 use crate::members::{operate, while_trading};
 use crate::rule::{WITHIN, cluster, connect, leader, status, wait};
 use crate::{gavel, gavel_json, place};
-use gavel_cli::cluster::PrivateCluster;
 use gavel_client::{Client, Limit};
+use gavel_lab::cluster::PrivateCluster;
 use gavel_types::{ClOrdId, Price, Qty, Side, SymbolId, TimeInForce};
 use std::os::unix::fs::FileExt;
 
@@ -71,7 +71,7 @@ fn a_wrong_executor_is_repaired_in_place_on_standbys_and_on_the_primary() {
     let mut victims: Vec<_> = nodes.nodes().collect();
     victims.sort_by_cached_key(|node| node.1 == leader(&nodes));
     while_trading(nodes.addrs(), || {
-        for ((id, _, _, process), (words, finding)) in victims.into_iter().zip(faults) {
+        for ((id, _, process), (words, finding)) in victims.into_iter().zip(faults) {
             let Ok((memory, found)) = find_order(process) else {
                 return eprintln!("SKIPPED: a child's memory cannot be written");
             };
@@ -101,7 +101,7 @@ fn a_primary_with_corrupted_memory_is_voted_out_and_rebuilt() {
     assert!(digests.len() == 3 && digests.iter().all(|it| it["digest"] == digests[0]["digest"]));
 
     let primary = leader(&nodes);
-    let (id, _, _, process) = nodes.nodes().find(|node| node.1 == primary).unwrap();
+    let (id, _, process) = nodes.nodes().find(|node| node.1 == primary).unwrap();
     let Ok((memory, found)) = find_order(process) else {
         return eprintln!("SKIPPED: a child's memory cannot be written");
     };

@@ -49,7 +49,7 @@ and whether the case says that it depends on one. `--list` shows them all, `--wi
 ///
 /// # Errors
 /// If a file cannot be read, or is no file of cases.
-pub(crate) fn run(args: &CasesArgs) -> Result<Outcome> {
+pub fn run(args: &CasesArgs) -> Result<Outcome> {
     if args.list {
         if args.json {
             println!("{}", conventions::as_json());

@@ -6,10 +6,10 @@
 //! Limits: [`CALM`] of trading before each step.
 //! Not here: many failures, and their percentiles (drill.rs).
 
-use crate::cluster::control::status_of;
+use crate::cluster::status_of;
 use crate::cluster::{ClusterSetup, PrivateCluster};
+use crate::digest;
 use crate::drill::{Flow, Kill, Times, trial};
-use crate::journal;
 use crate::load::Fleet;
 use crate::outcome::Outcome;
 use anyhow::{Context, Result};
@@ -39,7 +39,7 @@ pub struct ClusterDemoArgs {
 /// If the cluster or the sessions failed.
 pub(super) fn run(args: &ClusterDemoArgs) -> Result<Outcome> {
     let settings = Settings::embedded();
-    let dir = crate::private_node::scratch_dir()?;
+    let dir = gavel_lab::node::scratch_dir()?;
     let place = Some(dir.path().to_owned());
     let setup = ClusterSetup { nodes: 3, ack: args.ack.clone(), dir: place, config: None };
     let mut cluster = PrivateCluster::start(&setup)?;
@@ -79,7 +79,7 @@ pub(super) fn run(args: &ClusterDemoArgs) -> Result<Outcome> {
     let mut digests = Vec::new();
     for (id, addr) in nodes {
         let data = cluster.data(addr).context("a node has a directory")?;
-        let digest = journal::digest(data, &settings)?.book_digest;
+        let digest = digest::digest(data, &settings)?.book_digest;
         println!("book, node {id}  {digest}");
         digests.push(digest);
     }

@@ -1,14 +1,13 @@
 //! `gavel directory bench`: a closed loop, as in etcd's own benchmark. Each client has one request
 //! under way, and clients share connections.
 
-use super::Connection;
 use crate::outcome::Outcome;
 use anyhow::{Result, anyhow, ensure};
 use gavel_directory::protocol::GetRequest;
 use gavel_directory_client::etcd::{PutRequest, RangeRequest};
 use gavel_directory_client::{Bytes, Call, ClientError, Config, Directory, Reply};
 use hdrhistogram::Histogram;
-use serde_json::json;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
@@ -30,7 +29,7 @@ enum Workload {
 }
 
 #[derive(Debug, clap::Args)]
-pub(crate) struct BenchArgs {
+pub struct BenchArgs {
     workload: Workload,
     /// Requests under way.
     #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u16).range(1..))]
@@ -48,8 +47,6 @@ pub(crate) struct BenchArgs {
     /// Size of each value.
     #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u32).range(..=1 << 20))]
     value_bytes: u32,
-    #[command(flatten)]
-    pub(super) connection: Connection,
 }
 
 /// Makes the calls, many at a time.
@@ -70,14 +67,15 @@ struct Tally {
     failed: u64,
 }
 
-pub(super) fn run(args: &BenchArgs) -> Result<Outcome> {
+/// Returns the figures, and whether every request succeeded.
+pub fn run(args: &BenchArgs, config: &Config) -> Result<(Value, Outcome)> {
     ensure!(args.connections <= args.clients, "--connections is more than --clients");
     let value = vec![b'v'; args.value_bytes as usize];
     let first = PutRequest::new("", value);
     let put = |n| PutRequest { key: Bytes::new(format!("/bench/{n:08}")), ..first.clone() };
-    let (puts, config) = (Vec::from_iter((0..args.keys).map(put)), args.connection.config()?);
-    pipeline(&mut args.connection.client()?, puts.iter().cloned().map(Call::Put))?;
-    let (began, puts, config) = (Instant::now(), &puts, &config);
+    let puts = Vec::from_iter((0..args.keys).map(put));
+    pipeline(&mut Directory::new(config.clone()), puts.iter().cloned().map(Call::Put))?;
+    let (began, puts) = (Instant::now(), &puts);
     let tallies: Vec<_> = std::thread::scope(|threads| {
         let spawn = |at| threads.spawn(move || drive(args, config.clone(), at, puts));
         let running: Vec<_> = (0..args.connections.into()).map(spawn).collect();
@@ -90,7 +88,7 @@ pub(super) fn run(args: &BenchArgs) -> Result<Outcome> {
     let latency_us: Histogram<u64> = tallies.iter().map(|it| it.latency_us.clone()).sum();
     let failed: u64 = tallies.iter().map(|it| it.failed).sum();
     let keys = latency_us.len() as usize * if args.workload == Workload::Batch { BATCH } else { 1 };
-    args.connection.print_fields(&json!({
+    let figures = json!({
         "requests": latency_us.len(),
         "failed": failed,
         "keys_per_s": (keys as f64 / elapsed_s) as u64,
@@ -98,8 +96,8 @@ pub(super) fn run(args: &BenchArgs) -> Result<Outcome> {
         "p99_us": latency_us.value_at_quantile(0.99),
         "max_us": latency_us.max(),
         "longest_gap_us": tallies.iter().map(|it| it.gap.as_micros() as u64).max(),
-    }));
-    Ok(Outcome::agrees_if(failed == 0))
+    });
+    Ok((figures, Outcome::agrees_if(failed == 0)))
 }
 
 /// Runs the clients of connection number `at`.

@@ -1,7 +1,6 @@
 //! `gavel directory scale`: many watchers, leases or keys, while a bystander writes and reads.
 //! Its keys are under /scale/.
 
-use super::Connection;
 use super::bench::pipeline;
 use crate::outcome::Outcome;
 use crate::pause::pause;
@@ -9,7 +8,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use gavel_directory_client::etcd::{
     DeleteRequest, GrantRequest, PutRequest, RangeRequest, WatchCreate,
 };
-use gavel_directory_client::{Call, Directory};
+use gavel_directory_client::{Api, Call, Config, Directory};
 use hdrhistogram::Histogram;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -18,7 +17,7 @@ use std::time::{Duration, Instant};
 /// Writes that every watcher must see.
 const EVENTS: u32 = 100;
 /// Longest wait for the next event.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 enum Subject {
@@ -31,17 +30,17 @@ enum Subject {
 }
 
 #[derive(Debug, clap::Args)]
-pub(crate) struct ScaleArgs {
+pub struct ScaleArgs {
     subject: Subject,
     #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     count: u32,
-    #[command(flatten)]
-    pub(super) connection: Connection,
 }
 
-pub(super) fn run(args: &ScaleArgs) -> Result<Outcome> {
-    ensure!(!args.connection.etcd, "this check needs the binary protocol: leave out --etcd");
-    let (mut directory, mut bystander) = (args.connection.client()?, args.connection.client()?);
+/// Returns the figures, and whether every event, lease or key was as expected.
+pub fn run(args: &ScaleArgs, config: &Config) -> Result<(Value, Outcome)> {
+    ensure!(config.api != Api::Etcd, "this check needs the binary protocol: leave out --etcd");
+    let (mut directory, mut bystander) =
+        (Directory::new(config.clone()), Directory::new(config.clone()));
     directory.delete(DeleteRequest::prefix("/scale/"))?;
     let (subject, count) = (args.subject, args.count);
     let check = std::thread::spawn(move || match subject {
@@ -60,8 +59,8 @@ pub(super) fn run(args: &ScaleArgs) -> Result<Outcome> {
     let mut found = check.join().map_err(|_| anyhow!("the check panicked"))??;
     found["bystander_us"] =
         json!({"p99": latency_us.value_at_quantile(0.99), "max": latency_us.max()});
-    args.connection.print_fields(&found);
-    Ok(Outcome::agrees_if(found["wrong"] == 0))
+    let outcome = Outcome::agrees_if(found["wrong"] == 0);
+    Ok((found, outcome))
 }
 
 fn put(number: u32, lease: i64) -> Call {
@@ -76,7 +75,7 @@ fn watchers(directory: &mut Directory, count: u32) -> Result<Value> {
     let (began, mut events, mut wrong) = (Instant::now(), 0, 0);
     pipeline(directory, (0..EVENTS).map(|_| put(0, 0)))?;
     while events < u64::from(count) * u64::from(EVENTS) {
-        let response = directory.next_events(PATIENCE).context("events are missing")?;
+        let response = directory.next_events(TIMEOUT).context("events are missing")?;
         let version = seen.get_mut(&response.watch_id).context("an unknown watcher")?;
         for event in response.events {
             *version += 1;
@@ -103,7 +102,7 @@ fn leases(directory: &mut Directory, count: u32) -> Result<Value> {
     pipeline(directory, calls).with_context(|| format!("granting all leases within {lead:?}"))?;
     let (mut ended, mut early) = (0, 0);
     while ended < count as usize {
-        let events = directory.next_events(lead + PATIENCE).context("leases do not end")?.events;
+        let events = directory.next_events(lead + TIMEOUT).context("leases do not end")?.events;
         ended += events.len();
         early += if Instant::now() < moment { events.len() } else { 0 };
     }

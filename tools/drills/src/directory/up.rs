@@ -1,11 +1,13 @@
 //! `gavel directory up`: a directory on this machine, with groups for shards if asked.
 
-use super::private::{DirectorySetup, PrivateDirectory, is_new};
-use super::{QuotaArgs, joined, stop_flag};
+use super::QuotaArgs;
 use crate::outcome::Outcome;
-use crate::pause::pause;
-use anyhow::{Context, Result, ensure};
+use crate::pause::{pause, stop_flag};
+use crate::session::joined;
+use crate::up::write_ready_file;
+use anyhow::{Result, ensure};
 use gavel_directory_client::{Config, Directory};
+use gavel_lab::directory::{DirectorySetup, PrivateDirectory, is_new};
 use std::fmt::Write;
 use std::net::{SocketAddr, TcpListener};
 use std::os::unix::process::ExitStatusExt;
@@ -14,7 +16,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 #[derive(Debug, clap::Args)]
-pub(crate) struct UpArgs {
+pub struct UpArgs {
     /// Number of nodes.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=7))]
     nodes: u8,
@@ -49,7 +51,7 @@ fn usual_addresses(nodes: u8) -> Vec<SocketAddr> {
 
 /// The directory, and then its groups.
 fn start(args: &UpArgs, dir: &Path) -> Result<Vec<PrivateDirectory>> {
-    let binary = std::env::current_exe().context("cannot find the path of this executable")?;
+    let binary = gavel_lab::node::own_binary()?;
     let mut setup = DirectorySetup { nodes: args.nodes, dir: dir.into(), ..Default::default() };
     let QuotaArgs { quota_mib, history_mib } = args.quota;
     setup.flags.extend(quota_mib.map(|mib| format!("--quota-mib={mib}")));
@@ -74,11 +76,11 @@ fn start(args: &UpArgs, dir: &Path) -> Result<Vec<PrivateDirectory>> {
     Ok(all)
 }
 
-pub(super) fn run(args: &UpArgs) -> Result<Outcome> {
+pub fn run(args: &UpArgs) -> Result<Outcome> {
     let is_over = stop_flag()?;
     let forget = || args.ready_file.iter().for_each(|path| drop(std::fs::remove_file(path)));
     forget();
-    let scratch = crate::private_node::scratch_dir()?;
+    let scratch = gavel_lab::node::scratch_dir()?;
     let mut all = start(args, args.dir.as_deref().unwrap_or(scratch.path()))?;
     print!("{}", describe(&all));
     println!("The directory runs. Ctrl-C stops it. Next, from another terminal:");
@@ -91,10 +93,7 @@ pub(super) fn run(args: &UpArgs) -> Result<Outcome> {
     while !is_over.load(Ordering::Acquire) && watched.is_ok() {
         let lines = describe(&all);
         if let Some(path) = args.ready_file.as_ref().filter(|_| lines != published) {
-            let half = path.with_extension("half");
-            std::fs::write(&half, &lines)
-                .and_then(|()| std::fs::rename(&half, path))
-                .with_context(|| format!("the ready file {} cannot be written", path.display()))?;
+            write_ready_file(path, &lines)?;
             published = lines;
         }
         watched = all.iter_mut().try_for_each(|it| look_after(it, args.no_restart));
@@ -124,7 +123,7 @@ fn look_after(directory: &mut PrivateDirectory, no_restart: bool) -> Result<()> 
     for node in &mut directory.nodes {
         let (at, Some(status)) = (node.addr(), node.ended()?) else { continue };
         ensure!(status.signal().is_some() || status.success(), "the node on {at} ended: {status}");
-        node.bury()?;
+        node.wait()?;
         if no_restart || status.success() {
             let (data, config) = (node.data(), node.data().with_extension("toml"));
             println!("The node on {at} has ended ({status}). To start it again:");

@@ -13,11 +13,14 @@
 
 use super::flow::{Flow, Times};
 use crate::cluster::PrivateCluster;
-use crate::cluster::control::{hand_over, status_of};
+use crate::cluster::status_of;
 use crate::hosts::Net;
 use crate::pause::pause;
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use gavel_lab::Signal;
+use gavel_node::control::{Answer, Request, ask};
 use std::net::{SocketAddr, TcpStream};
+use std::path::Path;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -71,7 +74,7 @@ pub(crate) fn trial(
             noticed = Some(failed.elapsed());
         }
         if is_paused && failed.elapsed() > AWAY {
-            cluster.signal(primary, "CONT")?;
+            cluster.signal(primary, Signal::CONT)?;
             is_paused = false;
         }
         if let Some(at) = first {
@@ -86,14 +89,14 @@ pub(crate) fn trial(
         flow.go_on_for(AWAY.saturating_sub(failed.elapsed()))?;
     }
     match kill {
-        Kill::Pause if is_paused => cluster.signal(primary, "CONT")?,
-        Kill::Partition => cluster.mend(primary)?,
+        Kill::Pause if is_paused => cluster.signal(primary, Signal::CONT)?,
+        Kill::Partition => cluster.reconnect(primary)?,
         Kill::Crash | Kill::Host => {
             times.refused.extend(refused.and_then(|thread| thread.join().ok().flatten()));
             if kill == Kill::Host {
-                cluster.strike(primary)?;
+                cluster.send_kill(primary)?;
             }
-            cluster.revive(primary)?;
+            cluster.restart(primary)?;
             while !cluster.is_ready(primary)? {
                 flow.turn(failed)?;
             }
@@ -143,7 +146,7 @@ fn fail(
     let failed = Instant::now();
     match kill {
         Kill::Crash => {
-            cluster.strike(primary)?;
+            cluster.send_kill(primary)?;
             let refused = std::thread::spawn(move || until_refused(primary, failed));
             return Ok((failed, Some(refused)));
         }
@@ -164,7 +167,7 @@ fn transfer(
 ) -> Result<()> {
     let data = cluster.data(primary).context("a node has a directory")?.to_owned();
     flow.listen();
-    let handover = std::thread::spawn(move || hand_over(&data, None));
+    let handover = std::thread::spawn(move || hand_over(&data));
     let asked = Instant::now();
     while !handover.is_finished() {
         flow.turn(asked)?;
@@ -176,6 +179,19 @@ fn transfer(
     }
     times.outages.push(flow.gap);
     times.noticed.push(Duration::ZERO);
+    Ok(())
+}
+
+/// Asks the primary with this data directory to hand over, and waits until it follows another node.
+fn hand_over(data: &Path) -> Result<()> {
+    if let Answer::Refused(why) = ask(data, Request::Transfer(None))? {
+        bail!("{why}");
+    }
+    let began = Instant::now();
+    while !status_of(data).is_some_and(|it| it.role == "follower" && it.leader.is_some()) {
+        ensure!(began.elapsed() < OUTAGE_MAX, "no other node leads after {OUTAGE_MAX:?}");
+        pause(Duration::from_micros(200));
+    }
     Ok(())
 }
 

@@ -9,13 +9,13 @@ mod traders;
 
 use super::Spread;
 use crate::cluster::{ClusterSetup, PrivateCluster};
-use crate::directory::{DirectorySetup, PrivateDirectory};
 use crate::outcome::Outcome;
 use crate::pause::pause;
-use crate::private_node::scratch_dir;
 use crate::progress;
 use anyhow::{Context, Result, ensure};
 use gavel_directory_client::{Config, Directory};
+use gavel_lab::directory::{DirectorySetup, PrivateDirectory};
+use gavel_lab::node::scratch_dir;
 use gavel_node::control::{Answer, Request, ask};
 use gavel_types::SymbolId;
 use serde_json::{Value, json};
@@ -30,7 +30,7 @@ use traders::Traders;
 const SYMBOL: SymbolId = SymbolId(1);
 const NAMES: [&str; 2] = ["east", "west"];
 const NODES: u8 = 3;
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 /// Freeze, export, import, release, open, map.
 const STEPS: u32 = 6;
 /// Requests that are answered between two moves, at least.
@@ -99,7 +99,7 @@ pub(super) fn run(args: &MoveDrillArgs) -> Result<Outcome> {
 fn until(what: &str, mut holds: impl FnMut() -> bool) -> Result<()> {
     let began = Instant::now();
     while !holds() {
-        ensure!(began.elapsed() < PATIENCE, "timed out waiting for {what}");
+        ensure!(began.elapsed() < TIMEOUT, "timed out waiting for {what}");
         pause(Duration::from_millis(5));
     }
     Ok(())
@@ -131,7 +131,7 @@ impl Venue {
         };
         let nodes = PrivateDirectory::start(&std::env::current_exe()?, &setup)?;
         let (mut config, mut clusters) = (Config::new(nodes.endpoints()), Vec::new());
-        config.timeout = PATIENCE;
+        config.timeout = TIMEOUT;
         let (mut directory, at) = (Directory::new(config.clone()), config.endpoints[0]);
         for name in NAMES {
             let file = dir.join(format!("{name}.toml"));
@@ -178,16 +178,16 @@ impl Venue {
                 // The step and the kill race.
                 drop(mover.stdin.take());
                 pause(Duration::from_millis(u64::from(nth % 7)));
-                self.clusters[at].strike(primary)?;
+                self.clusters[at].send_kill(primary)?;
                 self.faults.primaries_killed += 1;
                 self.await_mover(mover)?;
-                self.clusters[at].revive(primary)?;
+                self.clusters[at].restart(primary)?;
                 // On a loaded host a start may give up waiting for the killed process's writes.
                 until("a restart", || {
                     let cluster = &mut self.clusters[at];
                     cluster
                         .is_ready(primary)
-                        .or_else(|_| cluster.revive(primary).map(|()| false))
+                        .or_else(|_| cluster.restart(primary).map(|()| false))
                         .unwrap_or(false)
                 })
             }
@@ -205,7 +205,7 @@ impl Venue {
 
     /// With `stop_at`, returns when the mover waits before that step.
     fn spawn_mover(&self, to: usize, stop_at: Option<u32>) -> Result<Child> {
-        let (at, ms) = (self.config.endpoints[0], PATIENCE.as_millis());
+        let (at, ms) = (self.config.endpoints[0], TIMEOUT.as_millis());
         let mut command = Command::new(std::env::current_exe()?);
         command.args(format!("directory symbols move {SYMBOL} {} --json", NAMES[to]).split(' '));
         command.args(format!("--endpoints {at} --timeout-ms {ms} --freeze-ms-max {ms}").split(' '));

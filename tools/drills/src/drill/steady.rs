@@ -7,7 +7,7 @@
 
 use super::{ClusterArgs, Flow, fault};
 use crate::cluster::PrivateCluster;
-use crate::cluster::control::status_of;
+use crate::cluster::status_of;
 use crate::outcome::Outcome;
 use crate::progress;
 use anyhow::{Context, Result};

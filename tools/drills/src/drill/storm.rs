@@ -91,7 +91,12 @@ pub(super) fn run(args: &StormArgs) -> Result<Outcome> {
     std::fs::write(&config, CONFIG)?;
     let (dir, config) = (Some(disks.dir().to_owned()), Some(config));
     let setup = ClusterSetup { nodes: args.nodes, ack: "quorum".into(), dir, config };
-    let cluster = PrivateCluster::start_on(&setup, Some(hosts), CLUSTER_KEYS)?;
+    let cluster = PrivateCluster::start_with(
+        &gavel_lab::node::own_binary()?,
+        &setup,
+        Some(hosts),
+        CLUSTER_KEYS,
+    )?;
     let (addrs, readers) = (cluster.addrs(), readers::start(&cluster)?);
     let kinds = if args.faults.is_empty() { Fault::value_variants() } else { &args.faults };
     let mut storm = Storm::new(cluster, args.seed);

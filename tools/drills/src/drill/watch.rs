@@ -7,7 +7,7 @@
 //! Limits: memory for the messages of the run; times are accurate to [`POLL_INTERVAL`].
 
 use super::SESSIONS;
-use crate::load::{Fleet, ledger::Sent};
+use crate::load::{Fleet, Sent};
 use crate::outcome::Outcome;
 use crate::pause::pause;
 use crate::session;

@@ -6,13 +6,13 @@
 //! Not here: judging (judge.rs), lines (script.rs), how files were saved (`text`).
 
 mod judge;
-mod nodes;
 mod refusal;
 mod script;
 mod venue;
 
 pub use judge::Tally;
 
+use crate::cluster::{ClusterSetup, NODES, PrivateCluster};
 use crate::outcome::{self, Broken, Outcome};
 use crate::progress;
 use crate::session;
@@ -23,7 +23,6 @@ use gavel_types::SymbolId;
 use gavel_types::limits::MD_DEPTH_MAX;
 use indicatif::ProgressBar;
 use judge::Judge;
-use nodes::Nodes;
 use script::{BookFile, Contents, Line, Script};
 use serde::Serialize;
 use std::net::SocketAddr;
@@ -32,7 +31,7 @@ use std::time::{Duration, Instant};
 use tempfile::NamedTempFile;
 
 /// Longest time without any progress.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Lines between two looks at the clock and the bar.
 const BAR_EVERY: u64 = 4_096;
@@ -166,7 +165,7 @@ pub fn replay(args: &ReplayArgs) -> Result<(ReplayReport, Tally)> {
     run.establish()?;
     if let Some(node) = &args.connect {
         ensure!(
-            venue::has_no_orders(&mut run.client, SymbolId(args.symbol), PATIENCE)?,
+            venue::has_no_orders(&mut run.client, SymbolId(args.symbol), TIMEOUT)?,
             "symbol {} at {node} has orders already, and a day begins with an empty book: name \
              another symbol (--symbol), or cancel them",
             args.symbol
@@ -207,10 +206,27 @@ impl Day {
     }
 }
 
+fn start_nodes(args: &ReplayArgs, config: Option<PathBuf>) -> Result<PrivateCluster> {
+    let (nodes, ack) = (args.nodes, args.ack.as_deref());
+    ensure!(
+        nodes != 1 || matches!(ack, None | Some("local")),
+        "--ack {}: one node knows only the rule local; add --nodes 3",
+        ack.unwrap_or_default()
+    );
+    let (least, most) = (NODES.start(), NODES.end());
+    ensure!(
+        NODES.contains(&nodes),
+        "--nodes {nodes}: a private cluster has {least} to {most} nodes"
+    );
+    let ack = ack.unwrap_or("quorum").to_owned();
+    let setup = ClusterSetup { nodes, ack, dir: args.data.clone(), config };
+    PrivateCluster::start_venue(&gavel_lab::node::own_binary()?, &setup, None, "")
+}
+
 /// A replay under way.
 struct Run<'a> {
     args: &'a ReplayArgs,
-    nodes: Option<Nodes>,
+    nodes: Option<PrivateCluster>,
     /// The private node reads it again at every start.
     _config: Option<NamedTempFile>,
     client: Client,
@@ -243,7 +259,7 @@ impl<'a> Run<'a> {
         let config = args.config.as_deref().map(venue::configuration).transpose()?;
         let nodes = match &args.connect {
             Some(_) => None,
-            None => Some(Nodes::start(args, config.as_ref().map(|file| file.path().to_owned()))?),
+            None => Some(start_nodes(args, config.as_ref().map(|file| file.path().to_owned()))?),
         };
         let addrs = match (&args.connect, &nodes) {
             (Some(text), _) => session::resolve(text)?,
@@ -287,10 +303,10 @@ impl<'a> Run<'a> {
     fn establish(&mut self) -> Result<()> {
         let established = self
             .client
-            .poll_until(PATIENCE, &mut |_| {}, |client| client.is_established())
+            .poll_until(TIMEOUT, &mut |_| {}, |client| client.is_established())
             .map_err(outcome::judge)
             .context("no session with the node")?;
-        ensure!(established, "no session with the node within {PATIENCE:?}");
+        ensure!(established, "no session with the node within {TIMEOUT:?}");
         Ok(())
     }
 
@@ -375,7 +391,7 @@ impl<'a> Run<'a> {
         if self.poll()? > 0 || self.judge.tally().reports > reports {
             self.heard = Instant::now();
         }
-        ensure!(self.heard.elapsed() < PATIENCE, "nothing was received for {PATIENCE:?}");
+        ensure!(self.heard.elapsed() < TIMEOUT, "nothing was received for {TIMEOUT:?}");
         Ok(())
     }
 
@@ -393,6 +409,11 @@ impl<'a> Run<'a> {
             self.outages.kills += 1;
             self.outages.since = Some(Instant::now());
             nodes.kill(primary)?;
+            // In a cluster the primary stays down, and another node takes over.
+            if self.args.nodes == 1 {
+                nodes.restart(primary)?;
+                nodes.node(primary)?.wait_ready()?;
+            }
         }
         Ok(())
     }

@@ -64,26 +64,26 @@ struct Before {
 
 /// What was counted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Counts {
+pub struct Counts {
     /// Messages that were answered.
-    pub(crate) answered: u64,
+    pub answered: u64,
     /// Orders that were accepted.
-    pub(crate) accepted: u64,
+    pub accepted: u64,
     /// Trades as aggressor: every trade of the venue is counted by one session.
-    pub(crate) trades: u64,
-    pub(crate) reports: u64,
+    pub trades: u64,
+    pub reports: u64,
     /// Reports that contradict what was received before.
-    pub(crate) faults: u64,
+    pub faults: u64,
     /// Gaps in the numbers, and reports that the engine had no more.
-    pub(crate) gaps: u64,
+    pub gaps: u64,
     /// Reports or answers that came twice.
-    pub(crate) duplicates: u64,
+    pub duplicates: u64,
     /// Acknowledged orders that the engine does not know.
-    pub(crate) missing: u64,
+    pub missing: u64,
     /// Acknowledged messages that a rollback named.
-    pub(crate) rolled_back: u64,
+    pub rolled_back: u64,
     /// Acknowledged messages that a rollback took back and did not name.
-    pub(crate) unnamed_rollbacks: u64,
+    pub unnamed_rollbacks: u64,
 }
 
 /// See the module.

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 impl Fleet {
     /// Submits a query for the top of a book, as of `intended`; false if no session has room.
-    pub(crate) fn submit_query(&mut self, symbol: SymbolId, intended: Instant) -> Result<bool> {
+    pub fn submit_query(&mut self, symbol: SymbolId, intended: Instant) -> Result<bool> {
         let Some(desk) = self.desks.iter_mut().find(|desk| desk.client.room() > 0) else {
             return Ok(false);
         };
@@ -16,14 +16,14 @@ impl Fleet {
     }
 
     /// True if the venue answers a query for `symbol` with a book.
-    pub(crate) fn has_book(&mut self, symbol: SymbolId) -> Result<bool> {
+    pub fn has_book(&mut self, symbol: SymbolId) -> Result<bool> {
         self.submit_query(symbol, Instant::now())?;
         self.settle(&mut |_, _| {})?;
         Ok(self.desks.iter().any(|desk| desk.ledger.book.is_some()))
     }
 
     /// Ends the sessions for good, so that the venue frees their places.
-    pub(crate) fn leave(mut self) -> Result<()> {
+    pub fn leave(mut self) -> Result<()> {
         self.desks.iter_mut().for_each(|desk| desk.client.finish());
         self.until(&mut |_, _| {}, |fleet| {
             fleet.desks.iter().all(|desk| desk.client.is_finished())
@@ -33,7 +33,7 @@ impl Fleet {
     }
 
     /// Cancels all live orders. The sessions must be settled.
-    pub(crate) fn cancel_all(&mut self) -> Result<()> {
+    pub fn cancel_all(&mut self) -> Result<()> {
         for at in 0..self.desks.len() {
             for (name, live) in self.desks[at].ledger.live().clone() {
                 self.until(&mut |_, _| {}, |fleet| fleet.desks[at].client.room() > 0)?;

@@ -5,14 +5,14 @@
 //! Limits: [`IN_FLIGHT_MAX`] messages in flight a session.
 //! Not here: starting and killing nodes (demo.rs and storm.rs).
 
-pub(crate) mod ledger;
+mod ledger;
 mod live;
 mod model;
 mod random;
 mod recorded;
 mod trader;
 
-pub use ledger::Sent;
+pub use ledger::{Counts, Sent};
 pub use random::Random;
 pub use recorded::recorded_times;
 pub use trader::Mix;
@@ -26,7 +26,7 @@ use gavel_client::{Client, ClientConfig, Event};
 use gavel_contract::{OrderMachine, Plan};
 use gavel_types::limits::MD_DEPTH_MAX;
 use gavel_types::{Price, Qty, SessionUuid, Side, SymbolId};
-use ledger::{Book, Counts, Ledger};
+use ledger::{Book, Ledger};
 use sha2::Digest;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -34,13 +34,13 @@ use std::time::{Duration, Instant};
 use trader::{Market, Trader};
 
 /// Most messages in flight of one session.
-pub(crate) const IN_FLIGHT_MAX: usize = 256;
+pub const IN_FLIGHT_MAX: usize = 256;
 
 /// Pause while nothing happens: several sockets are polled, so none of them is waited for.
-pub(crate) const REST: Duration = Duration::from_micros(50);
+pub const REST: Duration = Duration::from_micros(50);
 
 /// Longest time that anything may take.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// One trading session.
 struct Desk {
@@ -56,9 +56,9 @@ pub struct Fleet {
     market: Market,
     /// Whose turn it is.
     turn: usize,
-    pub(crate) resent: u64,
+    pub resent: u64,
     /// The rule allows that acknowledged orders are rolled back; else that ends the run.
-    pub(crate) may_roll_back: bool,
+    pub may_roll_back: bool,
 }
 
 /// What the sessions of a [`Fleet`] send.
@@ -74,29 +74,24 @@ pub struct Shape {
 }
 
 /// What a run came to.
-pub(crate) struct Findings {
-    pub(crate) counts: Counts,
-    pub(crate) faults: Vec<String>,
+pub struct Findings {
+    pub counts: Counts,
+    pub faults: Vec<String>,
     /// Sessions whose report stream is not that of the uninterrupted run.
-    pub(crate) streams_bad: u64,
+    pub streams_bad: u64,
     /// The book digest of the uninterrupted run.
-    pub(crate) expected_digest: u64,
+    pub expected_digest: u64,
     /// sha256 over all sessions' report streams.
-    pub(crate) reports_digest: String,
+    pub reports_digest: String,
 }
 
 impl Fleet {
-    pub(crate) fn new(
-        plan: &Plan,
-        addrs: Vec<SocketAddr>,
-        sessions: usize,
-        seed: u64,
-    ) -> Result<Self> {
+    pub fn new(plan: &Plan, addrs: Vec<SocketAddr>, sessions: usize, seed: u64) -> Result<Self> {
         Self::with_key(plan, addrs, sessions, seed, None)
     }
 
     /// The same, for a venue that requires a key.
-    pub(crate) fn with_key(
+    pub fn with_key(
         plan: &Plan,
         addrs: Vec<SocketAddr>,
         sessions: usize,
@@ -203,11 +198,11 @@ impl Fleet {
     }
 
     /// How often the sessions asked another node, since theirs owed them an answer.
-    pub(crate) fn asked_elsewhere(&self) -> u64 {
+    pub fn asked_elsewhere(&self) -> u64 {
         self.desks.iter().map(|desk| desk.client.probes().asked).sum()
     }
 
-    pub(crate) fn is_established(&self) -> bool {
+    pub fn is_established(&self) -> bool {
         self.desks.iter().all(|desk| desk.client.is_established())
     }
 
@@ -254,7 +249,7 @@ impl Fleet {
             if self.poll(answered)? == 0 {
                 pause(REST);
             }
-            ensure!(start.elapsed() < PATIENCE, "the node did not answer within {PATIENCE:?}");
+            ensure!(start.elapsed() < TIMEOUT, "the node did not answer within {TIMEOUT:?}");
         }
         Ok(())
     }
@@ -265,7 +260,7 @@ impl Fleet {
     }
 
     /// Waits until everything is answered.
-    pub(crate) fn settle(&mut self, answered: &mut impl FnMut(&Sent, Instant)) -> Result<()> {
+    pub fn settle(&mut self, answered: &mut impl FnMut(&Sent, Instant)) -> Result<()> {
         self.until(answered, |fleet| fleet.is_established() && fleet.waiting() == 0)?;
         // A fence: trades that follow an answer have arrived when a later answer has.
         for at in 0..self.desks.len() {
@@ -279,7 +274,7 @@ impl Fleet {
 
     /// Asks for every book, and compares it with what the sessions' own reports add up to. Returns
     /// how many were compared, and differences in words. The sessions must be settled.
-    pub(crate) fn compare_books(&mut self) -> Result<(u64, Vec<String>)> {
+    pub fn compare_books(&mut self) -> Result<(u64, Vec<String>)> {
         let symbols: Vec<SymbolId> = self.market.symbols().collect();
         let mut different = Vec::new();
         for symbol in &symbols {
@@ -313,7 +308,7 @@ impl Fleet {
         Book { symbol, bids: top(&mut bids.iter().rev()), asks: top(&mut asks.iter()) }
     }
 
-    pub(crate) fn counts(&self) -> Counts {
+    pub fn counts(&self) -> Counts {
         let mut sum = Counts::default();
         for desk in &self.desks {
             let one = desk.ledger.counts();
@@ -332,7 +327,7 @@ impl Fleet {
     }
 
     /// Ends the sessions, and compares them with the uninterrupted run.
-    pub(crate) fn finish(self, plan: &Plan) -> Findings {
+    pub fn finish(self, plan: &Plan) -> Findings {
         self.finish_with(plan, gavel_book::Book::new(&plan.book))
     }
 

@@ -103,6 +103,8 @@ const ROOMS: &[Room] = &[
     room("tools/client", Layer::Tool, ANYTHING),
     room("tools/directory-client", Layer::Tool, ANYTHING),
     room("tools/cli", Layer::Tool, ANYTHING),
+    room("tools/lab", Layer::Tool, ANYTHING),
+    room("tools/drills", Layer::Tool, ANYTHING),
     room("tools/load", Layer::Tool, ANYTHING),
     room("benches/matching", Layer::Tool, ANYTHING),
     room("benches", Layer::Tool, ANYTHING),

@@ -9,9 +9,12 @@ use super::documents::{block_lines, resolved, spans};
 use super::manual::is_page;
 use super::{File, Finding, Tree};
 
-/// Each program, and the folder that defines its command line.
-const PROGRAMS: &[(&str, &str)] =
-    &[("gavel", "tools/cli/src/"), ("gaveld", "engine/node/src/"), ("gavel-tune", "tuning/src/")];
+/// Each program, and the folders that define its command line.
+const PROGRAMS: &[(&str, &[&str])] = &[
+    ("gavel", &["tools/cli/src/", "tools/drills/src/"]),
+    ("gaveld", &["engine/node/src/"]),
+    ("gavel-tune", &["tuning/src/"]),
+];
 
 /// Arguments that clap adds to every program.
 const BUILT_IN: &[&str] = &["help", "--help", "--version"];
@@ -71,7 +74,7 @@ fn missing_test(tree: &Tree, code: &str) -> Option<String> {
 fn missing_argument(tree: &Tree, code: &str) -> Option<String> {
     let mut words = code.trim_start_matches("$ ").trim_start_matches("sudo ").split_whitespace();
     let first = words.next()?;
-    let (program, folder) = PROGRAMS.iter().find(|(program, _)| *program == first)?;
+    let (program, folders) = PROGRAMS.iter().find(|(program, _)| *program == first)?;
     let mut arguments = words.take_while(|word| !SEPARATORS.contains(word)).enumerate();
     let (_, word) = arguments.find(|&(at, word)| {
         if BUILT_IN.contains(&word) || !word.chars().all(|c| c.is_ascii_lowercase() || c == '-') {
@@ -80,11 +83,12 @@ fn missing_argument(tree: &Tree, code: &str) -> Option<String> {
         let definitions = match word.strip_prefix("--") {
             Some(flag) => vec![format!(" {}: ", flag.replace('-', "_")), format!("= \"{flag}\"")],
             None if at == 0 && !word.starts_with('-') => {
-                ["(", ",", " {"].map(|end| format!("    {}{end}", variant(word))).into()
+                let variants = ["(", ",", " {"].map(|end| format!("    {}{end}", variant(word)));
+                variants.into_iter().chain([format!("    (\"{word}\", ")]).collect()
             }
             None => return false,
         };
-        !has_any(tree, folder, &definitions)
+        !folders.iter().any(|folder| has_any(tree, folder, &definitions))
     })?;
     Some(format!("`{program} {word}`"))
 }

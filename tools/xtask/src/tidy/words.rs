@@ -28,7 +28,7 @@ const NAMING: &[&str] = &["fn", "struct", "enum", "union", "trait", "mod", "type
 /// Files that may put a thread to sleep, each with its reason.
 const SLEEPERS: &[(&str, &str)] = &[
     ("engine/io/examples/durable_modes.rs", "a nap is one of the idle strategies that it measures"),
-    ("tools/cli/src/pause.rs", "the pause of a driver that polls; its head says where and why"),
+    ("tools/lab/src/pause.rs", "the pause of a driver that polls; its head says where and why"),
     ("engine/io/src/files.rs", "a bound on speed, if the operator set one; nothing to wait on"),
     (
         "engine/io/tests/transports/conformance.rs",

@@ -1,6 +1,6 @@
 //! The clients of `gavel drill move`, and what each sent and received.
 
-use super::{PATIENCE, SYMBOL};
+use super::{SYMBOL, TIMEOUT};
 use crate::load::Random;
 use crate::pause::pause;
 use crate::session::new_uuid;
@@ -93,7 +93,7 @@ impl Traders {
             it.router.unanswered() == 0 && it.router.route(SYMBOL).is_some_and(|it| it.0 == cluster)
         };
         while !self.all.iter().all(is_done) {
-            ensure!(began.elapsed() < PATIENCE, "requests are not answered");
+            ensure!(began.elapsed() < TIMEOUT, "requests are not answered");
             self.all.iter_mut().try_for_each(Trader::poll)?;
             pause(POLL);
         }

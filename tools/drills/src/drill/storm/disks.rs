@@ -24,7 +24,7 @@ pub(super) struct Disks {
 
 impl Disks {
     pub(super) fn mount(nodes: u8) -> Result<Self> {
-        let mut disks = Self { mounted: Vec::new(), dir: crate::private_node::scratch_dir()? };
+        let mut disks = Self { mounted: Vec::new(), dir: gavel_lab::node::scratch_dir()? };
         for node in 1..=nodes {
             let data = disks.dir().join(format!("node-{node}"));
             run(MOUNT, &data).context(

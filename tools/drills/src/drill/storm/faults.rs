@@ -6,13 +6,14 @@
 
 use super::{Timeline, disks};
 use crate::cluster::PrivateCluster;
-use crate::cluster::control::status_of;
+use crate::cluster::status_of;
 use crate::drill::fault::is_whole;
 use crate::hosts::Net;
 use crate::load::Random;
 use crate::pause::pause;
 use anyhow::{Context, Result, bail, ensure};
 use clap::ValueEnum;
+use gavel_lab::Signal;
 use gavel_node::control::Status;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -138,17 +139,17 @@ impl Storm {
         match fault {
             Fault::Kill | Fault::KillAll => {
                 let victims = if fault == Fault::Kill { vec![addr] } else { self.cluster.addrs() };
-                victims.iter().try_for_each(|addr| self.cluster.strike(*addr))?;
+                victims.iter().try_for_each(|addr| self.cluster.send_kill(*addr))?;
                 self.endure(hit)?;
                 victims.iter().try_for_each(|addr| self.restart(*addr))
             }
             Fault::Pause => {
-                self.cluster.signal(addr, "STOP")?;
-                self.endure(hit).and(self.cluster.signal(addr, "CONT"))
+                self.cluster.signal(addr, Signal::STOP)?;
+                self.endure(hit).and(self.cluster.signal(addr, Signal::CONT))
             }
             Fault::Isolate => {
                 self.cluster.cut(addr, &[Net::Peers])?;
-                self.endure(hit).and(self.cluster.mend(addr))
+                self.endure(hit).and(self.cluster.reconnect(addr))
             }
             Fault::Partial | Fault::OneWay => self.drop_packets(hit),
             // The restart ends the minute in which the node would decline to lead.
@@ -159,8 +160,8 @@ impl Storm {
                 self.endure(hit).and(disks::make_room(data))
             }
             Fault::FailingDisk => {
-                let node = self.cluster.nodes().find(|node| node.1 == addr).context("a node")?;
-                let limit = ["--fsize=4096".into(), format!("--pid={}", node.3)];
+                let process = self.cluster.process(addr).context("a node")?;
+                let limit = ["--fsize=4096".into(), format!("--pid={process}")];
                 ensure!(Command::new("prlimit").args(limit).status()?.success(), "prlimit failed");
                 self.endure(hit).and_then(|()| self.restart(addr))
             }
@@ -191,15 +192,15 @@ impl Storm {
     }
 
     fn replace_disk(&mut self, hit: &Hit) -> Result<()> {
-        let (node, orders, peers, _) =
-            self.cluster.nodes().find(|node| node.1 == hit.addr).context("a node")?;
+        let (node, orders) = (self.cluster.host(hit.addr)?.1, hit.addr);
+        let peers = self.cluster.peer_addr(orders).context("a member")?;
         if hit.fault == Fault::Rejoin {
             self.operate("remove", &node.to_string())?;
         }
         self.cluster.kill(hit.addr)?;
         self.endure(hit)?;
         disks::erase(&hit.data)?;
-        self.cluster.revive(hit.addr)?;
+        self.cluster.restart(hit.addr)?;
         if hit.fault == Fault::Rejoin {
             self.operate("add", &format!("{node} --address {peers} --orders {orders}"))?;
         }
@@ -217,9 +218,9 @@ impl Storm {
         let mut leads = hit.is_primary;
         while began.elapsed() < if leads && is_grey { GREY_MAX } else { lasts } {
             if hit.fault == Fault::Starved {
-                self.cluster.signal(hit.addr, "STOP")?;
+                self.cluster.signal(hit.addr, Signal::STOP)?;
                 pause(STARVED);
-                self.cluster.signal(hit.addr, "CONT")?;
+                self.cluster.signal(hit.addr, Signal::CONT)?;
             } else if hit.fault == Fault::FullDisk {
                 // Old snapshots and segments make room.
                 disks::fill(&hit.data)?;
@@ -238,7 +239,7 @@ impl Storm {
 
     fn restart(&mut self, addr: SocketAddr) -> Result<()> {
         self.cluster.kill(addr)?;
-        self.cluster.revive(addr)
+        self.cluster.restart(addr)
     }
 
     fn status(&self, addr: SocketAddr) -> Option<Status> {

@@ -1,0 +1,134 @@
+//! `gavel venue`: symbols, sessions, orders, limits and kill switches of a running venue.
+
+use super::args::{ChangeArgs, Connection, LimitArgs, OrderEntryArgs, ReadArgs, ScopedArgs};
+use super::client::Node;
+use super::{Answer, call, post, print, read, send};
+use crate::outcome::Outcome;
+use crate::steer::{self, SteerArgs};
+use anyhow::Result;
+use gavel_admin::client::encode;
+use serde_json::json;
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum VenueVerb {
+    /// List the symbols with their phases and live orders.
+    Symbols(Connection),
+    /// Show the best price levels of a symbol, from any node.
+    Book {
+        /// Its name or id.
+        symbol: String,
+        /// Price levels of each side.
+        #[arg(long, default_value_t = 10)]
+        depth: u8,
+        #[command(flatten)]
+        read: ReadArgs,
+    },
+    /// Show how an order stands or how it ended, from any node.
+    Order {
+        /// The slot or UUID of its session.
+        session: String,
+        /// Its ClOrdID.
+        cl_ord_id: u64,
+        #[command(flatten)]
+        read: ReadArgs,
+    },
+    /// List the sessions.
+    Sessions(ReadArgs),
+    /// Close a session's connection.
+    Disconnect {
+        /// Its slot or UUID.
+        session: String,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+    /// Show or change risk limits. Limits that are not named stay; 0 removes one.
+    Limits {
+        /// An account's number or a session's UUID; without it, all limits are listed.
+        #[arg(value_name = "ACCOUNT|SESSION")]
+        party: Option<String>,
+        #[command(flatten)]
+        limits: LimitArgs,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+    /// Reject new orders and replaces; cancels still work.
+    StopOrders(OrderEntryArgs),
+    /// Accept new orders again.
+    StartOrders(OrderEntryArgs),
+    /// Activate, release or list kill switches.
+    #[command(subcommand)]
+    KillSwitch(KillVerb),
+    /// Cancel live orders without blocking new ones.
+    MassCancel(ScopedArgs),
+    /// Administer the venue through the order port: symbols, phases, price bands, risk limits,
+    /// kill switches.
+    Steer(SteerArgs),
+}
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum KillVerb {
+    /// Cancel the live orders in scope, and reject new ones until the switch is released.
+    On(ScopedArgs),
+    /// Release a kill switch.
+    Off(ScopedArgs),
+    /// List the active kill switches.
+    List(Connection),
+}
+
+pub(crate) fn run(verb: &VenueVerb) -> Result<Outcome> {
+    use VenueVerb as V;
+    match verb {
+        V::Symbols(connection) => read(connection, "symbols", print::symbols),
+        V::Book { symbol, depth, read: ReadArgs { stale, connection } } => {
+            let path = format!("book/{}?depth={depth}&stale={stale}", encode(symbol));
+            read(connection, &path, print::book)
+        }
+        V::Order { session, cl_ord_id, read: ReadArgs { stale, connection } } => {
+            let query = format!("cl_ord_id={cl_ord_id}&stale={stale}");
+            read(connection, &format!("session/{}/order?{query}", encode(session)), print::order)
+        }
+        V::Sessions(ReadArgs { stale, connection }) => {
+            read(connection, &format!("sessions?stale={stale}"), print::sessions)
+        }
+        V::Disconnect { session, change } => {
+            post(change, &format!("session/{}/disconnect", encode(session)), json!({}))
+        }
+        V::Limits { party: None, change, .. } => read(&change.connection, "limits", print::limits),
+        V::Limits { party: Some(party), limits, change } => {
+            call(&change.connection, |node| party_limits(node, party, limits, change))
+        }
+        V::StopOrders(args) => post(&args.change, "stop_accepting_orders", json!(args.scope())),
+        V::StartOrders(args) => post(&args.change, "start_accepting_orders", json!(args.scope())),
+        V::KillSwitch(KillVerb::On(args)) => post(&args.change, "kill_switch", json!(args.scope())),
+        V::KillSwitch(KillVerb::Off(args)) => {
+            send(&args.change, "DELETE /admin/kill_switch", json!(args.scope()))
+        }
+        V::KillSwitch(KillVerb::List(connection)) => {
+            read(connection, "kill_switch", print::kill_switches)
+        }
+        V::MassCancel(args) => post(&args.change, "mass_cancel", json!(args.scope())),
+        V::Steer(args) => steer::run(args),
+    }
+}
+
+/// Shows the limits of an account or a session, or changes the named ones unless another user
+/// has changed any since they were read.
+fn party_limits(
+    node: &Node,
+    party: &str,
+    named: &LimitArgs,
+    change: &ChangeArgs,
+) -> Result<Answer> {
+    let path = format!("limits/{}", encode(party));
+    let mut current = node.read(&path)?;
+    let mut named: serde_json::Map<_, _> = serde_json::from_value(json!(named))?;
+    named.retain(|_, value| !value.is_null());
+    if named.is_empty() {
+        return Ok((current, |member| print::limits(&json!({ "members": [member] }))));
+    }
+    for (name, value) in named {
+        current["limits"][name] = value;
+    }
+    let (request, version) = (format!("PUT /admin/{path}"), current["version"].as_str());
+    Ok((node.change(&request, &current["limits"], change, version)?, print::applied))
+}

@@ -1,0 +1,30 @@
+//! `gavel data journal digest`: prints the digests of the state at the end of a stopped node's log.
+
+use super::DigestArgs;
+use crate::outcome::Outcome;
+use anyhow::Result;
+use gavel_lab::digest::digest;
+use gavel_node::stored;
+
+pub(super) fn run(args: &DigestArgs) -> Result<Outcome> {
+    let digest = digest(&args.dir, &stored::configuration(&args.dir, args.config.as_deref())?.1)?;
+    if args.json {
+        println!("{}", serde_json::to_string(&digest)?);
+        return Ok(Outcome::Agrees);
+    }
+    println!("book digest  {}", digest.book_digest);
+    println!("node digest  {}", digest.node_digest);
+    println!(
+        "last record  index {}, term {}",
+        digest.last_index,
+        gavel_types::Term(digest.last_term)
+    );
+    println!("log          {} blocks, {} sessions", digest.blocks, digest.sessions);
+    if let Some(cut) = &digest.cut {
+        println!("cut          {cut}");
+    }
+    if digest.undecided > 0 {
+        println!("undecided    the last {} records may still be cut off", digest.undecided);
+    }
+    Ok(Outcome::Agrees)
+}

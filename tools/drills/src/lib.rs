@@ -1,0 +1,18 @@
+//! The verbs of `gavel` that test and measure: demonstrations, drills, replay and matching cases,
+//! and local clusters to try things on.
+//!
+//! Inputs -> outputs: a verb's arguments -> a report on standard output, and an outcome.
+//! Invariants: only what a client received is judged; with `--json` the report is one line.
+//! Limits: a replay's memory follows what is in flight and live, not the length of its script.
+//! Not here: starting nodes and generating orders (gavel-lab), the tree of verbs (gavel-cli).
+#![forbid(unsafe_code)]
+
+pub mod cases;
+pub mod demo;
+pub mod directory;
+pub mod drill;
+pub mod replay;
+mod storm;
+pub mod up;
+
+use gavel_lab::{cluster, digest, hosts, load, outcome, pause, progress, session};

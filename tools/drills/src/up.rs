@@ -1,0 +1,101 @@
+//! `gavel cluster up`: a cluster on loopback, until Ctrl-C. A node that is killed is restarted.
+
+use crate::outcome::Outcome;
+use crate::pause::{pause, stop_flag};
+use anyhow::{Context, Result};
+use gavel_contract::{BadCopyRule, CopyRule};
+use gavel_lab::cluster::{ClusterSetup, NODES, PrivateCluster};
+use std::fmt::Write;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+/// Arguments of `gavel cluster up`.
+#[derive(Clone, Debug, clap::Args)]
+pub struct UpArgs {
+    /// Number of nodes.
+    #[arg(long, default_value_t = 3,
+          value_parser = clap::value_parser!(u8)
+              .range(*NODES.start() as i64..=*NODES.end() as i64))]
+    pub nodes: u8,
+    /// Acknowledgement rule: quorum, held, local, or node counts as in durable=2,held=3. A rule
+    /// recorded in an existing log takes precedence.
+    #[arg(long, default_value = "quorum", value_name = "RULE", value_parser = rule_name)]
+    pub ack: String,
+    /// Directory for the nodes' data; existing data is reused. By default a temporary directory.
+    #[arg(long, value_name = "DIR")]
+    pub dir: Option<PathBuf>,
+    /// The nodes' configuration file, without a [cluster] section.
+    #[arg(long, value_name = "FILE")]
+    pub config: Option<PathBuf>,
+    /// Once all nodes run, write a line for each to this file.
+    #[arg(long, value_name = "FILE")]
+    pub ready_file: Option<PathBuf>,
+}
+
+/// Parses an acknowledgement rule, and returns its canonical spelling.
+fn rule_name(text: &str) -> Result<String, BadCopyRule> {
+    text.parse().map(|rule: CopyRule| rule.to_string())
+}
+
+pub fn run(args: &UpArgs) -> Result<Outcome> {
+    let is_over = stop_flag()?;
+    if let Some(path) = &args.ready_file {
+        // A ready file from an earlier run would be mistaken for this one.
+        let _ = std::fs::remove_file(path);
+    }
+    let UpArgs { nodes, ack, dir, config, .. } = args.clone();
+    let mut cluster = PrivateCluster::start(&ClusterSetup { nodes, ack, dir, config })?;
+    for (id, orders, process) in cluster.nodes() {
+        let admin = admin_url(&cluster, orders)?;
+        println!("node {id}  orders on {orders}  status page {admin}  process {process}");
+    }
+    let first = cluster.addrs()[0];
+    println!("{nodes} nodes run; one of them leads, and the others follow it. Ctrl-C stops them.");
+    println!("Next, from another terminal:");
+    println!("  gavel trade --connect {first}");
+    println!("  gavel cluster status {}", cluster.dir().display());
+    println!("Kill one of the processes (kill -9), and the others go on.");
+    if let Some(path) = &args.ready_file {
+        publish(path, &cluster)?;
+    }
+    while !is_over.load(Ordering::Acquire) {
+        pause(Duration::from_millis(20));
+        if let Some(what) = cluster.bring_back()? {
+            println!("{what}");
+            if let Some(path) = &args.ready_file {
+                publish(path, &cluster)?;
+            }
+        }
+    }
+    println!("Stopping.");
+    if let Some(path) = &args.ready_file {
+        let _ = std::fs::remove_file(path);
+    }
+    cluster.stop()?;
+    Ok(Outcome::Agrees)
+}
+
+fn publish(path: &Path, cluster: &PrivateCluster) -> Result<()> {
+    let mut lines = String::new();
+    for (id, orders, process) in cluster.nodes() {
+        let url = admin_url(cluster, orders)?;
+        let admin = url.rsplit('/').next().unwrap_or_default();
+        let _ = writeln!(lines, "id={id} order={orders} admin={admin} pid={process}");
+    }
+    write_ready_file(path, &lines)
+}
+
+/// Writes the file by a rename, so that a reader never sees a part of it.
+pub(crate) fn write_ready_file(path: &Path, lines: &str) -> Result<()> {
+    let half = path.with_extension("half");
+    std::fs::write(&half, lines)
+        .and_then(|()| std::fs::rename(&half, path))
+        .with_context(|| format!("the ready file {} cannot be written", path.display()))
+}
+
+fn admin_url(cluster: &PrivateCluster, orders: std::net::SocketAddr) -> Result<String> {
+    let file = cluster.data(orders).context("no such node")?.join(gavel_admin::URL_FILE);
+    let url = std::fs::read_to_string(&file).with_context(|| file.display().to_string())?;
+    Ok(url.trim().into())
+}

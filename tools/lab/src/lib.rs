@@ -1,0 +1,23 @@
+//! The laboratory: private nodes, clusters and hosts, generated order flow, and its checks. It also
+//! holds what all command-line tools share: exit statuses, progress bars and addresses.
+//!
+//! Inputs -> outputs: a setup -> child processes on real TCP and a real disk; a seed -> orders,
+//! their latencies, and the differences between their reports and a reference run.
+//! Invariants: no child process outlives its parent; only what a client received is judged.
+//! Not here: scenarios and their reports (gavel-drills, gavel-load, gavel-benches).
+#![forbid(unsafe_code)]
+
+pub mod cluster;
+pub mod digest;
+pub mod directory;
+pub mod hosts;
+pub mod load;
+pub mod node;
+pub mod outcome;
+pub mod pause;
+mod program;
+pub mod progress;
+pub mod session;
+
+pub use program::{end_with_parent, run_as_node};
+pub use rustix::process::Signal;
