@@ -1,9 +1,9 @@
 //! Replays a stopped node's log, and computes digests of the final state.
 //!
 //! Inputs -> outputs: a log directory and the configuration that it was written under -> digests.
-//! Invariants: the log is locked while it is read, and nothing of it is changed but leftovers of a
-//! start that died half-way, as the node itself would.
-//! Limits: memory of one machine, as configured.
+//! Invariants: the log is locked while it is read. Nothing is changed, except that leftovers of an
+//! interrupted start are removed, as a node would.
+//! Limits: memory for one state machine, as configured.
 //! Not here: repair.
 
 use crate::progress;
@@ -24,7 +24,7 @@ use serde::Serialize;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-/// Where a log ends.
+/// The state at the end of a log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct LogDigest {
     /// Digest of all live orders, equal for two runs of the same commands (16 hex digits).
@@ -35,14 +35,14 @@ pub struct LogDigest {
     pub last_index: u64,
     /// Term of the last record.
     pub last_term: u64,
-    /// Blocks read, seals among them: of the log behind the snapshot, if there is one.
+    /// Blocks read after the snapshot, if there is one, including seals.
     pub blocks: u64,
     /// Sessions ever negotiated.
     pub sessions: u64,
-    /// What was cut off the end, in words; it was never acknowledged.
+    /// A description of the torn tail that recovery discards; it was never acknowledged.
     pub cut: Option<String>,
-    /// Of a cluster's member: records at the end that the log does not say to be committed. They
-    /// are in the digests.
+    /// On a cluster member: records at the end of the log that are not known to be committed. The
+    /// digests include them.
     pub undecided: u64,
 }
 
@@ -73,12 +73,12 @@ fn empty(settings: &Settings) -> Sessioned<Book> {
     Sessioned::new(&settings.plan.session, Book::new(&settings.plan.book))
 }
 
-/// Restores the newest snapshot in `dir` that is good, and replays the log behind it.
+/// Restores the newest valid snapshot in `dir`, and replays the log after it.
 ///
 /// # Errors
-/// If there is none, a node is using it, or recovery refuses it.
+/// If `dir` holds no log, a node is using it, or recovery refuses it.
 pub fn digest(dir: &Path, settings: &Settings) -> Result<LogDigest> {
-    // Opening a directory that is not there would make one.
+    // Opening a directory that does not exist would create it.
     ensure!(dir.join("meta").is_file(), "{} is not a node's data directory", dir.display());
     // Only the owner can take the lock; root reads a service's directory without it.
     let owner = |path: &Path| path.metadata().map(|found| found.uid()).ok();
@@ -108,7 +108,7 @@ pub fn digest(dir: &Path, settings: &Settings) -> Result<LogDigest> {
         bar.inc(1);
         if differs.is_none() {
             let admitted = given.admit(record, &mut machine);
-            // A log that does not say its limits is digested under those given.
+            // An older log that does not record its limits is replayed under the configured ones.
             differs = admitted.err().filter(|_| says_limits(record)).map(|why| (record.stamp, why));
         }
         if differs.is_none() {
@@ -143,12 +143,12 @@ pub fn digest(dir: &Path, settings: &Settings) -> Result<LogDigest> {
         blocks: recovered.blocks,
         sessions: machine.sessions().len() as u64,
         cut: recovered.cut.map(|cut| cut.to_string()),
-        // A node that is alone decides all by itself.
+        // On a single node every durable record is committed.
         undecided: if alone::is_member(dir) { undecided } else { 0 },
     })
 }
 
-/// A digest as it is printed everywhere.
+/// Formats a digest as 16 hex digits.
 pub fn show(digest: u64) -> String {
     format!("{digest:016x}")
 }

@@ -1,6 +1,7 @@
 //! A private directory: child nodes on this machine.
 //!
-//! Invariants: no process outlives it; a folder keeps its addresses from one run to the next.
+//! Invariants: no process outlives its [`PrivateDirectory`]; a folder keeps its addresses from one
+//! run to the next.
 
 use crate::cluster::{addresses, make_key, section, status_of};
 use crate::node::{PrivateNode, READY_MAX, Setup};
@@ -15,7 +16,7 @@ use std::time::{Duration, Instant};
 #[derive(Clone, Debug, Default)]
 pub struct DirectorySetup {
     pub nodes: u8,
-    /// For all nodes' files; existing data is reused.
+    /// The folder for all nodes' files; existing data is reused.
     pub dir: PathBuf,
     /// The client addresses of the first nodes; others get free ports.
     pub listen: Vec<SocketAddr>,
@@ -27,7 +28,7 @@ pub struct DirectorySetup {
 
 #[derive(Debug)]
 pub struct PrivateDirectory {
-    /// By id, from 1.
+    /// The nodes, in the order of their ids.
     pub nodes: Vec<PrivateNode>,
 }
 
@@ -68,7 +69,7 @@ impl PrivateDirectory {
                 Err(ClientError::Refused(Error::UserEmpty | Error::TlsRequired)) => {}
                 read => drop(read?),
             }
-            // Until then, the loss of one node could stop a new cluster.
+            // Until all nodes vote, the loss of one node could stop a new cluster.
             let began = Instant::now();
             while is_founding && voters(node) < nodes.len() {
                 ensure!(began.elapsed() < READY_MAX, "not all nodes have become voters");

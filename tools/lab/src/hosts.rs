@@ -1,17 +1,17 @@
 //! Hosts for the nodes of a private cluster: network namespaces on this machine, whose links can be
-//! cut without a sign of it at either end.
+//! cut without either end noticing.
 //!
 //! ```text
 //! clients --- "orders" (a bridge) --- one link to each host
 //!             "peers"  (a bridge) --- one link to each host
 //! ```
 //!
-//! Inputs -> outputs: how many -> addresses, what starts a process there, links that are cut and
-//! mended.
+//! Inputs -> outputs: a number of hosts -> their addresses, command prefixes, and links to cut and
+//! reconnect.
 //! Invariants: this machine's own network is left alone: the bridges are in a namespace as well,
 //! which the whole process moves to first ([`move_in`]). Everything vanishes with the processes.
 //! Limits: Linux, with `ip`, `bridge`, `unshare` and `nsenter`; without root, user namespaces.
-//! Not here: the nodes (cluster/private.rs).
+//! Not here: the nodes (cluster.rs).
 
 mod xdp;
 
@@ -22,10 +22,10 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 
-/// Set for a process that has moved in.
+/// Set for a process that already runs in its own namespaces.
 const INSIDE: &str = "GAVEL_HOSTS";
 
-/// What it takes, and the packages that have it.
+/// The required programs, and the Debian packages that provide them.
 const TOOLS: [(&str, &str); 4] = [
     ("ip", "iproute2"),
     ("bridge", "iproute2"),
@@ -33,19 +33,19 @@ const TOOLS: [(&str, &str); 4] = [
     ("nsenter", "util-linux"),
 ];
 
-/// What a host's link leads to.
+/// The two networks to which each host is linked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Net {
-    /// Clients.
+    /// The network of clients.
     Orders,
-    /// The other nodes.
+    /// The network between nodes.
     Peers,
 }
 
 impl Net {
     pub const ALL: [Self; 2] = [Self::Orders, Self::Peers];
 
-    /// Of the bridge, and of each host's end of its link.
+    /// The name of the bridge, and of the interface inside each host.
     fn name(self) -> &'static str {
         match self {
             Self::Orders => "orders",
@@ -97,7 +97,7 @@ pub fn move_in() -> Result<()> {
     Err(command.exec()).context("`unshare` cannot be run")
 }
 
-/// See the module.
+/// A set of network namespaces, joined by two bridges.
 #[derive(Debug)]
 pub struct Hosts {
     /// A process in each namespace, which keeps it while no node runs there.
@@ -108,10 +108,10 @@ pub struct Hosts {
 }
 
 impl Hosts {
-    /// Makes them, and their networks.
+    /// Creates `count` hosts and their networks.
     ///
     /// # Errors
-    /// If the system refuses, with what `ip` said about it on standard error.
+    /// If `ip` fails; its message is on standard error.
     pub fn new(count: u8) -> Result<Self> {
         ensure!(std::env::var_os(INSIDE).is_some(), "hosts are made in a namespace of their own");
         let mut hosts = Self { keepers: Vec::new(), uses_xdp: false, loaders: Vec::new() };
@@ -142,20 +142,20 @@ impl Hosts {
         Ok(hosts)
     }
 
-    /// Where each host's node is found by the other nodes, and by clients.
+    /// The peer address and the order address of each host's node.
     pub fn addresses(&self) -> Vec<(SocketAddr, SocketAddr)> {
         let at = |net: Net, host, port| SocketAddr::from((net.address(host), port));
         let hosts = 1..=self.keepers.len() as u8;
         hosts.map(|host| (at(Net::Peers, host, 9_020), at(Net::Orders, host, 9_010))).collect()
     }
 
-    /// The beginning of a command line that runs on a host; hosts count from 1.
+    /// The command prefix that runs a program on a host; hosts count from 1.
     pub fn entrance(&self, host: u8) -> Vec<OsString> {
         let process = self.keepers[usize::from(host) - 1].id();
         vec!["nsenter".into(), format!("--net=/proc/{process}/ns/net").into(), "--".into()]
     }
 
-    /// Runs the program that its further arguments name on a host.
+    /// A command that runs on a host. The caller adds the program and its arguments.
     pub fn command(&self, host: u8) -> Command {
         let entrance = self.entrance(host);
         let mut command = Command::new(&entrance[0]);
@@ -163,8 +163,8 @@ impl Hosts {
         command
     }
 
-    /// From now on a host drops the packets of other nodes that match this nftables expression;
-    /// without one, none.
+    /// Makes a host drop the packets from other nodes that match this nftables expression. None
+    /// removes the rule.
     ///
     /// # Errors
     /// If the system refuses.
@@ -178,7 +178,7 @@ impl Hosts {
         Ok(())
     }
 
-    /// From now on nothing comes through these links of a host, in either direction.
+    /// Blocks these links of a host in both directions.
     ///
     /// # Errors
     /// If the system refuses.
@@ -207,7 +207,7 @@ impl Drop for Hosts {
         }
         let _ = batch(Command::new("ip").arg("-force").stderr(Stdio::null()), &links);
         for keeper in self.loaders.iter_mut().map(|loader| &mut loader.0).chain(&mut self.keepers) {
-            // It may have exited already.
+            // The process may have exited already.
             let _ = keeper.kill();
             let _ = keeper.wait();
         }
@@ -229,19 +229,19 @@ fn keeper() -> Result<Child> {
     let (Some(said), Some(heard)) = (&mut keeper.stdin, &mut keeper.stdout) else {
         unreachable!("both were asked for");
     };
-    // What comes back says that the namespace is there.
+    // The echo from `cat` shows that the namespace exists.
     let answers = said.write_all(b"\n").and_then(|()| heard.read_exact(&mut [0]));
     answers.context("no network namespace was made for a node")?;
     Ok(keeper)
 }
 
-/// Has a tool of iproute2 carry out these lines, all or an error.
+/// Runs these lines with `ip -batch` or `bridge -batch`, and fails if any line fails.
 fn batch(tool: &mut Command, lines: &str) -> Result<()> {
     tool.args(["-batch", "-"]).stdin(Stdio::piped()).stdout(Stdio::null());
     let mut running = tool.spawn().with_context(|| format!("{tool:?} cannot be run"))?;
     let mut input = running.stdin.take().context("its input was asked for")?;
     let written = input.write_all(lines.as_bytes());
-    // It carries on until its input ends.
+    // The tool runs until its input is closed.
     drop(input);
     let status = running.wait().with_context(|| format!("{tool:?} cannot be waited for"))?;
     written.with_context(|| format!("{tool:?} does not read"))?;

@@ -1,10 +1,11 @@
-//! Commands of a case as records of a log.
+//! Converts a case's commands to log records.
 //!
-//! Inputs -> outputs: commands, and the orders that live -> records, stamped.
+//! Inputs -> outputs: commands, and the live orders -> stamped records.
 //! Invariants: a case's account is both a session and an account of the machine; an id is a
 //! ClOrdID. A request for a live id is sent on its owner's session, because a case's ids are
 //! venue-wide and ClOrdIDs are per session.
-//! Limits: what a case can say and the machine cannot stands at the functions below.
+//! Limits: where the case format can express more than the machine, the function that converts it
+//! says what it sends instead.
 //! Not here: reports (events.rs).
 
 mod steering;
@@ -18,23 +19,20 @@ use gavel_types::{
 };
 use std::collections::HashMap;
 
-/// The one symbol.
+/// The only symbol of a case.
 pub(super) const SYMBOL: SymbolId = SymbolId(1);
-/// Lowest price of it.
 pub(super) const PRICE_MIN: Price = Price(1);
-/// Highest price of it.
 pub(super) const PRICE_MAX: Price = Price(i64::MAX - 1);
 
 /// The session that sends administrative requests.
 const STEERING: SessionSlot = SessionSlot(0);
 
-/// One live order.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Live {
     pub(super) session: SessionSlot,
     pub(super) side: Side,
     pub(super) time_in_force: TimeInForce,
-    /// A stop order stays one until it triggers.
+    /// A stop order keeps its type until it triggers.
     pub(super) ord_type: OrdType,
     pub(super) open: u64,
     pub(super) filled: u64,
@@ -46,22 +44,22 @@ impl Live {
     }
 }
 
-/// What the adapter knows of the orders, from what it asked for and the reports.
+/// The state of a case's orders, tracked from its commands and their reports.
 #[derive(Debug)]
 pub(super) struct Adapter {
-    /// The symbol as it is.
+    /// The symbol's current definition.
     pub(super) spec: SymbolSpec,
-    /// What the last command would make of it.
+    /// The definition that the last command asks for, until the machine answers.
     pub(super) defining: Option<SymbolSpec>,
-    /// Account of each session, from slot 1 on.
+    /// The account of each session, from slot 1 on.
     accounts: Vec<u32>,
     pub(super) live: HashMap<u64, Live>,
-    /// The order that the last command would enter.
+    /// The order that the last command enters, until the machine answers.
     pub(super) entering: Option<Live>,
     stamp: Stamp,
 }
 
-/// How the machine is to name an order, and what it is.
+/// The session that sends a request, and the order that it refers to.
 struct Named {
     session: SessionSlot,
     order: Live,
@@ -74,13 +72,13 @@ impl Adapter {
         Self { spec, defining: None, accounts, live, entering: None, stamp }
     }
 
-    /// The symbol trades from here on.
+    /// The record that opens the symbol for continuous trading.
     pub(super) fn opening(&mut self) -> LogRecord {
         let command = steering::phase(TradingPhase::Continuous, None);
         self.stamped(command)
     }
 
-    /// The record that a command becomes.
+    /// Converts one command.
     pub(super) fn record(&mut self, asked: &Asked) -> LogRecord {
         (self.entering, self.defining) = (None, None);
         let command = match *asked {
@@ -97,8 +95,8 @@ impl Adapter {
             }
             Asked::Replace { id, qty, price, account } => {
                 let named = self.named(id, account);
-                // The case counts what is open, FIX what has filled too. Nothing, or less, is a
-                // replace to what has filled.
+                // A case gives the open quantity, and FIX the total including fills. An open
+                // quantity of zero or less becomes a replace to the filled quantity.
                 let qty = named.order.filled + quantity(qty).0;
                 replace(id, &named, qty, price, 0)
             }
@@ -148,8 +146,9 @@ impl Adapter {
         Command::new_order(session, SeqNo(0), &order)
     }
 
-    /// To a case, what never rests has nothing to show, and what never waits no time to end at. One
-    /// that is too late is sent as one that waits: it is refused as late.
+    /// Drops attributes that a case ignores: the display quantity of an order that never rests, and
+    /// its expiry. If the expiry has already passed, the order is sent as a resting one, so that
+    /// the machine rejects it as expired.
     fn without_what_means_nothing(&self, new: &NewCase) -> NewCase {
         let mut new = new.clone();
         let is_immediate = matches!(new.tif, CaseTif::Ioc | CaseTif::Fok);
@@ -167,8 +166,8 @@ impl Adapter {
         new
     }
 
-    /// A budget of 0 is none to the machine, so the smallest is 1: what a buy of 1 at a price of 1
-    /// costs, which the case would refuse.
+    /// The machine reads a budget of 0 as no budget, so 0 is sent as 1. This differs from the case
+    /// format only for a buy of quantity 1 at price 1.
     fn budget(&mut self, id: u64, of: CaseSide, qty: i64, budget: i64, account: u32) -> Command {
         let session = self.sender(id, account);
         let (side, ord_type, time_in_force) = (side(of), OrdType::Market, TimeInForce::Fok);
@@ -223,7 +222,7 @@ impl Adapter {
         Command::reduce(session, SeqNo(0), &reduce)
     }
 
-    /// What is not said stays. A total of less than nothing is nothing.
+    /// Omitted attributes stay unchanged. A negative total is sent as 0.
     fn amend(&mut self, amend: &AmendCase) -> Command {
         let named = self.named(amend.id, amend.account);
         let flags = if amend.is_requeued { exec_inst::REQUEUE } else { 0 };
@@ -287,7 +286,7 @@ impl Adapter {
     }
 }
 
-/// Less than nothing is nothing.
+/// Converts a quantity; a negative one becomes 0.
 fn quantity(qty: i64) -> Qty {
     Qty(u64::try_from(qty).unwrap_or(0))
 }
@@ -306,8 +305,8 @@ fn furthest(side: CaseSide) -> Price {
     }
 }
 
-/// An order at any price that waits, until all of it can trade, is one at the furthest price: a
-/// market order never waits.
+/// A market order never rests, so a resting all-or-none order without a price is sent as a limit
+/// order at the most aggressive price.
 fn type_and_price(new: &NewCase) -> (OrdType, Price) {
     let waits_for_all = new.is_all_or_none && matches!(new.tif, CaseTif::Gtc | CaseTif::Day);
     match (new.price, new.stop) {
@@ -319,7 +318,7 @@ fn type_and_price(new: &NewCase) -> (OrdType, Price) {
     }
 }
 
-/// All or none, and at once: fill or kill.
+/// All-or-none combined with immediate-or-cancel is fill-or-kill.
 fn time_in_force(new: &NewCase) -> TimeInForce {
     match new.tif {
         CaseTif::Ioc if new.is_all_or_none => TimeInForce::Fok,
@@ -339,7 +338,7 @@ fn exec_inst(new: &NewCase) -> u8 {
     post_only | slides | all_or_none
 }
 
-/// What a case calls the price of a stop order without one is its stop price.
+/// For a stop order without a limit price, the case's price is the stop price.
 fn replace(id: u64, named: &Named, qty: u64, price: i64, exec_inst: u8) -> Command {
     let price = Price(price).min(PRICE_MAX);
     let (price, stop_px) = match named.order.ord_type {
@@ -350,7 +349,7 @@ fn replace(id: u64, named: &Named, qty: u64, price: i64, exec_inst: u8) -> Comma
     Command::replace(named.session, SeqNo(0), &body)
 }
 
-/// A replace that leaves the time in force as it is, without prices.
+/// A replace that keeps the time in force and has no prices yet.
 fn replace_body(id: u64, named: &Named, qty: u64, exec_inst: u8) -> ReplaceOrder {
     ReplaceOrder {
         cl_ord_id: ClOrdId(id),
@@ -361,7 +360,7 @@ fn replace_body(id: u64, named: &Named, qty: u64, exec_inst: u8) -> ReplaceOrder
         symbol: SYMBOL,
         side: named.order.side,
         time_in_force: match named.order.time_in_force {
-            // A replace cannot ask for what ends at once, of an order that still waits.
+            // A replace cannot carry IOC or FOK, which an untriggered stop order may have.
             TimeInForce::Ioc | TimeInForce::Fok => TimeInForce::Gtc,
             waits => waits,
         },

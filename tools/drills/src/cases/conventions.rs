@@ -1,29 +1,30 @@
-//! Where venues differ, what Gavel does, and why.
+//! The matching conventions in which venues differ: Gavel's choice, its reason, and the
+//! alternative.
 //!
-//! Inputs -> outputs: none -> a table; a convention -> the machine's option that selects the other.
+//! Inputs -> outputs: names of options -> [`Conventions`]; the table as text or JSON.
 //! Invariants: there is a row for each field of [`Conventions`].
-//! Not here: the rules under either (gavel-book's RULES.md).
+//! Not here: the matching rules (gavel-book's RULES.md).
 
 use anyhow::{Context, Result};
 use gavel_contract::Conventions;
 use serde_json::{Value, json};
 use std::fmt::Write;
 
-/// One thing in which venues differ.
+/// One rule in which venues differ.
 pub(super) struct Convention {
-    /// The machine's option that selects what Gavel does not do by itself.
+    /// The name of the option that selects the alternative.
     pub(super) option: &'static str,
-    /// What Gavel does.
+    /// Gavel's default behaviour.
     pub(super) choice: &'static str,
     why: &'static str,
-    /// What the option does instead.
+    /// The behaviour with the option set.
     instead: &'static str,
-    /// Selects it.
+    /// The option's field.
     field: fn(&mut Conventions) -> &mut bool,
 }
 
 impl Convention {
-    /// The same, with this one the other way round.
+    /// Returns `of` with this option toggled.
     pub(super) fn turned(&self, mut of: Conventions) -> Conventions {
         let field = (self.field)(&mut of);
         *field = !*field;
@@ -36,7 +37,6 @@ impl Convention {
     }
 }
 
-/// All of them.
 pub(super) const TABLE: &[Convention] = &[
     Convention {
         option: "refuse_replace_to_filled",
@@ -97,10 +97,10 @@ pub(super) const TABLE: &[Convention] = &[
     },
 ];
 
-/// The option whose choice a replace to nothing depends on.
+/// The option that decides the outcome of a replace to quantity zero.
 pub(super) const REPLACE_TO_NOTHING: &Convention = &TABLE[0];
 
-/// What names choose: none leaves it to each case.
+/// The conventions that `--with` names; None if it names none, so that each case tries its own.
 pub(super) fn chosen(names: &[String]) -> Result<Option<Conventions>> {
     let mut all = Conventions::default();
     for name in names.iter().filter(|name| *name != OWN) {
@@ -111,16 +111,15 @@ pub(super) fn chosen(names: &[String]) -> Result<Option<Conventions>> {
     Ok((!names.is_empty()).then_some(all))
 }
 
-/// The name of no option.
+/// The name in `--with` for Gavel's defaults.
 const OWN: &str = "own";
 
-/// The options that are on, for people.
+/// The names of the options that are on, joined by `+`.
 pub(super) fn named(of: Conventions) -> String {
     let on: Vec<_> = TABLE.iter().filter(|one| one.is_on(of)).map(|one| one.option).collect();
     if on.is_empty() { "Gavel's own".to_owned() } else { on.join("+") }
 }
 
-/// The table, for people.
 pub(super) fn as_text() -> String {
     let mut text = String::new();
     for one in TABLE {
@@ -135,7 +134,6 @@ pub(super) fn as_text() -> String {
     text
 }
 
-/// The table, for programs.
 pub(super) fn as_json() -> Value {
     let row = |one: &Convention| {
         let Convention { option, choice, why, instead, .. } = one;

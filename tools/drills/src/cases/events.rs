@@ -1,9 +1,9 @@
-//! Reports as the events that a case lists.
+//! Converts reports to the events that a case lists.
 //!
-//! Inputs -> outputs: the reports of one command -> its events, and what is live now.
-//! Invariants: acknowledgements are no events; every other report is one, or half of one: a trade
-//! is reported to both of its orders, the aggressor first.
-//! Not here: whether they are the right ones (run.rs).
+//! Inputs -> outputs: the reports of one command -> its events, and the updated live orders.
+//! Invariants: an acknowledgement is not an event. The two reports of a trade (aggressor first)
+//! make one event, and every other report makes one.
+//! Not here: comparing events with the expected ones (run.rs).
 
 use super::adapter::Adapter;
 use super::parse::Command as Asked;
@@ -44,7 +44,7 @@ impl Adapter {
         events
     }
 
-    /// The event that a report is, but a trade.
+    /// The event for any report other than a trade.
     fn event(&mut self, asked: &Asked, body: &ReportBody<'_>) -> Option<String> {
         match body {
             ReportBody::New(new) => {
@@ -80,9 +80,10 @@ impl Adapter {
                 let OrderState { cl_ord_id, detail, .. } = rejected.order;
                 let is_fok = self.entering.take().is_some_and(|order| order.is_fill_or_kill());
                 let word = match OrderRejectReason::from_code(detail) {
-                    // To a case, a fill-or-kill order is killed for one reason only.
+                    // The case format has only one reason for killing a fill-or-kill order.
                     Some(OrderRejectReason::NoLiquidity) if is_fok => "FOK",
-                    // Where both hold, a case names the id first, and the machine the quantity.
+                    // For a duplicate id with a bad quantity, a case expects the id as the reason,
+                    // and the machine reports the quantity.
                     Some(OrderRejectReason::IncorrectQuantity)
                         if self.live.contains_key(&cl_ord_id.0) =>
                     {
@@ -104,13 +105,13 @@ impl Adapter {
                 self.spec = defined.unwrap_or_else(|| self.spec.clone());
                 refused(asked, done.result)
             }
-            // How many ended, after those that did.
+            // The count of cancelled orders follows their individual events.
             ReportBody::MassAction(done) => Some(format!("M {}", done.total_affected)),
             other => Some(format!("a report that no case asks for: {other:?}")),
         }
     }
 
-    /// What the machine says of an order from here on.
+    /// Updates a live order from the state in a report.
     fn update(&mut self, said: &OrderState) {
         let id = said.cl_ord_id.0;
         if said.leaves_qty.0 == 0 {
@@ -121,7 +122,7 @@ impl Adapter {
         }
     }
 
-    /// Less of an order is left, and it did not trade.
+    /// The event for an order whose open quantity fell without a trade.
     fn shrunk(&mut self, said: &OrderState) -> Option<String> {
         let id = said.cl_ord_id.0;
         let before = self.live.get(&id).map_or(0, |order| order.open);
@@ -129,7 +130,8 @@ impl Adapter {
         Some(format!("X {id} {}", before.saturating_sub(said.leaves_qty.0)))
     }
 
-    /// An order is gone. One that triggered and could not trade at all is refused, to a case.
+    /// The event for a cancelled order. A case expects a reject for a triggered stop order that
+    /// could not trade at all.
     fn canceled(&mut self, said: &OrderState) -> String {
         let id = said.cl_ord_id.0;
         let gone = self.live.remove(&id);
@@ -145,7 +147,7 @@ impl Adapter {
     }
 }
 
-/// What steers the venue is done without an event, or refused.
+/// The event for a refused administrative command. An accepted one has no event.
 fn refused(asked: &Asked, result: SteeringResult) -> Option<String> {
     let verb = match asked {
         Asked::Steer(steering) => steering.word(),
@@ -162,7 +164,7 @@ fn refused(asked: &Asked, result: SteeringResult) -> Option<String> {
     Some(format!("R {verb} {word}"))
 }
 
-/// The word of a case for each reason; those from PRICE on are our own.
+/// The case format's word for each reject reason. Those from PRICE on are Gavel's extensions.
 fn order_word(reason: OrderRejectReason) -> &'static str {
     use OrderRejectReason as Why;
     match reason {
@@ -192,7 +194,7 @@ fn order_word(reason: OrderRejectReason) -> &'static str {
     }
 }
 
-/// The same of requests about an order that lives, or does not.
+/// The case format's word for each reason to reject a cancel or a replace.
 fn cancel_word(reason: CancelRejectReason) -> &'static str {
     use CancelRejectReason as Why;
     match reason {

@@ -1,12 +1,12 @@
-//! `gavel cases`: files of neutral matching cases, run against the machine, and its naive twin.
+//! `gavel lab cases`: runs files of engine-neutral matching cases against the order book and the
+//! reference book.
 //!
-//! Inputs -> outputs: files in the format of cases/matching -> a verdict for each case, and an exit
-//! status.
-//! Invariants: both machines run every case, and agree report by report and order by order; the
-//! fast one is checked against itself after every command. A case is skipped only if it needs what
-//! is on the printed list, and does not agree.
-//! Limits: numbers of 63 bits; a case is in memory whole.
-//! Not here: the rules (gavel-book); sessions, wire and journal, which a case knows nothing of.
+//! Inputs -> outputs: case files -> a verdict for each case, and an exit status.
+//! Invariants: both books run every case, and must agree on every report and live order. The fast
+//! book checks its own invariants after every command. A case is skipped only if it fails and needs
+//! a feature that is listed as unsupported.
+//! Limits: numbers have 63 bits; a case is held in memory.
+//! Not here: the rules (gavel-book); sessions, wire and journal.
 
 mod adapter;
 mod conventions;
@@ -48,7 +48,7 @@ and whether the case says that it depends on one. `--list` shows them all, `--wi
 /// Runs the verb.
 ///
 /// # Errors
-/// If a file cannot be read, or is no file of cases.
+/// If a file cannot be read or parsed.
 pub fn run(args: &CasesArgs) -> Result<Outcome> {
     if args.list {
         if args.json {
@@ -71,15 +71,14 @@ pub fn run(args: &CasesArgs) -> Result<Outcome> {
     Ok(Outcome::agrees_if(tally.failed == 0))
 }
 
-/// Runs all cases of all files; under conventions of these names only, if there are any.
+/// Runs all cases of all files. If `with` names conventions, only those are tried.
 ///
 /// # Errors
-/// If a file cannot be read, or is no file of cases: its name and line are named. If there is no
-/// such convention.
+/// If a file cannot be read or parsed (with its name and line), or a convention is unknown.
 pub fn run_files(files: &[PathBuf], with: &[String]) -> Result<Tally> {
     ensure!(!files.is_empty(), "no file of cases was named");
     let chosen = conventions::chosen(with)?;
-    // All are read before one is run: a mistake in the last is said at once.
+    // All files are parsed first, so that a syntax error is reported before any case runs.
     let parsed: Vec<_> = files.iter().map(|file| parse::read(file)).collect::<Result<_>>()?;
     let mut tally = Tally::default();
     for file in &parsed {

@@ -1,9 +1,9 @@
 //! The engine features that a case can require.
 //!
-//! Inputs -> outputs: a token -> whether Gavel has it.
-//! Not here: what becomes of a case that needs something else (run.rs).
+//! Inputs -> outputs: a `need` token -> whether Gavel supports it.
+//! Not here: skipping a case that needs an unsupported feature (run.rs).
 
-/// All that the format knows, and then what is our own.
+/// The tokens of the case format, followed by Gavel's extensions.
 pub(super) const SUPPORTED: &[&str] = &[
     "ioc",
     "fok",
@@ -33,10 +33,10 @@ pub(super) const SUPPORTED: &[&str] = &[
     "mass",
 ];
 
-/// Says that the format's own interpreter cannot judge the case: nothing that an engine needs.
+/// Marks a case that the format's own interpreter cannot check. It requires nothing of an engine.
 const NOT_CHECKED: &str = "nocheck";
 
-/// True of what Gavel has.
+/// True if Gavel supports this token.
 pub(super) fn is_known(need: &str) -> bool {
     need == NOT_CHECKED || SUPPORTED.contains(&need)
 }

@@ -1,9 +1,9 @@
-//! Files of cases as they are written: lines to commands and expectations.
+//! Parses case files into commands and expectations.
 //!
-//! Inputs -> outputs: text -> cases, or what is wrong with which line.
+//! Inputs -> outputs: text -> cases, or an error with its line number.
 //! Invariants: unknown input is an error, never skipped.
-//! Not here: what a command means to the machine (adapter.rs).
-//! Source: the README of the shared cases; where that says less, their interpreter (check.py).
+//! Not here: converting commands for the machine (adapter.rs).
+//! Source: the README of the case format, and its interpreter (check.py) for details.
 
 mod command;
 mod steering;
@@ -17,7 +17,7 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_text::Source;
 use std::path::Path;
 
-/// Longest text of cases, which are in memory whole.
+/// Largest case file; it is held in memory.
 const CASES_BYTES_MAX: usize = 256 << 20;
 
 /// The orders of `seed EC`, in the order in which they are entered.
@@ -37,46 +37,45 @@ const SEED_EC: &[&str] = &[
     "NEW 13 B 2@9136",
 ];
 
-/// One file.
 #[derive(Debug)]
 pub(super) struct CaseFile {
-    /// As it was named.
+    /// The file's name, for messages.
     pub(super) name: String,
     pub(super) cases: Vec<Case>,
 }
 
-/// One case.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Case {
     pub(super) name: String,
-    /// Where it begins.
+    /// The line number of `case`.
     line: usize,
-    /// What an engine must be able to do.
+    /// The features that the case requires of an engine.
     pub(super) needs: Vec<String>,
     /// The expectation depends on a convention.
     pub(super) has_convention: bool,
     pub(super) steps: Vec<Step>,
-    /// The first command that cannot be read, and why: of a case only that needs what is unknown.
+    /// The line and error of the first command that cannot be parsed. This is tolerated only in a
+    /// case that needs an unknown feature.
     pub(super) unread: Option<(usize, String)>,
 }
 
-/// One line that does or expects something, with the lines that belong to it.
+/// A command with its expected events, or an expected book.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Step {
-    /// A command, and every event that it leads to. None: whatever it leads to (a seed).
+    /// `events` is None for a seed order, whose events are not checked.
     Do { line: usize, text: String, command: Command, events: Option<Vec<String>> },
-    /// The book as it is then.
+    /// The expected price levels at this point.
     Book { line: usize, levels: String },
 }
 
-/// Reads a file, however it was saved.
+/// Reads a file in any supported encoding and compression.
 pub(super) fn read(path: &Path) -> Result<CaseFile> {
     let source = Source::open(path)?;
     let name = source.name().to_owned();
     let (mut lines, mut text, mut ended) = (source.lines()?, String::new(), 0);
     while let Some(line) = lines.next_line()? {
         let line = line.into_owned();
-        // Empty lines were passed over, and count.
+        // The reader skips empty lines; they are put back to keep the line numbers.
         text.push_str(&"\n".repeat(lines.number() - ended));
         text.push_str(&line);
         ended = lines.number();
@@ -88,12 +87,12 @@ pub(super) fn read(path: &Path) -> Result<CaseFile> {
     Ok(CaseFile { name, cases })
 }
 
-/// Every case of a text; or the line that is wrong, and why.
+/// Parses all cases of a text. An error comes with its line number.
 pub(super) fn parse(text: &str) -> Result<Vec<Case>, (usize, anyhow::Error)> {
     let mut cases: Vec<Case> = Vec::new();
     for (at, raw) in text.lines().enumerate() {
         let line = at + 1;
-        // A comment ends a line, but in the name of a source, which may have the sign itself.
+        // `#` starts a comment, except in a `src` line, which may cite an issue number.
         let text = if raw.starts_with("src") { raw } else { raw.split('#').next().unwrap_or("") };
         let text = text.trim();
         if !text.is_empty() {
@@ -106,13 +105,13 @@ pub(super) fn parse(text: &str) -> Result<Vec<Case>, (usize, anyhow::Error)> {
     }
 }
 
-/// What is wrong with a case as a whole.
+/// Finds an error that shows only when a case is complete.
 fn mistake(case: &Case) -> Option<(usize, anyhow::Error)> {
     match &case.unread {
         Some((line, error)) if case.needs.iter().all(|need| needs::is_known(need)) => {
             Some((*line, anyhow!("{error}")))
         }
-        // What asks for nothing agrees with everything.
+        // A case without steps would always pass.
         None if case.steps.is_empty() => {
             Some((case.line, anyhow!("case {} asks for nothing", case.name)))
         }

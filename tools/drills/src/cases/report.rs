@@ -12,29 +12,27 @@ use serde::Serialize;
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
-/// A case that did not agree: the first line that did not.
+/// A failed case, with its first mismatch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Failure {
     pub file: String,
-    /// Its name.
     pub case: String,
     /// The line of the command, or of the book.
     pub line: usize,
     /// The command, or the last one before the book.
     pub command: String,
-    /// What came, events separated by " ; ".
+    /// The actual events, separated by " ; ".
     pub got: String,
-    /// What the case wants.
+    /// The expected events.
     pub want: String,
 }
 
-/// A case that was not run.
+/// A case that was skipped.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Skip {
     pub file: String,
-    /// Its name.
     pub case: String,
-    /// What it needs.
+    /// The unsupported feature that the case needs.
     pub need: String,
 }
 
@@ -42,54 +40,43 @@ pub struct Skip {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Selected {
     pub file: String,
-    /// Its name.
     pub case: String,
-    /// The machine's option.
+    /// The options that were set.
     pub option: String,
     /// The case says that its expectation depends on a convention.
     pub case_says_so: bool,
 }
 
-/// What one file came to.
+/// The counts of one file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct FileTally {
     pub file: String,
-    /// Cases that agree.
     pub passed: usize,
-    /// Cases that do not.
     pub failed: usize,
-    /// Cases that were not run.
     pub skipped: usize,
 }
 
-/// What all files came to.
+/// The result of all files.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Tally {
-    /// Cases that agree.
     pub passed: usize,
-    /// Cases that do not.
     pub failed: usize,
-    /// Cases that were not run.
     pub skipped: usize,
-    /// One for each case that does not agree.
     pub failures: Vec<Failure>,
-    /// One for each that was not run.
     pub skips: Vec<Skip>,
-    /// One for each that was run under another convention.
     pub selected: Vec<Selected>,
-    /// What Gavel does not do: nothing that a case is known to need, and what was met.
+    /// The unsupported features that skipped cases need.
     pub unsupported: BTreeSet<String>,
-    /// File by file.
     pub files: Vec<FileTally>,
 }
 
 impl Tally {
-    /// A file follows.
+    /// Starts the counts of the next file.
     pub(super) fn begin(&mut self, file: &str) {
         self.files.push(FileTally { file: file.to_owned(), ..FileTally::default() });
     }
 
-    /// Counts a case of the file that was begun.
+    /// Counts a case of the current file.
     pub(super) fn add(&mut self, file: &str, case: &Case, verdict: Verdict) {
         let case_says_so = case.has_convention;
         let (file, case) = (file.to_owned(), case.name.clone());
@@ -119,7 +106,7 @@ impl Tally {
     }
 }
 
-/// For people.
+/// The table of files, followed by every failure.
 pub(super) fn as_text(tally: &Tally) -> String {
     let mut text = String::new();
     // Writing to a String does not fail.

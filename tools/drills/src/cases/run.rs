@@ -4,7 +4,7 @@
 //! Invariants: the fast and the reference book get the same records; after each, their reports,
 //! live orders and digests must be equal.
 //! Limits: as many live orders as the case enters.
-//! Not here: what records and events are (adapter.rs, events.rs).
+//! Not here: converting commands and reports (adapter.rs, events.rs).
 
 use super::adapter::{Adapter, PRICE_MAX, PRICE_MIN, SYMBOL};
 use super::conventions::{REPLACE_TO_NOTHING, TABLE};
@@ -16,14 +16,13 @@ use gavel_contract::{BookPlan, Conventions, Machine, Outbox, SymbolSpec};
 use gavel_types::{LogRecord, Price, Qty, Report, Side, StpInstruction};
 use std::fmt::Write;
 
-/// What became of a case.
 #[derive(Clone, Debug)]
 pub(super) enum Verdict {
-    /// It agrees; under these conventions, if they are not Gavel's own.
+    /// The case passed; with the conventions, if they are not Gavel's defaults.
     Passed(Option<Conventions>),
-    /// It does not, under Gavel's own conventions: the first line that does not.
+    /// The first mismatch under the first conventions that were tried.
     Failed { line: usize, command: String, got: String, want: String },
-    /// It needs this.
+    /// The case needs this unsupported feature.
     Skipped(String),
 }
 
@@ -58,9 +57,9 @@ fn play_all(case: &Case, tried: &[Conventions]) -> Verdict {
     Verdict::Failed { line, command, got, want }
 }
 
-/// Gavel's own conventions first, then each of the others, then two at one time of a case that says
-/// that it depends on one; which it is stands in the report. The format itself refuses a replace to
-/// nothing, so a case with one begins there.
+/// The conventions to try, in order: Gavel's defaults, each single option, and for a case with a
+/// `conv` line each pair. The case format rejects a replace to quantity zero, so a case that has
+/// one starts with that option set.
 fn to_try(case: &Case) -> Vec<Conventions> {
     let own = Conventions::default();
     let to_nothing = |step: &Step| match step {
@@ -79,7 +78,7 @@ fn to_try(case: &Case) -> Vec<Conventions> {
     all
 }
 
-/// The first line of a case that does not agree.
+/// The first line of a case whose expectation is not met.
 #[derive(Clone, Debug, Default)]
 struct Mismatch {
     line: usize,
@@ -126,8 +125,8 @@ fn play(case: &Case, conventions: Conventions) -> Result<(), Mismatch> {
     Ok(())
 }
 
-/// What ends at one TIME ends in the order of its own times here, and in the order of entry where
-/// the format was defined: which, is no matter between two commands.
+/// The events of a TIME command are compared as a set: Gavel expires orders by expiry time, and the
+/// format's interpreter by order of entry.
 fn agrees(command: &Command, got: &[String], want: &[String]) -> bool {
     if !matches!(command, Command::Time(_)) {
         return got == want;
@@ -140,11 +139,10 @@ fn agrees(command: &Command, got: &[String], want: &[String]) -> bool {
     sorted(got) == sorted(want)
 }
 
-/// Wanted of the two machines.
+/// The expectation that is shown when the two books differ.
 const AGREE: &str = "that the machine and its naive twin agree";
 
-/// A machine of one symbol, for as many orders as the case enters: the fewer, the larger may each
-/// be.
+/// A plan with one symbol and just enough order slots. Fewer slots allow larger quantities.
 fn plan(case: &Case, conventions: Conventions) -> BookPlan {
     let orders_max = (case.steps.len() as u32 + 1).next_power_of_two().max(64);
     let spec = SymbolSpec {
@@ -161,7 +159,7 @@ fn plan(case: &Case, conventions: Conventions) -> BookPlan {
     };
     BookPlan {
         symbols: vec![spec],
-        // An account is a session, and every command may bring one; one more steers.
+        // Every command may bring a new account, and so a session; one more is for administration.
         sessions_max: orders_max + 1,
         // Orders far from each other take two pages each.
         pages_max: orders_max * 4,
@@ -170,7 +168,7 @@ fn plan(case: &Case, conventions: Conventions) -> BookPlan {
     }
 }
 
-/// The machine and its naive twin.
+/// The fast book and the reference book.
 struct Pair {
     fast: Book,
     naive: ReferenceBook,
@@ -181,7 +179,7 @@ impl Pair {
         Self { fast: Book::new(plan), naive: ReferenceBook::new(plan) }
     }
 
-    /// What both say; or in what they differ.
+    /// Applies a record to both books. Returns their reports, or how they differ.
     fn apply(&mut self, record: &LogRecord) -> Result<Vec<Report>, String> {
         let (mut fast, mut naive) = (Reports::default(), Reports::default());
         self.fast.apply_whole(record, &mut fast);
@@ -214,7 +212,8 @@ impl Pair {
         live
     }
 
-    /// The book as a case draws it: bids, asks, best first, what is displayed and by how many.
+    /// The book in the case format: bids, then asks, best first, each level with its displayed
+    /// quantity and number of orders.
     fn levels(&self) -> String {
         let live = self.live();
         let draw = |side| {
@@ -283,7 +282,7 @@ mod tests {
         let need = |need: &str| one(&format!("case a\nneed {need}\n> CANCEL 1\n< R 1 X"));
         assert!(matches!(need("ioc, warp"), Verdict::Skipped(need) if need == "warp"));
         assert!(matches!(need("ioc,nocheck"), Verdict::Failed { .. }));
-        // It need not have said so; and it may say what only that can do.
+        // A case with an unknown need may still pass, and may use unknown commands.
         let agrees = "case a\nneed warp\n> CANCEL 1\n< R 1 UNKNOWN_ORDER";
         assert!(matches!(one(agrees), Verdict::Passed(None)), "{:?}", one(agrees));
         let strange = "case a\nneed warp\n> WARP 1\n< R 1 UNKNOWN_ORDER";

@@ -34,7 +34,7 @@ pub struct BenchArgs {
     /// Requests under way.
     #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u16).range(1..))]
     clients: u16,
-    /// Each has a thread. They are spread over the endpoints.
+    /// Number of connections, each with a thread. They are spread over the endpoints.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=1_024))]
     connections: u16,
     /// Length of the run.

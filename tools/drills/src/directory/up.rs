@@ -49,7 +49,7 @@ fn usual_addresses(nodes: u8) -> Vec<SocketAddr> {
     if usual.iter().all(|address| TcpListener::bind(address).is_ok()) { usual } else { Vec::new() }
 }
 
-/// The directory, and then its groups.
+/// Starts the directory, and then its groups.
 fn start(args: &UpArgs, dir: &Path) -> Result<Vec<PrivateDirectory>> {
     let binary = gavel_lab::node::own_binary()?;
     let mut setup = DirectorySetup { nodes: args.nodes, dir: dir.into(), ..Default::default() };

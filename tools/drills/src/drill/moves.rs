@@ -31,7 +31,7 @@ const SYMBOL: SymbolId = SymbolId(1);
 const NAMES: [&str; 2] = ["east", "west"];
 const NODES: u8 = 3;
 const TIMEOUT: Duration = Duration::from_secs(120);
-/// Freeze, export, import, release, open, map.
+/// The steps of a move: freeze, export, import, release, open, map.
 const STEPS: u32 = 6;
 /// Requests that are answered between two moves, at least.
 const ANSWERS_BETWEEN: u64 = 50;
@@ -175,7 +175,7 @@ impl Venue {
             1 | 2 => {
                 let at = if kind == 1 { from } else { to };
                 let primary = primary_of(&self.clusters[at])?;
-                // The step and the kill race.
+                // Closing the mover's input lets it take its step, which then races with the kill.
                 drop(mover.stdin.take());
                 pause(Duration::from_millis(u64::from(nth % 7)));
                 self.clusters[at].send_kill(primary)?;
@@ -192,7 +192,7 @@ impl Venue {
                 })
             }
             3 => {
-                // As if the first had been paused for longer than its lock lasts.
+                // Deleting the lock acts as if the first mover had been paused until it expired.
                 let lock = gavel_directory_client::etcd::DeleteRequest::prefix("/gavel/movers/");
                 Directory::new(self.config.clone()).delete(lock)?;
                 self.faults.second_movers += 1;
@@ -229,7 +229,7 @@ impl Venue {
     }
 }
 
-/// The primary's address, once the cluster can do without it.
+/// Waits until all nodes vote and agree on the primary, and returns its address.
 fn primary_of(cluster: &PrivateCluster) -> Result<SocketAddr> {
     let leader_of = |addr| match ask(cluster.data(addr)?, Request::Status) {
         Ok(Answer::Status(status)) if status.voters == usize::from(NODES) => status.leader,

@@ -8,15 +8,10 @@ use std::time::Duration;
 /// Times of all trials (ms).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 pub struct Spread {
-    /// The shortest.
     pub min: f64,
-    /// Half were shorter.
     pub p50: f64,
-    /// 95 of 100 were shorter.
     pub p95: f64,
-    /// 99 of 100 were shorter.
     pub p99: f64,
-    /// The longest.
     pub max: f64,
 }
 
@@ -32,17 +27,17 @@ impl Spread {
     }
 }
 
-/// What a drill came to.
+/// The result of `gavel lab drill failover`.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct DrillReport {
-    /// Failures.
     pub trials: u32,
     /// From the failure to the first answer to an order first sent after it.
     pub outage_ms: Spread,
     /// From the failure until a client noticed it: its connection was gone, or its orders were not
     /// answered for so long that it asked another node.
     pub detect_ms: Spread,
-    /// From then to that answer: an election, the new primary's first records, the sessions.
+    /// From detection to the end of the outage: the election, the new primary's first records, and
+    /// the sessions' reconnection.
     pub elect_ms: Spread,
     /// Acknowledged orders or reports that are missing.
     pub lost: u64,
@@ -50,17 +45,17 @@ pub struct DrillReport {
     pub duplicated: u64,
     /// Acknowledged messages that clients were told are rolled back.
     pub rolled_back: u64,
-    /// Rolled back without being named.
+    /// Acknowledged messages that were rolled back without the client being told.
     pub unnamed_rollbacks: u64,
     /// From the kill until the dead node's port refused a connection; 0 where no process is killed.
     pub kill_to_refused_ms: f64,
-    /// Shortest silence before an election.
+    /// The election timeout.
     pub timeout_ms: u64,
     pub lease_ms: u64,
 }
 
 impl DrillReport {
-    /// True if the cluster kept what it had promised.
+    /// True if nothing was lost, duplicated or silently rolled back.
     pub(super) fn agrees(&self) -> bool {
         self.lost + self.duplicated + self.unnamed_rollbacks == 0
     }

@@ -42,7 +42,7 @@ pub struct StormArgs {
     #[arg(long, default_value_t = 3,
           value_parser = clap::value_parser!(u8).range(3..=*NODES.end() as i64))]
     nodes: u8,
-    /// How long faults come. Each kind comes at least once.
+    /// How long faults are injected. Each kind is injected at least once.
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(0..=86_400))]
     seconds: u64,
     /// Orders and cancels per second.

@@ -1,10 +1,8 @@
-//! Judges a replay by what was received, and by nothing else.
+//! Checks a replay, using only the reports that were received.
 //!
-//! Inputs -> outputs: lines become messages, and wait here for what they should bring; reports come
-//! in, and are tallied.
-//! Invariants: a line is judged once all reports of its record are here, that is when the first
-//! report of a later record arrives, so lines are judged in the order of the script, whatever is in
-//! flight.
+//! Inputs -> outputs: script lines -> messages, each with an expected result; reports -> a tally.
+//! Invariants: a line is checked once all reports of its log record have arrived, which the first
+//! report of a later record shows. So lines are checked in script order, whatever is in flight.
 //! Limits: memory follows messages in flight and orders live.
 //! Not here: sending, reading files.
 
@@ -21,10 +19,10 @@ use sha2::{Digest, Sha256};
 use std::collections::{HashMap, VecDeque};
 use std::fmt::Write;
 
-/// Disagreements that are shown in words.
+/// Most disagreements that are described in the output.
 const EXAMPLES_MAX: usize = 5;
 
-/// What was counted.
+/// The counts of a replay.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
     /// N, X, M, R and C lines that were sent.
@@ -35,7 +33,7 @@ pub struct Tally {
     pub fills_bad: u64,
     /// B lines with exactly their book.
     pub book_ok: u64,
-    /// B lines without.
+    /// B lines whose book differs.
     pub book_bad: u64,
     /// R and C lines whose order the engine did not know.
     pub unknown_ids: u64,
@@ -43,14 +41,14 @@ pub struct Tally {
     pub rejects: u64,
     /// Reports received.
     pub reports: u64,
-    /// Reports that the engine had no more.
+    /// Reports that the engine could no longer retransmit.
     pub reports_lost: u64,
-    /// The first disagreements in words.
+    /// Descriptions of the first disagreements.
     pub examples: Vec<String>,
 }
 
 impl Tally {
-    /// True if everything came as it should.
+    /// True if every fill and book matched, and nothing was rejected or lost.
     #[must_use]
     pub fn agrees(&self) -> bool {
         let bad = self.fills_bad + self.book_bad + self.unknown_ids;
@@ -58,7 +56,7 @@ impl Tally {
     }
 }
 
-/// What a message should bring.
+/// The expected result of a message.
 #[derive(Debug)]
 enum Expect {
     New,
@@ -71,11 +69,11 @@ enum Expect {
         asks: Side2,
         bids: Side2,
     },
-    /// Nothing: it shows that all before it is done.
+    /// A query whose answer only shows that all earlier reports have arrived.
     Fence,
 }
 
-/// A message without its answer.
+/// A message that is not answered yet.
 #[derive(Debug)]
 struct Waiting {
     /// ClOrdID or MDReqID.
@@ -92,7 +90,7 @@ struct Current {
     waiting: Waiting,
     leaves: u64,
     fills: String,
-    /// The aggressor's half of a match, until the maker's comes.
+    /// The aggressor's report of a trade, until the maker's report arrives.
     half: Option<(TrdMatchId, Price, Qty)>,
     broken: bool,
 }
@@ -104,7 +102,7 @@ struct Live {
     side: Side,
 }
 
-/// See the module.
+/// Turns script lines into messages, and checks their reports.
 pub(super) struct Judge {
     symbol: SymbolId,
     last_name: u64,
@@ -132,7 +130,7 @@ impl Judge {
         }
     }
 
-    /// Messages without their answer.
+    /// The number of unanswered messages.
     pub(super) fn waiting(&self) -> usize {
         self.waiting.len()
     }
@@ -155,10 +153,10 @@ impl Judge {
         self.waiting.push_back(Waiting { name, id, expect });
     }
 
-    /// The message for a line that is no B line. It is to be sent: its answer is waited for.
+    /// Returns the message for an order line, and expects its answer. The caller must send it.
     ///
     /// # Panics
-    /// On a B line, for which there is [`Judge::book`].
+    /// On a B line, which [`Judge::book`] handles.
     pub(super) fn order(&mut self, line: Line) -> Application {
         self.tally.orders += 1;
         match line {
@@ -210,16 +208,17 @@ impl Judge {
         self.names.insert(new.id, name);
         self.orders.insert(name, Live { id: new.id, side: new.side });
         self.wait(name, new.id, expect);
-        // Whose orders they were is not in a recorded day: all are of one session, and trade with
-        // each other whatever the venue does about that.
+        // A recorded day does not say who owned the orders. All are sent on one session, so
+        // self-trade prevention must be off.
         Order::limit(ClOrdId(name), self.symbol, new.side, Qty(new.qty), price)
             .time_in_force(time_in_force)
             .self_trade(StpInstruction::Allow)
             .into()
     }
 
-    /// Exact whatever fills are in flight, and no replace, of which venues have conventions. The
-    /// request has the order's name: so every answer to it names the same.
+    /// A reduce is exact even with fills in flight, and unlike a replace does not depend on a
+    /// venue's conventions. It reuses the order's ClOrdID, so every possible answer carries the
+    /// same id.
     fn reduce(&mut self, id: u64, by: u64) -> Application {
         let name = self.name_of(id);
         self.wait(name, id, Expect::Reduce);
@@ -247,8 +246,8 @@ impl Judge {
         self.orders.get(&name).map_or(Side::Buy, |live| live.side)
     }
 
-    /// The name of a script's order. If it is known to be gone the engine is asked for a name that
-    /// it never heard: that the order is unknown is the engine's to say.
+    /// The ClOrdID of a script's order. For an order that has ended it returns an unused id, so
+    /// that the engine itself reports the order as unknown.
     fn name_of(&mut self, id: u64) -> u64 {
         match self.names.get(&id) {
             Some(name) => *name,
@@ -270,13 +269,13 @@ impl Judge {
         }
     }
 
-    /// Reports that will never come.
+    /// Counts reports that the engine can no longer retransmit.
     pub(super) fn on_lost(&mut self, count: u64) {
         self.tally.reports_lost += count;
         self.note(|| format!("{count} reports were lost"));
     }
 
-    /// The session's next report.
+    /// Takes the session's next report.
     pub(super) fn on_report(&mut self, report: &Sequenced<'_>) {
         self.tally.reports += 1;
         let index = report.stamp.index;
@@ -332,7 +331,7 @@ impl Judge {
         }
     }
 
-    /// The answer to the oldest message begins its record.
+    /// Starts checking a log record, whose first report must answer the oldest waiting message.
     fn begin(&mut self, index: Index, name: u64, leaves: u64) {
         match self.waiting.front() {
             Some(first) if first.name == name => {}
@@ -347,7 +346,7 @@ impl Judge {
         self.current = Some(Current { index, waiting, leaves, fills, half, broken });
     }
 
-    /// The message that is being answered was refused.
+    /// Counts a reject of the current message.
     fn refused(&mut self, reason: impl std::fmt::Debug) {
         self.tally.rejects += 1;
         let Some(current) = &mut self.current else { return };
@@ -417,7 +416,7 @@ impl Judge {
         }
     }
 
-    /// All reports of the current record are here.
+    /// Checks the current record, once all its reports have arrived.
     fn settle(&mut self) {
         let Some(current) = self.current.take() else { return };
         let Current { waiting, leaves, fills, half, broken, .. } = current;
@@ -445,7 +444,7 @@ impl Judge {
         }
     }
 
-    /// The replay is over: the last record is complete, and what was not answered never will be.
+    /// Checks the last record, and counts every unanswered message as wrong.
     pub(super) fn finish(&mut self) {
         self.settle();
         while let Some(waiting) = self.waiting.pop_front() {
@@ -459,7 +458,8 @@ impl Judge {
     }
 }
 
-/// A price in units of a script; one that is none keeps its fraction, so that it equals nothing.
+/// Formats a price in the script's unit. A fraction of that unit is kept, so that it cannot match
+/// an expected price.
 fn show_price(price: Price) -> String {
     match (price.0 / PRICE_UNIT, price.0 % PRICE_UNIT) {
         (whole, 0) => whole.to_string(),

@@ -3,7 +3,7 @@
 //! Inputs -> outputs: a script, a book file and a node -> a tally, a digest and an exit status.
 //! Invariants: only what was received is judged; the result does not depend on the pipeline.
 //! Limits: at most `pipeline` messages in flight.
-//! Not here: judging (judge.rs), lines (script.rs), how files were saved (`text`).
+//! Not here: checking reports (judge.rs), parsing lines (script.rs), encodings (gavel-text).
 
 mod judge;
 mod refusal;
@@ -33,7 +33,7 @@ use tempfile::NamedTempFile;
 /// Longest time without any progress.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Lines between two looks at the clock and the bar.
+/// Lines between two updates of the progress bar.
 const BAR_EVERY: u64 = 4_096;
 
 /// Arguments of `gavel replay`.
@@ -125,7 +125,7 @@ pub struct ReplayReport {
 /// Runs the verb.
 ///
 /// # Errors
-/// If there was nothing to judge: files, node or session failed.
+/// If the files, the node or the session failed, so that nothing could be checked.
 pub fn run(args: &ReplayArgs) -> Result<Outcome> {
     let (report, tally) = replay(args)?;
     if args.json {
@@ -155,7 +155,7 @@ fn print_table(report: &ReplayReport) {
     println!("digest    {}", report.digest);
 }
 
-/// Replays, and says what it came to.
+/// Runs the replay, and returns its report and counts.
 ///
 /// # Errors
 /// As for [`run`].
@@ -227,7 +227,7 @@ fn start_nodes(args: &ReplayArgs, config: Option<PathBuf>) -> Result<PrivateClus
 struct Run<'a> {
     args: &'a ReplayArgs,
     nodes: Option<PrivateCluster>,
-    /// The private node reads it again at every start.
+    /// The private node's configuration file, which it reads again at every restart.
     _config: Option<NamedTempFile>,
     client: Client,
     judge: Judge,
@@ -236,7 +236,7 @@ struct Run<'a> {
     total: u64,
     /// Lines sent.
     sent: u64,
-    /// Lines at which to kill, ascending.
+    /// The line counts at which to kill; the next one is last.
     kills_due: Vec<u64>,
     outages: Outages,
     began: Instant,
@@ -244,7 +244,7 @@ struct Run<'a> {
     bar: ProgressBar,
 }
 
-/// What the client saw of kills.
+/// The kills and outages as the client saw them.
 #[derive(Default)]
 struct Outages {
     kills: u64,
@@ -379,7 +379,7 @@ impl<'a> Run<'a> {
         Ok(events)
     }
 
-    /// Nothing to send, nothing received.
+    /// Waits for reports when nothing can be sent, and fails if a node has exited.
     fn idle(&mut self) -> Result<()> {
         if let Some(nodes) = &mut self.nodes
             && let Some(what) = nodes.ended()?
@@ -399,7 +399,7 @@ impl<'a> Run<'a> {
         self.kills_due.last().is_some_and(|at| self.sent >= *at)
     }
 
-    /// Kills with whatever is in flight at that moment.
+    /// Kills the node if a kill is due, without waiting for the messages in flight.
     fn kill_if_due(&mut self) -> Result<()> {
         while self.is_kill_due() {
             self.kills_due.pop();

@@ -1,6 +1,6 @@
 //! Advice for rejects during a replay: the venue setting that caused each.
 
-/// What to do about a refusal, by the name of its reason.
+/// Advice for a reject, by the name of its reason.
 pub(super) fn explained(reason: &str) -> &'static str {
     match reason {
         "UnknownSymbol" => ": the venue does not have the symbol that --symbol names",
@@ -33,7 +33,7 @@ mod tests {
 
     #[test]
     fn whatever_a_venue_has_against_a_day_is_explained() {
-        // What an order of a recorded day cannot be: dated, post-only, a market order, or the like.
+        // Reasons that cannot occur, since a recorded day has only plain limit orders.
         let never = [
             "TooLateToEnter",
             "UnknownOrder",

@@ -1,4 +1,4 @@
-//! Scripts and book files: recorded days as commands, with what the exchange made of them.
+//! Reads recorded days: scripts of orders with the exchange's fills, and files of its books.
 //!
 //! ```text
 //! N,id,side,px,qty,tag         limit, good till cancel; must not trade
@@ -9,11 +9,12 @@
 //! B,row                        the top of the book equals that row of the book file
 //! ```
 //!
-//! Inputs -> outputs: texts, however they were saved -> lines, one at a time.
-//! Invariants: a line is whole or an error that names it; prices are integers of [`PRICE_UNIT`].
-//! Rows before the first line that hold no number are titles.
-//! Limits: memory for one line; a book file that is asked for rows in no order is kept on the disk.
-//! Not here: how texts are saved (`text`), what lines mean to an engine.
+//! Inputs -> outputs: a script or a book file -> its lines, one at a time.
+//! Invariants: a malformed line is an error with its line number; prices are integers of
+//! [`PRICE_UNIT`]. Leading rows without a number are column titles.
+//! Limits: memory for one line. If a book file's rows are asked for out of order, they are cached
+//! in a temporary file.
+//! Not here: encodings and separators (gavel-text), what lines mean to an engine (judge.rs).
 
 use anyhow::{Context, Result, bail, ensure};
 use gavel_text::{Row, Source, Table, shown, whole};
@@ -21,7 +22,7 @@ use gavel_types::Side;
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 
-/// Price units of the wire (10^-9) in one of a script (10^-4).
+/// How many wire price units (10^-9) make one script price unit (10^-4).
 pub(crate) const PRICE_UNIT: i64 = 100_000;
 
 /// The price that stands for an empty level in a book file, with either sign.
@@ -36,14 +37,14 @@ pub(crate) struct NewLine {
     pub(crate) qty: u64,
 }
 
-/// One line.
+/// One line of a script.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Line {
-    /// Must not trade.
+    /// An order that must not trade.
     New(NewLine),
-    /// Must trade exactly that, whole.
+    /// An order that must get exactly these fills, with nothing left.
     Immediate(NewLine, Box<str>),
-    /// Must trade exactly that.
+    /// An order that must get exactly these fills; the remainder rests.
     Marketable(NewLine, Box<str>),
     Reduce {
         id: u64,
@@ -60,10 +61,10 @@ pub(crate) enum Line {
 /// One side of a book: (price, quantity), best first.
 pub(crate) type Side2 = Vec<(i64, u64)>;
 
-/// Most rows of titles.
+/// Most title rows before the first line.
 const TITLES_MAX: u64 = 8;
 
-/// What a script holds.
+/// The line counts of a script.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Contents {
     pub(crate) lines: u64,
@@ -73,7 +74,7 @@ pub(crate) struct Contents {
     pub(crate) books: u64,
 }
 
-/// A script that is read.
+/// A reader of a script.
 pub(crate) struct Script {
     table: Table,
     lines: u64,
@@ -85,10 +86,10 @@ impl Script {
         Ok(Self { table: Table::new(source.lines()?), lines: 0, titles: 0 })
     }
 
-    /// Reads a script to its end.
+    /// Validates a whole script, and counts its lines.
     ///
     /// # Errors
-    /// The first line that is none.
+    /// For the first malformed line.
     pub(crate) fn survey(source: &Source) -> Result<Contents> {
         let (mut script, mut contents) = (Self::open(source)?, Contents::default());
         while let Some(line) = script.next()? {
@@ -148,7 +149,7 @@ fn parse(row: &Row<'_>) -> Result<Line> {
     Ok(line)
 }
 
-/// Why a line may begin with what is no kind.
+/// Guesses why a line does not begin with a line type.
 fn hint(row: &Row<'_>) -> &'static str {
     let has_kind_next =
         row.field(1).is_some_and(|next| matches!(next, "N" | "X" | "M" | "R" | "C" | "B"));
@@ -184,7 +185,7 @@ fn price(px: i64) -> Result<i64> {
     Ok(px)
 }
 
-/// FILLS as reports are shown: numbers without anything that a spreadsheet adds.
+/// Normalises FILLS to `id:qty:px|...`, without the formatting that a spreadsheet adds.
 fn fills(text: &str, row: &Row<'_>) -> Result<Box<str>> {
     let fill = |fill: &str| {
         let numbers: Result<Vec<u64>> = fill.split(':').map(|n| whole(n, row.marks())).collect();
@@ -197,8 +198,8 @@ fn fills(text: &str, row: &Row<'_>) -> Result<Box<str>> {
     Ok(fills?.join("|").into())
 }
 
-/// A book file that is read: rows in ascending order are free. From the first row on that is
-/// behind, all are kept at a fixed length, so that each is read once more and not again and again.
+/// A reader of a book file. Rows in ascending order are streamed. After the first request for an
+/// earlier row, the file is read once more into a cache of fixed-length rows.
 pub(crate) struct BookFile {
     source: Source,
     table: Table,
@@ -208,7 +209,7 @@ pub(crate) struct BookFile {
     kept: Option<File>,
 }
 
-/// Numbers of a level: ask, size, bid, size.
+/// Fields of a level: ask price, ask size, bid price, bid size.
 const LEVEL_FIELDS: usize = 4;
 
 impl BookFile {
@@ -217,7 +218,7 @@ impl BookFile {
         Ok(Self { source, table, levels, read: 0, kept: None })
     }
 
-    /// Levels a side that are compared.
+    /// The number of levels per side that are compared.
     pub(crate) fn levels(&self) -> u8 {
         self.levels
     }

@@ -1,9 +1,9 @@
-//! A venue, as far as a recorded day depends on it: its configuration, and its book.
+//! Prepares the venue of a replay: its configuration, and the check for an empty book.
 //!
 //! Inputs -> outputs: a configuration file -> one for a private node that replays a day.
 //! Invariants: the venue's matching rules and limits apply. Keys, throttles and trading hours are
 //! left out: a replay is one session without a key, at full speed, at any hour.
-//! Not here: what the venue refuses all the same (refusal.rs).
+//! Not here: advice for rejects (refusal.rs).
 
 use crate::outcome;
 use anyhow::{Context, Result, ensure};
@@ -15,7 +15,7 @@ use std::path::Path;
 use std::time::Duration;
 use tempfile::NamedTempFile;
 
-/// Sections that a day depends on.
+/// The configuration sections that apply to a replay.
 const SECTIONS: &[&str] = &[
     "node",
     "retransmit",
@@ -28,10 +28,10 @@ const SECTIONS: &[&str] = &[
     "symbol",
 ];
 
-/// Makes the file, which lasts as long as what is returned.
+/// Writes the private node's configuration to a temporary file.
 ///
 /// # Errors
-/// If the venue's is no configuration: its line is named.
+/// If the file at `path` is invalid, with the line number.
 pub(super) fn configuration(path: &Path) -> Result<NamedTempFile> {
     let name = path.display().to_string();
     let text = gavel_text::read(path)?;
@@ -43,7 +43,7 @@ pub(super) fn configuration(path: &Path) -> Result<NamedTempFile> {
 
 fn for_a_replay(text: &str) -> Result<String> {
     let mut venue: toml::Table = text.parse()?;
-    // Memory is divided by it.
+    // `sessions_max` is kept, because the retransmission memory is divided by it.
     let sessions_max = venue.get("sessions").and_then(|sessions| sessions.get("sessions_max"));
     let sessions_max = sessions_max.cloned();
     venue.retain(|section, _| SECTIONS.contains(&section));

@@ -14,11 +14,11 @@ const UNPRIVILEGED: [&str; 3] =
     ["setpriv", "--inh-caps=-all", "--bounding-set=-net_admin,-net_raw,-bpf,-sys_admin"];
 
 impl Hosts {
-    /// The beginning of the command line of a host's node. With AF_XDP it adds `[xdp]` to the
-    /// node's configuration file and starts the loader.
+    /// Returns the command prefix of a host's node. With AF_XDP it also adds `[xdp]` to the node's
+    /// configuration file and starts the loader.
     ///
     /// # Errors
-    /// If the loader does not start, with what it said on standard error.
+    /// If the loader does not start; its message is on standard error.
     pub fn prepare_node(
         &mut self,
         host: u8,

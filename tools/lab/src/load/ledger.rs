@@ -1,12 +1,12 @@
 //! Tracks one session's orders from its reports, and detects contradictions.
 //!
-//! Inputs -> outputs: messages as submitted, reports as received -> live orders, a digest of the
-//! report stream, the messages in the order in which the engine answered them, and faults in words.
-//! Invariants checked: numbers ascend by one; every message is answered once, in order; an order
-//! that was acknowledged is there until a report says that it ended; every fill takes exactly its
-//! quantity; what a rollback takes back was acknowledged, and is named.
-//! Limits: memory follows the messages of a run.
-//! Not here: the other sessions (model.rs puts them together).
+//! Inputs -> outputs: submitted messages and received reports -> live orders, a digest of the
+//! report stream, the messages in the order of their answers, and descriptions of faults.
+//! Invariants checked: report numbers rise by one; every message is answered once, in order; an
+//! acknowledged order stays live until a report ends it; every fill lowers the open quantity
+//! exactly; a rollback names every acknowledged message that it undoes.
+//! Limits: memory grows with the messages of a run.
+//! Not here: combining several sessions (model.rs).
 
 use gavel_client::{Acknowledged, Application, Sequenced, SequencedBody};
 use gavel_types::{
@@ -17,7 +17,7 @@ use std::collections::{HashMap, VecDeque};
 use std::time::Instant;
 use zerocopy::IntoBytes;
 
-/// Faults that are kept in words; all are counted.
+/// Most faults whose description is kept. All are counted.
 const FAULTS_MAX: usize = 10;
 
 /// An order that is live.
@@ -26,21 +26,21 @@ pub(crate) struct Live {
     pub(crate) symbol: SymbolId,
     pub(crate) side: Side,
     pub(crate) price: Price,
-    /// Tag 38.
+    /// The total quantity (FIX tag 38).
     pub(crate) qty: Qty,
     pub(crate) leaves: Qty,
-    /// Smallest quantity that it was ever traded in: its quantity is a multiple.
+    /// The symbol's lot size.
     pub(crate) lot: u64,
 }
 
-/// A message without its answer.
+/// A message that is not answered yet.
 #[derive(Clone, Copy, Debug)]
 pub struct Sent {
     pub(crate) seq: SeqNo,
     pub(crate) message: Application,
-    /// When it was to be sent.
+    /// The scheduled send time.
     pub intended: Instant,
-    /// When it was handed to the session.
+    /// The time at which the session took the message.
     pub submitted: Instant,
 }
 
@@ -50,7 +50,7 @@ pub(crate) struct Answered {
     pub(crate) index: Index,
     pub(crate) seq: SeqNo,
     pub(crate) message: Application,
-    /// Of the report that answered it.
+    /// The number of the report that answered the message.
     pub(crate) number: u64,
 }
 
@@ -62,7 +62,7 @@ struct Before {
     live: Option<Live>,
 }
 
-/// What was counted.
+/// The counts of one session, or the sum over several.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
     /// Messages that were answered.
@@ -74,7 +74,7 @@ pub struct Counts {
     pub reports: u64,
     /// Reports that contradict what was received before.
     pub faults: u64,
-    /// Gaps in the numbers, and reports that the engine had no more.
+    /// Gaps in the report numbers, and ranges that the engine could no longer retransmit.
     pub gaps: u64,
     /// Reports or answers that came twice.
     pub duplicates: u64,
@@ -82,11 +82,11 @@ pub struct Counts {
     pub missing: u64,
     /// Acknowledged messages that a rollback named.
     pub rolled_back: u64,
-    /// Acknowledged messages that a rollback took back and did not name.
+    /// Acknowledged messages that a rollback undid without naming them.
     pub unnamed_rollbacks: u64,
 }
 
-/// See the module.
+/// One session's view of its orders.
 pub(crate) struct Ledger {
     live: HashMap<u64, Live>,
     /// Every change of `live`, in order: a rollback undoes the newest.
@@ -98,11 +98,11 @@ pub(crate) struct Ledger {
     hash: Sha256,
     counts: Counts,
     faults: Vec<String>,
-    /// The newest answer to a question for a book: (symbol, bids, asks).
+    /// The newest answer to a market data query.
     pub(crate) book: Option<Book>,
 }
 
-/// A book as it was answered.
+/// The price levels of a book, best first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Book {
     pub(crate) symbol: SymbolId,
@@ -110,8 +110,8 @@ pub(crate) struct Book {
     pub(crate) asks: Vec<(Price, Qty)>,
 }
 
-/// Feeds a report, without its envelope and its place in the log, to a digest: what two runs of the
-/// same messages agree about.
+/// Adds a report to a digest. The envelope and the log position are left out, because they differ
+/// between two runs of the same messages.
 pub(crate) fn digest_report(hash: &mut Sha256, number: ReportNo, body: &SequencedBody<'_>) {
     hash.update(number.0.to_le_bytes());
     match body {
@@ -156,7 +156,7 @@ impl Ledger {
         }
     }
 
-    /// Room for so many messages, every page of it written once.
+    /// Reserves memory for this many messages, and touches every page of it.
     pub(crate) fn reserve(&mut self, messages: usize) {
         fn touch<T>(list: &mut Vec<T>, more: usize) {
             list.reserve(more);
@@ -187,7 +187,7 @@ impl Ledger {
         self.hash.clone()
     }
 
-    /// Messages without their answer.
+    /// The number of unanswered messages.
     pub(crate) fn waiting(&self) -> usize {
         self.waiting.len()
     }
@@ -202,11 +202,10 @@ impl Ledger {
         self.fault(format!("reports {from} to before {until} are lost"));
     }
 
-    /// The engine lacks what it said after report `surviving`, and has named the messages whose
-    /// answers are among that. Reports after it come again, or others in their place.
+    /// Undoes everything after report `surviving`, which the engine has lost. `named` are the
+    /// acknowledged messages that the engine says are affected.
     ///
-    /// The digest of the reports keeps those that were taken back: it is compared with nothing
-    /// then.
+    /// The report digest still includes the undone reports, so it must not be compared afterwards.
     pub(crate) fn roll_back(&mut self, surviving: ReportNo, named: &[Acknowledged]) {
         let kept = self.answered.partition_point(|one| one.number <= surviving.0);
         let is_named = |one: &Answered| {
@@ -225,7 +224,7 @@ impl Ledger {
         self.next_number = surviving.0 + 1;
     }
 
-    /// Changes a live order, or ends it; gives what it was.
+    /// Sets or removes a live order, and returns its previous state.
     fn change(&mut self, name: u64, live: Option<Live>) -> Option<Live> {
         let before = match live {
             Some(live) => self.live.insert(name, live),
@@ -242,7 +241,7 @@ impl Ledger {
         }
     }
 
-    /// The session's next report; gives the message that it answers, if it answers one.
+    /// Takes the session's next report. Returns the message that it answers, if any.
     pub(crate) fn on_report(&mut self, report: &Sequenced<'_>) -> Option<Sent> {
         if !self.is_next(report.number) {
             return None;
@@ -274,7 +273,7 @@ impl Ledger {
                 self.answer(index, exec.order.cl_ord_id.0)
             }
             SequencedBody::CancelReject(reject) => {
-                // An order that ended is unknown; one that lives must be known.
+                // A reject is fine for an order that has ended, but not for a live one.
                 if self.live.contains_key(&reject.orig_cl_ord_id.0) {
                     self.counts.missing += 1;
                     let (orig, reason) = (reject.orig_cl_ord_id, reject.reason);
@@ -315,7 +314,7 @@ impl Ledger {
         }
     }
 
-    /// Counts a report; false if it came before.
+    /// Counts a report. Returns false for a duplicate.
     fn is_next(&mut self, number: ReportNo) -> bool {
         self.counts.reports += 1;
         let number = number.0;
@@ -516,8 +515,8 @@ mod tests {
         assert_eq!(after(&[new(1, 1), reject]).missing, 1);
     }
 
-    /// Order 1 was acknowledged and traded, order 2 acknowledged; then all but the first answer is
-    /// taken back.
+    /// Order 1 is acknowledged and trades, and order 2 is acknowledged. Then all reports but the
+    /// first are rolled back.
     fn rolled_back(named: &[u64]) -> Ledger {
         let mut ledger = ledger();
         for report in [new(1, 1), trade(2, 1, 4, 6), new(3, 2), trade(4, 1, 6, 0)] {
@@ -539,7 +538,7 @@ mod tests {
         let live: Vec<_> = ledger.live().iter().map(|(name, live)| (*name, live.leaves)).collect();
         assert_eq!(live, [(1, Qty(10))]);
         assert_eq!((ledger.counts().rolled_back, ledger.counts().unnamed_rollbacks), (1, 0));
-        // The engine has the first trade, and the order may trade on.
+        // The new primary sends the first trade again.
         ledger.on_report(&trade(2, 1, 4, 6));
         assert_eq!((ledger.counts().faults, ledger.live()[&1].leaves), (0, Qty(6)));
     }

@@ -1,4 +1,4 @@
-//! What a fleet needs on a venue that outlives the run: queries, and cleaning up.
+//! Queries and cleanup, for sessions on a venue that keeps running after the test.
 
 use super::Fleet;
 use anyhow::Result;
@@ -6,7 +6,7 @@ use gavel_types::SymbolId;
 use std::time::Instant;
 
 impl Fleet {
-    /// Submits a query for the top of a book, as of `intended`; false if no session has room.
+    /// Submits a top-of-book query that was due at `intended`; false if no session has room.
     pub fn submit_query(&mut self, symbol: SymbolId, intended: Instant) -> Result<bool> {
         let Some(desk) = self.desks.iter_mut().find(|desk| desk.client.room() > 0) else {
             return Ok(false);
@@ -22,7 +22,7 @@ impl Fleet {
         Ok(self.desks.iter().any(|desk| desk.ledger.book.is_some()))
     }
 
-    /// Ends the sessions for good, so that the venue frees their places.
+    /// Finishes the sessions permanently, so that the venue frees their slots.
     pub fn leave(mut self) -> Result<()> {
         self.desks.iter_mut().for_each(|desk| desk.client.finish());
         self.until(&mut |_, _| {}, |fleet| {

@@ -1,9 +1,9 @@
 //! A load generator: sessions trade with each other through crashes, and check their reports.
 //!
 //! Inputs -> outputs: a node's address and a seed -> messages, verdicts, latencies.
-//! Invariants: a run's messages are a function of the seed and of what was received when.
-//! Limits: [`IN_FLIGHT_MAX`] messages in flight a session.
-//! Not here: starting and killing nodes (demo.rs and storm.rs).
+//! Invariants: a run's messages depend only on the seed and on the timing of the reports.
+//! Limits: [`IN_FLIGHT_MAX`] messages in flight per session.
+//! Not here: starting and killing nodes (node.rs, cluster.rs).
 
 mod ledger;
 mod live;
@@ -33,13 +33,13 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 use trader::{Market, Trader};
 
-/// Most messages in flight of one session.
+/// Default limit of messages in flight per session.
 pub const IN_FLIGHT_MAX: usize = 256;
 
-/// Pause while nothing happens: several sockets are polled, so none of them is waited for.
+/// The pause after a poll that found nothing. Several sockets are polled, so none is blocked on.
 pub const REST: Duration = Duration::from_micros(50);
 
-/// Longest time that anything may take.
+/// Longest wait for sessions or answers.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// One trading session.
@@ -50,14 +50,14 @@ struct Desk {
     ledger: Ledger,
 }
 
-/// All of them.
+/// A set of sessions that trade with each other.
 pub struct Fleet {
     desks: Vec<Desk>,
     market: Market,
-    /// Whose turn it is.
+    /// The index of the session that submitted last.
     turn: usize,
     pub resent: u64,
-    /// The rule allows that acknowledged orders are rolled back; else that ends the run.
+    /// True if the acknowledgement rule allows rollbacks. Otherwise a rollback ends the run.
     pub may_roll_back: bool,
 }
 
@@ -73,7 +73,7 @@ pub struct Shape {
     pub mix: Mix,
 }
 
-/// What a run came to.
+/// The comparison of a run with an uninterrupted run of the same messages.
 pub struct Findings {
     pub counts: Counts,
     pub faults: Vec<String>,
@@ -90,7 +90,7 @@ impl Fleet {
         Self::with_key(plan, addrs, sessions, seed, None)
     }
 
-    /// The same, for a venue that requires a key.
+    /// As [`Fleet::new`], for a venue that requires a key.
     pub fn with_key(
         plan: &Plan,
         addrs: Vec<SocketAddr>,
@@ -102,10 +102,10 @@ impl Fleet {
         Self::shaped(plan, addrs, Shape { sessions, seed, in_flight_max, zipf: 0.0, mix }, key)
     }
 
-    /// Sessions that are not established yet.
+    /// Creates the sessions without waiting until they are established.
     ///
     /// # Errors
-    /// If there is no address, or no symbol that they can trade.
+    /// If there is no address, or no symbol that the generated prices fit.
     pub fn shaped(
         plan: &Plan,
         addrs: Vec<SocketAddr>,
@@ -141,7 +141,8 @@ impl Fleet {
         Ok(Self { desks, market, turn: 0, resent: 0, may_roll_back: false })
     }
 
-    /// Polls every session; `answered` gets each message with its answer's arrival.
+    /// Polls every session, and returns the number of events. `answered` gets each answered message
+    /// with the arrival time of its answer.
     pub fn poll(&mut self, answered: &mut impl FnMut(&Sent, Instant)) -> Result<usize> {
         let mut events = 0;
         for Desk { client, ledger, .. } in &mut self.desks {
@@ -170,7 +171,7 @@ impl Fleet {
         Ok(events)
     }
 
-    /// Submits one message, of whichever session has room, as of `intended`; false if none has.
+    /// Submits the next message, due at `intended`, on a session that has room; false if none has.
     pub fn submit(&mut self, intended: Instant) -> Result<bool> {
         for _ in 0..self.desks.len() {
             self.turn = (self.turn + 1) % self.desks.len();
@@ -197,7 +198,7 @@ impl Fleet {
         self.desks.first().and_then(|desk| desk.client.address())
     }
 
-    /// How often the sessions asked another node, since theirs owed them an answer.
+    /// How often the sessions probed another node because theirs had not answered.
     pub fn asked_elsewhere(&self) -> u64 {
         self.desks.iter().map(|desk| desk.client.probes().asked).sum()
     }
@@ -206,7 +207,7 @@ impl Fleet {
         self.desks.iter().all(|desk| desk.client.is_established())
     }
 
-    /// Takes and touches the memory for so many messages, so that no page fault delays one.
+    /// Reserves and touches memory for this many messages, so that no page fault delays one.
     pub fn reserve(&mut self, messages: usize) {
         let each = messages / self.desks.len() + IN_FLIGHT_MAX;
         self.desks.iter_mut().for_each(|desk| desk.ledger.reserve(each));
@@ -217,8 +218,8 @@ impl Fleet {
         self.desks.iter().filter_map(|desk| desk.client.socket())
     }
 
-    /// Ends the sessions, and says in words where their reports and the node's books differ from
-    /// what the same messages give here: in the naive reference book, or in the fast one.
+    /// Ends the sessions, replays their messages on the reference book or on a second fast book,
+    /// and describes every difference from the reports and from the node's books.
     ///
     /// # Errors
     /// If the node does not answer.
@@ -233,7 +234,7 @@ impl Fleet {
         Ok(different)
     }
 
-    /// Messages without their answer.
+    /// The number of unanswered messages.
     pub fn waiting(&self) -> usize {
         self.desks.iter().map(|desk| desk.ledger.waiting()).sum()
     }
@@ -262,7 +263,7 @@ impl Fleet {
     /// Waits until everything is answered.
     pub fn settle(&mut self, answered: &mut impl FnMut(&Sent, Instant)) -> Result<()> {
         self.until(answered, |fleet| fleet.is_established() && fleet.waiting() == 0)?;
-        // A fence: trades that follow an answer have arrived when a later answer has.
+        // One more query per session: its answer follows all trades of earlier messages.
         for at in 0..self.desks.len() {
             let symbol = self.market.symbols().next().context("there is a symbol")?;
             let desk = &mut self.desks[at];
@@ -272,8 +273,8 @@ impl Fleet {
         self.until(answered, |fleet| fleet.is_established() && fleet.waiting() == 0)
     }
 
-    /// Asks for every book, and compares it with what the sessions' own reports add up to. Returns
-    /// how many were compared, and differences in words. The sessions must be settled.
+    /// Queries every book, and compares it with the sessions' live orders. Returns the number of
+    /// books and descriptions of the differences. The sessions must be settled.
     pub fn compare_books(&mut self) -> Result<(u64, Vec<String>)> {
         let symbols: Vec<SymbolId> = self.market.symbols().collect();
         let mut different = Vec::new();
@@ -292,7 +293,7 @@ impl Fleet {
         Ok((symbols.len() as u64, different))
     }
 
-    /// A book as the sessions' live orders make it.
+    /// The book that the sessions' live orders add up to.
     fn added_up(&self, symbol: SymbolId) -> Book {
         let mut sides = [BTreeMap::<Price, u64>::new(), BTreeMap::new()];
         for live in self.desks.iter().flat_map(|desk| desk.ledger.live().values()) {

@@ -1,8 +1,8 @@
 //! Converts a case's administrative commands to log records.
 //!
-//! Inputs -> outputs: what a case asks of the venue -> commands.
+//! Inputs -> outputs: a case's administrative command -> a command of the machine.
 //! Invariants: attributes that a command omits stay unchanged.
-//! Limits: numbers that the machine has no type for are the nearest that it has.
+//! Limits: a number outside the machine's range is clamped.
 //! Not here: orders (adapter.rs).
 
 use super::{Adapter, STEERING, SYMBOL, quantity, side};
@@ -13,7 +13,7 @@ use gavel_types::{
     SymbolId, TradingPhase,
 };
 
-/// Name of every request.
+/// The request id of every administrative command.
 const REQUEST: u64 = 1;
 
 impl Adapter {

@@ -2,73 +2,71 @@
 //!
 //! Inputs -> outputs: the words of a command -> the command.
 //! Invariants: a word that is not understood, or contradicts another one, is refused.
-//! Not here: what steers the venue (steering.rs).
-//! Source: the README of the shared cases. Our own are DAY, SLIDE, min=, stp=decrement and AMEND:
-//! the machine knows them, and the format has no word for them.
+//! Not here: administrative commands (steering.rs).
+//! Source: the README of the case format. DAY, SLIDE, min=, stp=decrement and AMEND are Gavel's
+//! extensions.
 
 use super::steering::Steering;
 use super::words::{Words, number};
 use anyhow::{Context, Result, anyhow, ensure};
 use std::str::FromStr;
 
-/// What is asked of an engine.
+/// One command of a case.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::cases) enum Command {
-    /// A new order.
     New(NewCase),
-    /// A market order that fills whole, within a total cost, or not at all.
+    /// A market order that fills completely within a total cost, or not at all.
     Budget { id: u64, side: CaseSide, qty: i64, budget: i64, account: u32 },
-    /// The order ends.
+    /// Cancels an order.
     Cancel { id: u64, account: Option<u32> },
-    /// Less of it.
+    /// Lowers an order's open quantity.
     Reduce { id: u64, by: i64, account: Option<u32> },
-    /// Another price, as much as is open.
+    /// Changes an order's price, and keeps its open quantity.
     Move { id: u64, price: i64, account: Option<u32> },
-    /// Another price, and so much open.
+    /// Changes an order's price and open quantity.
     Replace { id: u64, qty: i64, price: i64, account: Option<u32> },
-    /// It is so late (ns).
+    /// Advances the clock to this time (ns).
     Time(u64),
-    /// Another total, what has filled included, as FIX has it; and another price, which is none for
-    /// a stop order without one.
+    /// A FIX replace: the quantity is the total including fills. A stop order without a limit has
+    /// no price.
     Amend(AmendCase),
-    /// What is asked of the venue.
+    /// An administrative command.
     Steer(Steering),
 }
 
-/// A replace with all that FIX lets it say.
+/// A replace with every attribute that FIX allows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::cases) struct AmendCase {
     pub(in crate::cases) id: u64,
     pub(in crate::cases) total: i64,
     pub(in crate::cases) price: Option<i64>,
     pub(in crate::cases) stop: Option<i64>,
-    /// None: as it is.
+    /// None keeps the order's time in force.
     pub(in crate::cases) tif: Option<CaseTif>,
     pub(in crate::cases) is_requeued: bool,
     pub(in crate::cases) account: Option<u32>,
 }
 
-/// A new order as a case has it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::cases) struct NewCase {
     pub(in crate::cases) id: u64,
     pub(in crate::cases) side: CaseSide,
     pub(in crate::cases) qty: i64,
-    /// None: at any price.
+    /// None for a market order.
     pub(in crate::cases) price: Option<i64>,
     pub(in crate::cases) tif: CaseTif,
     pub(in crate::cases) is_post_only: bool,
-    /// Post-only, at a price one tick short of the other side's best.
+    /// Post-only, repriced to one tick short of the opposite best price if it would trade.
     pub(in crate::cases) is_sliding: bool,
     pub(in crate::cases) is_all_or_none: bool,
-    /// Ends at this time.
+    /// The expiry time.
     pub(in crate::cases) expires: Option<u64>,
     pub(in crate::cases) account: u32,
     pub(in crate::cases) stop: Option<i64>,
     pub(in crate::cases) stp: Option<CaseStp>,
-    /// Shows so much of itself.
+    /// The displayed quantity of an iceberg order.
     pub(in crate::cases) show: Option<i64>,
-    /// Trades at least so much at once, or nothing.
+    /// The least quantity that must trade on entry.
     pub(in crate::cases) min: Option<i64>,
 }
 
@@ -98,7 +96,7 @@ impl CaseTif {
     }
 }
 
-/// Whose order goes if both are of one account.
+/// Self-trade prevention: which order is cancelled when both belong to one account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::cases) enum CaseStp {
     Oldest,
@@ -167,7 +165,7 @@ fn new_order(words: &mut Words<'_>) -> Result<NewCase> {
         account: words.option("acct")?.unwrap_or(1),
         stop: words.option("stop")?,
         stp: words.option("stp")?,
-        // An order that shows nothing of itself is one that shows all.
+        // `show=0` means that the whole order is displayed.
         show: words.option("show")?.filter(|&show| show != 0),
         min: words.option("min")?,
     };
@@ -178,7 +176,7 @@ fn new_order(words: &mut Words<'_>) -> Result<NewCase> {
             "SLIDE" => new.is_sliding = true,
             "AON" => new.is_all_or_none = true,
             other => match other.strip_prefix("GTD:") {
-                // Time begins at 0: what ends then does not end.
+                // `GTD:0` means no expiry.
                 Some(time) => {
                     let time: u64 = number(time, "a time")?;
                     new.expires = (time != 0).then_some(time);

@@ -3,42 +3,42 @@
 //!
 //! Inputs -> outputs: the words of a command -> the command.
 //! Invariants: a word that is not understood is refused.
-//! Limits: one symbol, and an account is a session too.
-//! Source: HALT and BAND are the format's; dynamic= and HALT behind a band, and all others, are our
-//! own: the machine knows them, and the format has no word for them.
+//! Limits: one symbol; each account is also a session.
+//! Source: HALT and BAND belong to the case format. BAND's options `dynamic=` and HALT, and all
+//! other commands, are Gavel's extensions.
 
 use super::command::CaseSide;
 use super::words::{Words, number};
 use anyhow::{Context, Result, bail, ensure};
 use gavel_types::{KillAction, TradingPhase};
 
-/// What is asked of the venue.
+/// An administrative command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::cases) enum Steering {
-    /// Trading stops, or goes on.
+    /// Halts trading (true) or resumes it.
     Halt(bool),
     /// No order outside these prices, and no trade further than `dynamic` from the last one.
     Band { low: Option<i64>, high: Option<i64>, dynamic: Option<i64>, halts: bool },
-    /// The symbol's phase and, if there is one, its reference price from here on.
+    /// Sets the symbol's phase, and optionally its reference price.
     Phase { phase: TradingPhase, reference: Option<i64> },
-    /// The symbol is another one from here on; what is not said stays.
+    /// Redefines the symbol; omitted attributes stay unchanged.
     Symbol(SymbolCase),
-    /// Limits of risk from here on, instead of those before.
+    /// Replaces all risk limits of a party.
     Risk(Party, Limits),
     /// A kill switch.
     Kill(Killing, KillAction),
-    /// Ends what an account has, of one side or of both.
+    /// Cancels an account's orders on one side or on both.
     Mass { account: u32, side: Option<CaseSide> },
 }
 
-/// Whom limits are for. A case's account is a session of its own.
+/// The subject of risk limits. Each account of a case has a session of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::cases) enum Party {
     Account(u32),
     SessionOf(u32),
 }
 
-/// Whom a kill switch is for.
+/// The scope of a kill switch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::cases) enum Killing {
     Venue,
@@ -46,7 +46,7 @@ pub(in crate::cases) enum Killing {
     Party(Party),
 }
 
-/// What a symbol is from here on.
+/// The attributes of the symbol that change.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(in crate::cases) struct SymbolCase {
     pub(in crate::cases) tick: Option<i64>,
@@ -57,7 +57,7 @@ pub(in crate::cases) struct SymbolCase {
     pub(in crate::cases) protection: Option<i64>,
 }
 
-/// Limits of risk; 0 is none.
+/// Risk limits; 0 means no limit.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(in crate::cases) struct Limits {
     pub(in crate::cases) qty: u64,
@@ -65,7 +65,7 @@ pub(in crate::cases) struct Limits {
     pub(in crate::cases) position: u64,
     pub(in crate::cases) collar: i64,
     pub(in crate::cases) orders: u32,
-    /// Orders a second, and at once.
+    /// Orders a second, and the burst size.
     pub(in crate::cases) rate: (u32, u32),
     pub(in crate::cases) duplicate_ms: u32,
 }
@@ -100,7 +100,7 @@ impl Steering {
         }))
     }
 
-    /// What it is called where it is refused.
+    /// The command's name in a reject event.
     pub(in crate::cases) fn word(&self) -> &'static str {
         match self {
             Self::Halt(_) => "HALT",
@@ -161,7 +161,7 @@ fn limits(words: &mut Words<'_>) -> Result<Limits> {
     })
 }
 
-/// An account, or its session.
+/// Parses `acct=N`, optionally followed by SESSION.
 fn party(words: &mut Words<'_>) -> Result<Option<Party>> {
     let account: Option<u32> = words.option("acct")?;
     let is_session = words.takes("SESSION");

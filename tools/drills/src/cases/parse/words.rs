@@ -1,6 +1,6 @@
-//! The words of one line.
+//! Splits a command into words.
 //!
-//! Inputs -> outputs: a line -> its words, one by one, and those with a name by it.
+//! Inputs -> outputs: a line -> its positional words in order, and its `name=value` options.
 //! Invariants: a word that the parser did not consume is an error.
 
 use super::command::CaseSide;
@@ -8,7 +8,7 @@ use anyhow::{Context, Result, anyhow, bail};
 use gavel_text::{Marks, Whole, whole};
 use std::str::FromStr;
 
-/// The words of a command: those with a name, and the others in their order.
+/// The unconsumed positional words and options of a command.
 pub(super) struct Words<'a> {
     plain: std::vec::IntoIter<&'a str>,
     named: Vec<(&'a str, &'a str)>,
@@ -34,7 +34,7 @@ impl<'a> Words<'a> {
         number(self.word(what)?, what)
     }
 
-    /// The next word, if it is this one.
+    /// Consumes the next word if it equals `word`.
     pub(super) fn takes(&mut self, word: &str) -> bool {
         let is_next = self.plain.as_slice().first() == Some(&word);
         if is_next {
@@ -43,7 +43,7 @@ impl<'a> Words<'a> {
         is_next
     }
 
-    /// Whether there is another word without a name.
+    /// True if a positional word is left.
     pub(super) fn has_more(&self) -> bool {
         !self.plain.as_slice().is_empty()
     }

@@ -1,6 +1,6 @@
 //! Replays the clients' requests on a book that never moves, and compares the reports.
 //!
-//! The clients' turns are taken from the ExecIDs of their answers, which rise across a move.
+//! The order of the requests is taken from the ExecIDs of their answers, which rise across a move.
 
 use super::CONFIG;
 use super::traders::History;
@@ -22,7 +22,8 @@ pub(super) struct Verdict {
     duplicated: usize,
     /// Requests that were applied before an earlier one of their session.
     out_of_turn: usize,
-    /// Reports that were delivered after a later one. Allowed if a router missed a whole stay.
+    /// Reports that were delivered after a later one. This is allowed if the symbol moved away and
+    /// back before a router noticed.
     reports_late: usize,
     /// Reports that are missing, extra or different. The last ones show the whole book.
     reports_wrong: usize,

@@ -108,7 +108,8 @@ impl Trader {
 
     fn next_request(&mut self, random: &mut Random) -> Application {
         let (name, symbol, qty) = (self.next_name(), SYMBOL, Qty(1 + random.below(50)));
-        // A reduce of the newest order fails if it overtakes it; one by all of an order cancels it.
+        // Reducing the newest order detects reordering, since a reduce that overtakes its order
+        // fails. Reducing by more than the quantity cancels the oldest order.
         let reduced = match self.orders.len() {
             ORDERS_MAX.. => self.orders.pop_front().zip(Some(Qty(1_000))),
             _ => self.orders.back().copied().zip(random.percent(20).then_some(qty)),

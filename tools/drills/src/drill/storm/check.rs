@@ -128,7 +128,8 @@ fn check_real_time(history: &History, steps: &[Step<'_>]) -> Result<(), String> 
 }
 
 fn check_primaries(history: &History) -> Result<(), String> {
-    // Of each term: the first arrival and the last departure.
+    // For each term: the earliest arrival of a report, and the latest time before which one cannot
+    // have left.
     let mut terms = BTreeMap::new();
     for report in all_reports(history) {
         let (first, last) = terms.entry(report.sender_term).or_insert((u64::MAX, 0));
@@ -184,7 +185,7 @@ fn replay(history: &History, steps: &[Step<'_>]) -> Result<(), String> {
 /// A session's position and the id of one of its orders.
 type Owner = (usize, u64);
 
-/// Of each session, the reports that the replay has not yet produced.
+/// For each session, the reports that the replay has not yet produced.
 struct Pending<'a>(Vec<&'a [Report]>);
 
 impl Pending<'_> {
@@ -221,7 +222,7 @@ struct Level {
 struct Book {
     bids: BTreeMap<u64, Level>,
     asks: BTreeMap<u64, Level>,
-    /// Whether it buys, its price and its index, of each resting order.
+    /// The side (true for a buy), price and log index of each resting order.
     live: HashMap<Owner, (bool, u64, u64)>,
 }
 

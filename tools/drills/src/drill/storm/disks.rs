@@ -1,7 +1,7 @@
 //! A file system for each node of a storm, which can be filled, frozen and erased.
 //!
-//! Invariants: they are mounted in this process's own mount namespace and vanish with it; a frozen
-//! one thaws when this process ends, however it ends.
+//! Invariants: the file systems are mounted in this process's own mount namespace and vanish with
+//! it; a frozen one thaws when this process ends for any reason.
 
 use anyhow::{Context, Result, ensure};
 use std::io::Read;
@@ -63,7 +63,7 @@ pub(super) fn erase(data: &Path) -> Result<()> {
     run(r#"find "$1" -mindepth 1 -delete"#, data)
 }
 
-/// No write completes until the child is waited for.
+/// Freezes a file system. Waiting for the returned child closes its input, which thaws it.
 pub(super) fn freeze(data: &Path) -> Result<Child> {
     let mut command = shell(FREEZE, data);
     let mut child =

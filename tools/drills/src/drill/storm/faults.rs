@@ -23,10 +23,10 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 const RECOVERY_MAX: Duration = Duration::from_secs(120);
-/// A grey failure of the primary lasts until that is replaced, and so long at most.
+/// A grey failure of the primary lasts until another node takes over, and at most this long.
 const GREY_MAX: Duration = Duration::from_secs(20);
 const LOOK: Duration = Duration::from_millis(20);
-/// A starved process stands still for so long between two looks: less than an election timeout.
+/// A starved process is stopped for this long at a time, which is less than an election timeout.
 const STARVED: Duration = Duration::from_millis(55);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -37,29 +37,29 @@ pub(super) enum Fault {
     KillAll,
     /// SIGSTOP for longer than the lease.
     Pause,
-    /// No packet passes between it and the other nodes; clients still reach it.
+    /// No packet passes between the node and the other nodes; clients still reach it.
     Isolate,
-    /// None passes between it and one other node.
+    /// No packet passes between the node and one other node.
     Partial,
-    /// It hears no other node, or none hears it.
+    /// The node receives nothing from the other nodes, or they receive nothing from it.
     OneWay,
-    /// It loses a tenth of the packets from other nodes.
+    /// The node loses a tenth of the packets from other nodes.
     Lossy,
-    /// It runs for a quarter of the time.
+    /// The node runs for a quarter of the time.
     Starved,
-    /// Its file system has no room.
+    /// The node's file system is full.
     FullDisk,
-    /// Its writes fail.
+    /// The node's writes fail.
     FailingDisk,
-    /// Its writes do not complete.
+    /// The node's writes do not complete.
     StalledDisk,
-    /// It comes back with an empty disk.
+    /// The node restarts with an empty disk.
     ErasedDisk,
-    /// It is removed from the cluster, and joins again as a new member.
+    /// The node is removed from the cluster, and joins again as a new member.
     Rejoin,
 }
 
-/// How often a fault came, and what became of a primary while it lasted.
+/// How often a fault was injected, and how often and how fast a primary with it was replaced.
 #[derive(Debug, Default, serde::Serialize)]
 pub(super) struct Tally {
     pub(super) times: u64,
@@ -222,7 +222,7 @@ impl Storm {
                 pause(STARVED);
                 self.cluster.signal(hit.addr, Signal::CONT)?;
             } else if hit.fault == Fault::FullDisk {
-                // Old snapshots and segments make room.
+                // The node frees space by deleting old snapshots and segments.
                 disks::fill(&hit.data)?;
             }
             pause(LOOK);

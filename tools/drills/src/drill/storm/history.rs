@@ -21,7 +21,7 @@ pub(super) struct Session {
 pub(super) struct Request {
     /// The ClOrdID, unique in its session.
     pub(super) id: u64,
-    /// Before it was first sent.
+    /// A time before the request was first sent.
     pub(super) sent_ns: u64,
     pub(super) action: Action,
 }
@@ -36,19 +36,19 @@ pub(super) enum Action {
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Report {
-    /// Its number in the session, from 1.
+    /// The report's number in its session, from 1.
     pub(super) number: u64,
-    /// The record of the log that caused it.
+    /// The log record that caused the report.
     pub(super) index: u64,
-    /// The term of the primary that sent it.
+    /// The term of the primary that sent the report.
     pub(super) sender_term: u64,
-    /// It left that primary between these two times.
+    /// The report left the primary between `not_before_ns` and `received_ns`.
     pub(super) not_before_ns: u64,
     pub(super) received_ns: u64,
     pub(super) outcome: Outcome,
 }
 
-/// `id` is that of the request that is answered; of a fill, that of the order.
+/// `id` is the id of the answered request, or for a fill the id of the order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
     Accepted {
@@ -76,7 +76,7 @@ pub(super) struct Read {
     pub(super) node: u8,
     pub(super) sent_ns: u64,
     pub(super) received_ns: u64,
-    /// The last record that it claims to reflect.
+    /// The last log record that the answer claims to reflect.
     pub(super) index: u64,
     /// Price and quantity of each level, best first.
     pub(super) bids: Vec<(u64, u64)>,
