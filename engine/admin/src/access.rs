@@ -5,7 +5,8 @@
 //! is served (against DNS rebinding); a request from another origin is never served (against CSRF).
 //! Not here: reading token files (the node), verifying certificates (tls.rs).
 
-use crate::Problem;
+use crate::primitives::sha256_hex;
+use crate::problem::Problem;
 use crate::tls::ServerTls;
 use axum::http::HeaderMap;
 use axum::http::uri::Authority;
@@ -57,7 +58,7 @@ impl User {
     /// A user with a token, or else with a client certificate whose common name is `name`.
     #[must_use]
     pub fn new(name: &str, role: Role, token: Option<&str>) -> Self {
-        let token_digest = token.map(|token| crate::sha256_hex(token.as_bytes()));
+        let token_digest = token.map(|token| sha256_hex(token.as_bytes()));
         Self { name: name.into(), role, token_digest }
     }
 
@@ -106,7 +107,7 @@ impl Access {
                           loopback address.";
             return Err(Problem::new(403, "foreign_host", detail));
         }
-        let digest = token(headers).map(|token| crate::sha256_hex(token.as_bytes()));
+        let digest = token(headers).map(|token| sha256_hex(token.as_bytes()));
         let tls = self.tls.as_ref().filter(|_| digest.is_none());
         let certified = tls.and_then(|tls| tls.client_name(&remote.chain));
         self.user(digest.as_ref(), certified.as_ref()).cloned().ok_or_else(|| {

@@ -4,9 +4,8 @@
 //! restarts and files; a line torn by a crash is skipped.
 //! Limits: at [`FILE_BYTES_MAX`] the file replaces the previous one, so two are kept.
 
-use crate::call::to_json;
 use crate::model::{Audit, AuditRecord};
-use crate::{lock, sha256_hex, unix_seconds};
+use crate::primitives::{lock, sha256_hex, to_json, unix_seconds};
 use std::collections::VecDeque;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufRead, BufReader, Write};

@@ -1,13 +1,13 @@
 //! A request that has been read and authenticated, and its reply.
 
-use crate::Problem;
 use crate::access::User;
+use crate::primitives::{sha256_hex, to_json};
+use crate::problem::Problem;
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderMap, Response};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
-use std::net::SocketAddr;
 
 pub(crate) const JSON: &str = "application/json";
 pub(crate) const PROBLEM_JSON: &str = "application/problem+json";
@@ -20,7 +20,8 @@ pub(crate) struct Call {
     pub(crate) request: String,
     /// `None` only at an open health probe.
     pub(crate) user: Option<User>,
-    pub(crate) source: SocketAddr,
+    /// The caller's address, or the name of a local way in.
+    pub(crate) source: String,
     /// The route's path parameter, if it has one.
     pub(crate) parameter: String,
     pub(crate) query: Vec<(String, String)>,
@@ -29,6 +30,19 @@ pub(crate) struct Call {
 }
 
 impl Call {
+    pub(crate) fn user(&self) -> &User {
+        self.user.as_ref().expect("only probes are served without a user")
+    }
+
+    /// SHA-256 of method, path and body.
+    pub(crate) fn hash(&self) -> String {
+        sha256_hex(&[self.request.as_bytes(), b"\n", &self.body].concat())
+    }
+
+    pub(crate) fn is_dry_run(&self) -> Result<bool, Problem> {
+        Ok(self.query("dry_run")? == Some(true))
+    }
+
     /// Parses the body; an empty one reads as `{}`. Content-Type is ignored, so that `curl -d`
     /// works.
     pub(crate) fn json<T: DeserializeOwned>(&self) -> Result<T, Problem> {
@@ -137,6 +151,6 @@ impl From<Problem> for Reply {
     }
 }
 
-pub(crate) fn to_json(document: &impl Serialize) -> Vec<u8> {
-    serde_json::to_vec(document).expect("documents have only strings as keys")
+pub(crate) fn ok(document: &impl serde::Serialize) -> Result<Reply, Problem> {
+    Ok(Reply::json(200, document))
 }

@@ -1,41 +1,68 @@
-//! What every change goes through: role, idempotency key, If-Match, dry run, audit.
+//! The one path of every operator's change, whether it came by HTTP or by the control socket.
 //!
-//! Invariants: every attempt by a user is audited, except dry runs and replayed answers; a change
-//! that was refused can be retried under the same key, and one that may have happened cannot.
-//! Limits: [`KEYS_MAX`] answers and [`OPERATIONS_MAX`] operations are kept, in memory.
+//! ```text
+//! call -> role -> typed Change -> the node checks it -> the node makes it -> audit -> answer
+//! ```
+//!
+//! Invariants: every attempt by a user is audited, except dry runs.
+//! Limits: [`OPERATIONS_MAX`] operations are kept, in memory; [`FOLLOWED_MAX`].
 
+use crate::access::Role;
 use crate::audit::AuditTrail;
-use crate::call::{Call, Reply};
+use crate::call::Call;
 use crate::model::{Applied, AuditRecord, Change, Operation, OperationState};
-use crate::routes::{Handler, Parse, Route};
-use crate::server::Api;
-use crate::{Problem, lock, sha256_hex};
-use std::collections::VecDeque;
+use crate::node::Progress;
+use crate::primitives::lock;
+use crate::problem::Problem;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
 /// Most characters of a reason, and of the path and the body in an audit record.
 pub(crate) const TEXT_CHARS_MAX: usize = 1_024;
-const KEYS_MAX: usize = 4_096;
 const OPERATIONS_MAX: usize = 256;
+/// Most accepted changes whose outcome is awaited for the audit trail, each by a thread.
+const FOLLOWED_MAX: usize = 8;
 
-pub(crate) struct Changes {
-    pub(crate) audit: AuditTrail,
-    answers: Mutex<VecDeque<Answer>>,
-    operations: Mutex<Vec<Operation>>,
+/// Reads the typed change out of a call.
+pub(crate) type Parse = fn(&Call) -> Result<Change, Problem>;
+/// Checks a change and begins it; with `true`, only checks it.
+pub type Begin = Arc<dyn Fn(&Change, bool) -> Result<Progress, Problem> + Send + Sync>;
+/// Reports an audit record to the node's event log, with the error if it could not be stored.
+type Report = Box<dyn Fn(&AuditRecord, Option<&std::io::Error>) + Send + Sync>;
+
+/// When the caller is answered.
+#[derive(Clone, Copy)]
+pub(crate) enum Until {
+    /// When the change is in force.
+    InForce,
+    /// After the checks. The change runs as an operation, which the caller polls.
+    Started,
+    /// When the node has accepted the change. The caller watches the node's status for its effect.
+    Accepted,
 }
 
-struct Answer {
-    /// Digest of the user's name and the idempotency key.
-    key: String,
-    request_hash: String,
-    reply: Reply,
+/// The answer to a change that was not refused.
+#[expect(clippy::large_enum_variant, reason = "one answer exists at a time")]
+pub(crate) enum Outcome {
+    Applied(Applied),
+    Started(Operation),
+}
+
+/// A node's audit trail and long operations, shared by all ways in.
+pub struct Changes {
+    pub(crate) audit: AuditTrail,
+    report: Report,
+    operations: Mutex<Vec<Operation>>,
+    /// Each thread that awaits an accepted change holds a clone.
+    followers: Arc<()>,
 }
 
 impl Changes {
-    pub(crate) fn new(data_dir: &Path) -> Self {
-        let audit = AuditTrail::new(data_dir);
-        Self { audit, answers: Mutex::default(), operations: Mutex::default() }
+    /// Keeps the audit trail in `data_dir`, and calls `report` for each of its records.
+    #[must_use]
+    pub fn new(data_dir: &Path, report: Report) -> Arc<Self> {
+        let (audit, operations) = (AuditTrail::new(data_dir), Mutex::default());
+        Arc::new(Self { audit, report, operations, followers: Arc::default() })
     }
 
     pub(crate) fn operation(&self, id: &str) -> Result<Operation, Problem> {
@@ -45,96 +72,41 @@ impl Changes {
         })
     }
 
-    fn replay(&self, key: &str, request_hash: &str) -> Option<Result<Reply, Problem>> {
-        let answers = lock(&self.answers);
-        let first = answers.iter().find(|answer| answer.key == key)?;
-        if first.request_hash != request_hash {
-            let detail = "This Idempotency-Key was used for another request.";
-            return Some(Err(Problem::new(422, "idempotency_key_reused", detail)));
-        }
-        Some(Ok(first.reply.clone().with("idempotent-replayed", "true")))
-    }
-
-    fn remember(&self, answer: Answer) {
-        let mut answers = lock(&self.answers);
-        if answers.len() == KEYS_MAX {
-            answers.pop_front();
-        }
-        answers.push_back(answer);
-    }
-}
-
-impl Api {
-    pub(crate) fn change(
+    /// Takes a call through all steps. `parse` runs only if the caller has the role.
+    pub(crate) fn submit(
         self: &Arc<Self>,
-        route: &Route,
         call: &Call,
-        parse: Parse,
-    ) -> Result<Reply, Problem> {
-        let record = audit_record(call)?;
-        if call.query("dry_run")? == Some(true) {
-            let applied = self.node.apply(&self.admit(route, call, parse)?, true)?;
-            return Ok(Reply::json(200, &Applied { dry_run: true, ..applied }));
+        (role, parse): (Role, &dyn Fn() -> Result<Change, Problem>),
+        begin: &Begin,
+        until: Until,
+    ) -> Result<Outcome, Problem> {
+        let (record, dry_run) = (audit_record(call)?, call.is_dry_run()?);
+        let change = admit(call, role).and_then(|()| parse());
+        if dry_run {
+            return Ok(Outcome::Applied(Applied { dry_run, ..begin(&change?, true)?.applied }));
         }
-        let key = call.header("idempotency-key");
-        let key = key.map(|key| sha256_hex(format!("{}\n{key}", record.actor).as_bytes()));
-        let request_hash = record.request_hash.clone();
-        if let Some(first) = key.as_ref().and_then(|key| self.changes.replay(key, &request_hash)) {
-            return first;
-        }
-        let outcome = self.admit(route, call, parse).and_then(|change| {
-            if matches!(route.handler, Handler::Operation(_)) {
-                return self.start(change, &record);
+        let outcome = change.and_then(|change| match until {
+            Until::Started => self.start(change, begin, &record).map(Outcome::Started),
+            Until::Accepted => Ok(Outcome::Applied(self.follow(begin(&change, false)?, &record))),
+            Until::InForce => {
+                let applied = begin(&change, false)?.finish()?;
+                self.audit(&record, 200, &applied.summary);
+                Ok(Outcome::Applied(applied))
             }
-            let applied = self.node.apply(&change, false)?;
-            self.audit(&record, 200, &applied.summary);
-            Ok(Reply::json(200, &applied))
         });
-        let reply = outcome.unwrap_or_else(|problem| {
-            self.audit(&record, problem.status, &problem.detail);
-            problem.into()
-        });
-        if let Some(key) = key.filter(|_| !(400..500).contains(&reply.status)) {
-            self.changes.remember(Answer { key, request_hash, reply: reply.clone() });
-        }
-        Ok(reply)
-    }
-
-    /// Checks the role, the request and its precondition.
-    fn admit(&self, route: &Route, call: &Call, parse: Parse) -> Result<Change, Problem> {
-        route.authorize(call)?;
-        // A misspelt dry_run must not make a real change.
-        if let Some((name, _)) =
-            call.query.iter().find(|(name, _)| name != "dry_run" && name != "reason")
-        {
-            let detail = format!("{name:?} is no parameter here; dry_run and reason are.");
-            return Err(Problem::malformed(detail));
-        }
-        let change = parse(call)?;
-        if let Some(expected) = call.header("if-match").filter(|expected| expected != "*") {
-            let (what, actual) = match &change {
-                Change::SetLimits(member, _) => {
-                    ("version", self.node.venue()?.limits(member)?.1.version)
-                }
-                _ => {
-                    let view = self.node.health().replication;
-                    let is_number = expected.trim_matches('"') == view.term.to_string();
-                    ("term", if is_number { view.term.to_string() } else { view.term_text })
-                }
-            };
-            if expected.trim_matches('"') != actual {
-                let detail = format!("The {what} is {actual}, not {expected:?}. Read it again.");
-                return Err(Problem::new(412, "precondition_failed", detail));
-            }
-        }
-        Ok(change)
+        outcome.inspect_err(|problem| _ = self.audit(&record, problem.status, &problem.detail))
     }
 
     /// Checks a long operation and runs it on its own thread. Only one operation of each kind runs
     /// at a time.
-    fn start(self: &Arc<Self>, change: Change, record: &AuditRecord) -> Result<Reply, Problem> {
-        self.node.apply(&change, true)?;
-        let mut operations = lock(&self.changes.operations);
+    fn start(
+        self: &Arc<Self>,
+        change: Change,
+        begin: &Begin,
+        record: &AuditRecord,
+    ) -> Result<Operation, Problem> {
+        begin(&change, true)?;
+        let mut operations = lock(&self.operations);
         let (request, state) = (record.request.clone(), OperationState::Running);
         if let Some(other) =
             operations.iter().find(|each| each.request == request && each.state == state)
@@ -142,10 +114,13 @@ impl Api {
             return Err(Problem::conflict("busy", format!("Operation {} still runs.", other.id)));
         }
         let id = self.audit(record, 202, "Started.");
-        let (api, record) =
-            (Arc::clone(self), AuditRecord { operation: Some(id), ..record.clone() });
-        let thread = std::thread::Builder::new().name("gavel-operation".into());
-        thread.spawn(move || api.run(&change, &record)).map_err(|error| {
+        let (own, begin, record) = (
+            Arc::clone(self),
+            Arc::clone(begin),
+            AuditRecord { operation: Some(id), ..record.clone() },
+        );
+        let run = move || own.conclude(&record, begin(&change, false).and_then(Progress::finish));
+        operation_thread().spawn(run).map_err(|error| {
             Problem::conflict("no_thread", format!("A thread cannot be started: {error}."))
         })?;
         if operations.len() >= OPERATIONS_MAX
@@ -154,19 +129,38 @@ impl Api {
             operations.remove(oldest);
         }
         let operation = Operation { id, request, state, result: None, error: None };
-        let reply = Reply::json(202, &operation).with("location", format!("/admin/ops/{id}"));
-        operations.push(operation);
-        Ok(reply)
+        operations.push(operation.clone());
+        Ok(operation)
     }
 
-    fn run(&self, change: &Change, record: &AuditRecord) {
-        let outcome = self.node.apply(change, false);
+    /// Audits a change that the node has accepted, and later its outcome. Returns the expected
+    /// result.
+    fn follow(self: &Arc<Self>, progress: Progress, record: &AuditRecord) -> Applied {
+        let Some(wait) = progress.pending else {
+            self.audit(record, 200, &progress.applied.summary);
+            return progress.applied;
+        };
+        let operation = Some(self.audit(record, 202, "Accepted."));
+        let (own, record) = (Arc::clone(self), AuditRecord { operation, ..record.clone() });
+        if Arc::strong_count(&self.followers) <= FOLLOWED_MAX {
+            let follower = Arc::clone(&self.followers);
+            // Without the thread the change still takes effect; only its second record is missing.
+            let _ = operation_thread().spawn(move || {
+                own.conclude(&record, wait(false));
+                drop(follower);
+            });
+        }
+        progress.applied
+    }
+
+    /// Records the end of a change that was answered earlier.
+    fn conclude(&self, record: &AuditRecord, outcome: Result<Applied, Problem>) {
         let (state, status, result) = match &outcome {
             Ok(applied) => (OperationState::Succeeded, 200, &applied.summary),
             Err(problem) => (OperationState::Failed, problem.status, &problem.detail),
         };
         self.audit(record, status, result);
-        let mut operations = lock(&self.changes.operations);
+        let mut operations = lock(&self.operations);
         if let Some(own) = operations.iter_mut().find(|each| Some(each.id) == record.operation) {
             (own.state, own.result, own.error) = (state, outcome.clone().ok(), outcome.err());
         }
@@ -176,9 +170,25 @@ impl Api {
     /// switch, so a record that cannot be stored is only reported.
     fn audit(&self, record: &AuditRecord, status: u16, result: &str) -> u64 {
         let mut record = AuditRecord { status, result: result.into(), ..record.clone() };
-        let stored = self.changes.audit.append(&mut record);
-        self.node.audited(&record, stored.as_ref().err());
+        let stored = self.audit.append(&mut record);
+        (self.report)(&record, stored.as_ref().err());
         record.seq
+    }
+}
+
+fn operation_thread() -> std::thread::Builder {
+    std::thread::Builder::new().name("gavel-operation".into())
+}
+
+/// Checks the caller's role and the names of the query's parameters.
+fn admit(call: &Call, role: Role) -> Result<(), Problem> {
+    call.user().require(role)?;
+    // A misspelt dry_run must not make a real change.
+    match call.query.iter().find(|(name, _)| name != "dry_run" && name != "reason") {
+        None => Ok(()),
+        Some((name, _)) => Err(Problem::malformed(format!(
+            "{name:?} is no parameter here; dry_run and reason are."
+        ))),
     }
 }
 
@@ -189,10 +199,10 @@ fn audit_record(call: &Call) -> Result<AuditRecord, Problem> {
     }
     let cut = |text: &str| text.chars().take(TEXT_CHARS_MAX).collect();
     Ok(AuditRecord {
-        actor: call.user.as_ref().map(|user| user.name.clone()).unwrap_or_default(),
-        source: call.source.to_string(),
+        actor: call.user().name.clone(),
+        source: call.source.clone(),
         request: cut(&call.request),
-        request_hash: sha256_hex(&[call.request.as_bytes(), b"\n", &call.body].concat()),
+        request_hash: call.hash(),
         body: cut(&String::from_utf8_lossy(&call.body)),
         reason,
         ..AuditRecord::default()

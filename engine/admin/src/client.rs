@@ -3,9 +3,9 @@
 //! Invariants: a token leaves the host only under TLS; no proxy is used and no redirect followed.
 //! Limits: one connection for each request, [`RESPONSE_BYTES_MAX`].
 
-use crate::server::Stream;
-use crate::tls::{self, Identity};
-use crate::{Problem, access};
+use crate::access;
+use crate::problem::Problem;
+use crate::tls::{self, Identity, Stream};
 use axum::body::Body;
 use axum::http::{Request, Uri};
 use hyper_util::rt::TokioIo;

@@ -14,7 +14,7 @@ pub const DURATION_NS: [u64; BOUNDS] = [
 pub const BATCH: [u64; BOUNDS] =
     [1, 2, 3, 4, 6, 8, 12, 16, 24, 32, 64, 128, 256, 512, 1_024, 2_048, 4_096, 8_192, 16_384];
 
-crate::model::documents! {
+documents! {
     /// Counts by upper bound.
     #[derive(Copy)]
     pub struct Histogram {

@@ -1,10 +1,10 @@
 //! The OpenAPI 3.1 document, made from the table of routes and the types that handlers use.
 
-use crate::Problem;
 use crate::call::{JSON, PROBLEM_JSON};
 use crate::changes::TEXT_CHARS_MAX;
 use crate::model::{DEPTH_MAX, Operation};
-use crate::routes::{BOOK, Handler, ORDER, ROUTES, Route, SESSIONS};
+use crate::problem::Problem;
+use crate::route::{BOOK, Handler, ORDER, Route, SESSIONS};
 use schemars::generate::SchemaSettings;
 use schemars::{Schema, SchemaGenerator};
 use serde_json::{Value, json};
@@ -24,12 +24,12 @@ const CHANGE_ERRORS: &[(&str, &str)] = &[
     ("422", "A value cannot be used, or the Idempotency-Key belongs to another request"),
 ];
 
-pub(crate) fn document() -> Value {
+pub(crate) fn document(routes: &[Route]) -> Value {
     let mut settings = SchemaSettings::draft2020_12();
     settings.definitions_path = "/components/schemas".into();
     let mut schemas = settings.into_generator();
     let mut paths = json!({});
-    for route in ROUTES {
+    for route in routes {
         let (method, path) = route.method_and_path();
         paths[path][method.to_lowercase()] = operation(route, &mut schemas);
     }

@@ -5,7 +5,7 @@ use axum::http::StatusCode;
 /// Longest `detail` (characters): it may quote a request.
 const DETAIL_CHARS_MAX: usize = 2_048;
 
-crate::model::documents! {
+documents! {
     /// An error.
     pub struct Problem {
         /// Always about:blank; `code` tells errors apart.

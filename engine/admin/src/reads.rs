@@ -1,14 +1,13 @@
 //! Handlers that change nothing.
 
-use crate::Problem;
-use crate::call::{Call, Reply};
+use crate::api::Api;
+use crate::call::{Call, Reply, ok};
 use crate::health::{self, ProbeKind};
 use crate::model::{
     Audit, Configuration, Consistency, DEPTH_MAX, Limits, MemberLimits, Probe, Scope, SnapshotFile,
     StageLatency, Status, Symbol,
 };
-use crate::routes::ok;
-use crate::server::Api;
+use crate::problem::Problem;
 use base64::Engine;
 use schemars::JsonSchema;
 use serde::Serialize;

@@ -1,49 +1,17 @@
 //! The table of routes, from which the router and the OpenAPI document are made.
 
-use crate::access::Role::{self, Operator, Risk, Viewer};
-use crate::call::{Call, JSON, Reply};
+use crate::access::Role::{Operator, Risk};
+use crate::call::{Call, ok};
 use crate::health::ProbeKind;
 use crate::model::{
-    Applied, Audit, Book, Change, ConfigCheck, ConfigText, Configuration, Empty, Join, Leave,
-    Limits, Maintenance, MemberLimits, Operation, Order, Probe, Replication, Scope, Sessions,
-    Status, SymbolMove, Target, Transfer,
+    Audit, Book, Change, ConfigCheck, ConfigText, Configuration, Empty, Join, Leave, Limits,
+    Maintenance, MemberLimits, Operation, Order, Replication, Scope, Sessions, Status, SymbolMove,
+    Target, Transfer,
 };
-use crate::server::Api;
-use crate::{Problem, metrics, openapi, reads};
-use schemars::{JsonSchema, Schema, SchemaGenerator};
-
-pub(crate) type Parse = fn(&Call) -> Result<Change, Problem>;
-type Read = fn(&Api, &Call) -> Result<Reply, Problem>;
-type SchemaOf = fn(&mut SchemaGenerator) -> Schema;
-
-#[derive(Clone, Copy)]
-pub(crate) enum Handler {
-    /// Answers 200 or 503.
-    Probe(ProbeKind),
-    Read(Read),
-    /// Answers when the change has taken effect.
-    Change(Parse),
-    /// Answers 202 with an operation's id.
-    Operation(Parse),
-}
-
-#[derive(Clone, Copy)]
-pub(crate) struct Route {
-    /// Method and path.
-    pub(crate) request: &'static str,
-    pub(crate) summary: &'static str,
-    pub(crate) role: Role,
-    pub(crate) handler: Handler,
-    pub(crate) body: Option<SchemaOf>,
-    pub(crate) needs_body: bool,
-    pub(crate) takes_large_body: bool,
-    pub(crate) media_type: &'static str,
-    pub(crate) response: SchemaOf,
-}
-
-pub(crate) const SESSIONS: &str = "GET /admin/sessions";
-pub(crate) const BOOK: &str = "GET /admin/book/{symbol}";
-pub(crate) const ORDER: &str = "GET /admin/session/{id}/order";
+use crate::problem::Problem;
+use crate::route::{BOOK, ORDER, Route, SESSIONS, change, operation, probe, read};
+use crate::{metrics, openapi, reads};
+use schemars::JsonSchema;
 
 pub(crate) static ROUTES: &[Route] = &[
     probe("GET /livez", "Whether every hot agent runs", ProbeKind::Live),
@@ -51,11 +19,9 @@ pub(crate) static ROUTES: &[Route] = &[
     probe("GET /healthz", "Whether nothing critical is wrong", ProbeKind::Healthy),
     probe("GET /primary", "Whether this node serves clients", ProbeKind::Primary),
     read::<String>("GET /", "The status page", reads::page).media("text/html"),
-    read::<serde_json::Value>(
-        "GET /openapi.json",
-        "This document",
-        |_, _| ok(&openapi::document()),
-    ),
+    read::<serde_json::Value>("GET /openapi.json", "This document", |_, _| {
+        ok(&openapi::document(ROUTES))
+    }),
     read::<reads::Version>("GET /version", "Gavel's version", reads::version),
     read::<String>("GET /metrics", "Prometheus metrics", metrics::standard).media("text/plain"),
     read::<String>("GET /metrics/compat", "Ready-made rates and averages", metrics::compat)
@@ -185,77 +151,4 @@ fn set_limits(call: &Call) -> Result<Change, Problem> {
 /// Returns `change` for a request without parameters, refusing any field in the body.
 fn bare(call: &Call, change: Change) -> Result<Change, Problem> {
     call.json().map(|Empty {}| change)
-}
-
-pub(crate) fn ok(document: &impl serde::Serialize) -> Result<Reply, Problem> {
-    Ok(Reply::json(200, document))
-}
-
-const fn probe(request: &'static str, summary: &'static str, kind: ProbeKind) -> Route {
-    Route::new::<Probe>(request, summary, Handler::Probe(kind))
-}
-
-const fn read<T: JsonSchema>(request: &'static str, summary: &'static str, read: Read) -> Route {
-    Route::new::<T>(request, summary, Handler::Read(read))
-}
-
-const fn change(request: &'static str, summary: &'static str, parse: Parse) -> Route {
-    Route::new::<Applied>(request, summary, Handler::Change(parse)).role(Operator)
-}
-
-const fn operation(request: &'static str, summary: &'static str, parse: Parse) -> Route {
-    Route::new::<Applied>(request, summary, Handler::Operation(parse)).role(Operator)
-}
-
-impl Route {
-    const fn new<T: JsonSchema>(
-        request: &'static str,
-        summary: &'static str,
-        handler: Handler,
-    ) -> Self {
-        let response = SchemaGenerator::subschema_for::<T>;
-        Self {
-            request,
-            summary,
-            role: Viewer,
-            handler,
-            body: None,
-            needs_body: false,
-            takes_large_body: false,
-            media_type: JSON,
-            response,
-        }
-    }
-
-    const fn role(self, role: Role) -> Self {
-        Self { role, ..self }
-    }
-
-    const fn media(self, media_type: &'static str) -> Self {
-        Self { media_type, ..self }
-    }
-
-    const fn takes<T: JsonSchema>(self) -> Self {
-        Self { body: Some(SchemaGenerator::subschema_for::<T>), ..self }
-    }
-
-    const fn large(self) -> Self {
-        Self { takes_large_body: true, ..self }
-    }
-
-    const fn needs<T: JsonSchema>(self) -> Self {
-        Self { needs_body: true, ..self.takes::<T>() }
-    }
-
-    pub(crate) fn method_and_path(&self) -> (&'static str, &'static str) {
-        self.request.split_once(' ').expect("a route is a method and a path")
-    }
-
-    pub(crate) fn is_change(&self) -> bool {
-        matches!(self.handler, Handler::Change(_) | Handler::Operation(_))
-    }
-
-    pub(crate) fn authorize(&self, call: &Call) -> Result<(), Problem> {
-        call.user.as_ref().expect("only probes are served without a user").require(self.role)
-    }
 }

@@ -5,10 +5,16 @@
 //! Limits: the constants below.
 
 use crate::access::{self, Access, Remote, User};
+use crate::api::{Api, READERS_MAX};
 use crate::call::{Call, Reply};
-use crate::changes::Changes;
-use crate::routes::{Handler, ROUTES, Route};
-use crate::{Node, Problem, lock, reads};
+use crate::changes::{Changes, Until};
+use crate::node::Node;
+use crate::primitives::lock;
+use crate::problem::Problem;
+use crate::reads;
+use crate::route::{Handler, Route};
+use crate::routes::ROUTES;
+use crate::tls::Stream;
 use axum::Router;
 use axum::extract::{FromRequestParts, RawPathParams, Request};
 use axum::http::{HeaderMap, Method};
@@ -19,10 +25,8 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use std::io;
 use std::net::SocketAddr;
-use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::JoinHandle;
@@ -39,19 +43,8 @@ const BODY_BYTES_MAX: usize = 64 << 10;
 const LARGE_BODY_BYTES_MAX: usize = 4 << 20;
 /// Longest wait for a handshake, a request or a body.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
-/// Most reads that run at one time. One more thread is kept for a change.
-const READERS_MAX: usize = 4;
 /// Pause after a failed accept, for example at the limit of open files.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
-
-/// What handlers share.
-pub(crate) struct Api {
-    pub(crate) node: Arc<dyn Node>,
-    pub(crate) changes: Changes,
-    readers: Arc<tokio::sync::Semaphore>,
-    writer: Arc<tokio::sync::Semaphore>,
-    large_body: Arc<tokio::sync::Semaphore>,
-}
 
 struct Connection {
     remote: Remote,
@@ -61,10 +54,6 @@ struct Connection {
 /// When a connection last carried an authenticated request.
 type LastUsed = Arc<Mutex<Option<Instant>>>;
 
-pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
-
-impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
-
 /// Serves until the process ends. The threads inherit the caller's CPU affinity.
 ///
 /// # Errors
@@ -72,7 +61,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 pub fn serve(
     listener: std::net::TcpListener,
     node: Arc<dyn Node>,
-    data_dir: &Path,
+    changes: Arc<Changes>,
 ) -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
@@ -82,13 +71,7 @@ pub fn serve(
         .build()?;
     listener.set_nonblocking(true)?;
     let listener = runtime.block_on(async { TcpListener::from_std(listener) })?;
-    let api = Arc::new(Api {
-        node,
-        changes: Changes::new(data_dir),
-        readers: Arc::new(tokio::sync::Semaphore::new(READERS_MAX)),
-        writer: Arc::new(tokio::sync::Semaphore::new(1)),
-        large_body: Arc::new(tokio::sync::Semaphore::new(1)),
-    });
+    let api = Arc::new(Api::new(node, changes));
     // Tokio panics if it cannot start its first pool thread. Start it now, not during trading.
     drop(runtime.spawn_blocking(|| ()));
     let thread = std::thread::Builder::new().name("gavel-admin".into());
@@ -202,10 +185,11 @@ async fn handle(
         match route.handler {
             Handler::Probe(kind) => Ok(reads::probe(&api, &call, kind)),
             Handler::Read(read) => {
-                route.authorize(&call)?;
+                call.user().require(route.role)?;
                 read(&api, &call)
             }
-            Handler::Change(parse) | Handler::Operation(parse) => api.change(route, &call, parse),
+            Handler::Change(parse) => Ok(api.change(&call, route.role, parse, Until::InForce)),
+            Handler::Operation(parse) => Ok(api.change(&call, route.role, parse, Until::Started)),
         }
     });
     task.await.map_err(|error| Problem::new(500, "internal", error.to_string()))?
@@ -258,7 +242,7 @@ async fn read(
     let call = Call {
         request: format!("{} {}", head.method, head.uri.path()),
         user,
-        source: connection.remote.address,
+        source: connection.remote.address.to_string(),
         parameter: parameters.iter().map(|(_, value)| value).collect(),
         query: query.into_owned().collect(),
         headers: head.headers,

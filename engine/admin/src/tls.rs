@@ -3,6 +3,7 @@
 //! Not here: reading files, and which certificate belongs to which user (access.rs).
 
 use std::sync::Arc;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{
@@ -136,3 +137,8 @@ fn roots(pem: &str) -> Result<RootCertStore, String> {
     roots.add_parsable_certificates(certificates(pem, "CA")?);
     Ok(roots)
 }
+
+/// A connection, with or without TLS.
+pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}

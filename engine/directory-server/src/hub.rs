@@ -78,7 +78,7 @@ impl Drop for Counted {
 
 impl Hub {
     pub(crate) fn new(
-        hosted: Hosted<Directory>,
+        hosted: Hosted,
         identity: Identity,
         (address, access): (SocketAddr, Access),
         bell: Arc<Bell>,

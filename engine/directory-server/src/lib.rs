@@ -93,7 +93,7 @@ impl hosted::Service for Server<'_> {
 
 /// Runs a node with gaveld's command line; returns when it has stopped.
 pub fn run(args: impl IntoIterator<Item = OsString>, flags: QuotaFlags) -> ExitCode {
-    gavel_node::cli::run_with(args, |start| serve(&start, flags))
+    gavel_node::cli::run_with(args.into_iter().collect(), &|start| serve(start, flags))
 }
 
 fn serve(start: &Start, flags: QuotaFlags) -> Result<(), Failure> {
@@ -120,7 +120,7 @@ fn serve(start: &Start, flags: QuotaFlags) -> Result<(), Failure> {
     };
     let files = directory_files::read(start).map_err(|error| usage(&error.to_string()))?;
     let (address, data) = (start.settings.listen, &start.settings.data_dir);
-    hosted::serve(start, |mut hosted: hosted::Hosted<Directory>| {
+    let service: hosted::StartService<'_> = Box::new(|mut hosted| {
         let is_empty = hosted.replica.machine().usage().revision == 1;
         let joining_file = findings::mark_joining(data, is_empty).map_err(|error| Failure {
             code: exit::DIRECTORY,
@@ -131,6 +131,7 @@ fn serve(start: &Start, flags: QuotaFlags) -> Result<(), Failure> {
             code: exit::ADDRESS,
             what: format!("cannot serve clients on {address}: {error}. Name another with --listen"),
         })?;
-        Ok(Server { start, flags, running })
-    })
+        Ok(Box::new(Server { start, flags, running }))
+    });
+    hosted::serve(start, service)
 }

@@ -5,7 +5,6 @@
 use crate::access::{Access, Peer};
 use crate::hub::{Bell, Counted, Hub, race};
 use crate::{binary, findings, forward, http, http2};
-use gavel_directory::Directory;
 use gavel_directory::protocol::PREFACE;
 use gavel_directory::service::Identity;
 use gavel_node::hosted::Hosted;
@@ -77,7 +76,7 @@ impl Running {
 /// `joining_file` is there until a node with a new disk has caught up.
 pub(crate) fn start(
     (address, access): (SocketAddr, Access),
-    hosted: Hosted<Directory>,
+    hosted: Hosted,
     identity: Identity,
     joining_file: Option<PathBuf>,
 ) -> io::Result<Running> {

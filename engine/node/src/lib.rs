@@ -1,5 +1,19 @@
 //! One durable node: start, serve, stop.
 //!
+//! The modules form layers, and each imports only those listed below it:
+//!
+//! | module    | has                                                                       |
+//! |-----------|---------------------------------------------------------------------------|
+//! | `cli`     | what `gaveld` does for each flag                                          |
+//! | `run`     | the life cycle: open, recover, serve, stop; threads and signals           |
+//! | `admin`   | status, findings and operators' changes, for the API and the socket       |
+//! | `cluster` | a member's replicator and peer network                                    |
+//! | `disk`    | the files of a data directory; backups; read-only access for tools        |
+//! | `control` | the control socket's messages, and its client                             |
+//! | `start`   | flags and files -> a checked `Start`; checks of the host                  |
+//! | `events`  | the event log                                                             |
+//! | `exit`    | exit statuses, and `Failure`                                              |
+//!
 //! Inputs -> outputs: a command line -> a serving process and its exit status.
 //! Invariants: see [`boot`].
 //! Limits: those of the configuration, printed at start.
@@ -7,40 +21,17 @@
 #![forbid(unsafe_code)]
 
 mod admin;
-pub mod alone;
-mod authenticator;
-mod background;
-pub mod backup;
-pub mod boot;
 pub mod cli;
-mod clock_step;
+mod cluster;
 pub mod control;
-pub mod diagnosis;
-pub mod directory_files;
+mod disk;
 pub mod events;
 pub mod exit;
-pub mod fits;
-pub mod hosted;
-mod idle;
-mod member;
-pub mod members;
-mod parse_budget;
-mod preconditions;
-mod prepare;
-mod ready;
-mod registration;
-mod reload;
-mod reread;
-mod say;
-mod set_back;
-mod signals;
-mod store;
-pub mod stored;
-mod supervisor;
-pub mod tile;
-mod trace;
-mod transport;
-mod tuned;
-pub mod verification;
-mod watch;
-mod written_under;
+mod run;
+mod start;
+
+pub use admin::diagnosis;
+pub use control::{members, verification};
+pub use disk::{alone, backup, stored};
+pub use run::{boot, hosted};
+pub use start::{directory_files, preflight};

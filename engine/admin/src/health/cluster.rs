@@ -1,6 +1,6 @@
 //! Findings about this node's place in its cluster, and about the other members.
 
-use super::{Findings, name_nodes};
+use super::findings::{Findings, name_nodes};
 use crate::model::Severity::{Critical, Warning};
 use crate::model::{Link, Replication};
 

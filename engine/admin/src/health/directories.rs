@@ -1,7 +1,7 @@
 //! Findings about the members' data directories: old copies, other histories, and why no primary
 //! can be chosen although the nodes reach each other.
 
-use super::{Findings, name_nodes};
+use super::findings::{Findings, name_nodes};
 use crate::model::Severity::{Critical, Warning};
 use crate::model::{Directories, Replication, Severity};
 

@@ -9,6 +9,7 @@
 
 mod cluster;
 mod directories;
+mod findings;
 mod network;
 mod process;
 mod storage;
@@ -17,7 +18,8 @@ mod tests;
 mod venue;
 
 use crate::model::Severity::{Critical, Warning};
-use crate::model::{Finding, Replication, Severity, Status};
+use crate::model::{Finding, Replication, Status};
+use findings::Findings;
 
 /// A health probe.
 #[derive(Clone, Copy, Debug)]
@@ -34,7 +36,7 @@ pub enum ProbeKind {
 
 /// Adds the findings of all rules to those that `status` already has, and fills in `healthy`.
 pub fn assess(status: &mut Status, lag_max_seconds: f64) {
-    let mut found = Findings { all: std::mem::take(&mut status.findings), causes: Vec::new() };
+    let mut found = Findings::new(std::mem::take(&mut status.findings));
     process::check(&mut found, status);
     cluster::check(&mut found, &status.replication, lag_max_seconds);
     network::check(&mut found, &status.replication);
@@ -71,62 +73,5 @@ pub fn not_primary(view: &Replication) -> String {
         Some(leader) if leader == view.node => "This node leads but does not serve yet.".into(),
         Some(leader) => format!("This node is a standby; node {leader} is the primary."),
         None => "This node is not the primary and knows of none.".into(),
-    }
-}
-
-/// "node 2", or "nodes 2, 3".
-fn name_nodes(nodes: &[u8]) -> String {
-    let ids: Vec<_> = nodes.iter().map(u8::to_string).collect();
-    format!("node{} {}", if ids.len() == 1 { "" } else { "s" }, ids.join(", "))
-}
-
-struct Findings {
-    all: Vec<Finding>,
-    /// The position of a specific finding, and the code of the general one that it explains.
-    causes: Vec<(usize, &'static str)>,
-}
-
-impl Findings {
-    fn add(
-        &mut self,
-        severity: Severity,
-        code: &str,
-        summary: impl Into<String>,
-        action: &str,
-    ) -> &mut Self {
-        self.all.push(Finding::new(severity, code, summary, action));
-        self
-    }
-
-    /// Marks the last added finding as concerning this member.
-    fn about(&mut self, node: u8) -> &mut Self {
-        self.all.last_mut().expect("a finding was added").node = Some(node);
-        self
-    }
-
-    /// Marks the last added finding as the cause of a general one, such as `no_leader`, or
-    /// `peer_down` of the same member. The general one keeps its code, for alerts, and points to
-    /// the cause in place of its own advice.
-    fn explains(&mut self, general: &'static str) -> &mut Self {
-        self.causes.push((self.all.len() - 1, general));
-        self
-    }
-
-    /// The findings, most severe first, and a cause before its equally severe effect.
-    fn finish(self) -> Vec<Finding> {
-        let Self { mut all, causes } = self;
-        let mut effects = Vec::new();
-        for (at, general) in causes.into_iter().rev() {
-            let (advice, node) = (format!("See its cause, `{}`.", all[at].code), all[at].node);
-            let is_effect = |it: &&mut Finding| {
-                it.code == general && it.node.is_none_or(|own| Some(own) == node)
-            };
-            for effect in all.iter_mut().filter(is_effect) {
-                effect.action.clone_from(&advice);
-                effects.push(general);
-            }
-        }
-        all.sort_by_key(|finding| (finding.severity, effects.contains(&finding.code.as_str())));
-        all
     }
 }

@@ -1,6 +1,6 @@
 //! Findings about the network between this node and its peers.
 
-use super::Findings;
+use super::findings::Findings;
 use crate::model::Severity::Warning;
 use crate::model::{LinkTrouble, Replication};
 

@@ -1,6 +1,6 @@
 //! Findings about the data directory and its disk.
 
-use super::Findings;
+use super::findings::Findings;
 use crate::model::Severity::{Critical, Warning};
 use crate::model::Status;
 

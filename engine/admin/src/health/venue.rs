@@ -1,6 +1,6 @@
 //! Findings about the venue: blocks on order entry, and the book's capacity.
 
-use super::Findings;
+use super::findings::Findings;
 use crate::model::Severity::Warning;
 use crate::model::{Scope, Status};
 

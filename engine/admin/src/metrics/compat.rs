@@ -2,9 +2,9 @@
 //! do not compute them.
 
 use super::text::Text;
-use crate::Problem;
+use crate::api::Api;
 use crate::call::{Call, Reply};
-use crate::server::Api;
+use crate::problem::Problem;
 
 pub(crate) fn compat(api: &Api, _: &Call) -> Result<Reply, Problem> {
     let status = api.node.status();

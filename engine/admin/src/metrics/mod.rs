@@ -8,11 +8,11 @@ mod text;
 
 pub(crate) use compat::compat;
 
-use crate::Problem;
+use crate::api::Api;
 use crate::call::{Call, Reply};
 use crate::health::{self, ProbeKind};
 use crate::model::{Peer, Replication, Scope, Status};
-use crate::server::Api;
+use crate::problem::Problem;
 use std::collections::BTreeSet;
 use text::Text;
 

@@ -1,7 +1,8 @@
 //! Requests that change something, and their results.
 
-use super::{Limits, MoveStatus, Scope, SymbolMove, Target};
-use crate::Problem;
+use super::symbol_move::{MoveStatus, SymbolMove};
+use super::venue::{Limits, Scope, Target};
+use crate::problem::Problem;
 use std::collections::BTreeMap;
 
 /// A change that the node is asked to make.
@@ -65,9 +66,9 @@ documents! {
     pub struct Join {
         /// The new node's id.
         pub node: u8,
-        /// Where the other nodes reach it (IP:PORT).
+        /// Where the other nodes reach it (HOST:PORT).
         pub address: String,
-        /// Where clients reach it (IP:PORT).
+        /// Where clients reach it (HOST:PORT).
         pub orders: String,
         /// The node stays a learner instead of becoming a voter once it has caught up.
         #[serde(default)]

@@ -1,15 +1,5 @@
 //! The JSON documents of the API. Their doc comments become the OpenAPI descriptions.
 
-/// Adds the derives that every document needs.
-macro_rules! documents {
-    ($($item:item)+) => {
-        $(#[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize)]
-        #[derive(schemars::JsonSchema)]
-        $item)+
-    };
-}
-pub(crate) use documents;
-
 mod change;
 mod directories;
 mod query;

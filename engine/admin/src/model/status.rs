@@ -1,5 +1,7 @@
 //! What a node reports about itself.
 
+use super::directories::{Directories, PendingLimit, SnapshotTransfer};
+use super::venue::{Scope, Session};
 use crate::histogram::Histogram;
 use std::collections::BTreeMap;
 
@@ -123,13 +125,13 @@ documents! {
         pub impaired: Option<String>,
         /// The snapshot that this node is fetching.
         #[serde(default)]
-        pub fetching: Option<super::SnapshotTransfer>,
+        pub fetching: Option<SnapshotTransfer>,
         /// The data directories of this node and its peers.
         #[serde(default)]
-        pub directories: super::Directories,
+        pub directories: Directories,
         /// Limits that take effect once every member has them.
         #[serde(default)]
-        pub pending_limits: Vec<super::PendingLimit>,
+        pub pending_limits: Vec<PendingLimit>,
         /// The members that are not known to have those limits.
         #[serde(default)]
         pub lacking_limits: Vec<u8>,
@@ -246,7 +248,7 @@ documents! {
         /// Order entry is stopped for the whole venue.
         pub stopped: bool,
         /// The active kill switches.
-        pub kill_switches: Vec<super::Scope>,
+        pub kill_switches: Vec<Scope>,
         /// Sessions with a connection.
         pub sessions_connected: usize,
         /// Known sessions without one.
@@ -254,7 +256,7 @@ documents! {
         /// Sessions whose order entry is stopped.
         pub sessions_stopped: usize,
         /// Up to ten sessions: connected ones first, then by messages sent.
-        pub busiest_sessions: Vec<super::Session>,
+        pub busiest_sessions: Vec<Session>,
         /// Live orders.
         pub orders: u64,
         /// `book.orders_max`.

@@ -1,6 +1,7 @@
 //! Sessions, members, symbols and their risk controls.
 
-use crate::Problem;
+use crate::primitives::{sha256_hex, to_json};
+use crate::problem::Problem;
 use std::fmt;
 
 /// A decimal number with at most nine decimals.
@@ -222,7 +223,7 @@ impl Venue {
 
 impl MemberLimits {
     pub(crate) fn new(member: String, limits: Limits) -> Self {
-        let mut version = crate::sha256_hex(&crate::call::to_json(&limits));
+        let mut version = sha256_hex(&to_json(&limits));
         version.truncate(16);
         Self { member, version, limits }
     }

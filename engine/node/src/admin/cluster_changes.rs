@@ -3,10 +3,10 @@
 //! Invariants: leadership goes only to a node that is reachable and caught up; no request here can
 //! make a primary without a majority.
 
-use super::Service;
-use super::service::{CHANGE_TIMEOUT, OPERATION_TIMEOUT, wait};
+use super::service::Service;
+use super::wait::{CHANGE_TIMEOUT, OPERATION_TIMEOUT, wait};
+use crate::control::members::{Change, Role};
 use crate::control::{self, Answer, Request};
-use crate::members::{Change, Role};
 use gavel_admin::Problem;
 use gavel_admin::model::{Applied, Join, Peer, Replication};
 use std::sync::atomic::Ordering::Relaxed;
@@ -198,7 +198,6 @@ impl Service {
     }
 
     fn led_by(&self, leader: u8, changed: bool) -> Applied {
-        use gavel_admin::Node;
         if self.replicator.is_none() {
             return Applied::new(changed, "This single node is the primary.");
         }

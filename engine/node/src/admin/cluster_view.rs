@@ -78,7 +78,7 @@ impl ClusterView {
             }
         });
         let (slowest, pending) = (slowest(sample), pending_limits(&status.limits));
-        let members = status.roster.entries().map(crate::members::Member::from);
+        let members = status.roster.entries().map(crate::control::members::Member::from);
         let members =
             members.map(|it| ClusterMember { node: it.node, state: it.state, link: Link::Unknown });
         let count = |copies| if let Copies::Of(count) = copies { usize::from(count) } else { 0 };
@@ -105,7 +105,7 @@ impl ClusterView {
                 .map(|peer| peer.heard_at)
                 .max()
                 .and_then(heard),
-            impaired: status.impairment.map(crate::control::explain),
+            impaired: status.impairment.map(crate::control::describe_impairment),
             catching_up: (!self.has_caught_up || status.fetching.is_some())
                 && status.role != Role::Leader,
             fetching: status.fetching.map(transfer),
@@ -125,7 +125,8 @@ impl ClusterView {
 }
 
 fn state_hash(status: &gavel_replication::VerifyStatus) -> Option<StateHash> {
-    let crate::verification::Verification { index, digests, differing, .. } = status.into();
+    let crate::control::verification::Verification { index, digests, differing, .. } =
+        status.into();
     let digests = digests.into_iter().map(|each| (each.node.to_string(), each.digest)).collect();
     (index > 0).then_some(StateHash { index, digests, differing })
 }

@@ -8,16 +8,15 @@
 //! Invariants: every node has a [`Diagnosis`], with or without an admin API, and so has a directory
 //! node. Its events are logged from a separate thread, so a slow disk delays no signal.
 //! Limits: a finding that lasts less than [`EVERY`] may not be logged.
-//! Not here: the rules (gavel-admin, `health`); collecting the figures (admin/examiner.rs).
-
-mod episodes;
+//! Not here: the rules (gavel-admin, `health`); collecting the figures (examiner.rs).
 
 pub use gavel_admin::health::{ProbeKind, failures};
 pub use gavel_admin::model::{Finding, Severity, Status};
 
-use crate::member::changes::Changes;
-use crate::{control, events, say};
-use episodes::Episodes;
+use super::episodes::Episodes;
+use crate::cluster::handle::ReplicatorHandle;
+use crate::cluster::transitions::Transitions;
+use crate::events::{self, event};
 use gavel_admin::lock;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::thread::Thread;
@@ -35,6 +34,8 @@ pub(crate) struct Facts {
     pub(crate) is_stopping: bool,
     /// The OS error message, while the disk is full.
     pub(crate) intake_error: Option<String>,
+    /// Why the last audit record could not be stored.
+    pub(crate) audit_error: Option<String>,
     /// When and why the last snapshot failed, unless one has succeeded since.
     pub(crate) snapshot_failure: Option<(Instant, String)>,
     /// The damage that scrubbing found, until it is repaired. `damage_found` counts such finds.
@@ -86,20 +87,20 @@ impl Diagnosis {
     pub(crate) fn start(
         self: &Arc<Self>,
         examine: impl Fn() -> Status + Send + Sync + 'static,
-        replicator: Option<Arc<control::Replicator>>,
+        replicator: Option<Arc<ReplicatorHandle>>,
     ) {
         self.examine.get_or_init(|| Box::new(examine));
         let own = Arc::clone(self);
         let builder = std::thread::Builder::new().name("gavel-findings".into());
         match builder.spawn(move || own.log_changes(replicator.as_deref())) {
             Ok(spawned) => _ = self.thread.get_or_init(|| spawned.thread().clone()),
-            Err(error) => say::event!(HostLimit, "no thread to log findings: {error}"),
+            Err(error) => event!(HostLimit, "no thread to log findings: {error}"),
         }
     }
 
-    fn log_changes(&self, replicator: Option<&control::Replicator>) {
+    fn log_changes(&self, replicator: Option<&ReplicatorHandle>) {
         let examine = self.examine.get().expect("it is set before the thread starts");
-        let (mut episodes, mut changes) = (Episodes::default(), Changes::default());
+        let (mut episodes, mut changes) = (Episodes::default(), Transitions::default());
         loop {
             let status = examine();
             // Log nothing during shutdown: a missing leader and stalled agents are expected then.

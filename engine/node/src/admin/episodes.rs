@@ -1,7 +1,7 @@
 //! Turns successive lists of findings into events: one when a finding begins, one when it ends.
 //!
 //! Invariants: an end is logged only after its begin. A finding whose advice changes is logged
-//! again, at most once in [`PATIENCE`].
+//! again, at most once in [`DURATION_MIN`].
 
 use crate::events::Kind;
 use gavel_admin::model::{Finding, Severity};
@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 /// How long a finding must last to be logged: longer than an election or a restart takes.
-const PATIENCE: Duration = Duration::from_secs(5);
+const DURATION_MIN: Duration = Duration::from_secs(5);
 
 /// Findings that no election or restart causes, which are therefore logged at once.
 const AT_ONCE: &[&str] = &[
@@ -72,8 +72,8 @@ impl Episodes {
             }
             let mut episode = before.remove(&key).unwrap_or(Episode { began: now, logged: None });
             let is_due = match &episode.logged {
-                None => AT_ONCE.contains(&key.0.as_str()) || now - episode.began >= PATIENCE,
-                Some((logged, at)) => logged.action != finding.action && now - *at >= PATIENCE,
+                None => AT_ONCE.contains(&key.0.as_str()) || now - episode.began >= DURATION_MIN,
+                Some((logged, at)) => logged.action != finding.action && now - *at >= DURATION_MIN,
             };
             if is_due {
                 events.push((kinds(finding).0, finding.code.clone(), finding.to_string()));

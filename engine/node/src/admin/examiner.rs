@@ -3,11 +3,15 @@
 //! Invariants: the monitor is not locked while waiting, or while the disk is read.
 //! Not here: figures that only the admin API has (service.rs); the health rules (gavel-admin).
 
+use super::diagnosis::Diagnosis;
 use super::monitor::{Agents, Monitor, STALL};
-use super::service::wait;
-use super::{Loaded, Readers, host};
-use crate::cli::Start;
-use crate::diagnosis::Diagnosis;
+use super::observers::Readers;
+use super::wait::wait;
+use super::{host, reload_result};
+use crate::cluster::member::Member;
+use crate::cluster::network;
+use crate::start::Start;
+use crate::start::admin_files::AdminFiles;
 use gavel_admin::model::{Link, Status};
 use gavel_admin::{health, lock, unix_seconds};
 use gavel_io::clock::SystemClock;
@@ -23,7 +27,7 @@ pub(crate) struct Examiner {
     clock: SystemClock,
     monitor: Mutex<Monitor>,
     /// The state of the connections to peers; `None` on a single node.
-    peers: Option<AddressBook>,
+    peers: Option<Arc<AddressBook>>,
     commit: Watermark,
     shadowed: Watermark,
     pub(super) diagnosis: Arc<Diagnosis>,
@@ -34,9 +38,10 @@ impl Examiner {
         start: &Start,
         (readers, agents): (Readers, Agents),
         handles: &Handles,
-        peers: Option<AddressBook>,
-        diagnosis: Arc<Diagnosis>,
+        member: Option<&Member>,
+        diagnosis: &Arc<Diagnosis>,
     ) -> Self {
+        let (peers, diagnosis) = (member.map(|it| Arc::clone(&it.peers)), Arc::clone(diagnosis));
         let clock = readers.clock.clone();
         let monitor = Mutex::new(Monitor::new(readers, agents, handles.applied.clone()));
         let (commit, shadowed) = (handles.commit.clone(), handles.shadowed.clone());
@@ -52,7 +57,7 @@ impl Examiner {
     }
 
     /// Locks the monitor and drains all pending samples into it.
-    pub(super) fn monitor(&self, loaded: &Loaded) -> MutexGuard<'_, Monitor> {
+    pub(super) fn monitor(&self, loaded: &AdminFiles) -> MutexGuard<'_, Monitor> {
         let mut monitor = lock(&self.monitor);
         monitor.drain(&self.start, loaded);
         monitor
@@ -61,7 +66,7 @@ impl Examiner {
     /// Waits for the next samples, so that an answer reflects everything that happened before the
     /// request. If `with_tables`, also waits for a new count of sessions and orders. Returns the
     /// time at which the wait began.
-    pub(super) fn await_samples(&self, loaded: &Loaded, with_tables: bool) -> Nanos {
+    pub(super) fn await_samples(&self, loaded: &AdminFiles, with_tables: bool) -> Nanos {
         let asked = self.clock.mono();
         if with_tables {
             self.monitor(loaded).readers.tables.request_scan(asked);
@@ -76,22 +81,22 @@ impl Examiner {
 
     /// The status before the health rules are applied. An agent not sampled since `asked` counts as
     /// stalled.
-    pub(super) fn figures(&self, loaded: &Loaded, asked: Nanos) -> Status {
+    pub(super) fn figures(&self, loaded: &AdminFiles, asked: Nanos) -> Status {
         let mut status = self.monitor(loaded).status(&self.start, asked);
         let facts = self.diagnosis.facts();
         status.version = env!("CARGO_PKG_VERSION").into();
         status.time = unix_seconds(SystemTime::now());
         status.findings = facts.of_service;
-        status.findings.extend(crate::reload::finding());
+        status.findings.extend(reload_result::finding());
         status.stopping = facts.is_stopping;
         status.host.clock_behind_seconds = facts.clock_behind.map(|by| by.as_secs_f64());
         status.host.clock_ahead_seconds = facts.clock_ahead.map(|by| by.as_secs_f64());
         let Status { storage, replication, venue, .. } = &mut status;
         host::read_storage(storage, &self.start.settings, replication.last_index);
         storage.intake_stopped = facts.intake_error.is_some();
-        storage.intake_error = facts.intake_error;
+        (storage.intake_error, storage.audit_error) = (facts.intake_error, facts.audit_error);
         storage.snapshot_error = facts.snapshot_failure.map(|(_, why)| why);
-        replication.link_troubles = crate::member::network::troubles();
+        replication.link_troubles = network::troubles();
         (storage.damage, storage.damage_found) = (facts.damage, facts.damage_found);
         storage.snapshot_interval_entries = self.start.settings.plan.snapshot.every_records;
         storage.shadow_lag_entries =

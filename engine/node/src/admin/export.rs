@@ -5,7 +5,8 @@ use gavel_contract::MoveRefusal;
 use gavel_link::{Reader, Writer, ring};
 use gavel_pipeline::session::Sessioned;
 use gavel_pipeline::session::moves::{ExportedRow, MoveState};
-use gavel_types::SymbolId;
+use gavel_types::{MoveCommand, SymbolId};
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 const RING_SLOTS: usize = 2_048;
@@ -13,6 +14,14 @@ const _: () = assert!(RING_SLOTS > Export::ROWS_MAX);
 
 /// A query number, with either an exported row or the export's final result.
 pub(super) type Exported = (u64, ControlFlow<Result<(), MoveRefusal>, ExportedRow>);
+
+/// An export that is being read.
+pub(super) struct Pages {
+    pub(super) of: (SymbolId, u32),
+    pub(super) settings: BTreeMap<String, String>,
+    pub(super) commands: Vec<MoveCommand>,
+    pub(super) orders: u64,
+}
 
 struct Job {
     query: u64,

@@ -74,5 +74,6 @@ pub(super) fn read_storage(storage: &mut Storage, settings: &gavel_config::Setti
     storage.log_bytes = segments * settings.plan.journal.segment_bytes;
     storage.log_entries = last.saturating_sub(snapshots.first().map_or(0, |newest| newest.index));
     storage.snapshot_age_seconds = snapshots.first().map(|newest| age(newest.time));
-    storage.backup_age_seconds = crate::backup::last_made(data_dir).map(unix_seconds).map(age);
+    storage.backup_age_seconds =
+        crate::disk::backup::last_made(data_dir).map(unix_seconds).map(age);
 }

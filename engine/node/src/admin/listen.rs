@@ -3,9 +3,9 @@
 //! Invariants: a configured port that is taken stops the start; a port that the system chose is
 //! kept across restarts if it is still free.
 
-use crate::boot::Failure;
-use crate::cli::Start;
-use crate::{exit, say};
+use crate::events::event;
+use crate::exit::{self, Failure};
+use crate::start::Start;
 use gavel_admin::URL_FILE;
 use gavel_config::AdminListen;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
@@ -40,7 +40,7 @@ pub(crate) fn listen(start: &Start) -> Result<Option<Listener>, Failure> {
             listener.publish(&file);
             return Ok(Some(listener));
         }
-        Some(Err(error)) => say::event!(HostLimit, "the node runs without an admin API: {error}"),
+        Some(Err(error)) => event!(HostLimit, "the node runs without an admin API: {error}"),
         None => {}
     }
     // A stale URL could lead tools to another node. Usually there is no file.
@@ -84,13 +84,13 @@ impl Listener {
         }
     }
 
-    pub(crate) fn announce(&self, start: &Start) {
+    /// The URL, and who may use it.
+    pub(crate) fn describe(&self, start: &Start) -> String {
         let users = match start.settings.admin.users.len() {
             0 => "open to every user of this host".into(),
             count => format!("{count} users"),
         };
-        let line = format!("  admin       {} (status page, metrics, API; {users})", self.url);
-        crate::events::announce(crate::events::Kind::Startup, &line);
+        format!("{} (also metrics and the admin API; {users})", self.url)
     }
 }
 

@@ -9,9 +9,13 @@
 //! this module, and drop samples when a ring is full.
 //! Not here: HTTP, access, audit and the formats (gavel-admin).
 
+mod api;
+mod audit;
 mod cluster_changes;
 mod cluster_view;
+pub mod diagnosis;
 mod directories;
+mod episodes;
 mod examiner;
 mod export;
 mod host;
@@ -21,43 +25,54 @@ mod monitor;
 mod observers;
 mod probe;
 mod queries;
+mod reads;
+pub(crate) mod reload_result;
 mod service;
-pub(crate) mod settings;
+mod settings;
+mod socket;
+mod storage_changes;
 mod symbol_move;
 mod tables;
 mod venue_changes;
+mod wait;
 
 pub(crate) use examiner::Examiner;
 pub(crate) use listen::{Listener, listen};
 pub(crate) use monitor::Agents;
-pub(crate) use observers::{Readers, probes};
+pub(crate) use observers::probes;
 pub(crate) use service::Service;
-pub(crate) use settings::{Loaded, load};
 
-use crate::cli::Start;
-use crate::control::Replicator;
-use crate::diagnosis::Diagnosis;
+use crate::cluster::member::Member;
+use crate::start::Start;
 use gavel_admin::Node;
-use gavel_io::peers::AddressBook;
 use gavel_pipeline::Handles;
 use std::sync::Arc;
 
-/// Starts a matching node's health diagnosis, and its admin API if there is a listener.
+/// Starts the node's diagnosis, a member's control socket, and the admin API if there is a
+/// listener. Their threads run on the caller's CPUs.
 pub(crate) fn start(
     start: &Start,
-    (listener, readers): (Option<Listener>, Readers),
-    handles: &mut Handles,
-    (replicator, peers): (&Option<Arc<Replicator>>, Option<AddressBook>),
-    diagnosis: &Arc<Diagnosis>,
+    examiner: Examiner,
+    member: Option<&Member>,
+    (listener, handles): (Option<Listener>, &mut Handles),
 ) -> std::io::Result<Option<Arc<Service>>> {
-    let agents = if replicator.is_some() { Agents::Member } else { Agents::Single };
-    let examiner = Examiner::new(start, (readers, agents), handles, peers, Arc::clone(diagnosis));
+    let (data, diagnosis) = (&start.settings.data_dir, Arc::clone(&examiner.diagnosis));
+    let replicator = member.map(|member| Arc::clone(&member.control));
+    if let Some(replicator) = replicator.clone() {
+        socket::serve(data, replicator, Arc::clone(&diagnosis));
+    }
     let Some(listener) = listener else {
-        diagnosis.start(move || examiner.status(), replicator.clone());
+        diagnosis.start(move || examiner.status(), replicator);
         return Ok(None);
     };
-    let service = Service::start(start, listener, examiner, handles, replicator)?;
+    let service = Service::new(start, examiner, handles, &replicator);
+    service.resume_maintenance();
+    gavel_admin::serve(
+        listener.socket,
+        service.clone(),
+        audit::changes(data, Arc::clone(&diagnosis)),
+    )?;
     let examined = Arc::clone(&service);
-    diagnosis.start(move || examined.health(), replicator.clone());
+    diagnosis.start(move || examined.health(), replicator);
     Ok(Some(service))
 }

@@ -4,10 +4,12 @@
 //! Not here: the health rules (gavel-admin), figures from files (host.rs).
 
 use super::cluster_view::ClusterView;
+use super::host;
 use super::observers::Readers;
 use super::tables::snake_case;
-use super::{Loaded, host};
-use crate::cli::Start;
+use crate::events::event;
+use crate::start::Start;
+use crate::start::admin_files::AdminFiles;
 use gavel_admin::model::{
     AgentLoad, Rates, Replication, Ring, Status, Storage, Totals, VenueSummary,
 };
@@ -79,7 +81,7 @@ impl Monitor {
         monitor
     }
 
-    pub(super) fn drain(&mut self, start: &Start, loaded: &Loaded) {
+    pub(super) fn drain(&mut self, start: &Start, loaded: &AdminFiles) {
         let Self { readers, rings, cluster, applied, .. } = self;
         let mut note = |nth: usize, ring: Occupancy| {
             rings[nth] =
@@ -88,7 +90,7 @@ impl Monitor {
         let slow_before = readers.gateway.last.counts.0.slow_readers;
         readers.gateway.drain(|sample| note(0, sample.counts.1));
         if let slow @ 1.. = readers.gateway.last.counts.0.slow_readers - slow_before {
-            crate::say::event!(
+            event!(
                 SlowReader,
                 "connections ended because their clients read too slowly: {slow}. They may return \
                  and catch up. If it recurs, check the client, or raise retransmit.lag_max_mib"

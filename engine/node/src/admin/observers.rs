@@ -4,7 +4,8 @@ use super::latency::{self, Latency, Stamper};
 use super::probe::{Feed, Observer, Probe, probe};
 use super::queries::{self, Queries, Responder};
 use super::tables::{self, Scanner, Tables};
-use crate::{boot, member};
+use crate::cluster::fail_stop::FailStop as Replicating;
+use crate::disk::fail_stop::FailStop as Journaling;
 use gavel_admin::histogram::{BATCH, Histogram};
 use gavel_book::{Book, Receipt};
 use gavel_contract::{Ingress, LogStore};
@@ -155,11 +156,11 @@ pub(crate) struct JournalObserver {
     completed: u64,
 }
 
-impl<S: LogStore> Observer<boot::FailStop<S>> for JournalObserver {
+impl<S: LogStore> Observer<Journaling<S>> for JournalObserver {
     type Counts = JournalSample;
 
     #[inline]
-    fn after_cycle(&mut self, journal: &boot::FailStop<S>, now: Nanos) {
+    fn after_cycle(&mut self, journal: &Journaling<S>, now: Nanos) {
         let (counts, durable) = (journal.0.counts(), journal.0.durable_mark());
         let before = self.block_seq.replace(durable.block_seq).unwrap_or(durable.block_seq);
         if before == durable.block_seq && counts.blocks == self.sample.counts.blocks {
@@ -180,7 +181,7 @@ impl<S: LogStore> Observer<boot::FailStop<S>> for JournalObserver {
         self.stamper.reached(durable.position.index, now);
     }
 
-    fn sample(&mut self, journal: &mut boot::FailStop<S>, _: Nanos) -> JournalSample {
+    fn sample(&mut self, journal: &mut Journaling<S>, _: Nanos) -> JournalSample {
         self.stamper.refresh();
         self.submitted.refresh();
         let durable = journal.0.durable_mark().position.index;
@@ -267,15 +268,15 @@ pub(crate) struct ReplicatorSample {
 
 pub(crate) struct ReplicatorObserver(Stamper);
 
-impl Observer<member::FailStop> for ReplicatorObserver {
+impl Observer<Replicating> for ReplicatorObserver {
     type Counts = Option<ReplicatorSample>;
 
     #[inline]
-    fn after_cycle(&mut self, agent: &member::FailStop, now: Nanos) {
+    fn after_cycle(&mut self, agent: &Replicating, now: Nanos) {
         self.0.reached(agent.0.release_index(), now);
     }
 
-    fn sample(&mut self, agent: &mut member::FailStop, _: Nanos) -> Self::Counts {
+    fn sample(&mut self, agent: &mut Replicating, _: Nanos) -> Self::Counts {
         self.0.refresh();
         let replicator = &agent.0;
         Some(ReplicatorSample {

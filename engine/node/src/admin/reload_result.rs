@@ -1,4 +1,4 @@
-//! Tells the service manager whether a reload has worked, which a signal alone cannot.
+//! Tells the admin API and systemd whether a reload has worked, which a signal alone cannot.
 //!
 //! ```text
 //! gaveld --reload PID --SIGHUP--> the node --$RUNTIME_DIRECTORY/reloads--> exit status
@@ -9,15 +9,16 @@
 //! Invariants: a reload has failed if it has logged `reload_failed`. A systemd credential is a copy
 //! made at startup, so rereading one counts as a failure too: withdrawn keys would stay valid.
 //! Limits: [`ANSWER_MAX`].
-//! Not here: what is reloaded (reread.rs, hosted.rs).
+//! Not here: what is reloaded (run/reload.rs).
 //! Source: systemd.service(5), `ExecReload=`; systemd.exec(5), `LoadCredential=`.
 
-use crate::events::{self, Kind};
-use crate::{exit, say};
+use crate::events::{self, Kind, event};
+use crate::exit;
 use gavel_admin::lock;
 use gavel_admin::model::{Finding, Severity};
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -31,6 +32,19 @@ static COPIED: OnceLock<Vec<String>> = OnceLock::new();
 
 /// Why the last reload could not use a file.
 static FAILURE: Mutex<Option<String>> = Mutex::new(None);
+
+/// Counts of the reloads that the main thread has begun and ended.
+static BEGUN: AtomicU64 = AtomicU64::new(0);
+static ENDED: AtomicU64 = AtomicU64::new(0);
+
+/// Asks the main thread for a reload. The returned function returns true once that reload has
+/// ended.
+pub(crate) fn trigger() -> impl Fn() -> bool {
+    let begun = BEGUN.load(Ordering::Acquire);
+    // Raising a valid signal cannot fail.
+    let _ = signal_hook::low_level::raise(signal_hook::consts::SIGHUP);
+    move || ENDED.load(Ordering::Acquire) > begun
+}
 
 /// The finding of a reload that has failed, until one succeeds.
 pub(crate) fn finding() -> Option<Finding> {
@@ -54,8 +68,10 @@ pub(crate) fn copied() -> &'static [String] {
 
 /// Runs a reload in the node, and leaves its result for [`request`].
 pub(crate) fn run(reload: impl Fn()) {
+    BEGUN.fetch_add(1, Ordering::AcqRel);
     let mut failures = events::collect(Kind::ReloadFailed, reload);
     *lock(&FAILURE) = failures.first().cloned();
+    ENDED.fetch_add(1, Ordering::AcqRel);
     failures.extend(events::collect(Kind::ReloadFailed, || {
         for key in copied() {
             let why = format!(
@@ -75,7 +91,7 @@ pub(crate) fn run(reload: impl Fn()) {
 /// `gaveld --reload`: has the node with this process id reload, and returns the exit status.
 pub(crate) fn request(process: u32) -> u8 {
     let failures = ask(process).unwrap_or_else(|why| vec![why]);
-    failures.iter().for_each(|why| say::event!(ReloadFailed, "{why}"));
+    failures.iter().for_each(|why| event!(ReloadFailed, "{why}"));
     if failures.is_empty() { exit::OK } else { exit::USAGE }
 }
 
@@ -88,7 +104,7 @@ fn ask(process: u32) -> Result<Vec<String>, String> {
     gavel_io::signals::hang_up(process)
         .map_err(|error| format!("process {process} cannot be signalled: {error}"))?;
     let Some((before, _)) = before else {
-        say::event!(Reloaded, "the node is an older build: its events say whether it has reloaded");
+        event!(Reloaded, "the node is an older build: its events say whether it has reloaded");
         return Ok(Vec::new());
     };
     let began = Instant::now();

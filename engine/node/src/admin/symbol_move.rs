@@ -5,30 +5,24 @@
 //! Limits: [`PAGE_COMMANDS`]; one export is kept until its last page is read or another begins.
 //! Not here: the order of steps across two clusters (`gavel directory symbols move`).
 
-use super::Service;
-use super::queries::{Query, wait};
+use super::export::Pages;
+use super::queries::Query;
+use super::service::Service;
 use super::tables::snake_case;
+use super::wait::wait_briefly;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use gavel_admin::model::{Applied, Consistency, MoveAction, MoveStatus, SymbolCopy, SymbolMove};
 use gavel_admin::{Problem, lock};
 use gavel_contract::{Clock, MoveRefusal};
 use gavel_pipeline::session::moves::{MoveReceipt, commands_of};
 use gavel_types::{Command, MoveCommand, MoveStep, SymbolId};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use zerocopy::{IntoBytes, TryFromBytes};
 
 /// Commands per export page: about 1 MB of JSON. Other changes, such as a kill switch, wait for one
 /// page at most.
 const PAGE_COMMANDS: usize = 8_192;
-
-/// An export that is being read.
-pub(super) struct Pages {
-    of: (SymbolId, u32),
-    settings: BTreeMap<String, String>,
-    commands: Vec<MoveCommand>,
-    orders: u64,
-}
 
 impl Service {
     pub(super) fn move_symbol(
@@ -111,14 +105,14 @@ impl Service {
         let request_id = (self.clock.now().utc.0 / 1_000) as u32;
         let request_id = request_id ^ u32::from(request_id == last.request_id);
         for command in commands {
-            wait(|| ring.has_room(1).then_some(())).ok_or_else(unconfirmed)?;
+            wait_briefly(|| ring.has_room(1).then_some(())).ok_or_else(unconfirmed)?;
             ring.push(Command::move_symbol(&MoveCommand { request_id, ..*command }));
         }
         let applied = |how| {
             let found = self.move_status(symbol, how).ok();
             found.filter(|(_, it)| (it.request_id, it.steps) == (request_id, commands.len()))
         };
-        wait(|| applied(Consistency::Stale))
+        wait_briefly(|| applied(Consistency::Stale))
             .and_then(|_| applied(Consistency::Linearizable))
             .ok_or_else(unconfirmed)
     }
@@ -142,7 +136,7 @@ impl Service {
         let own = self.query(Query::Export(symbol, number), Consistency::Stale)?.number;
         let mut rows = Vec::new();
         let outcome = loop {
-            let next = wait(|| lock(&self.queries).exported.pop());
+            let next = wait_briefly(|| lock(&self.queries).exported.pop());
             match next.ok_or_else(|| Problem::unconfirmed("The executor does not answer."))? {
                 (query, _) if query != own => {}
                 (_, ControlFlow::Continue(row)) => rows.push(row),

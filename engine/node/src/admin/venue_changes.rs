@@ -3,10 +3,11 @@
 //! Invariants: success is reported only once the record is committed in the term that wrote it,
 //! whatever the acknowledgement rule; one command is under way at a time.
 
-use super::service::{CHANGE_TIMEOUT, wait};
-use super::{Service, tables};
+use super::service::Service;
+use super::tables;
+use super::wait::{CHANGE_TIMEOUT, wait};
 use gavel_admin::model::{Applied, Limits, Scope, Target, Venue};
-use gavel_admin::{Node, Problem, lock};
+use gavel_admin::{Problem, lock};
 use gavel_book::Receipt;
 use gavel_contract::Clock;
 use gavel_types::{

@@ -4,8 +4,8 @@
 //! Limits: [`LOOKUP_EVERY`], [`RETRY_EVERY`].
 //! Not here: sockets and handshakes (gavel-io).
 
-use crate::cli::Start;
-use crate::say;
+use crate::events::event;
+use crate::start::Start;
 use gavel_admin::model::LinkTrouble;
 use gavel_io::peers::{ClusterKey, Lookup, PeerNet, PeerTrouble, PeerWatch, Refusal};
 use gavel_link::Writer;
@@ -58,10 +58,10 @@ pub(crate) fn reload_key(start: &Start) {
             let which = if keys.count() == 1 { "one key is" } else { "two keys are" };
             if network.set_keys(keys) {
                 let file = cluster.key.display();
-                say::event!(Reloaded, "read {file} again: {which} accepted from peers");
+                event!(Reloaded, "read {file} again: {which} accepted from peers");
             }
         }
-        Err(why) => say::event!(ReloadFailed, "{why}. The cluster key stays as it was"),
+        Err(why) => event!(ReloadFailed, "{why}. The cluster key stays as it was"),
     }
 }
 

@@ -5,8 +5,8 @@
 //! refusal.
 //! Not here: what the replicator refuses by itself, such as a request to a standby.
 
+use crate::control::members::Role;
 use crate::control::{Request, Status};
-use crate::members::Role;
 use std::time::{Duration, Instant};
 
 /// How long a member may take to answer and to catch up.

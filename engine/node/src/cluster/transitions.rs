@@ -3,33 +3,34 @@
 //!
 //! Limits: a leader that comes and goes between two polls shows only in the term.
 
-use crate::control::{Answer, Replicator, Request, Status};
-use crate::say;
+use super::handle::ReplicatorHandle;
+use crate::control::{Answer, Request, Status};
+use crate::events::event;
 use gavel_types::Term;
 
 /// The member's status at the last poll.
 #[derive(Default)]
-pub(crate) struct Changes(Option<Status>);
+pub(crate) struct Transitions(Option<Status>);
 
-impl Changes {
+impl Transitions {
     /// Logs what has changed since the last call.
-    pub(crate) fn log(&mut self, replicator: &Replicator) {
+    pub(crate) fn log(&mut self, replicator: &ReplicatorHandle) {
         let Answer::Status(now) = replicator.answer(Request::Status) else { return };
         let before = self.0.replace(now.clone());
         let is_new =
             before.as_ref().is_none_or(|it| (it.leader, it.term) != (now.leader, now.term));
         if let Some(node) = now.leader.filter(|_| is_new) {
-            say::event!(Leader, "node {node} leads, in term {}", Term(now.term));
+            event!(Leader, "node {node} leads, in term {}", Term(now.term));
         }
         let Some(before) = before else { return };
         if (1..now.matching_rules).contains(&before.matching_rules) {
-            say::event!(RulesUpgraded, "the matching rules are at version {}", now.matching_rules);
+            event!(RulesUpgraded, "the matching rules are at version {}", now.matching_rules);
         }
         let (old, new) = (&before.verification, &now.verification);
         if new.differing.is_empty()
             && (!old.differing.is_empty() || new.mismatches > old.mismatches)
         {
-            say::event!(Verified, "no member differs at record {}", new.index);
+            event!(Verified, "no member differs at record {}", new.index);
         }
     }
 }

@@ -1,13 +1,10 @@
 //! Changes of a cluster's members, as the control socket carries them.
 //!
-//! Inputs -> outputs: a [`Change`] -> the replicator's request; its roster and refusals -> JSON
-//! values and sentences.
+//! Inputs -> outputs: a [`Change`] -> the replicator's request; its roster -> JSON values.
 //! Not here: checking and carrying out a change (gavel-replication).
 
-use crate::control::{Status, TRY_AGAIN, not_leader};
 use gavel_contract::{Address, MemberRole};
-use gavel_raft::limits::{MEMBERS_MAX, NODES_MAX};
-use gavel_replication::{MemberChange, MemberRefusal, RosterEntry, Stage};
+use gavel_replication::{MemberChange, RosterEntry, Stage};
 use gavel_types::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -104,14 +101,6 @@ impl Change {
         }
     }
 
-    /// True if a node's status shows the change as complete. A node without a leader may have
-    /// missed later changes, so it can vouch only for its own removal.
-    #[must_use]
-    pub fn is_in_force(&self, status: &Status) -> bool {
-        let is_current = status.leader.is_some() || *self == Self::Remove { node: status.node };
-        is_current && self.is_done(&status.members)
-    }
-
     /// True if these members show the change as begun or complete.
     #[must_use]
     pub fn has_begun(&self, members: &[Member]) -> bool {
@@ -173,51 +162,5 @@ impl std::fmt::Display for Member {
         let Self { node, role, state, address, orders } = self;
         let role = format!("{role:?}").to_lowercase();
         write!(f, "node {node}: {role}, {state}, address {address}, orders {orders}")
-    }
-}
-
-/// Why a change was refused, and what to do.
-pub(crate) fn explain(refusal: MemberRefusal) -> String {
-    match refusal {
-        MemberRefusal::NotLeader(leader) => not_leader(leader),
-        MemberRefusal::Busy => format!("the primary is new, or is handing over: {TRY_AGAIN}"),
-        MemberRefusal::OldBuild(node) => format!(
-            "node {node} runs a build that cannot change members or read host names, or has \
-             only just connected: upgrade it first, or {TRY_AGAIN}"
-        ),
-        MemberRefusal::BadId(node) => {
-            format!("{node} is not a node id: ids lie between 1 and {}", NODES_MAX - 1)
-        }
-        MemberRefusal::BadAddress(address) => {
-            format!("{address} cannot be reached: give the host and port of the new node")
-        }
-        MemberRefusal::AddressTaken(address, node) => {
-            format!("node {node} already uses {address}: every node needs two ports of its own")
-        }
-        MemberRefusal::IdTaken(node) => format!(
-            "node {node} is already a member: take another id, or remove it first. A member whose \
-             disk was lost needs no command: start it with an empty data directory"
-        ),
-        MemberRefusal::Unknown(node) => {
-            format!("node {node} is not a member: `gavel cluster status` lists the members")
-        }
-        MemberRefusal::TooMany => {
-            format!("a cluster has at most {MEMBERS_MAX} members: remove one first")
-        }
-        MemberRefusal::WitnessRole => {
-            "a member cannot become a witness or stop being one: remove it and add it again".into()
-        }
-        MemberRefusal::LastVoter => {
-            "no voter with a copy of the log would be left: add another voter first".into()
-        }
-        MemberRefusal::NoMajority { voters, live } => format!(
-            "the majority would be lost: voters ({voters}) need {} copies, and only ({live}) \
-             answer and hold one. Bring back or remove the silent members first",
-            voters.len() / 2 + 1
-        ),
-        MemberRefusal::Rule(rule) => format!(
-            "the rule {rule} asks for more copies than would be left: change it first with `gavel \
-             cluster rule`"
-        ),
     }
 }

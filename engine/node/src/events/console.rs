@@ -1,6 +1,7 @@
 //! Events as lines on standard output and standard error.
 
-use super::{Event, Level};
+use super::entry::Event;
+use super::kinds::Level;
 use std::io::{self, Write};
 use std::os::unix::fs::MetadataExt;
 

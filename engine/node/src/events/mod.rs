@@ -4,9 +4,10 @@
 //! Invariants: the caller never waits for a terminal, a pipe or a disk; console and recorder each
 //! have a thread. An event is one line, whatever its message holds.
 //! Limits: those of a `Sink`; events lost to a full queue are counted by [`dropped`].
-//! Not here: the messages (say.rs).
+//! Not here: the messages (run/messages.rs).
 
 mod console;
+mod entry;
 mod kinds;
 pub mod recorder;
 mod sink;
@@ -14,45 +15,21 @@ mod sink;
 pub(crate) use console::LogFormat;
 pub use console::printable;
 use console::{Console, Line};
+pub use entry::Event;
 pub use kinds::{Kind, Level};
 use recorder::Recorder;
-use serde::{Deserialize, Serialize};
 use sink::Sink;
 use std::cell::RefCell;
 use std::path::Path;
 use std::sync::OnceLock;
-use std::time::SystemTime;
 
-/// One event, as it is written in JSON.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Event {
-    /// RFC 3339, UTC, in microseconds.
-    pub time: String,
-    pub level: Level,
-    /// See [`Kind::id`].
-    pub id: String,
-    /// The code of the finding that begins or ends with this event.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub finding: Option<String>,
-    /// The node's process id.
-    pub pid: u32,
-    /// Human-readable text; the wording may change.
-    pub message: String,
+/// Logs an event of a [`Kind`].
+macro_rules! event {
+    ($kind:ident, $($words:tt)*) => {
+        $crate::events::emit($crate::events::Kind::$kind, &format!($($words)*))
+    };
 }
-
-impl Event {
-    fn now(kind: Kind, message: &str) -> Self {
-        let time = SystemTime::now().max(SystemTime::UNIX_EPOCH);
-        Self {
-            time: humantime::format_rfc3339_micros(time).to_string(),
-            level: kind.level(),
-            id: kind.id().into(),
-            finding: None,
-            pid: std::process::id(),
-            message: message.into(),
-        }
-    }
-}
+pub(crate) use event;
 
 static CONSOLE: OnceLock<Console> = OnceLock::new();
 static LINES: OnceLock<Sink<Line>> = OnceLock::new();

@@ -8,7 +8,8 @@
 //! not survive a power cut.
 //! Limits: [`SLOTS`] events; a message is cut to fit its slot.
 
-use super::{Event, Level};
+use super::entry::Event;
+use super::kinds::Level;
 use serde::Serialize;
 use std::fs::{File, TryLockError};
 use std::io::{self, Read};

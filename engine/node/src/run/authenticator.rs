@@ -32,7 +32,7 @@ pub(crate) struct Running {
 impl Running {
     /// Replaces the keys that may open sessions. Returns once the gateway has been told which
     /// connections to close, or after [`WITHDRAW_WITHIN`].
-    pub(crate) fn know(&self, keys: Vec<SessionKey>) {
+    pub(crate) fn replace_keys(&self, keys: Vec<SessionKey>) {
         // Errors are ignored: if the thread has exited, no session can be opened anyway.
         let (pending, done) = channel();
         let _ = self.keys.send((keys, pending));

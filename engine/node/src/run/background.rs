@@ -1,10 +1,12 @@
 //! A thread for an agent that is not hot: it may block, allocate, and wait for a CPU.
 //!
 //! Inputs -> outputs: an agent and a clock -> its duty cycles.
-//! Invariants: the thread runs on the housekeeping CPUs.
+//! Invariants: the thread inherits the CPUs of its caller, which is a matching node's main thread
+//! after it has moved to the housekeeping CPUs. A directory node's main thread is not confined.
 //! Limits: an idle thread sleeps for [`REST_MAX`] at most.
 //! Not here: hot agents (tiles).
 
+use super::tile::AbortOnPanic;
 use gavel_contract::{Agent, Clock};
 use gavel_io::cpu;
 use std::sync::Arc;
@@ -64,15 +66,4 @@ pub(crate) fn start(
         }
     })?;
     Ok(())
-}
-
-/// Aborts the process if the agent panics: an invariant is broken, so the node must not continue.
-struct AbortOnPanic;
-
-impl Drop for AbortOnPanic {
-    fn drop(&mut self) {
-        if thread::panicking() {
-            std::process::abort();
-        }
-    }
 }

@@ -25,7 +25,7 @@ pub(crate) enum ClockWarning {
 
 /// Tracks the log's time, and whether the clock is behind it.
 #[derive(Debug)]
-pub(crate) struct SetBack {
+pub(crate) struct ClockRegression {
     /// The log's time, computed as the sequencer does.
     time: Nanos,
     /// The monotonic time at the last sample.
@@ -33,14 +33,14 @@ pub(crate) struct SetBack {
     is_behind: bool,
 }
 
-impl SetBack {
+impl ClockRegression {
     /// Begins with the time of the log's last record.
     pub(crate) fn new(last: Nanos) -> Self {
         Self { time: last, mono: None, is_behind: false }
     }
 
     /// Takes a clock sample, and returns a warning if the clock has fallen behind or caught up.
-    pub(crate) fn look(&mut self, now: Now) -> Option<ClockWarning> {
+    pub(crate) fn poll(&mut self, now: Now) -> Option<ClockWarning> {
         let passed = now.mono.since(self.mono.unwrap_or(now.mono));
         self.mono = Some(now.mono);
         self.time = now.utc.max(Nanos(self.time.0 + passed / 2));
@@ -71,28 +71,28 @@ mod tests {
 
     #[test]
     fn a_clock_that_advances_or_steps_back_slightly_causes_no_warning() {
-        let mut watch = SetBack::new(Nanos(10 * S));
+        let mut watch = ClockRegression::new(Nanos(10 * S));
         for (mono, utc) in [(1, 10 * S), (2, 11 * S), (2, 11 * S - S / 2), (4, 13 * S)] {
-            assert_eq!(watch.look(at(mono, utc)), None, "{utc}");
+            assert_eq!(watch.poll(at(mono, utc)), None, "{utc}");
         }
     }
 
     #[test]
     fn a_clock_set_back_is_reported_once_and_again_when_it_has_caught_up() {
-        let mut watch = SetBack::new(Nanos(0));
-        assert_eq!(watch.look(at(1, 100 * S)), None);
-        assert_eq!(watch.look(at(1, 40 * S)), Some(ClockWarning::Behind(Duration::from_secs(60))));
-        assert_eq!(watch.look(at(11, 50 * S)), None);
-        assert_eq!(watch.look(at(11, 30 * S)), None, "further back is the same trouble");
+        let mut watch = ClockRegression::new(Nanos(0));
+        assert_eq!(watch.poll(at(1, 100 * S)), None);
+        assert_eq!(watch.poll(at(1, 40 * S)), Some(ClockWarning::Behind(Duration::from_secs(60))));
+        assert_eq!(watch.poll(at(11, 50 * S)), None);
+        assert_eq!(watch.poll(at(11, 30 * S)), None, "further back is the same trouble");
         // UTC is back at 100 s, but the log's time has advanced at half speed to 135 s.
-        assert_eq!(watch.look(at(71, 100 * S)), None);
-        assert_eq!(watch.look(at(141, 170 * S)), Some(ClockWarning::CaughtUp));
-        assert_eq!(watch.look(at(142, 171 * S)), None);
+        assert_eq!(watch.poll(at(71, 100 * S)), None);
+        assert_eq!(watch.poll(at(141, 170 * S)), Some(ClockWarning::CaughtUp));
+        assert_eq!(watch.poll(at(142, 171 * S)), None);
     }
 
     #[test]
     fn a_log_ahead_of_the_clock_is_reported_at_the_start() {
-        let mut watch = SetBack::new(Nanos(3_600 * S));
-        assert_eq!(watch.look(at(1, S)), Some(ClockWarning::Behind(Duration::from_secs(3_599))));
+        let mut watch = ClockRegression::new(Nanos(3_600 * S));
+        assert_eq!(watch.poll(at(1, S)), Some(ClockWarning::Behind(Duration::from_secs(3_599))));
     }
 }

@@ -8,7 +8,7 @@
 //! check and a crash.
 //! Source: SAFETY 21.
 
-use crate::say;
+use crate::events::event;
 use gavel_contract::Now;
 use gavel_io::clock::lease_clocks;
 use gavel_pipeline::StepGuard;
@@ -28,7 +28,7 @@ pub(crate) struct ClockStep {
     file: PathBuf,
     /// How far the clock is ahead of the UTC that the log follows.
     pub(crate) ahead: Option<Duration>,
-    /// The trusted time at the last call of `look`.
+    /// The trusted time at the last call of `poll`.
     trusted: Now,
 }
 
@@ -39,13 +39,13 @@ impl ClockStep {
         let trusted = Now { utc: kept_utc(&file).unwrap_or(now.utc).min(now.utc), ..now };
         guard.trust(trusted);
         let mut own = Self { guard: guard.clone(), file, ahead: None, trusted };
-        own.look(now);
+        own.poll(now);
         own.keep();
         own
     }
 
     /// Returns `now` with the UTC that the log follows.
-    pub(crate) fn look(&mut self, now: Now) -> Now {
+    pub(crate) fn poll(&mut self, now: Now) -> Now {
         let trusted = Now { utc: self.guard.utc(now), ..now };
         let ahead =
             (trusted.utc < now.utc).then(|| Duration::from_nanos(now.utc.since(trusted.utc)));
@@ -54,7 +54,7 @@ impl ClockStep {
         let before = std::mem::replace(&mut self.ahead, ahead);
         self.trusted = trusted;
         if before.is_some_and(|step| ahead.is_none() && jump > step / 2) {
-            say::event!(
+            event!(
                 ClockStepped,
                 "the clock's step of {jump:.1?} has lasted, and the log's time follows it: \
                  whatever was due in between happens now"
@@ -102,11 +102,11 @@ mod tests {
     fn a_step_just_before_a_restart_is_still_held_back_and_followed_if_it_lasts() {
         let data = tempfile::tempdir().unwrap();
         let mut first = ClockStep::resume(data.path(), &mut StepGuard::default(), at(0, 0));
-        assert_eq!(first.look(at(1, DAY_S)), at(1, 1));
+        assert_eq!(first.poll(at(1, DAY_S)), at(1, 1));
         let mut sequencers = StepGuard::default();
         let mut second = ClockStep::resume(data.path(), &mut sequencers, at(0, DAY_S));
         assert!(sequencers.utc(at(0, DAY_S)) < at(0, DAY_S / 2).utc && second.ahead.is_some());
-        assert_eq!(second.look(at(10, DAY_S + 10)), at(10, DAY_S + 10));
+        assert_eq!(second.poll(at(10, DAY_S + 10)), at(10, DAY_S + 10));
         let third = ClockStep::resume(data.path(), &mut StepGuard::default(), at(0, 2 * DAY_S));
         assert_eq!(third.ahead, None, "the time in which no node ran has passed");
     }

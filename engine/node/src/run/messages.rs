@@ -1,79 +1,17 @@
-//! The node's terminal messages.
+//! The messages of a node's recovery, shadow, reloads and stop.
 
-use crate::cli::Start;
-use crate::events::{self, Kind};
-use gavel_config::Idle;
-use gavel_contract::MemoryLine;
-use gavel_io::memory::MemoryFault;
-use gavel_io::storage::Keeps;
-use gavel_pipeline::{Handles, RestartCause, ShadowNews, StartTimes};
-use gavel_types::{Nanos, SymbolId};
-use std::net::SocketAddr;
+use crate::events::{self, Kind, event};
+use gavel_pipeline::{Handles, RestartCause, ShadowNews};
+use gavel_types::SymbolId;
 use std::path::Path;
-use std::time::Duration;
 
 /// Logs a step of a start or a stop: on standard output, as text.
-macro_rules! tell {
+macro_rules! announce {
     ($kind:ident, $($words:tt)*) => { events::announce(Kind::$kind, &format!($($words)*)) };
-    ($($words:tt)*) => { tell!(Startup, $($words)*) };
 }
 
-/// Logs an event of a [`Kind`].
-macro_rules! event {
-    ($kind:ident, $($words:tt)*) => {
-        $crate::events::emit($crate::events::Kind::$kind, &format!($($words)*))
-    };
-}
-pub(crate) use event;
-
-/// How the log is made durable, as the store chose it.
-pub(crate) struct Mode {
-    pub(crate) name: &'static str,
-    pub(crate) notes: Vec<String>,
-    /// Whether the disk keeps written data across a power loss or a reboot.
-    pub(crate) keeps: Keeps,
-}
-
-/// Logs warnings about the order address and about ambiguous paths.
-pub(crate) fn notes(start: &Start) {
-    crate::member::setup::warn_of_address(start);
-    for note in &start.notes {
-        event!(PathAmbiguous, "{note}");
-    }
-}
-
-pub(crate) fn opening(start: &Start) {
-    notes(start);
-    let settings = &start.settings;
-    tell!("Gavel {}: one durable node", env!("CARGO_PKG_VERSION"));
-    let directory = &settings.data_dir;
-    match directory.canonicalize() {
-        Ok(real) if real != *directory => {
-            tell!("  log         {}, which is {}", directory.display(), real.display());
-        }
-        _ => tell!("  log         {}", directory.display()),
-    }
-    let tiles = start.topology.tiles.iter().map(|tile| {
-        let idle = match tile.idle {
-            Idle::Spin => "spins",
-            Idle::Yield => "yields",
-            Idle::Park => "parks",
-        };
-        format!("{} ({}; {idle} when idle)", tile.name, tile.agents.join(" "))
-    });
-    let tiles: Vec<String> = tiles.collect();
-    tell!("  topology    {}: {}", start.topology.name, tiles.join(", "));
-    tell!("  symbols     {}", settings.plan.book.symbols.len());
-}
-
-/// Prints a line for each host setting that is not tuned.
-pub(crate) fn not_tuned(wrong: &[String]) {
-    for what in wrong {
-        tell!("  not tuned   {what}");
-    }
-}
-
-pub(crate) fn recovered(handles: &Handles) {
+/// Logs what recovery found wrong, and returns what it read.
+pub(crate) fn recovered(handles: &Handles) -> String {
     // A damaged snapshot is reported even with --quiet.
     for passed in &handles.restart.passed_over {
         event!(
@@ -95,10 +33,10 @@ pub(crate) fn recovered(handles: &Handles) {
     let last = recovered.last.index;
     let cut = recovered.cut.as_ref().map_or_else(String::new, |cut| format!("; {cut}"));
     match restart.snapshot {
-        None if last.0 == 0 => tell!("  recovery    a new log"),
-        None => tell!("  recovery    {last} records of the log{cut}"),
-        Some(index) => tell!(
-            "  recovery    the snapshot of record {index}, and {} records behind it{cut}",
+        None if last.0 == 0 => "a new log".into(),
+        None => format!("{last} records of the log{cut}"),
+        Some(index) => format!(
+            "the snapshot of record {index}, and {} records behind it{cut}",
             last.0 - index.0
         ),
     }
@@ -124,82 +62,6 @@ fn day_orders(left: &[(SymbolId, u64)]) {
          {first} closed`, and open the symbol again with `gavel steer phase --symbol {first} \
          continuous`; or write [[hours]] into the configuration"
     );
-}
-
-pub(crate) fn memory(lines: &[MemoryLine], locked: &Result<(), MemoryFault>) {
-    let mib = |bytes: usize| bytes as f64 / f64::from(1 << 20);
-    let total: usize = lines.iter().map(|line| line.bytes).sum();
-    tell!("  memory      {:.1} MiB; the hot path's share is allocated now", mib(total));
-    for line in lines {
-        tell!("    {:>9.1} MiB  {}", mib(line.bytes), line.what);
-    }
-    if let Err(why) = locked {
-        tell!("    not locked: {why}");
-    }
-}
-
-/// How long a start took, as the process saw it.
-pub(crate) struct Times {
-    pub(crate) whole: Duration,
-    pub(crate) opening: Duration,
-    pub(crate) locking: Duration,
-}
-
-pub(crate) fn serving(
-    start: &Start,
-    address: SocketAddr,
-    mode: &Mode,
-    stages: &StartTimes,
-    times: &Times,
-) {
-    // Storage that can lose orders is reported even with --quiet.
-    match &mode.keeps {
-        Keeps::All => {}
-        Keeps::UntilCrash(why) => event!(
-            NotDurable,
-            "NOT DURABLE when this host loses power: {why}. Orders that were acknowledged \
-             last may be lost then"
-        ),
-        Keeps::UntilRestart(why) => event!(
-            NotDurable,
-            "NOT DURABLE: {why}. Every order is lost at the next restart of this host; give \
-             the node a directory on a disk (--data)"
-        ),
-    }
-    let ms = |nanos: Nanos| nanos.0 as f64 / 1e6;
-    tell!(
-        "  serving in  {:.0} ms: {:.0} opening files, {:.0} allocating memory, {:.0} reading the \
-         snapshot, {:.0} restoring its state, {:.0} replaying the log, {:.0} locking memory",
-        times.whole.as_secs_f64() * 1e3,
-        times.opening.as_secs_f64() * 1e3,
-        ms(stages.memory),
-        ms(stages.reading),
-        ms(stages.restoring),
-        ms(stages.replaying),
-        times.locking.as_secs_f64() * 1e3,
-    );
-    tell!("  durable by  {}", mode.name);
-    for note in &mode.notes {
-        tell!("    {note}");
-    }
-    match mode.keeps {
-        _ if start.settings.cluster.is_some() => {
-            let data = start.settings.data_dir.display();
-            tell!("  acknowledges by its cluster's rule: see `gavel cluster status {data}`");
-        }
-        Keeps::All => tell!("  acknowledges when durable here (rule: local)"),
-        _ => {
-            tell!("  acknowledges when written here (rule: local), which is not durable: see above")
-        }
-    }
-    if events::is_json() {
-        return tell!(Serving, "Serving orders on {address}.");
-    }
-    // Printed last and set apart, so that the address stays on the screen below the details.
-    tell!("");
-    tell!(Serving, "Serving orders on {address}. Ctrl-C stops.");
-    tell!("Next, see a trade from another terminal:");
-    tell!("  cargo run --release -p gavel-client --example trade -- {address}");
 }
 
 /// Logs an event from the shadow. Failures are printed even with --quiet.
@@ -281,12 +143,12 @@ pub(crate) fn no_pause() {
 }
 
 /// Logs why the member restarts.
-pub(crate) fn begins_anew(cause: Option<RestartCause>) {
-    if cause == Some(RestartCause::Diverged) {
+pub(crate) fn restarting(cause: RestartCause) {
+    if cause == RestartCause::Diverged {
         return event!(Rebuilding, "this node restarts to rebuild its state from snapshot and log");
     }
-    if cause == Some(RestartCause::Snapshot) {
-        tell!(SnapshotReceived, "This node restarts from the primary's snapshot.");
+    if cause == RestartCause::Snapshot {
+        announce!(SnapshotReceived, "This node restarts from the primary's snapshot.");
         return;
     }
     event!(
@@ -297,11 +159,11 @@ pub(crate) fn begins_anew(cause: Option<RestartCause>) {
 }
 
 pub(crate) fn stopping() {
-    tell!(Stopping, "Stopping: telling clients.");
+    announce!(Stopping, "Stopping: telling clients.");
 }
 
 pub(crate) fn stopped(handles: &Handles, hot_allocations: u64) {
-    tell!(
+    announce!(
         Stopped,
         "Stopped. Durable up to record {}; {hot_allocations} allocations on hot threads.",
         handles.durable.read().index

@@ -6,10 +6,10 @@
 //! Not here: what the keys mean (docs/directory-maps.md).
 
 use crate::admin::Listener;
-use crate::admin::settings::{read_file, read_secret};
-use crate::cli::Start;
-use crate::prepare::Asked;
-use crate::say;
+use crate::events::event;
+use crate::start::Start;
+use crate::start::credentials::{read_file, read_secret};
+use crate::start::origin::Origin;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use gavel_admin::client::{Client, Credentials, Error};
 use gavel_admin::tls::Identity;
@@ -32,7 +32,7 @@ pub(crate) fn start(
     let Some(settings) = start.settings.directory.clone() else { return Ok(()) };
     let orders = settings.orders.unwrap_or(listening.into());
     if !orders.can_be_dialled() {
-        say::event!(Unregistered, "clients cannot connect to {orders}: set directory.orders");
+        event!(Unregistered, "clients cannot connect to {orders}: set directory.orders");
         return Ok(());
     }
     let url = settings.admin_url.clone().or_else(|| Some(admin?.url_at(&orders)));
@@ -66,7 +66,7 @@ impl Registration {
             };
             failures += 1;
             if failures == endpoints.len() {
-                say::event!(
+                event!(
                     Unregistered,
                     "cannot register at {endpoint}: {error}. The node serves, and keeps trying"
                 );
@@ -115,7 +115,7 @@ impl Registration {
         self.puts.iter_mut().for_each(|put| put["request_put"]["lease"] = lease.clone());
         call("kv/txn", json!({ "success": self.puts }))?;
         self.lease = lease.clone();
-        say::event!(Registered, "registered at {endpoint} under {}", self.settings.cluster);
+        event!(Registered, "registered at {endpoint} under {}", self.settings.cluster);
         Ok(())
     }
 }
@@ -126,8 +126,8 @@ fn post(client: &Client, token: Option<&str>, path: &str, body: &Value) -> Resul
     response.json().map_err(|_| format!("HTTP {} {:.200}", response.status, response.body).into())
 }
 
-fn key(name: &str) -> Asked<'_> {
-    Asked { name, file: "configuration", line: None }
+fn key(name: &str) -> Origin<'_> {
+    Origin { name, file: "configuration", line: None }
 }
 
 /// The files are read for every renewal, so that replacing them needs no reload.

@@ -2,27 +2,15 @@
 //!
 //! Invariants: an unusable file changes nothing. Once a reload has ended, the credentials that it
 //! withdrew grant no access.
-//! Not here: the admin API's own files (admin/settings.rs); systemd (reload.rs).
+//! Not here: the admin API's own files (admin/settings.rs); systemd (admin/reload_result.rs).
 
+use super::{authenticator, messages};
 use crate::admin::Service;
-use crate::cli::Start;
-use crate::prepare::read_keys;
-use crate::{authenticator, member, say};
+use crate::cluster::network;
+use crate::events::event;
+use crate::start::Start;
+use crate::start::credentials::read_keys;
 use std::path::Path;
-use std::sync::atomic::{AtomicU64, Ordering};
-
-/// Counts of the reloads that the main thread has begun and ended.
-static BEGUN: AtomicU64 = AtomicU64::new(0);
-static ENDED: AtomicU64 = AtomicU64::new(0);
-
-/// Asks the main thread for a reload. The returned function returns true once that reload has
-/// ended.
-pub(crate) fn request() -> impl Fn() -> bool {
-    let begun = BEGUN.load(Ordering::Acquire);
-    // Raising a valid signal cannot fail.
-    let _ = signal_hook::low_level::raise(signal_hook::consts::SIGHUP);
-    move || ENDED.load(Ordering::Acquire) > begun
-}
 
 /// Carries a reload out, on the main thread.
 pub(crate) fn run(
@@ -30,14 +18,12 @@ pub(crate) fn run(
     authenticator: Option<&authenticator::Running>,
     admin: Option<&Service>,
 ) {
-    BEGUN.fetch_add(1, Ordering::AcqRel);
-    member::network::reload_key(start);
+    network::reload_key(start);
     match start.settings.keys.as_ref().zip(authenticator) {
         Some((path, authenticator)) => reload_keys(path, authenticator, admin),
-        None => say::nothing_read_again(),
+        None => messages::nothing_read_again(),
     }
-    admin.inspect(|admin| admin.hang_up());
-    ENDED.fetch_add(1, Ordering::AcqRel);
+    admin.inspect(|admin| admin.reload());
 }
 
 fn reload_keys(path: &Path, authenticator: &authenticator::Running, admin: Option<&Service>) {
@@ -45,10 +31,10 @@ fn reload_keys(path: &Path, authenticator: &authenticator::Running, admin: Optio
         Ok(keys) => {
             let count = keys.len();
             admin.inspect(|admin| gavel_admin::lock(&admin.keys).clone_from(&keys));
-            authenticator.know(keys);
-            say::keys_read_again(path, count);
+            authenticator.replace_keys(keys);
+            messages::keys_read_again(path, count);
         }
-        Err(error) => say::event!(
+        Err(error) => event!(
             ReloadFailed,
             "{error} The keys that were read before stay in force: correct the file, and send \
              HUP again"

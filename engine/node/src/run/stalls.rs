@@ -4,7 +4,7 @@
 //! Not here: a stall of the whole process, which the other members notice.
 
 /// A tile counts as stalled after this many consecutive checks (0.1 s apart) without progress.
-const STALL_LOOKS: u32 = 6;
+const STALL_CHECKS: u32 = 6;
 
 /// For each tile: its round count at the last check, and the number of checks in which only other
 /// tiles had run.
@@ -13,14 +13,14 @@ pub(crate) struct Stalls(Vec<(u32, u32)>);
 
 impl Stalls {
     /// True if a tile has stalled.
-    pub(crate) fn look(&mut self, rounds: impl Iterator<Item = u32>) -> bool {
+    pub(crate) fn poll(&mut self, rounds: impl Iterator<Item = u32>) -> bool {
         let rounds: Vec<u32> = rounds.collect();
         self.0.resize(rounds.len(), (0, 0));
         let any_ran = self.0.iter().zip(&rounds).any(|(seen, now)| seen.0 != *now);
         for (seen, now) in self.0.iter_mut().zip(rounds) {
             *seen = (now, if seen.0 == now { seen.1 + u32::from(any_ran) } else { 0 });
         }
-        self.0.iter().any(|(_, looks)| *looks >= STALL_LOOKS)
+        self.0.iter().any(|(_, looks)| *looks >= STALL_CHECKS)
     }
 }
 
@@ -31,8 +31,8 @@ mod tests {
     #[test]
     fn a_tile_stalls_only_beside_one_that_runs() {
         let mut stalls = Stalls::default();
-        assert!((0..20).all(|_| !stalls.look([1, 1].into_iter())));
-        assert_eq!((1..20).find(|look| stalls.look([1, 1 + look].into_iter())), Some(STALL_LOOKS));
-        assert!(!stalls.look([2, 30].into_iter()));
+        assert!((0..20).all(|_| !stalls.poll([1, 1].into_iter())));
+        assert_eq!((1..20).find(|look| stalls.poll([1, 1 + look].into_iter())), Some(STALL_CHECKS));
+        assert!(!stalls.poll([2, 30].into_iter()));
     }
 }

@@ -6,9 +6,10 @@
 //! Limits: [`RECOVERY_MAX`].
 //! Source: `sd_notify(3)`.
 
-use crate::member::stalls::Stalls;
-use crate::tile::Running;
-use crate::{control, say};
+use super::stalls::Stalls;
+use super::tile::Running;
+use crate::cluster::handle::ReplicatorHandle;
+use crate::events::event;
 use sd_notify::NotifyState;
 use std::net::SocketAddr;
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -67,9 +68,9 @@ impl Supervisor {
     }
 
     /// Feeds the watchdog, and tells a member's replicator of a stalled tile.
-    pub(crate) fn look(&mut self, tiles: &[Running], replicator: Option<&control::Replicator>) {
+    pub(super) fn poll(&mut self, tiles: &[Running], replicator: Option<&ReplicatorHandle>) {
         self.feed(tiles);
-        if self.stalls.look(tiles.iter().map(Running::rounds)) {
+        if self.stalls.poll(tiles.iter().map(Running::rounds)) {
             replicator.inspect(|replicator| replicator.report_stall());
         }
     }
@@ -86,7 +87,7 @@ impl Supervisor {
             }
             Some((tile, _)) if !self.is_stall_logged && waited >= 2 * interval => {
                 self.is_stall_logged = true;
-                say::event!(
+                event!(
                     Stalled,
                     "tile {:?} has not run for {waited:.1?}; the watchdog restarts the node unless \
                      it resumes",
@@ -98,7 +99,7 @@ impl Supervisor {
     }
 
     /// Tells systemd that an orderly shutdown has begun.
-    pub(crate) fn stopping(self) {
+    pub(crate) fn stopping(&self) {
         notify(&[NotifyState::Stopping, NotifyState::Status("stopping")]);
     }
 }
@@ -140,12 +141,12 @@ mod tests {
         let (release, stuck) = mpsc::channel();
         let tile = Tile { name: "hot".into(), agents: vec![], cpu: TileCpu::Any, idle: Idle::Park };
         let (clock, stop) = (SystemClock::new(), Arc::new(AtomicBool::new(false)));
-        let tile = crate::tile::start(
+        let tile = crate::run::tile::start(
             &tile,
             vec![Box::new(Stuck(stuck))],
             clock,
             Arc::clone(&stop),
-            None,
+            crate::run::idle::Idler::new(tile.idle, None),
             drop,
         );
         let tiles = [tile.unwrap()];

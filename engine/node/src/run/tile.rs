@@ -5,10 +5,9 @@
 //! hot).
 //! Not here: what agents do; how a tile waits for work (idle.rs).
 
-use crate::idle::Idler;
+use super::idle::Idler;
 use gavel_config::{Tile, TileCpu};
 use gavel_contract::{Agent, Clock};
-use gavel_io::doorbell::Sleeper;
 use gavel_io::{cpu, hot_alloc};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -16,21 +15,20 @@ use std::thread::{self, JoinHandle};
 
 /// A running tile.
 #[derive(Debug)]
-pub struct Running {
-    pub name: String,
+pub(super) struct Running {
+    pub(super) name: String,
     handle: JoinHandle<()>,
     progress: Arc<AtomicU32>,
 }
 
 impl Running {
     /// The number of rounds that the tile has run; the count wraps.
-    #[must_use]
-    pub fn rounds(&self) -> u32 {
+    pub(super) fn rounds(&self) -> u32 {
         self.progress.load(Ordering::Relaxed)
     }
 
     /// Waits for the tile's thread to exit.
-    pub fn join(self) {
+    pub(super) fn join(self) {
         if self.handle.join().is_err() {
             // The panic has been printed; a tile that panics has broken an invariant.
             std::process::abort();
@@ -38,9 +36,9 @@ impl Running {
     }
 }
 
-/// Aborts the process if a tile panics, even when panics unwind: an invariant is broken, so the
-/// other agents must not continue.
-struct AbortOnPanic;
+/// Aborts the process if an agent's thread panics, even when panics unwind: an invariant is
+/// broken, so the other agents must not continue.
+pub(super) struct AbortOnPanic;
 
 impl Drop for AbortOnPanic {
     fn drop(&mut self) {
@@ -52,21 +50,7 @@ impl Drop for AbortOnPanic {
 
 /// Starts a tile. The new thread calls `placed` once, with the result of pinning itself to the CPU
 /// that the topology names.
-///
-/// # Errors
-/// If the system refuses a thread.
-pub fn start(
-    tile: &Tile,
-    agents: Vec<Box<dyn Agent + Send>>,
-    clock: impl Clock + Send + 'static,
-    stop: Arc<AtomicBool>,
-    sleeper: Option<Sleeper>,
-    placed: impl FnOnce(Result<(), String>) + Send + 'static,
-) -> std::io::Result<Running> {
-    start_with(tile, agents, clock, stop, Idler::new(tile.idle, sleeper), placed)
-}
-
-pub(crate) fn start_with(
+pub(super) fn start(
     tile: &Tile,
     mut agents: Vec<Box<dyn Agent + Send>>,
     clock: impl Clock + Send + 'static,
@@ -83,9 +67,9 @@ pub(crate) fn start_with(
             TileCpu::Any => Ok(()),
             TileCpu::Cpu(cpu) => cpu::pin_current(cpu).map_err(|fault| fault.to_string()),
         };
-        let seated = pinned.is_ok();
+        let is_pinned = pinned.is_ok();
         placed(pinned);
-        if !seated {
+        if !is_pinned {
             return;
         }
         cpu::shorten_slice();

@@ -1,11 +1,11 @@
 //! Watches the node from a thread that may block, and passes what changed to its diagnosis.
 
+use super::clock_regression::{ClockRegression, ClockWarning};
+use super::clock_step::ClockStep;
+use super::messages;
 use crate::admin::Service;
-use crate::clock_step::ClockStep;
-use crate::diagnosis::Diagnosis;
-use crate::say;
-use crate::set_back::{ClockWarning, SetBack};
-use crate::store::NoRoom;
+use crate::admin::diagnosis::Diagnosis;
+use crate::disk::disk_full::NoRoom;
 use gavel_contract::Now;
 use gavel_link::{Flag, Reader};
 use gavel_pipeline::{Handles, ShadowNews};
@@ -20,7 +20,7 @@ pub(crate) struct Watch {
     why: String,
     is_stopped: bool,
     pub(crate) diagnosis: Arc<Diagnosis>,
-    clock: SetBack,
+    clock: ClockRegression,
     step: ClockStep,
 }
 
@@ -30,7 +30,7 @@ impl Watch {
 
     pub(crate) fn new(handles: &Handles, full_disk: Reader<NoRoom>, step: ClockStep) -> Self {
         let intake = handles.intake.clone();
-        let clock = SetBack::new(handles.recovered.last.time);
+        let clock = ClockRegression::new(handles.recovered.last.time);
         Self {
             intake,
             full_disk,
@@ -43,18 +43,18 @@ impl Watch {
     }
 
     /// Polls the clock, the shadow and the disk, and passes changes on to the diagnosis.
-    pub(crate) fn look(&mut self, handles: &mut Handles, now: Now, admin: Option<&Service>) {
-        let now = self.step.look(now);
+    pub(crate) fn poll(&mut self, handles: &mut Handles, now: Now, admin: Option<&Service>) {
+        let now = self.step.poll(now);
         if self.step.ahead.is_some() != self.diagnosis.facts().clock_ahead.is_some() {
             self.diagnosis.note(|facts| facts.clock_ahead = self.step.ahead);
         }
         admin.inspect(|admin| admin.tick(handles, now.utc));
-        if let Some(told) = self.clock.look(now) {
+        if let Some(told) = self.clock.poll(now) {
             let behind = if let ClockWarning::Behind(by) = told { Some(by) } else { None };
             self.diagnosis.note(|facts| facts.clock_behind = behind);
         }
         while let Some(news) = handles.news.pop() {
-            say::shadow(&news);
+            messages::shadow(&news);
             if matches!(news, ShadowNews::Repaired { .. }) {
                 // Lock the executor's new memory. If locking is not allowed, that was reported at
                 // startup.

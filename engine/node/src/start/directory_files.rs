@@ -3,9 +3,9 @@
 //! Invariants: a reload that fails changes nothing; only a restart switches TLS off.
 //! Not here: access control (gavel-directory-server).
 
-use crate::admin::settings::{read_configuration, read_file, read_tls, read_tokens};
-use crate::cli::Start;
-use crate::prepare::Asked;
+use super::credentials::{read_file, read_tls, read_tokens};
+use super::inputs::Start;
+use super::origin::Origin;
 use gavel_admin::tls::{self, ServerTls};
 use gavel_config::{ConfigError, DirectoryServerSettings, Settings, line_of};
 use gavel_io::peers::ClusterKey;
@@ -38,10 +38,10 @@ pub fn read(start: &Start) -> Result<Loaded, ConfigError> {
 /// # Errors
 /// As [`read`], and if the configuration is invalid.
 pub fn read_again(start: &Start) -> Result<Loaded, ConfigError> {
-    let (file, text) = read_configuration(start)?;
+    let (file, text) = start.read_configuration()?;
     let settings = Settings::parse(&file, &text)?.directory_server;
     if settings.tls.is_none() && start.settings.directory_server.tls.is_some() {
-        let key = Asked { name: "directory_server.tls_cert", file: &file, line: None };
+        let key = Origin { name: "directory_server.tls_cert", file: &file, line: None };
         return Err(key.refuse("is not set any more", "Restart the node to switch TLS off"));
     }
     load(start, &settings, (&file, &text))
@@ -60,7 +60,7 @@ fn load(
 ) -> Result<Loaded, ConfigError> {
     let key = |name: &'static str| {
         let (section, key) = name.split_once('.').expect("a key has a section");
-        Asked { name, file, line: line_of(text, section, 0, key) }
+        Origin { name, file, line: line_of(text, section, 0, key) }
     };
     let tls_keys =
         ["directory_server.tls_cert", "directory_server.tls_key", "directory_server.client_ca"];

@@ -3,10 +3,9 @@
 //! A TOML parser takes up to some hundred times the size of its text. The cost is estimated from
 //! the text's punctuation, before it is parsed.
 //!
-//! Invariants: the resource check at startup includes this budget (fits.rs).
+//! Invariants: the resource check at startup includes this budget (preflight.rs).
 //! Limits: [`BASE_BYTES`], plus twice the cost of the files read at startup.
 
-use crate::cli::Start;
 use gavel_config::ConfigError;
 use gavel_io::confines::Confines;
 use std::sync::OnceLock;
@@ -36,8 +35,8 @@ fn cost_bytes(text: &str) -> u64 {
 }
 
 /// Sets the budget once, at startup, and returns it.
-pub(crate) fn fix(start: &Start) -> u64 {
-    let own = cost_bytes(&start.text) + start.keys.len() as u64 * PER_KEY;
+pub(crate) fn set(configuration: &str, keys: usize) -> u64 {
+    let own = cost_bytes(configuration) + keys as u64 * PER_KEY;
     *BUDGET_BYTES.get_or_init(|| BASE_BYTES + 2 * own)
 }
 

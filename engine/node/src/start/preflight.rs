@@ -6,9 +6,10 @@
 //! checked where they are used (gavel-io).
 //! Not here: reading the limits (gavel-io).
 
-use crate::cli::Start;
+use super::inputs::Start;
+use super::parse_budget;
 use gavel_book::Book;
-use gavel_config::{ClusterSettings, Idle};
+use gavel_config::{AdminListen, ClusterSettings, Idle, Settings};
 use gavel_contract::{BookPlan, Machine, Plan};
 use gavel_io::confines::{Bound, Confines, MemoryBound};
 
@@ -17,9 +18,14 @@ const OTHER_BYTES: u64 = 32 << 20;
 /// Address space that is reserved but hardly used: the program, stacks, huge-page padding (bytes).
 /// Under an address-space limit, threads share one heap (cli.rs).
 const UNUSED_BYTES: u64 = 256 << 20;
-/// Threads beside the tiles: shadow, authenticator, read-ahead, log writer, flight recorder.
-/// The admin API adds two.
-const OTHER_THREADS: u64 = 7;
+/// Threads that every node starts after this check, beside its tiles: flight recorder, segment
+/// preparation, log writer (or io_uring worker), findings, and read-ahead or later the shadow.
+const NODE_THREADS: u64 = 5;
+/// The admin API's threads for connections and for handlers.
+const ADMIN_THREADS: u64 = 2;
+/// A member's further tasks: votes, orphans, roster, supplier, control socket, two for the peer
+/// network, and the process that holds its memory. One more thread dials each peer.
+const MEMBER_THREADS: u64 = 8;
 /// A book's memory is extrapolated from a sample book that is smaller by this factor.
 const PART: u32 = 64;
 
@@ -45,13 +51,13 @@ pub(crate) struct Verdict {
 }
 
 /// Compares the node's needs with this process's resource limits.
-pub(crate) fn look(start: &Start) -> Verdict {
+pub(crate) fn check(start: &Start) -> Verdict {
     let tiles = &start.topology.tiles;
     let plan = &start.settings.plan;
     let needs = Needs {
-        memory_bytes: memory_bytes(plan) + crate::transport::memory_bytes(&start.settings),
-        parse_bytes: crate::parse_budget::fix(start),
-        threads: tiles.len() as u64 + OTHER_THREADS,
+        memory_bytes: memory_bytes(plan) + tcp_stack_bytes(&start.settings),
+        parse_bytes: parse_budget::set(&start.text, start.keys.len()),
+        threads: tiles.len() as u64 + other_threads(&start.settings),
         busy: tiles.iter().filter(|tile| tile.idle != Idle::Park).count() as u64,
         segment_bytes: plan.journal.segment_bytes,
     };
@@ -59,6 +65,22 @@ pub(crate) fn look(start: &Start) -> Verdict {
     let cluster = start.settings.cluster.as_ref();
     verdict.warnings.extend(cluster.and_then(ClusterSettings::warning));
     verdict
+}
+
+/// The number of threads that the node starts beside its tiles.
+fn other_threads(settings: &Settings) -> u64 {
+    let admin = if settings.admin.listen == AdminListen::Off { 0 } else { ADMIN_THREADS };
+    let cluster = settings.cluster.as_ref();
+    let member = cluster.map_or(0, |cluster| MEMBER_THREADS + cluster.peers.len() as u64 - 1);
+    let (authenticator, registration) = (settings.keys.is_some(), settings.directory.is_some());
+    NODE_THREADS + admin + member + u64::from(authenticator) + u64::from(registration)
+}
+
+/// Memory of the TCP stack's buffers, if there is one.
+fn tcp_stack_bytes(Settings { transport, plan, .. }: &Settings) -> u64 {
+    let bytes =
+        gavel_io::transport::stack_bytes(plan.session.connections(), transport.buffer_bytes);
+    if transport.orders_interface.is_some() { bytes } else { 0 }
 }
 
 /// Estimates the memory that a node with this plan uses once its shadow is running.
@@ -193,7 +215,6 @@ fn no_file(needed: u64, Bound { whose, left }: &Bound) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use gavel_config::Settings;
 
     const MIB: u64 = 1 << 20;
     const NEEDS: Needs = Needs {
@@ -228,6 +249,15 @@ mod tests {
             let refusal = judge(NEEDS, &confines).refusal.unwrap();
             assert!(parts.iter().all(|part| refusal.contains(part)), "{refusal}");
         }
+    }
+
+    #[test]
+    fn a_member_counts_its_replication_threads_and_one_for_each_peer() {
+        let peer = |id| format!("{{ id = {id}, address = 'n{id}:9020', orders = 'n{id}:9010' }}");
+        let peers = [1, 2, 3].map(peer).join(", ");
+        let member = format!("[cluster]\nname = 'venue'\nnode = 1\npeers = [{peers}]\n");
+        let threads = |text| other_threads(&Settings::parse("a.toml", text).unwrap());
+        assert_eq!(["[admin]\nlisten = 'off'", "", &member].map(threads), [5, 7, 17]);
     }
 
     #[test]

@@ -45,7 +45,7 @@ enum Found {
     Held,
 }
 
-fn look(path: &Path) -> Result<Found, ConfigError> {
+fn inspect(path: &Path) -> Result<Found, ConfigError> {
     let system = |error: std::io::Error| {
         let fix = "Name a file in a folder that this user may write";
         refuse(path, &format!("cannot be examined: {error}"), fix)
@@ -82,7 +82,7 @@ impl ReadyFile {
     /// # Errors
     /// If the path holds something other than a ready file, or the removal fails.
     pub(crate) fn clear(path: &Path) -> Result<(), ConfigError> {
-        if let Found::Left = look(path)? {
+        if let Found::Left = inspect(path)? {
             std::fs::remove_file(path).map_err(|error| {
                 let what = format!("of an earlier start cannot be removed: {error}");
                 refuse(path, &what, "Remove it, or name another")
@@ -102,7 +102,7 @@ impl ReadyFile {
         let mut name = path.file_name().unwrap_or_default().to_owned();
         name.push(".half");
         let half = path.with_file_name(name);
-        let is_taken = |at| look(at).map(|found| matches!(found, Found::Held));
+        let is_taken = |at| inspect(at).map(|found| matches!(found, Found::Held));
         if is_taken(path)? || is_taken(&half)? {
             let fix = "Name another with --ready-file, or stop that node";
             return Err(refuse(path, "belongs to another node that is running", fix));

@@ -3,26 +3,27 @@
 //!
 //! Not here: the tuning knobs, and how they are applied (gavel-tuning).
 
-use crate::cli::Start;
-use crate::say;
+use super::inputs::Start;
 use std::path::Path;
 
-/// Checks the host and prints the settings that are not tuned. Returns the reason to refuse the
-/// start, if tuning is required and missing.
-pub(crate) fn look(start: &Start) -> Option<String> {
+/// Checks the host. Returns a line for the start's output, unless the host is tuned.
+///
+/// # Errors
+/// If tuning is required and missing.
+pub(crate) fn check(start: &Start) -> Result<Option<String>, String> {
     if start.quiet && !start.require_tuning {
-        return None;
+        return Ok(None);
     }
     let found = gavel_tuning::gate::not_tuned(Path::new("/"), &start.topology, &start.skip_tuning);
     let found = found.map_err(|error| format!("{error:#}"));
     if start.require_tuning {
-        return refusal(found);
+        return refusal(found).map_or(Ok(None), Err);
     }
-    match found {
-        Ok(wrong) => say::not_tuned(&wrong),
-        Err(error) => say::not_tuned(&[format!("that is unknown: {error}")]),
-    }
-    None
+    Ok(match found.map(|wrong| wrong.len()) {
+        Ok(0) => None,
+        Ok(count) => Some(format!("{count} of this host's settings: see `gavel-tune check`")),
+        Err(error) => Some(format!("unknown ({error}): see `gavel-tune check`")),
+    })
 }
 
 /// Parses a value of `--skip-tuning`.

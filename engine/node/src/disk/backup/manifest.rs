@@ -1,7 +1,6 @@
 //! The manifest that describes a backup. It is written last: without it a backup is incomplete.
 
-use super::Damaged;
-use crate::written_under;
+use crate::disk::{kind, stored_config};
 use anyhow::{Context, Result, ensure};
 use serde::{Deserialize, Serialize};
 use std::path::Path;
@@ -9,6 +8,18 @@ use std::path::Path;
 pub(super) const NAME: &str = "manifest.json";
 /// Version of the backup's layout.
 pub(super) const FORMAT: u32 = 1;
+
+/// Error: a backup's contents do not match its manifest.
+#[derive(Debug)]
+pub struct Damaged(pub(super) String);
+
+impl std::fmt::Display for Damaged {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "the backup is damaged: {}", self.0)
+    }
+}
+
+impl std::error::Error for Damaged {}
 
 /// The contents of a backup.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -78,7 +89,7 @@ impl Manifest {
 
 /// True if `name` is a file that a backup may hold. This also prevents path traversal in a restore.
 fn is_data_file(name: &str) -> bool {
-    let starts = ["meta", "wal-", "snap-", "rep-", written_under::NAME, crate::hosted::MARKER];
+    let starts = ["meta", "wal-", "snap-", "rep-", stored_config::NAME, kind::MARKER];
     starts.iter().any(|start| name.starts_with(start))
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '.')
 }

@@ -7,6 +7,7 @@
 //! keys are not named and `gavel cluster alone` is refused.
 //! Not here: limits, which the log itself names.
 
+use crate::exit::{self, Failure};
 use gavel_config::{ClusterSettings, Settings, changes};
 use gavel_contract::BookPlan;
 use std::path::Path;
@@ -30,8 +31,15 @@ pub(crate) fn cluster(directory: &Path) -> Option<ClusterSettings> {
     Settings::parse(NAME, &kept).ok()?.cluster
 }
 
+/// The failure for a log that recovery refused, with the keys that have changed since it was
+/// written.
+pub(crate) fn refusal(data: &Path, given: &BookPlan, why: &dyn std::fmt::Display) -> Failure {
+    let changed = changed(data, given);
+    Failure::new(exit::RECOVERY, format!("the log in {}: {why}{changed}", data.display()))
+}
+
 /// The changed keys, as the end of a sentence; empty if unknown.
-pub(crate) fn changed(directory: &Path, given: &BookPlan) -> String {
+fn changed(directory: &Path, given: &BookPlan) -> String {
     let kept = std::fs::read_to_string(directory.join(NAME));
     let kept = kept.ok().and_then(|text| Settings::parse(NAME, &text).ok());
     let found = kept.map_or_else(Vec::new, |kept| changes(&kept.plan.book, given));

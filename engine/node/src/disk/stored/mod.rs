@@ -8,9 +8,9 @@
 
 mod records;
 
-pub use crate::member::orphans::read as read_orphans;
-use crate::prepare::flag_text;
-use crate::{alone, hosted, written_under};
+pub use super::orphans::read as read_orphans;
+use super::{kind, stored_config, votes};
+use crate::start::origin::Origin;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_book::Book;
 use gavel_config::Settings;
@@ -36,10 +36,10 @@ const OTHER_CONFIGURATION: &str = "(--config names its file)";
 /// # Errors
 /// If the file cannot be read or is no configuration.
 pub fn configuration(directory: &Path, given: Option<&Path>) -> Result<(String, Settings)> {
-    let kept = directory.join(written_under::NAME);
+    let kept = directory.join(stored_config::NAME);
     let text = match given {
-        Some(path) => flag_text("--config", path)?,
-        None if kept.exists() => flag_text("the data directory", &kept)?,
+        Some(path) => Origin::flag("--config").text(path)?,
+        None if kept.exists() => Origin::flag("the data directory").text(&kept)?,
         None => String::new(),
     };
     let settings = Settings::parse(&given.unwrap_or(&kept).display().to_string(), &text)?;
@@ -83,7 +83,7 @@ impl StoredLog {
             segment_bytes > 0 && segment_bytes.is_multiple_of(4_096),
             "the segments in {name} are cut short: see `gavel journal verify`"
         );
-        let vote = alone::vouched(directory).map_err(|why| anyhow!(why))?;
+        let vote = votes::vouched(directory).map_err(|why| anyhow!(why))?;
         Ok(Self { directory: directory.into(), segment_bytes, vote })
     }
 
@@ -92,12 +92,12 @@ impl StoredLog {
     ///
     /// # Errors
     /// If the directory cannot be listed.
-    pub fn starts(&self) -> Result<impl DoubleEndedIterator<Item = LogPoint> + use<>> {
+    pub fn starts(&self) -> Result<Box<dyn DoubleEndedIterator<Item = LogPoint>>> {
         let (mut files, mut codec) = (DataFiles::new(&self.directory, 0), Zstd::new()?);
         let intact = snapshot::list(&mut files)?
             .into_iter()
             .filter_map(move |index| snapshot::check(&mut files, &mut codec, index).ok());
-        Ok(intact.map(|contents| contents.header.point).chain([LogPoint::ORIGIN]))
+        Ok(Box::new(intact.map(|contents| contents.header.point).chain([LogPoint::ORIGIN])))
     }
 
     /// The oldest starting point from which the log can be read to its end.
@@ -138,7 +138,7 @@ impl StoredLog {
         range: (&LogPoint, Option<Index>),
         visit: &mut dyn FnMut(&LogRecord, &Report),
     ) -> Result<Replayed> {
-        hosted::foreign(&self.directory).map_or(Ok(()), |why| Err(anyhow!(why)))?;
+        kind::refuse_hosted(&self.directory).map_err(|why| anyhow!(why))?;
         self.replay_into(Book::new(&settings.plan.book), &settings.plan, range, visit)
     }
 
@@ -152,10 +152,10 @@ impl StoredLog {
         fn of<M: OrderMachine>(Replayed { machine, last }: Replayed<M>) -> (Stamp, [u64; 2]) {
             (last, [machine.node_digest(), machine.book_digest()])
         }
-        if !hosted::is_hosted(&self.directory) {
+        if !kind::is_hosted(&self.directory) {
             return self.replay(settings, (from, None), &mut |_, _| ()).map(of);
         }
-        let plan = hosted::plan(settings);
+        let plan = kind::hosted_plan(settings);
         self.replay_into(Directory::default(), &plan, (from, None), &mut |_, _| ()).map(of)
     }
 

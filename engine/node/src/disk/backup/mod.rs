@@ -12,8 +12,8 @@ mod files;
 mod manifest;
 mod restore;
 
-use crate::stored::{self, StoredLog};
-use crate::{hosted, written_under};
+use super::stored::{self, StoredLog};
+use super::{kind, stored_config};
 use anyhow::{Context, Result, anyhow, ensure};
 pub use currency::why_stale;
 use files::Target;
@@ -23,7 +23,7 @@ use gavel_io::storage::{TailingReader, segment_file_name};
 use gavel_journal::LogPoint;
 use gavel_pipeline::snapshot;
 use gavel_types::Index;
-pub use manifest::{FileEntry, Manifest};
+pub use manifest::{Damaged, FileEntry, Manifest};
 pub(crate) use restore::is_unfinished;
 pub use restore::{check, restore};
 use std::fs::{self, File};
@@ -36,18 +36,6 @@ use std::time::SystemTime;
 pub const ATTEMPTS_MAX: u32 = 5;
 /// The file in the data directory that records when the last backup was made.
 const LAST_BACKUP: &str = "last-backup";
-
-/// Error: a backup's contents do not match its manifest.
-#[derive(Debug)]
-pub struct Damaged(String);
-
-impl std::fmt::Display for Damaged {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "the backup is damaged: {}", self.0)
-    }
-}
-
-impl std::error::Error for Damaged {}
 
 /// Backs a data directory up into a new or empty directory. A backup that is [`Manifest::stale`]
 /// does not count for [`last_made`].
@@ -134,7 +122,7 @@ fn attempt(
         files.push(target.pack(&name, |into| file.read(into).map_err(unreadable))?);
     }
     let mut text = text.as_bytes();
-    files.push(target.pack(written_under::NAME, |into| Ok(text.read(into)?))?);
+    files.push(target.pack(stored_config::NAME, |into| Ok(text.read(into)?))?);
     let mut manifest = Manifest {
         format: manifest::FORMAT,
         version: env!("CARGO_PKG_VERSION").into(),
@@ -177,7 +165,7 @@ fn other_files(
 ) -> Result<impl Iterator<Item = (String, io::Result<File>)>> {
     let is_needed = |name: &String| match parse(name) {
         Some(FileName::Reports(number)) => number <= reports_file,
-        _ => name == "meta" || name == hosted::MARKER || name.starts_with("meta.started-"),
+        _ => name == "meta" || name == kind::MARKER || name.starts_with("meta.started-"),
     };
     let entries = fs::read_dir(data)?.collect::<io::Result<Vec<_>>>()?;
     let names = entries.iter().filter_map(|entry| entry.file_name().into_string().ok());

@@ -1,6 +1,6 @@
 //! Writes, compresses and verifies the files of a backup or a restore.
 
-use super::{Damaged, FileEntry};
+use super::manifest::{Damaged, FileEntry};
 use anyhow::{Context, Result, bail, ensure};
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, Read, Write};

@@ -5,9 +5,9 @@
 //! of the rollback, and does not take the node for a deposed leader.
 
 use super::files::Target;
-use super::{Damaged, Manifest};
-use crate::alone;
-use crate::stored::{self, StoredLog};
+use super::manifest::{Damaged, Manifest};
+use crate::disk::stored::{self, StoredLog};
+use crate::disk::votes;
 use anyhow::{Result, ensure};
 use gavel_journal::LogPoint;
 use gavel_raft::ClusterGeneration;
@@ -68,8 +68,8 @@ pub(super) fn unpack(
         target.unpack(backup, entry)?;
     }
     ensure!(target.path.join("meta").exists(), Damaged("it has no file `meta`".into()));
-    let vote = alone::vote_of_restored(Term(manifest.term), ClusterGeneration(manifest.history));
-    target.write(alone::VOTE, &vote)?;
+    let vote = votes::vote_of_restored(Term(manifest.term), ClusterGeneration(manifest.history));
+    target.write(votes::FORMER, &vote)?;
     let log = StoredLog::open(&target.path)?;
     let (_, settings) = stored::configuration(&target.path, None)?;
     let start = log.starts()?.next().unwrap_or(LogPoint::ORIGIN);

@@ -10,30 +10,22 @@
 //! Inputs -> outputs: a data directory and a name that was typed -> a single node's directory.
 //! Invariants: refused while a node runs on the directory, or if the name is not the cluster's.
 //! After a crash halfway the node is still a member, and the command can be repeated.
-//! Not here: recovery of a former member's log (`assemble_former_member`).
+//! Not here: recovery of a former member's log (`StartMode::FormerMember`).
 //! Source: SAFETY 16.
 
-use crate::boot::{Failure, MakeBook, Node, NodePorts};
-use crate::stored::StoredLog;
-use crate::{exit, member, written_under};
-use gavel_contract::{LogReader, Now, Plan};
-use gavel_io::clock::SystemClock;
+use super::stored::StoredLog;
+pub use super::votes::{is_member, vouched};
+use super::{kind, roster, stored_config, votes};
+use gavel_contract::Now;
 use gavel_io::storage::LogDirectory;
 use gavel_journal::LogPoint;
-use gavel_journal::vote::{self, VOTE_FILE_BYTES, VOTE_SLOT_BYTES, VoteRecord};
-use gavel_pipeline::{StartMode, Vouched, assemble};
-use gavel_raft::{ClusterGeneration, HardState};
 use gavel_replication::Stage;
-use gavel_replication::state::member_bytes;
-use gavel_types::Term;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::Path;
 
 /// The file that records the operator's decision as text.
 const DECISION: &str = "alone";
-/// The file that keeps a former member's last vote.
-pub(crate) const VOTE: &str = "vote.alone";
 
 /// The facts that the operator must confirm.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,17 +36,11 @@ pub struct Question {
     pub others: Vec<u8>,
 }
 
-/// True if this directory belongs to a member of a cluster.
-#[must_use]
-pub fn is_member(directory: &Path) -> bool {
-    member::is_member(directory)
-}
-
 /// How to start the node on a directory that has left its cluster.
 #[must_use]
 pub fn next_step(directory: &Path) -> String {
     let name = directory.display();
-    match crate::hosted::is_hosted(directory) {
+    match kind::is_hosted(directory) {
         true => format!(
             "Start `gavel directory serve` on {name} with only this node in cluster.peers, then \
              add members with `gavel cluster add`."
@@ -72,20 +58,20 @@ pub fn next_step(directory: &Path) -> String {
 /// If the directory does not belong to a member, or does not name its cluster.
 pub fn question(directory: &Path) -> Result<Question, String> {
     let name = directory.display();
-    if !member::is_member(directory) {
+    if !is_member(directory) {
         return Err(match directory.join(DECISION).exists() {
             true => format!("{name} has already left its cluster. {}", next_step(directory)),
             false => format!("{name} is not the data directory of a cluster member"),
         });
     }
-    let cluster = written_under::cluster(directory).ok_or_else(|| {
+    let cluster = stored_config::cluster(directory).ok_or_else(|| {
         format!(
             "{name} does not say which cluster it belongs to: its configuration.toml is missing or \
              damaged. Start the node once with its [cluster] section, and stop it"
         )
     })?;
     let own = cluster.plan.node;
-    let roster = member::roster::read(directory, &cluster)?;
+    let roster = roster::read(directory, &cluster)?;
     let others = roster.nodes(|entry| entry.stage != Stage::Removed).iter().filter(|id| *id != own);
     Ok(Question { others: others.map(|id| id.0).collect(), cluster: cluster.name })
 }
@@ -140,58 +126,8 @@ fn keep(directory: &Path, text: &str) -> io::Result<()> {
     file.write_all(text.as_bytes())?;
     file.sync_all()?;
     fs::rename(&half, directory.join(DECISION))?;
-    fs::rename(directory.join(member::VOTE), directory.join(VOTE))?;
+    fs::rename(directory.join(votes::NAME), directory.join(votes::FORMER))?;
     File::open(directory)?.sync_all()
-}
-
-/// The log's durable mark as recorded in the newest vote, if the directory belongs to a current or
-/// former member.
-///
-/// # Errors
-/// If there is a vote, and it cannot be read.
-pub fn vouched(directory: &Path) -> Result<Option<Vouched>, String> {
-    let name = if member::is_member(directory) { member::VOTE } else { VOTE };
-    member::read_vouched(directory, name)
-}
-
-/// Assembles the agents of a single node, which may be a former cluster member.
-///
-/// # Errors
-/// [`Failure`] with the exit status and what to tell the operator.
-pub(crate) fn start(
-    (data, plan): (&Path, &Plan),
-    make: MakeBook,
-    log: &mut impl LogReader,
-    incarnation: u64,
-    clock: &SystemClock,
-    ports: NodePorts,
-) -> Result<Node, Failure> {
-    // A start with [cluster] that never founded a cluster leaves a vote file without any promise in
-    // it.
-    if let Err(error) = fs::remove_file(data.join(member::VOTE))
-        && error.kind() != io::ErrorKind::NotFound
-    {
-        return Err(Failure::new(exit::DIRECTORY, format!("{}: {error}", data.display())));
-    }
-    let vote = vouched(data).map_err(|what| Failure::new(exit::DIRECTORY, what))?;
-    let mode = vote.map_or(StartMode::Single, StartMode::FormerMember);
-    let node = assemble(plan, make, log, incarnation, clock, ports, mode);
-    node.map_err(|refusal| {
-        let changed = written_under::changed(data, &plan.book);
-        Failure::new(exit::RECOVERY, format!("the log in {}: {refusal}{changed}", data.display()))
-    })
-}
-
-/// Contents of the [`VOTE`] file for a restored directory: the backup's term and history
-/// generation. The first start, alone or in a new cluster, begins a new history above them.
-pub(crate) fn vote_of_restored(term: Term, generation: ClusterGeneration) -> Vec<u8> {
-    let hard = HardState { term, generation, ..HardState::default() };
-    let body = member_bytes(&hard, Default::default());
-    let record = VoteRecord { seq: 1, mark: Default::default(), body: &body };
-    let mut file = vec![0; VOTE_FILE_BYTES];
-    let slot = vote::slot_offset_bytes(record.seq) as usize;
-    vote::encode(&record, &mut file[slot..][..VOTE_SLOT_BYTES]);
-    file
 }
 
 #[cfg(test)]
@@ -208,7 +144,7 @@ mod tests {
         };
         let peers = [1, 2, 3].map(peer).join(", ");
         let text = format!("[cluster]\nname = 'venue'\nnode = 2\npeers = [{peers}]\n");
-        written_under::keep(directory, &text);
+        stored_config::keep(directory, &text);
     }
 
     #[test]
@@ -218,7 +154,7 @@ mod tests {
         of_cluster(directory);
         let why = decide(directory, "venue", NOW).unwrap_err();
         assert!(why.contains("not the data directory of a cluster"), "{why}");
-        fs::write(directory.join(member::VOTE), "a vote").unwrap();
+        fs::write(directory.join(votes::NAME), "a vote").unwrap();
         assert_eq!(
             question(directory),
             Ok(Question { cluster: "venue".into(), others: vec![1, 3] })
@@ -226,14 +162,14 @@ mod tests {
         for typed in ["", "Venue", "yes"] {
             let why = decide(directory, typed, NOW).unwrap_err();
             assert!(why.contains("nothing is changed"), "{why}");
-            assert!(member::is_member(directory) && !directory.join(DECISION).exists());
+            assert!(is_member(directory) && !directory.join(DECISION).exists());
         }
         let runs = LogDirectory::open(directory).unwrap();
         assert!(decide(directory, "venue", NOW).is_err(), "a node runs there");
         drop(runs);
         decide(directory, " venue\n", NOW).unwrap();
-        assert!(!member::is_member(directory));
-        assert_eq!(fs::read_to_string(directory.join(VOTE)).unwrap(), "a vote");
+        assert!(!is_member(directory));
+        assert_eq!(fs::read_to_string(directory.join(votes::FORMER)).unwrap(), "a vote");
         let decision = fs::read_to_string(directory.join(DECISION)).unwrap();
         assert!(decision.contains("stopped = [1, 3]"), "{decision}");
         assert!(decide(directory, "venue", NOW).unwrap_err().contains("already left"));
@@ -242,7 +178,7 @@ mod tests {
     #[test]
     fn a_member_without_a_stored_cluster_name_cannot_leave() {
         let place = tempfile::tempdir().unwrap();
-        fs::write(place.path().join(member::VOTE), "a vote").unwrap();
+        fs::write(place.path().join(votes::NAME), "a vote").unwrap();
         assert!(question(place.path()).unwrap_err().contains("configuration.toml"));
     }
 }

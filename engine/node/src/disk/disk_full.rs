@@ -28,7 +28,7 @@ pub(crate) enum NoRoom {
 }
 
 /// A log store that moves its disk-full messages into a ring.
-pub(crate) struct Silenced<S> {
+pub(crate) struct DiskFullRelay<S> {
     store: S,
     texts: Writer<NoRoom>,
     /// A failed segment whose message waits for room in the ring. Only one segment is prepared at a
@@ -37,12 +37,12 @@ pub(crate) struct Silenced<S> {
 }
 
 /// Wraps a store, and also returns the ring of its disk-full messages.
-pub(crate) fn silenced<S>(store: S) -> (Silenced<S>, Reader<NoRoom>) {
+pub(crate) fn relay_disk_full<S>(store: S) -> (DiskFullRelay<S>, Reader<NoRoom>) {
     let (texts, taken) = ring(TEXTS_MAX);
-    (Silenced { store, texts, withheld: None }, taken)
+    (DiskFullRelay { store, texts, withheld: None }, taken)
 }
 
-impl<S: LogStore> LogStore for Silenced<S> {
+impl<S: LogStore> LogStore for DiskFullRelay<S> {
     fn buffer_bytes(&self) -> usize {
         self.store.buffer_bytes()
     }
@@ -126,7 +126,7 @@ mod tests {
 
     #[test]
     fn a_failure_is_withheld_until_the_ring_has_room_for_its_message() {
-        let (mut store, mut texts) = silenced(Full(None));
+        let (mut store, mut texts) = relay_disk_full(Full(None));
         let silent = |segment| {
             let why = StoreFault { kind: StoreFaultKind::Full, facts: String::new() };
             Some(LogDone::PrepareFailed(SegmentNo(segment), why))

@@ -1,34 +1,21 @@
-//! The file `members`, and the thread that keeps it and the dialled addresses up to date.
+//! The file `members`: a magic number, the roster, and a CRC-32C.
 //!
-//! Inputs -> outputs: the replicator's roster -> the file (magic, roster, CRC-32C), addresses to
-//! dial; at a start, the file or else `cluster.peers` -> the roster.
-//! Invariants: the file is replaced atomically; a version is reported only when it is durable.
-//! Limits: [`POLL`], [`RETRY`].
+//! Inputs -> outputs: the file, or else `cluster.peers` -> the roster that a member starts with.
+//! Invariants: the file is replaced atomically.
 //! Not here: what a roster means (gavel-replication).
 
-use super::network::OrderAddresses;
-use crate::members::Member;
-use crate::say;
 use gavel_config::ClusterSettings;
-use gavel_io::peers::{AddressBook, PeerNet};
-use gavel_replication::{ROSTER_BYTES_MAX, Roster, RosterEnds, RosterEntry, RosterUpdate};
+use gavel_replication::{ROSTER_BYTES_MAX, Roster, RosterEntry};
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
-use std::thread;
-use std::time::Duration;
 
-const NAME: &str = "members";
+pub(crate) const NAME: &str = "members";
 const MAGIC: &[u8] = b"GAVELMB1";
-
-/// The interval at which roster updates are polled.
-const POLL: Duration = Duration::from_millis(10);
-/// The pause before a failed update is retried.
-const RETRY: Duration = Duration::from_secs(5);
 
 /// The roster that a node starts with. A directory without a vote belongs to no cluster: a file
 /// that an earlier cluster left there is removed.
-pub(super) fn open(data: &Path, cluster: &ClusterSettings, voted: bool) -> Result<Roster, String> {
+pub(crate) fn open(data: &Path, cluster: &ClusterSettings, voted: bool) -> Result<Roster, String> {
     let path = data.join(NAME);
     if !voted && path.exists() {
         fs::remove_file(&path).map_err(|error| format!("removing {}: {error}", path.display()))?;
@@ -66,7 +53,7 @@ fn decode(bytes: &[u8]) -> Option<Roster> {
     Roster::decode(body).filter(|_| crc32c::crc32c(body) == u32::from_le_bytes(*checksum))
 }
 
-fn write(data: &Path, roster: &Roster) -> io::Result<()> {
+pub(crate) fn write(data: &Path, roster: &Roster) -> io::Result<()> {
     let mut buffer = [0; ROSTER_BYTES_MAX];
     let (body, partial) = (roster.encode(&mut buffer), data.join("members.tmp"));
     let mut file = File::create(&partial)?;
@@ -74,49 +61,6 @@ fn write(data: &Path, roster: &Roster) -> io::Result<()> {
     file.sync_all()?;
     fs::rename(&partial, data.join(NAME))?;
     File::open(data)?.sync_all()
-}
-
-/// Starts the thread. `stored` is the roster that the node started with.
-pub(super) fn start(
-    data: &Path,
-    mut stored: Roster,
-    mut ends: RosterEnds,
-    peers: &PeerNet,
-) -> io::Result<()> {
-    let (data, book) = (data.to_owned(), peers.address_book());
-    let mut orders = OrderAddresses::new(peers);
-    let mut pending = None;
-    let run = move || {
-        loop {
-            orders.refresh(&stored, &mut ends.resolved);
-            thread::park_timeout(POLL);
-            pending = std::iter::from_fn(|| ends.updates.pop()).last().or(pending);
-            let Some(update) = pending.as_ref().filter(|_| ends.stored.has_room(1)) else {
-                continue;
-            };
-            if let Err(error) = apply(&data, &stored, update, &book) {
-                let path = data.join(NAME);
-                say::event!(MembersUnsaved, "updating {}: {error}; trying again", path.display());
-                thread::park_timeout(RETRY);
-                continue;
-            }
-            (stored, pending) = (update.roster, None);
-            ends.stored.push(stored.version);
-        }
-    };
-    thread::Builder::new().name("gavel-members".into()).spawn(run).map(drop)
-}
-
-fn apply(data: &Path, old: &Roster, update: &RosterUpdate, book: &AddressBook) -> io::Result<()> {
-    let RosterUpdate { roster, dialled } = update;
-    book.update(|node| roster.entry(node).filter(|_| dialled.has(node)).map(|it| it.address))?;
-    if roster.version != old.version {
-        write(data, roster)?;
-    }
-    for entry in roster.entries().filter(|entry| old.entry(entry.node) != Some(entry)) {
-        say::event!(MembersChanged, "members changed: {}", Member::from(entry));
-    }
-    Ok(())
 }
 
 #[cfg(test)]

@@ -12,7 +12,10 @@ use gavel_journal::vote::{
     self, VOTE_BODY_BYTES, VOTE_FILE_BYTES, VOTE_SLOT_BYTES, VoteRecord, slot_offset_bytes,
 };
 use gavel_link::Watermark;
-use gavel_raft::DiskId;
+use gavel_pipeline::Vouched;
+use gavel_raft::{ClusterGeneration, DiskId, HardState};
+use gavel_replication::state::{hard_state, member_bytes, membership};
+use gavel_types::Term;
 use std::fs::{File, OpenOptions};
 use std::io;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
@@ -21,6 +24,8 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 /// The file's name in the data directory.
 pub(crate) const NAME: &str = "vote";
+/// The file that keeps a former member's last vote.
+pub(crate) const FORMER: &str = "vote.alone";
 
 const _: () = assert!(gavel_replication::state::VOTE_BYTES <= VOTE_BODY_BYTES);
 
@@ -91,10 +96,65 @@ pub(crate) fn name_disk(vote: &Vote) -> DiskId {
 }
 
 /// True if this directory belongs to a member of a cluster.
-pub(crate) fn is_member(directory: &Path) -> bool {
+#[must_use]
+pub fn is_member(directory: &Path) -> bool {
     let path = directory.join(NAME);
-    let is_outside = |vote: Vote| super::setup::is_still_outside(directory, &vote.body);
+    let is_outside = |vote: Vote| is_still_outside(directory, &vote.body);
     path.exists() && !read(&path).is_ok_and(is_outside)
+}
+
+/// True if a data directory that was restored or left its cluster has been started since, but has
+/// not founded or joined a cluster. It then has a vote file, but the membership records in its log
+/// are still those of its former cluster.
+pub(crate) fn is_still_outside(data: &Path, vote: &[u8]) -> bool {
+    data.join(FORMER).exists()
+        && hard_state(vote).is_some_and(|hard| hard.generation.0 == 0)
+        && membership(vote).is_some_and(|membership| membership.config.is_none())
+}
+
+/// The log's durable mark as recorded in the newest vote, if the directory belongs to a current or
+/// former member.
+///
+/// # Errors
+/// If there is a vote, and it cannot be read.
+pub fn vouched(directory: &Path) -> Result<Option<Vouched>, String> {
+    let name = if is_member(directory) { NAME } else { FORMER };
+    read_vouched(directory, name)
+}
+
+/// The log's durable mark in the vote file with this name; `None` if the file does not exist.
+pub(crate) fn read_vouched(data: &Path, name: &str) -> Result<Option<Vouched>, String> {
+    let path = data.join(name);
+    if !path.exists() {
+        return Ok(None);
+    }
+    vouched_by(data, &read(&path).map_err(|fault| fault.to_string())?)
+}
+
+/// The log's durable mark in a vote that was read from `data`.
+pub(crate) fn vouched_by(data: &Path, vote: &Vote) -> Result<Option<Vouched>, String> {
+    if vote.seq == 0 {
+        return Ok(None);
+    }
+    Vouched::of(vote.mark, &vote.body).map(Some).ok_or_else(|| {
+        format!(
+            "the vote file in {} was written by another version of Gavel: start the build that \
+             wrote it",
+            data.display()
+        )
+    })
+}
+
+/// Contents of the [`FORMER`] file for a restored directory: the backup's term and history
+/// generation. The first start, alone or in a new cluster, begins a new history above them.
+pub(crate) fn vote_of_restored(term: Term, generation: ClusterGeneration) -> Vec<u8> {
+    let hard = HardState { term, generation, ..HardState::default() };
+    let body = member_bytes(&hard, Default::default());
+    let record = VoteRecord { seq: 1, mark: Default::default(), body: &body };
+    let mut file = vec![0; VOTE_FILE_BYTES];
+    let slot = vote::slot_offset_bytes(record.seq) as usize;
+    vote::encode(&record, &mut file[slot..][..VOTE_SLOT_BYTES]);
+    file
 }
 
 /// Opens the vote file of a directory, making it if there is none, and reads the newest record.

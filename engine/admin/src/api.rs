@@ -1,0 +1,66 @@
+//! What the HTTP handlers share, and what HTTP adds to a change: Idempotency-Key and If-Match.
+
+use crate::access::Role;
+use crate::call::{Call, Reply};
+use crate::changes::{Begin, Changes, Outcome, Parse, Until};
+use crate::idempotency::Answers;
+use crate::model::Change;
+use crate::node::Node;
+use crate::problem::Problem;
+use std::sync::Arc;
+use tokio::sync::Semaphore;
+
+/// Most reads that run at one time. One more thread is kept for a change.
+pub(crate) const READERS_MAX: usize = 4;
+
+pub(crate) struct Api {
+    pub(crate) node: Arc<dyn Node>,
+    pub(crate) changes: Arc<Changes>,
+    pub(crate) readers: Arc<Semaphore>,
+    pub(crate) writer: Arc<Semaphore>,
+    pub(crate) large_body: Arc<Semaphore>,
+    answers: Answers,
+    begin: Begin,
+}
+
+impl Api {
+    pub(crate) fn new(node: Arc<dyn Node>, changes: Arc<Changes>) -> Self {
+        let [readers, writer, large_body] =
+            [READERS_MAX, 1, 1].map(|n| Arc::new(Semaphore::new(n)));
+        let target = Arc::clone(&node);
+        let begin = Arc::new(move |change: &Change, dry_run| target.begin(change, dry_run));
+        Self { node, changes, readers, writer, large_body, answers: Answers::default(), begin }
+    }
+
+    pub(crate) fn change(&self, call: &Call, role: Role, parse: Parse, until: Until) -> Reply {
+        let parse = || parse(call).and_then(|change| self.check_if_match(call, change));
+        self.answers.once(call, || {
+            match self.changes.submit(call, (role, &parse), &self.begin, until) {
+                Ok(Outcome::Applied(applied)) => Reply::json(200, &applied),
+                Ok(Outcome::Started(operation)) => Reply::json(202, &operation)
+                    .with("location", format!("/admin/ops/{}", operation.id)),
+                Err(problem) => problem.into(),
+            }
+        })
+    }
+
+    fn check_if_match(&self, call: &Call, change: Change) -> Result<Change, Problem> {
+        let expected = call.header("if-match").filter(|expected| expected != "*");
+        let Some(expected) = expected else { return Ok(change) };
+        let (what, actual) = match &change {
+            Change::SetLimits(member, _) => {
+                ("version", self.node.venue()?.limits(member)?.1.version)
+            }
+            _ => {
+                let view = self.node.health().replication;
+                let is_number = expected.trim_matches('"') == view.term.to_string();
+                ("term", if is_number { view.term.to_string() } else { view.term_text })
+            }
+        };
+        if expected.trim_matches('"') != actual {
+            let detail = format!("The {what} is {actual}, not {expected:?}. Read it again.");
+            return Err(Problem::new(412, "precondition_failed", detail));
+        }
+        Ok(change)
+    }
+}

@@ -1,0 +1,83 @@
+//! What the API asks of the node behind it.
+
+use crate::access;
+use crate::model::{
+    Applied, Book, Change, ConfigCheck, Configuration, Consistency, Order, Sessions, SnapshotFile,
+    Status, Venue,
+};
+use crate::problem::Problem;
+use std::sync::Arc;
+
+/// The state of a change that has passed its checks.
+pub struct Progress {
+    /// The result; while `pending` is set, the expected one.
+    pub applied: Applied,
+    /// Waits until the change is in force. `None` if it is already, and after a dry run.
+    pub pending: Option<Pending>,
+}
+
+/// Waits for a change. If its argument is true, it repeats a request that seems to be lost.
+pub type Pending = Box<dyn FnOnce(bool) -> Result<Applied, Problem> + Send>;
+
+impl From<Applied> for Progress {
+    fn from(applied: Applied) -> Self {
+        Self { applied, pending: None }
+    }
+}
+
+impl Progress {
+    pub(crate) fn finish(self) -> Result<Applied, Problem> {
+        self.pending.map_or(Ok(self.applied), |wait| wait(true))
+    }
+}
+
+/// The node behind the API. Every method but `access` may block.
+pub trait Node: Send + Sync {
+    /// The users and certificates in force.
+    fn access(&self) -> Arc<access::Access>;
+
+    /// The state of the node, sampled after the call began.
+    fn status(&self) -> Status;
+
+    /// As `status`, at less cost to the executor: `venue` may be a second old.
+    fn health(&self) -> Status;
+
+    /// Sessions, members and symbols, read after the call began.
+    ///
+    /// # Errors
+    /// If the executor does not answer.
+    fn venue(&self) -> Result<Arc<Venue>, Problem>;
+
+    /// The best levels of a symbol, by name or id.
+    ///
+    /// # Errors
+    /// If there is no such symbol, or the consistency cannot be had in time.
+    fn book(&self, symbol: &str, depth: u8, how: Consistency) -> Result<Book, Problem>;
+
+    /// An order of a session, by its ClOrdID.
+    ///
+    /// # Errors
+    /// If it is unknown, or the consistency cannot be had in time.
+    fn order(&self, session: &str, cl_ord_id: u64, how: Consistency) -> Result<Order, Problem>;
+
+    /// The sessions.
+    ///
+    /// # Errors
+    /// If the consistency cannot be had in time.
+    fn sessions(&self, how: Consistency) -> Result<Sessions, Problem>;
+
+    /// The snapshots on the disk, newest first.
+    fn snapshots(&self) -> Vec<SnapshotFile>;
+
+    /// The configuration in force.
+    fn configuration(&self) -> Configuration;
+
+    /// Compares a configuration, or the node's file as it is now, with the one in force.
+    fn check_configuration(&self, text: Option<&str>) -> ConfigCheck;
+
+    /// Checks a change and begins it. A dry run only checks it.
+    ///
+    /// # Errors
+    /// If the change is refused or its outcome is unknown.
+    fn begin(&self, change: &Change, dry_run: bool) -> Result<Progress, Problem>;
+}

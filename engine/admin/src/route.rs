@@ -1,0 +1,111 @@
+//! One route: its method and path, role, handler and schemas.
+
+use crate::access::Role::{self, Operator, Viewer};
+use crate::api::Api;
+use crate::call::{Call, JSON, Reply};
+use crate::changes::Parse;
+use crate::health::ProbeKind;
+use crate::model::{Applied, Probe};
+use crate::problem::Problem;
+use schemars::{JsonSchema, Schema, SchemaGenerator};
+
+pub(crate) const SESSIONS: &str = "GET /admin/sessions";
+pub(crate) const BOOK: &str = "GET /admin/book/{symbol}";
+pub(crate) const ORDER: &str = "GET /admin/session/{id}/order";
+
+type Read = fn(&Api, &Call) -> Result<Reply, Problem>;
+type SchemaOf = fn(&mut SchemaGenerator) -> Schema;
+
+#[derive(Clone, Copy)]
+pub(crate) enum Handler {
+    /// Answers 200 or 503.
+    Probe(ProbeKind),
+    Read(Read),
+    /// Answers when the change has taken effect.
+    Change(Parse),
+    /// Answers 202 with an operation's id.
+    Operation(Parse),
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct Route {
+    /// Method and path.
+    pub(crate) request: &'static str,
+    pub(crate) summary: &'static str,
+    pub(crate) role: Role,
+    pub(crate) handler: Handler,
+    pub(crate) body: Option<SchemaOf>,
+    pub(crate) needs_body: bool,
+    pub(crate) takes_large_body: bool,
+    pub(crate) media_type: &'static str,
+    pub(crate) response: SchemaOf,
+}
+
+pub(crate) const fn probe(request: &'static str, summary: &'static str, kind: ProbeKind) -> Route {
+    Route::new::<Probe>(request, summary, Handler::Probe(kind))
+}
+
+pub(crate) const fn read<T: JsonSchema>(
+    request: &'static str,
+    summary: &'static str,
+    read: Read,
+) -> Route {
+    Route::new::<T>(request, summary, Handler::Read(read))
+}
+
+pub(crate) const fn change(request: &'static str, summary: &'static str, parse: Parse) -> Route {
+    Route::new::<Applied>(request, summary, Handler::Change(parse)).role(Operator)
+}
+
+pub(crate) const fn operation(request: &'static str, summary: &'static str, parse: Parse) -> Route {
+    Route::new::<Applied>(request, summary, Handler::Operation(parse)).role(Operator)
+}
+
+impl Route {
+    const fn new<T: JsonSchema>(
+        request: &'static str,
+        summary: &'static str,
+        handler: Handler,
+    ) -> Self {
+        let response = SchemaGenerator::subschema_for::<T>;
+        Self {
+            request,
+            summary,
+            role: Viewer,
+            handler,
+            body: None,
+            needs_body: false,
+            takes_large_body: false,
+            media_type: JSON,
+            response,
+        }
+    }
+
+    pub(crate) const fn role(self, role: Role) -> Self {
+        Self { role, ..self }
+    }
+
+    pub(crate) const fn media(self, media_type: &'static str) -> Self {
+        Self { media_type, ..self }
+    }
+
+    pub(crate) const fn takes<T: JsonSchema>(self) -> Self {
+        Self { body: Some(SchemaGenerator::subschema_for::<T>), ..self }
+    }
+
+    pub(crate) const fn large(self) -> Self {
+        Self { takes_large_body: true, ..self }
+    }
+
+    pub(crate) const fn needs<T: JsonSchema>(self) -> Self {
+        Self { needs_body: true, ..self.takes::<T>() }
+    }
+
+    pub(crate) fn method_and_path(&self) -> (&'static str, &'static str) {
+        self.request.split_once(' ').expect("a route is a method and a path")
+    }
+
+    pub(crate) fn is_change(&self) -> bool {
+        matches!(self.handler, Handler::Change(_) | Handler::Operation(_))
+    }
+}

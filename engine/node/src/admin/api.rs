@@ -1,0 +1,113 @@
+//! Dispatches the calls of the admin API, and of the main thread, to the parts of [`Service`].
+
+use super::service::Service;
+use super::wait::{CHANGE_TIMEOUT, wait};
+use super::{host, reload_result};
+use crate::events::event;
+use gavel_admin::access::Access;
+use gavel_admin::model::{
+    Book, Change, ConfigCheck, Configuration, Consistency, Order, Sessions, SnapshotFile, Status,
+    Venue,
+};
+use gavel_admin::{Node, Problem, Progress};
+use gavel_pipeline::Handles;
+use gavel_types::{Nanos, OperatorAction};
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+
+impl Service {
+    /// The main thread calls this ten times a second, with the UTC that the log follows.
+    pub(crate) fn tick(&self, handles: &mut Handles, utc: Nanos) {
+        self.monitor().tick(handles.applied.read().index, self.clock.mono());
+        self.thaw_overdue(utc);
+        if self.wants_snapshot.swap(false, Relaxed) {
+            handles.snapshot_asked.add(1);
+        }
+    }
+
+    /// Reloads after SIGHUP.
+    pub(crate) fn reload(&self) {
+        if let Err(problem) = self.reload_admin() {
+            event!(ReloadFailed, "[admin]: {problem}");
+        }
+    }
+}
+
+impl Node for Service {
+    fn access(&self) -> Arc<Access> {
+        Arc::clone(&self.loaded().access)
+    }
+
+    fn status(&self) -> Status {
+        let mut status = self.examine(true);
+        self.describe_host(&mut status.host);
+        status
+    }
+
+    fn health(&self) -> Status {
+        self.examine(false)
+    }
+
+    fn venue(&self) -> Result<Arc<Venue>, Problem> {
+        self.venue()
+    }
+
+    fn book(&self, symbol: &str, depth: u8, how: Consistency) -> Result<Book, Problem> {
+        self.read_book(symbol, depth, how)
+    }
+
+    fn order(&self, session: &str, cl_ord_id: u64, how: Consistency) -> Result<Order, Problem> {
+        self.read_order(session, cl_ord_id, how)
+    }
+
+    fn sessions(&self, how: Consistency) -> Result<Sessions, Problem> {
+        self.read_sessions(how)
+    }
+
+    fn snapshots(&self) -> Vec<SnapshotFile> {
+        host::list(&self.start.settings.data_dir).1
+    }
+
+    fn configuration(&self) -> Configuration {
+        self.show_configuration()
+    }
+
+    fn check_configuration(&self, text: Option<&str>) -> ConfigCheck {
+        self.validate(text)
+    }
+
+    fn begin(&self, change: &Change, dry_run: bool) -> Result<Progress, Problem> {
+        if self.examiner.diagnosis.facts().is_stopping {
+            return Err(Problem::conflict("stopping", "The node is shutting down."));
+        }
+        let applied = match change {
+            Change::StopOrders(scope) => self.control(OperatorAction::Stop, scope, dry_run),
+            Change::StartOrders(scope) => self.control(OperatorAction::Start, scope, dry_run),
+            Change::Kill(scope) => self.control(OperatorAction::Kill, scope, dry_run),
+            Change::Release(scope) => self.control(OperatorAction::Release, scope, dry_run),
+            Change::MassCancel(scope) => self.control(OperatorAction::MassCancel, scope, dry_run),
+            Change::SetLimits(member, limits) => self.set_limits(member, limits, dry_run),
+            Change::Disconnect(session) => self.disconnect(session, dry_run),
+            Change::Transfer(transfer) => self.transfer(transfer.to, dry_run),
+            Change::Promote => self.promote(dry_run),
+            Change::Maintenance(maintenance) => self.maintain(maintenance.enabled, dry_run),
+            Change::Join(join) => self.join(join, dry_run),
+            Change::Leave(leave) => self.leave(leave.node, dry_run),
+            Change::Move(step) => self.move_symbol(step, dry_run),
+            Change::Snapshot => self.take_snapshot(dry_run),
+            Change::Backup => self.back_up(dry_run),
+            Change::Reload => {
+                let applied = self.check_reload()?;
+                if !dry_run {
+                    // The main thread owns the authenticator.
+                    let has_ended = reload_result::trigger();
+                    let late = "The keys are not in force yet. See the event `reloaded`.";
+                    wait(CHANGE_TIMEOUT, || has_ended().then_some(()))
+                        .ok_or_else(|| Problem::unconfirmed(late))?;
+                }
+                Ok(applied)
+            }
+        };
+        applied.map(Progress::from)
+    }
+}

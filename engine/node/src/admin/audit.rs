@@ -1,0 +1,24 @@
+//! Shows each audit record in the event log, and a failure to store it as a finding.
+
+use super::diagnosis::Diagnosis;
+use crate::events::event;
+use gavel_admin::Changes;
+use gavel_admin::model::AuditRecord;
+use std::path::Path;
+use std::sync::Arc;
+
+/// The path of changes for the node on this data directory.
+pub(super) fn changes(data: &Path, diagnosis: Arc<Diagnosis>) -> Arc<Changes> {
+    Changes::new(data, Box::new(move |record, error| report(&diagnosis, record, error)))
+}
+
+fn report(diagnosis: &Diagnosis, record: &AuditRecord, error: Option<&std::io::Error>) {
+    let AuditRecord { seq, actor, request, status, result, hash, .. } = record;
+    let operation = record.operation.map(|id| format!(" of operation {id}")).unwrap_or_default();
+    let line = format!("audit {seq}{operation}: {actor:?} {request}: {status} {result:?} {hash}");
+    match error {
+        None => event!(AdminChange, "{line}"),
+        Some(error) => event!(AuditFailed, "{line}; it is not stored: {error}"),
+    }
+    diagnosis.note(|facts| facts.audit_error = error.map(ToString::to_string));
+}

@@ -1,0 +1,37 @@
+//! Polling with a deadline: hot threads never wake another thread.
+
+use std::time::{Duration, Instant};
+
+/// Longest wait for a change that is answered at once.
+pub(super) const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Longest wait for a snapshot or a new member.
+pub(super) const OPERATION_TIMEOUT: Duration = Duration::from_secs(3_600);
+
+/// Longest wait for each step of a read: longer than a failover.
+const READ_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Polls every few milliseconds until there is a value or the time is up.
+pub(super) fn wait<T>(timeout: Duration, poll: impl FnMut() -> Option<T>) -> Option<T> {
+    wait_with(timeout, |_| Duration::from_millis(5), poll)
+}
+
+/// Polls quickly at first and then ever more slowly, for [`READ_TIMEOUT`] at most.
+pub(super) fn wait_briefly<T>(poll: impl FnMut() -> Option<T>) -> Option<T> {
+    wait_with(READ_TIMEOUT, |waited| Duration::from_micros(50) + waited / 16, poll)
+}
+
+fn wait_with<T>(
+    timeout: Duration,
+    pause: fn(Duration) -> Duration,
+    mut poll: impl FnMut() -> Option<T>,
+) -> Option<T> {
+    let began = Instant::now();
+    loop {
+        let waited = began.elapsed();
+        match poll() {
+            None if waited < timeout => std::thread::park_timeout(pause(waited)),
+            value => return value,
+        }
+    }
+}

@@ -1,0 +1,73 @@
+//! Ends the process when the replicator meets a fault.
+
+use crate::disk::orphans::OrphanFiles;
+use crate::disk::votes::VoteFile;
+use crate::events::{self, event};
+use crate::exit;
+use gavel_contract::{Agent, Now};
+use gavel_io::hot_alloc;
+use gavel_io::peers::PeerNet;
+use gavel_pipeline::Difference;
+use gavel_replication::{Replicator, ReplicatorFault};
+
+type NodeReplicator = Replicator<PeerNet, VoteFile, OrphanFiles>;
+
+/// The replicator on its tile: a fault ends the process at once.
+pub(crate) struct FailStop(pub(crate) NodeReplicator);
+
+impl Agent for FailStop {
+    fn name(&self) -> &'static str {
+        self.0.name()
+    }
+
+    #[inline]
+    fn duty_cycle(&mut self, now: Now) -> usize {
+        let work = self.0.duty_cycle(now);
+        if let Some(fault) = self.0.fault() {
+            hot_alloc::mark_cold();
+            event!(ReplicationFailed, "{}", describe(fault));
+            events::finish();
+            std::process::exit(i32::from(status_of(fault)));
+        }
+        work
+    }
+}
+
+/// The exit status for a fault. A log that does not fit the configuration gets the same status as
+/// at startup.
+fn status_of(fault: &ReplicatorFault) -> u8 {
+    match fault {
+        ReplicatorFault::LargerLimits { .. }
+        | ReplicatorFault::OtherInstruments(_)
+        | ReplicatorFault::UnreadableRecord(_) => exit::RECOVERY,
+        _ => exit::STORAGE,
+    }
+}
+
+fn describe(fault: &ReplicatorFault) -> String {
+    match fault {
+        ReplicatorFault::Vote(fault) => format!(
+            "{fault}. A member that cannot write its vote must stop, or it could vote twice. \
+             Check the disk, then restart"
+        ),
+        ReplicatorFault::NewerRules(version) => format!(
+            "the cluster's log has version {version} of the matching rules, which this node does \
+             not support. Upgrade it, or raise cluster.matching_rules_max"
+        ),
+        ReplicatorFault::LargerLimits { logged, own } => {
+            format!("the cluster's log {}", Difference::Smaller { logged: *logged, given: *own })
+        }
+        ReplicatorFault::OtherInstruments(index) => format!(
+            "record {index} of the cluster's log was written under other instruments or \
+             conventions. Give this node the [[symbol]] list and [conventions] of the others"
+        ),
+        ReplicatorFault::UnreadableRecord(index) => format!(
+            "record {index} of the cluster's log cannot be read by this build. Upgrade this node \
+             to the primary's version; if it has that, run `gavel journal verify` on the primary"
+        ),
+        ReplicatorFault::Contradiction(node) => format!(
+            "node {node} violates the consensus protocol: it would truncate committed records, \
+             or two nodes lead. Stop it, and check whether two clusters share a name and a key"
+        ),
+    }
+}

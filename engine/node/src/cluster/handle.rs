@@ -1,0 +1,104 @@
+//! Requests to the replicator over its control ring.
+//!
+//! Limits: one request at a time, for [`TIMEOUT`] at most.
+
+use super::preconditions;
+use crate::control::socket::TIMEOUT;
+use crate::control::{Answer, Request, Status, refusals};
+use gavel_replication::{ControlAnswer, ControlEnds, ControlRequest, ReadIndex};
+use gavel_types::{NodeId, SetAck};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+/// The interval at which the replicator's answer ring is polled.
+const POLL: Duration = Duration::from_micros(50);
+
+/// A blocking handle to the replicator, for threads that are not hot.
+#[derive(Debug)]
+pub(crate) struct ReplicatorHandle {
+    ends: Mutex<ControlEnds>,
+    pub(crate) reads: ReadIndex,
+}
+
+impl ReplicatorHandle {
+    pub(crate) fn new(ends: ControlEnds, reads: ReadIndex) -> Arc<Self> {
+        Arc::new(Self { ends: Mutex::new(ends), reads })
+    }
+
+    /// Sends a request and waits for the answer; `None` if the replicator does not respond.
+    fn ask(&self, request: ControlRequest) -> Option<ControlAnswer> {
+        let mut ends = self.ends.lock().unwrap_or_else(PoisonError::into_inner);
+        // Discard late answers to earlier requests.
+        while ends.answers.pop().is_some() {}
+        if !ends.requests.has_room(1) {
+            return None;
+        }
+        ends.requests.push(request);
+        let until = Instant::now() + TIMEOUT;
+        while Instant::now() < until {
+            if let Some(answer) = ends.answers.pop() {
+                return Some(answer);
+            }
+            thread::park_timeout(POLL);
+        }
+        None
+    }
+
+    pub(crate) fn answer(&self, request: Request) -> Answer {
+        let status = || match self.ask(ControlRequest::Status)? {
+            ControlAnswer::Status(status) => Some(Status::new(&status)),
+            _ => None,
+        };
+        if let Some(why) = preconditions::objection(request, status) {
+            return Answer::Refused(why);
+        }
+        let asked = match request {
+            Request::Status => ControlRequest::Status,
+            // The control socket answers this one itself.
+            Request::Findings => return Answer::Refused("ask the control socket".into()),
+            Request::Transfer(to) => ControlRequest::Transfer(to.map(NodeId)),
+            Request::CheckMembers(change) => ControlRequest::CheckMembers(change.into()),
+            Request::Members(change) => ControlRequest::Members(change.into()),
+            Request::Verify => ControlRequest::Verify,
+            Request::UpgradeRules => ControlRequest::UpgradeRules,
+            Request::Promote => ControlRequest::Promote,
+            Request::Maintenance(is_on) => ControlRequest::Maintenance(is_on),
+            Request::Rule { durable, held } => {
+                ControlRequest::Rule(SetAck { durable, held, reserved: [0; 6] }.into())
+            }
+        };
+        match self.ask(asked) {
+            Some(ControlAnswer::Status(status)) => Answer::Status(Status::new(&status)),
+            Some(ControlAnswer::Transferring(to)) => Answer::Transferring(to.0),
+            Some(ControlAnswer::Refused(why)) => Answer::Refused(refusals::transfer(why)),
+            Some(ControlAnswer::Proposed) => Answer::Proposed,
+            Some(ControlAnswer::RuleRefused(why)) => Answer::Refused(refusals::rule(why)),
+            Some(ControlAnswer::MembersRefused(why)) => Answer::Refused(refusals::members(why)),
+            Some(ControlAnswer::Resigned) | None => {
+                Answer::Refused("the node is stopping, or does not keep up".into())
+            }
+        }
+    }
+
+    /// Tells the replicator that another hot thread has stalled, so that a primary hands over.
+    pub(crate) fn report_stall(&self) {
+        let _ = self.ask(ControlRequest::TileStalled);
+    }
+
+    /// Called before the process exits. A leader hands over, so that clients need not wait for an
+    /// election. The lease is given up in any case (SAFETY 13).
+    pub(crate) fn step_down(&self) {
+        if let Some(ControlAnswer::Transferring(_)) = self.ask(ControlRequest::Transfer(None)) {
+            let until = Instant::now() + TIMEOUT;
+            while Instant::now() < until {
+                match self.ask(ControlRequest::Status) {
+                    Some(ControlAnswer::Status(status))
+                        if status.role == gavel_raft::Role::Leader => {}
+                    _ => break,
+                }
+            }
+        }
+        let _ = self.ask(ControlRequest::Resign);
+    }
+}

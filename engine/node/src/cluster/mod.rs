@@ -1,0 +1,11 @@
+//! What a cluster member has beyond a single node: the replicator and the peer network.
+//!
+//! Not here: what a cluster does (gavel-replication); a member's files (disk).
+
+pub(crate) mod fail_stop;
+pub(crate) mod handle;
+pub(crate) mod member;
+pub(crate) mod network;
+mod preconditions;
+mod roster_updates;
+pub(crate) mod transitions;

@@ -1,0 +1,63 @@
+//! The thread that stores the replicator's roster, and keeps the dialled addresses up to date.
+//!
+//! Invariants: a version of the roster is reported only when it is durable.
+//! Limits: [`POLL`], [`RETRY`].
+
+use super::network::OrderAddresses;
+use crate::control::members::Member;
+use crate::disk::roster::{NAME, write};
+use crate::events::event;
+use gavel_io::peers::{AddressBook, PeerNet};
+use gavel_replication::{Roster, RosterEnds, RosterUpdate};
+use std::path::Path;
+use std::time::Duration;
+use std::{io, thread};
+
+/// The interval at which roster updates are polled.
+const POLL: Duration = Duration::from_millis(10);
+
+/// The pause before a failed update is retried.
+const RETRY: Duration = Duration::from_secs(5);
+
+/// Starts the thread. `stored` is the roster that the node started with.
+pub(super) fn start(
+    data: &Path,
+    mut stored: Roster,
+    mut ends: RosterEnds,
+    peers: &PeerNet,
+) -> io::Result<()> {
+    let (data, book) = (data.to_owned(), peers.address_book());
+    let mut orders = OrderAddresses::new(peers);
+    let mut pending = None;
+    let run = move || {
+        loop {
+            orders.refresh(&stored, &mut ends.resolved);
+            thread::park_timeout(POLL);
+            pending = std::iter::from_fn(|| ends.updates.pop()).last().or(pending);
+            let Some(update) = pending.as_ref().filter(|_| ends.stored.has_room(1)) else {
+                continue;
+            };
+            if let Err(error) = apply(&data, &stored, update, &book) {
+                let path = data.join(NAME);
+                event!(MembersUnsaved, "updating {}: {error}; trying again", path.display());
+                thread::park_timeout(RETRY);
+                continue;
+            }
+            (stored, pending) = (update.roster, None);
+            ends.stored.push(stored.version);
+        }
+    };
+    thread::Builder::new().name("gavel-members".into()).spawn(run).map(drop)
+}
+
+fn apply(data: &Path, old: &Roster, update: &RosterUpdate, book: &AddressBook) -> io::Result<()> {
+    let RosterUpdate { roster, dialled } = update;
+    book.update(|node| roster.entry(node).filter(|_| dialled.has(node)).map(|it| it.address))?;
+    if roster.version != old.version {
+        write(data, roster)?;
+    }
+    for entry in roster.entries().filter(|entry| old.entry(entry.node) != Some(entry)) {
+        event!(MembersChanged, "members changed: {}", Member::from(entry));
+    }
+    Ok(())
+}

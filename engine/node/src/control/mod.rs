@@ -1,0 +1,21 @@
+//! The control socket, on which local operators query a cluster member and send it commands.
+//!
+//! ```text
+//! gavel cluster status DIR --one line of JSON--> DIR/control --> the node
+//!                          <-one line of JSON--
+//! ```
+//!
+//! Inputs -> outputs: a data directory and a [`Request`] -> an [`Answer`].
+//! Invariants: tools and nodes of different releases understand each other's messages.
+//! Not here: the node's side (admin/socket.rs).
+
+pub mod members;
+mod protocol;
+pub(crate) mod refusals;
+pub(crate) mod socket;
+pub mod verification;
+
+pub(crate) use protocol::describe_impairment;
+pub use protocol::{Answer, Peer, Request, Status};
+pub use refusals::TRY_AGAIN;
+pub use socket::{SOCKET, ask};

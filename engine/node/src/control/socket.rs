@@ -1,0 +1,110 @@
+//! The socket in the data directory, and the lines of JSON on it.
+//!
+//! Invariants: only the node's user and root can connect.
+//! Limits: [`LINE_BYTES_MAX`], [`TIMEOUT`].
+
+use super::protocol::{Answer, Request};
+use serde::Serialize;
+use std::fs::{self, File, Permissions};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::PermissionsExt;
+use std::os::unix::net::{UnixListener, UnixStream};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// The socket's name in the data directory.
+pub const SOCKET: &str = "control";
+
+/// Longest line of a request or an answer.
+const LINE_BYTES_MAX: u64 = 64 << 10;
+
+/// How long either side waits for the other.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A path to the socket that always fits the system's limit of 108 bytes. It goes through the
+/// directory's file descriptor, which must stay open while the path is used.
+fn short_path(directory: &File) -> PathBuf {
+    format!("/proc/self/fd/{}/{SOCKET}", directory.as_raw_fd()).into()
+}
+
+/// Creates the socket, in place of one that an earlier process left.
+pub(crate) fn bind(data: &Path) -> io::Result<UnixListener> {
+    let directory = File::open(data)?;
+    let path = short_path(&directory);
+    match fs::remove_file(&path) {
+        Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
+        _ => {}
+    }
+    let listener = UnixListener::bind(&path)?;
+    fs::set_permissions(&path, Permissions::from_mode(0o600))?;
+    Ok(listener)
+}
+
+/// Reads one caller's line, and writes the answer to it.
+pub(crate) fn answer(
+    caller: &UnixStream,
+    handle: impl FnOnce(Request) -> Answer,
+) -> io::Result<()> {
+    let answer = match serde_json::from_str(&read_line(caller, TIMEOUT)?) {
+        Ok(request) => handle(request),
+        Err(error) => Answer::Refused(format!("no request that this node knows: {error}")),
+    };
+    write_line(caller, &answer)
+}
+
+/// Asks the node that runs on this data directory.
+///
+/// # Errors
+/// If no node runs there, it is not a cluster member, or it does not answer.
+pub fn ask(data: &Path, request: Request) -> io::Result<Answer> {
+    let node = connect(data)?;
+    write_line(&node, &request)?;
+    Ok(serde_json::from_str(&read_line(&node, 2 * TIMEOUT)?)?)
+}
+
+fn connect(data: &Path) -> io::Result<UnixStream> {
+    let directory = File::open(data)?;
+    UnixStream::connect(short_path(&directory))
+}
+
+fn read_line(stream: &UnixStream, timeout: Duration) -> io::Result<String> {
+    stream.set_read_timeout(Some(timeout))?;
+    let mut line = String::new();
+    BufReader::new(stream.take(LINE_BYTES_MAX)).read_line(&mut line)?;
+    Ok(line)
+}
+
+fn write_line(mut stream: &UnixStream, message: &impl Serialize) -> io::Result<()> {
+    stream.set_write_timeout(Some(TIMEOUT))?;
+    stream.write_all((serde_json::to_string(message)? + "\n").as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_control_socket_answers_invalid_requests_and_works_under_a_long_path() {
+        let dir = tempfile::tempdir().unwrap();
+        let data = dir.path().join("d".repeat(120)).join("e".repeat(120));
+        fs::create_dir_all(&data).unwrap();
+        assert!(ask(&data, Request::Status).is_err(), "no node listens");
+        let listener = bind(&data).unwrap();
+        let mode = fs::metadata(data.join(SOCKET)).unwrap().permissions().mode();
+        assert_eq!(mode & 0o777, 0o600, "for its owner only");
+        let echo = |request| Answer::Refused(format!("{request:?}"));
+        std::thread::spawn(move || {
+            listener.incoming().for_each(|caller| answer(&caller.unwrap(), echo).unwrap());
+        });
+        let request = Request::Transfer(Some(2));
+        assert_eq!(ask(&data, request).unwrap(), echo(request));
+        for nonsense in ["", "\n", "{}\n", "\"stop\"\n", "\u{0}\u{0}\n"] {
+            let mut caller = connect(&data).unwrap();
+            caller.write_all(nonsense.as_bytes()).unwrap();
+            caller.shutdown(std::net::Shutdown::Write).unwrap();
+            let line = io::read_to_string(caller).unwrap();
+            assert!(line.contains("no request"), "{nonsense:?}: {line}");
+        }
+    }
+}

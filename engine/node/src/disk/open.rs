@@ -1,0 +1,67 @@
+//! Locks a data directory for a node, unless it holds something else.
+
+use super::{backup, kind};
+use crate::exit::Failure;
+use gavel_contract::LogReader;
+use gavel_io::storage::{LogDirectory, SegmentReader};
+use std::path::Path;
+
+/// Opens the data directory of a matching node.
+pub(crate) fn for_matching(data: &Path) -> Result<LogDirectory, Failure> {
+    kind::refuse_hosted(data).map_err(Failure::directory)?;
+    lock(data)
+}
+
+/// Opens the data directory of a directory node, and marks a new one as such.
+pub(crate) fn for_hosted(data: &Path) -> Result<LogDirectory, Failure> {
+    let (directory, name) = (lock(data)?, data.display());
+    if !kind::is_hosted(data) {
+        if SegmentReader::new(data).segments().is_ok_and(|found| !found.is_empty()) {
+            let what = format!("{name} holds a matching engine's log: name another");
+            return Err(Failure::directory(what));
+        }
+        let made = std::fs::File::create(data.join(kind::MARKER)).and_then(|file| file.sync_all());
+        made.map_err(|error| Failure::directory(format!("{name}: {error}")))?;
+    }
+    Ok(directory)
+}
+
+fn lock(data: &Path) -> Result<LogDirectory, Failure> {
+    obstacle(data).map_or(Ok(()), |what| Err(Failure::directory(what)))?;
+    LogDirectory::open(data).map_err(Failure::directory)
+}
+
+/// Why `path` cannot be a data directory, if it is an unfinished restore, a backup, a file or a
+/// dangling link.
+fn obstacle(path: &Path) -> Option<String> {
+    if backup::is_unfinished(path) {
+        let name = path.display();
+        return Some(format!(
+            "the restore into {name} has not finished. Wait for it, or empty the directory and restore again"
+        ));
+    }
+    if backup::is_backup(path) {
+        return Some(format!(
+            "{} is a backup. Make a data directory of it with `gavel restore`",
+            path.display()
+        ));
+    }
+    for place in path.ancestors() {
+        let Ok(itself) = std::fs::symlink_metadata(place) else { continue };
+        let name = place.display();
+        return match std::fs::metadata(place) {
+            Ok(found) if found.is_dir() => None,
+            Ok(_) => Some(format!("{name} is a file, not a directory. Name another directory")),
+            Err(_) if itself.is_symlink() => {
+                let to = std::fs::read_link(place).unwrap_or_default();
+                Some(format!(
+                    "{name} is a link to {}, which does not exist. Mount its volume, or correct \
+                     the link",
+                    to.display()
+                ))
+            }
+            Err(_) => None,
+        };
+    }
+    None
+}

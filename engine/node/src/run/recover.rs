@@ -1,0 +1,156 @@
+//! Opens a node's log and recovers its state: the first steps of every kind of node.
+//!
+//! Inputs -> outputs: a locked data directory, a machine and its ports -> assembled agents.
+//! Invariants: a member's log is never served without its cluster.
+
+use super::clock_step::ClockStep;
+use super::watch::Watch;
+use crate::cluster::fail_stop::FailStop;
+use crate::cluster::member::{self, Member};
+use crate::disk::disk_full::relay_disk_full;
+use crate::disk::ports::{Node, NodePorts};
+use crate::disk::{stored_config, votes};
+use crate::events;
+use crate::exit::{self, Failure};
+use crate::start::Start;
+use crate::start::ready_file::ReadyFile;
+use gavel_config::DurableMode;
+use gavel_contract::{Clock, Egress, Ingress, LogReader, OrderMachine, Plan};
+use gavel_io::clock::SystemClock;
+use gavel_io::codec::Zstd;
+use gavel_io::files::DataFiles;
+use gavel_io::storage::{self, FileLogStore, LogDirectory, StoreOptions};
+use gavel_io::xdp::Device;
+use gavel_pipeline::{NewMachine, Ports, StartMode, assemble};
+use std::io::ErrorKind;
+use std::os::fd::RawFd;
+use std::path::Path;
+use std::sync::Arc;
+
+/// The data directory and the ready file, which this process holds until the value is dropped.
+pub(super) struct Storage {
+    pub(super) directory: LogDirectory,
+    pub(super) ready: Arc<ReadyFile>,
+    incarnation: u64,
+}
+
+/// A node whose agents are ready to run.
+pub(super) struct Recovered<M: OrderMachine, I: Ingress, E: Egress> {
+    pub(super) node: Node<M, I, E>,
+    /// The replicator and the rest of a cluster member; `None` on a single node.
+    pub(super) member: Option<(FailStop, Member)>,
+    pub(super) watch: Watch,
+    /// The file descriptors of the log and of the peer network that wake a sleeping tile.
+    pub(super) readiness: Vec<RawFd>,
+}
+
+impl Storage {
+    /// Claims the ready file, starts the flight recorder, and opens the log for writing.
+    pub(super) fn open(
+        start: &Start,
+        mut directory: LogDirectory,
+    ) -> Result<(Self, FileLogStore), Failure> {
+        let ready = ReadyFile::claim(start.ready_file.as_deref()).map_err(Failure::usage)?;
+        let incarnation = directory.next_incarnation().map_err(Failure::directory)?;
+        events::record_in(&start.settings.data_dir);
+        let store = directory.store(&store_options(start)).map_err(Failure::directory)?;
+        Ok((Self { directory, ready, incarnation }, store))
+    }
+
+    /// Restores the newest snapshot, replays the log behind it, and assembles the agents. `peers`
+    /// is the AF_XDP device for the peer network.
+    pub(super) fn recover<M: OrderMachine, I: Ingress, E: Egress>(
+        &mut self,
+        (start, clock): (&Start, &SystemClock),
+        (plan, make): (&Plan, NewMachine<M>),
+        (store, ingress, egress): (FileLogStore, I, E),
+        peers: Option<Device>,
+    ) -> Result<Recovered<M, I, E>, Failure> {
+        let (settings, data) = (&start.settings, start.settings.data_dir.as_path());
+        let mut readiness = Vec::from_iter(store.readiness());
+        let (store, full_disk) = relay_disk_full(store);
+        let tail = || self.directory.tailing_reader().map_err(Failure::directory);
+        let files = DataFiles::new(data, settings.files_bytes_per_s_max);
+        let codec = Zstd::new().map_err(Failure::usage)?;
+        let ports = Ports { store, log: tail()?, files, codec, ingress, egress };
+        let log = self.directory.ahead_reader(&start.topology.housekeeping);
+        let (mut log, incarnation) = (log.map_err(Failure::directory)?, self.incarnation);
+        let (mut node, member) = match &settings.cluster {
+            None => (single((data, plan), make, &mut log, incarnation, clock, ports)?, None),
+            Some(cluster) => {
+                let (logs, ports) = ((&mut log, tail()?), (ports, peers));
+                let (node, replicator, member) =
+                    member::assemble(cluster, (data, plan), make, logs, incarnation, clock, ports)?;
+                readiness.push(member.readiness);
+                (node, Some((replicator, member)))
+            }
+        };
+        stored_config::keep(data, &start.text);
+        // Recovery is done: free the read-ahead thread and its buffers.
+        drop(log);
+        if let Some(segment) = node.handles.recovered.unprepared {
+            let removed = self.directory.remove_unprepared(segment, plan.journal.segment_bytes);
+            removed.map_err(Failure::directory)?;
+        }
+        let step = ClockStep::resume(data, node.sequencer.step_guard(), clock.now());
+        let watch = Watch::new(&node.handles, full_disk, step);
+        Ok(Recovered { node, member, watch, readiness })
+    }
+}
+
+impl Drop for Storage {
+    fn drop(&mut self) {
+        // The journal's thread may still hold the ready file too.
+        self.ready.remove();
+    }
+}
+
+/// Assembles the agents of a single node, which may be a former cluster member.
+fn single<M: OrderMachine, I: Ingress, E: Egress>(
+    (data, plan): (&Path, &Plan),
+    make: NewMachine<M>,
+    log: &mut impl LogReader,
+    incarnation: u64,
+    clock: &SystemClock,
+    ports: NodePorts<I, E>,
+) -> Result<Node<M, I, E>, Failure> {
+    let name = data.display();
+    if votes::is_member(data) {
+        let what = format!(
+            "the log in {name} is a cluster member's and may hold uncommitted records. Start it \
+             with its [cluster] section. To continue with this copy alone, stop all other nodes \
+             permanently and run `gavel cluster alone {name}`"
+        );
+        return Err(Failure::new(exit::RECOVERY, what));
+    }
+    // A start with [cluster] that never founded a cluster leaves a vote file without any promise.
+    if let Err(error) = std::fs::remove_file(data.join(votes::NAME))
+        && error.kind() != ErrorKind::NotFound
+    {
+        return Err(Failure::directory(format!("{name}: {error}")));
+    }
+    let vote = votes::vouched(data).map_err(Failure::directory)?;
+    let mode = vote.map_or(StartMode::Single, StartMode::FormerMember);
+    assemble(plan, make, log, incarnation, clock, ports, mode)
+        .map_err(|why| stored_config::refusal(data, &plan.book, &why))
+}
+
+fn store_options(start: &Start) -> StoreOptions {
+    let settings = &start.settings;
+    let journal = &settings.plan.journal;
+    let mut options = StoreOptions::new(
+        journal.blocks_in_flight_max + 1,
+        journal.block_bytes_max,
+        journal.segment_bytes,
+    );
+    options.housekeeping_cpus.clone_from(&start.topology.housekeeping);
+    match settings.durable_mode {
+        // Not uring-dsync, which saves a wake-up: its completion runs in a kernel worker that is
+        // bound to one CPU, and waits a scheduler tick whenever a thread spins there.
+        DurableMode::Auto => {}
+        DurableMode::UringDsync => options.mode = storage::DurableMode::UringDsync,
+        DurableMode::UringFdatasync => options.mode = storage::DurableMode::UringFdatasync,
+        DurableMode::Thread => options.mode = storage::DurableMode::Thread,
+    }
+    options
+}

@@ -1,0 +1,49 @@
+//! Everything that a node is started with, read and checked.
+
+use super::admin_files::AdminFiles;
+use super::origin::Origin;
+use gavel_config::{ConfigError, Settings, Topology};
+use gavel_contract::SessionKey;
+use std::path::PathBuf;
+
+/// The validated inputs of a node.
+#[derive(Clone, Debug)]
+pub struct Start {
+    pub(crate) admin: AdminFiles,
+    pub(crate) redirects: Vec<gavel_io::xdp::Redirect>,
+    pub(crate) config_file: Option<PathBuf>,
+    /// The configuration keys that flags override, with their values.
+    pub(crate) flags: Vec<(&'static str, String)>,
+    /// The checked configuration.
+    pub settings: Settings,
+    /// The configuration file's text.
+    pub text: String,
+    /// The keys that may open sessions; empty if authentication is off.
+    pub keys: Vec<SessionKey>,
+    /// The checked topology.
+    pub topology: Topology,
+    /// The CPUs that the process was started with.
+    pub cpus: Vec<usize>,
+    /// Where to write the address when serving.
+    pub ready_file: Option<PathBuf>,
+    /// Where to write the times of duty cycles, if they are taken.
+    pub trace: Option<PathBuf>,
+    /// Print only warnings and errors.
+    pub quiet: bool,
+    /// Refuse to start on a host that is not tuned.
+    pub require_tuning: bool,
+    /// Knobs that may be left untuned.
+    pub skip_tuning: Vec<String>,
+    /// Warnings about ambiguous paths.
+    pub notes: Vec<String>,
+}
+
+impl Start {
+    /// Name and text of the configuration file as it is now. A pipe cannot be read again.
+    pub(crate) fn read_configuration(&self) -> Result<(String, String), ConfigError> {
+        match self.config_file.as_ref().filter(|path| path.is_file() || !path.exists()) {
+            Some(path) => Ok((path.display().to_string(), Origin::flag("--config").text(path)?)),
+            None => Ok(("configuration".into(), self.text.clone())),
+        }
+    }
+}

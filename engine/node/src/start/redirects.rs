@@ -1,0 +1,58 @@
+//! Checks the `[xdp]` section against the node's addresses and topology.
+
+use super::origin::Origin;
+use gavel_config::{ConfigError, Settings, Topology, line_of};
+use gavel_io::xdp::Redirect;
+use std::net::SocketAddr;
+
+/// The AF_XDP redirects that `[xdp]` configures, checked against the addresses and the topology.
+pub(crate) fn redirects(
+    settings: &Settings,
+    topology: &Topology,
+    (file, text): (&str, &str),
+) -> Result<Vec<Redirect>, ConfigError> {
+    let refuse = |key, what: &str, fix: &str| {
+        let (name, line) = (&format!("xdp.{key}"), line_of(text, "xdp", 0, key));
+        Origin { name, file, line }.refuse(what, fix)
+    };
+    let specific = |key, address, source| match address {
+        SocketAddr::V4(v4)
+            if !v4.ip().is_unspecified() && !v4.ip().is_loopback() && v4.port() != 0 =>
+        {
+            Ok(Some(v4))
+        }
+        _ => {
+            let fix = format!("Give {source} the interface's IPv4 address and a fixed port");
+            Err(refuse(key, &format!("cannot serve {address}"), &fix))
+        }
+    };
+    let beside_gateway = |key, agent| {
+        let mut tiles = topology.tiles.iter().map(|tile| &tile.agents);
+        if tiles.any(|agents| agents.contains(&"gateway") && agents.contains(&agent)) {
+            return Ok(());
+        }
+        let what = format!("needs the agents gateway and {agent} on one tile");
+        Err(refuse(key, &what, "Change node.topology (docs/transports.md)"))
+    };
+    let mut redirects = Vec::new();
+    if let Some(interface) = settings.transport.orders_interface.clone() {
+        beside_gateway("orders", "egress")?;
+        let tcp = specific("orders", settings.listen, "orders.listen")?;
+        redirects.push(Redirect { interface, tcp, udp: None });
+    }
+    if let Some(interface) = settings.transport.peers_interface.clone() {
+        let Some(cluster) = &settings.cluster else {
+            return Err(refuse("peers", "is set on a node without a cluster", "Remove it"));
+        };
+        let listen = cluster.listen.or(cluster.own().address.ip()).ok_or_else(|| {
+            let fix = "Give cluster.listen the interface's IPv4 address and a fixed port";
+            refuse("peers", "cannot serve a host name", fix)
+        })?;
+        let udp = specific("peers", listen, "cluster.listen or this node in cluster.peers")?;
+        match redirects.first_mut().filter(|orders| orders.interface == interface) {
+            Some(both) => both.udp = beside_gateway("peers", "sequencer").map(|()| udp)?,
+            None => redirects.push(Redirect { interface, tcp: None, udp }),
+        }
+    }
+    Ok(redirects)
+}
