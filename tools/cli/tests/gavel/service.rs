@@ -79,7 +79,7 @@ fn a_name_stays_text_in_both_formats_and_in_the_postmortem_of_a_kill() {
     // The node would not make a directory of this name itself.
     fs::create_dir(venue.path(HOSTILE)).unwrap();
     let node = Service::start(&venue, &["--data", HOSTILE], &[]);
-    assert!(is_text(&said(&venue, "Serving orders")));
+    assert!(is_text(&said(&venue, "to trade")));
     wait("it is recorded", || recorded(&venue, HOSTILE, "serving") == 1);
     assert_eq!(venue.json(0, &format!("postmortem {HOSTILE}"))["running"], true);
     let killed = format!("process {} recorded no exit", node.0.id());
