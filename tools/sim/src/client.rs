@@ -1,11 +1,10 @@
-//! A client: the SDK's own state machine on simulated sockets, with a trader behind it.
+//! A simulated client: the SDK's state machine on simulated sockets, sending random orders.
 //!
-//! Inputs -> outputs: its turn -> bytes on its socket; what it receives goes to the checkers first.
-//! Invariants: whatever ends a session for good is a violation, unless the client ended it, or was
-//! away for so long that it may be forgotten. A client's sessions follow each other: the next
-//! begins when one is finished, or lost.
+//! Inputs -> outputs: turns -> bytes on a socket. The checkers see received bytes first.
+//! Invariants: a session ends for good only if the client finished it, or it expired. The client
+//! then begins a new one.
 //! Limits: [`IN_FLIGHT_MAX`], [`READ_BYTES`].
-//! Not here: the session's rules (gavel-client), what is asked for (flow.rs).
+//! Not here: the session rules (gavel-client), the choice of orders (flow.rs).
 
 use crate::check::{Asked, CLIENTS_MAX, Checkers, Delivery, Shared, Verdict, Violation};
 use crate::flow::Flow;
@@ -29,24 +28,24 @@ const DIAL_NS: u64 = 20_000_000;
 
 const CHECKER: &str = "session";
 
-/// How a client is in a world.
+/// A profile's settings for its clients.
 #[derive(Clone, Copy, Debug)]
 pub struct ClientLimits {
     /// Reports may be lost, if the client is told.
     pub history_may_be_lost: bool,
     /// Virtual time between two submissions, at most (ns).
     pub act_ns: u64,
-    /// How it lives.
     pub habits: Habits,
 }
 
-/// A client's life.
+/// One client, across its restarts and sessions.
 pub struct SimClient {
-    /// Its session: the first has the client's number, each after it [`CLIENTS_MAX`] more.
+    /// The session number: first the client's number, then [`CLIENTS_MAX`] more for each new
+    /// session.
     client: usize,
     limits: ClientLimits,
     config: ClientConfig,
-    /// None while it is dead.
+    /// None while the client's process is down.
     session: Option<Initiator>,
     socket: Option<Socket>,
     input: Vec<u8>,
@@ -55,18 +54,18 @@ pub struct SimClient {
     seen: usize,
     life: u32,
     saved: Option<Checkpoint>,
-    /// What its application was given.
+    /// Checks the reports that the SDK delivers.
     delivery: Delivery,
     flow: Flow,
     dial_at: Nanos,
     act_at: Nanos,
     stalled_until: Nanos,
-    /// It dies right after it next submits something, for so long (ns).
+    /// If set, the client crashes right after its next submission, and stays down this long.
     doom_ns: Option<u64>,
-    /// No message follows in this session.
+    /// True once the client has sent FinishedSending in this session.
     is_finishing: bool,
     mutation: Option<Mutation>,
-    /// What a planted bug of the SDK would send again.
+    /// The requests that the planted bug `SdkRenumbers` sends again.
     unanswered: VecDeque<Application>,
     again: bool,
 }
@@ -75,17 +74,14 @@ pub struct SimClient {
 pub struct Turn<'a> {
     /// Monotone time and UTC.
     pub now: Now,
-    /// The network.
     pub net: &'a Net,
     /// Whether new messages are submitted.
     pub submits: bool,
-    /// The client's stream.
     pub random: &'a mut Random,
     pub checkers: &'a Shared,
 }
 
 impl SimClient {
-    /// A client that has never been there.
     #[must_use]
     pub fn new(
         client: usize,
@@ -94,11 +90,11 @@ impl SimClient {
         mutation: Option<Mutation>,
     ) -> Self {
         let addr = std::net::SocketAddr::from(([127, 0, 0, 1], 1));
-        // The patient are cut off for what they do not read, not for their silence.
+        // Clients with a long keepalive are disconnected as slow readers, not for a timeout.
         let patient = random.one_in(3);
         let mut config = ClientConfig {
             keepalive_ms: match (limits.habits.is_forgotten, patient) {
-                // Days pass in long steps.
+                // A run of a whole day advances time in long jumps.
                 (true, _) => 10_000,
                 (false, true) => 8_000,
                 (false, false) => random.between(200, 2_000) as u32,
@@ -134,7 +130,8 @@ impl SimClient {
         }
     }
 
-    /// Its turn. Returns how many messages it submitted, and whether it did anything at all.
+    /// Reads, submits and writes. Returns the count of submitted messages, and whether there was
+    /// work.
     pub fn turn(&mut self, turn: &mut Turn<'_>) -> (u64, bool) {
         let now = turn.now;
         if self.stalled_until > now.mono {
@@ -154,7 +151,7 @@ impl SimClient {
         if submitted > 0
             && let Some(doom_ns) = self.doom_ns.take()
         {
-            // Its last word to its disk is that it has given these numbers.
+            // Save a checkpoint that includes the sequence numbers just used.
             self.saved = self.session.as_ref().map(Initiator::checkpoint);
             if turn.random.one_in(2) {
                 self.write(socket, turn);
@@ -173,7 +170,7 @@ impl SimClient {
         (submitted, moved)
     }
 
-    /// Finishes its session, ends it, or says farewell, if that is its habit.
+    /// Finishes or closes the session at random, as the client's habits say.
     fn take_leave(&mut self, turn: &mut Turn<'_>) {
         let habits = self.limits.habits;
         let Some(session) = &mut self.session else { return };
@@ -195,7 +192,7 @@ impl SimClient {
         if now.mono < self.dial_at {
             return false;
         }
-        // A session that is over here has been reported to the checkers.
+        // A session that has ended was already reported to the checkers.
         let may_dial = |session: &&mut Initiator| session.over().is_none();
         let Some(session) = self.session.as_mut().filter(may_dial) else { return false };
         match turn.net.connect() {
@@ -251,7 +248,7 @@ impl SimClient {
         true
     }
 
-    /// Shows the checkers the whole frames that they have not seen.
+    /// Passes newly completed frames to the checkers.
     fn show(&mut self, checkers: &mut Checkers) {
         while let Ok(Some(frame)) = split_server(&self.input[self.seen..]) {
             let whole = &self.input[self.seen..self.seen + frame.whole_bytes];
@@ -351,7 +348,7 @@ impl SimClient {
                 session.on_sent(if forgets && sent > 0 { all } else { sent });
                 sent > 0
             }
-            // What is left to be read is read first.
+            // Read the remaining input before disconnecting.
             None if turn.net.has_news(socket) => false,
             None => {
                 self.disconnect(DisconnectReason::PeerClosed, turn);
@@ -398,13 +395,13 @@ impl SimClient {
             }
         }
         if self.mutation == Some(Mutation::SdkRenumbers) {
-            // The bug: the session begins anew, and what was not answered gets new numbers.
+            // The bug: the session restarts, and unanswered requests get new sequence numbers.
             let resume = Some(session.checkpoint());
             *session = Initiator::new(&ClientConfig { resume, ..self.config.clone() });
         }
     }
 
-    /// It closed its connection: it comes back later, with what it knows, or as another session.
+    /// After a deliberate close, the client returns later with its checkpoint or a new session.
     fn be_away(&mut self, turn: &mut Turn<'_>) {
         let Some(session) = self.session.take() else { return };
         self.saved = Some(session.checkpoint());
@@ -420,7 +417,7 @@ impl SimClient {
         }
     }
 
-    /// True if the engine may know nothing of its session any more.
+    /// True if the node may have expired this session.
     fn may_be_forgotten(&self) -> bool {
         self.limits.habits.is_forgotten || self.is_finishing
     }
@@ -440,22 +437,22 @@ impl SimClient {
         note(turn.checkers, self.client, "is another session");
     }
 
-    /// The network drops its connection. False if it has none.
+    /// Drops the client's connection. False if it has none.
     pub fn cut(&mut self, net: &Net) -> bool {
         self.socket.inspect(|socket| net.client_close(*socket)).is_some()
     }
 
-    /// It does nothing until then.
+    /// Pauses the client until this time.
     pub fn stall(&mut self, until: Nanos) {
         self.stalled_until = until;
     }
 
-    /// It dies right after it next submits something, for so long (ns).
+    /// Crashes the client right after its next submission, and keeps it down for `for_ns`.
     pub fn doom(&mut self, for_ns: u64) {
         self.doom_ns = Some(for_ns);
     }
 
-    /// It dies, and stays dead until then. Of its memory its last checkpoint is left, or nothing.
+    /// Crashes the client until this time. Half of the crashes also lose its checkpoint.
     pub fn die(&mut self, until: Nanos, net: &Net, random: &mut Random) {
         if let Some(socket) = self.socket.take() {
             net.client_close(socket);
@@ -487,13 +484,12 @@ impl SimClient {
         note(turn.checkers, self.client, &format!("lives again, with {memory}"));
     }
 
-    /// True while it has a connection.
     #[must_use]
     pub fn is_connected(&self) -> bool {
         self.socket.is_some()
     }
 
-    /// True if it is connected and waits for nothing.
+    /// True if the session is established and no request is in flight.
     #[must_use]
     pub fn is_at_rest(&self) -> bool {
         let at_rest = |session: &Initiator| {
@@ -503,13 +499,13 @@ impl SimClient {
         self.session.as_ref().is_some_and(at_rest)
     }
 
-    /// Number of its session.
+    /// The number of the current session.
     #[must_use]
     pub fn session(&self) -> usize {
         self.client
     }
 
-    /// How it stands, for a person.
+    /// Describes the client's state for a failure report.
     #[must_use]
     pub fn standing(&self) -> String {
         let Some(session) = &self.session else { return format!("client {} is dead", self.client) };
@@ -522,20 +518,19 @@ impl SimClient {
         )
     }
 
-    /// Which of its lives this is.
+    /// The incarnation of the client's process, from 1.
     #[must_use]
     pub fn life(&self) -> u32 {
         self.life
     }
 
-    /// What its application was given.
     #[must_use]
     pub fn delivery(&self) -> &Delivery {
         &self.delivery
     }
 }
 
-/// What a planted bug of the SDK makes of a message.
+/// Changes an order's quantity now and then, if the bug `SdkAlters` is planted.
 fn altered(message: &Application, mutation: Option<Mutation>, random: &mut Random) -> Application {
     match message {
         Application::NewOrder(order)

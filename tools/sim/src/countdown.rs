@@ -1,26 +1,25 @@
-//! One call of storage fails: which, the driver says, and tries every one.
+//! Fails the n-th storage call of a run, so that a sweep can fail every call in turn.
 //!
-//! Every call of the ports that reach the disk (the log's reader and store, files beside the log)
-//! counts here, over all processes of a world. The call of the number that was set fails, once.
+//! All calls to the log's reader, the log's store and other files are counted, across restarts.
 //!
-//! Inputs -> outputs: calls in; the fault of the one that fails, out.
-//! Invariants: the same world makes the same calls up to the one that fails.
-//! Not here: what a call that failed has done all the same (the disk says).
+//! Inputs -> outputs: storage calls -> an error for the chosen one.
+//! Invariants: runs of one seed make the same calls up to the one that fails.
+//! Not here: the partial effect of a failed call, which the simulated disk decides.
 
 use gavel_contract::{StoreFault, StoreFaultKind};
 use std::cell::RefCell;
 use std::rc::Rc;
 
-/// The call that fails.
+/// Which storage call fails, and how.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FailCall {
-    /// Its number, from 1.
+    /// The call's number, from 1.
     pub call: u64,
     pub kind: StoreFaultKind,
 }
 
 impl FailCall {
-    /// From a command line: a number, and `io` or `full`.
+    /// Parses `N:io` or `N:full`.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let (call, kind) = text.split_once(':')?;
@@ -32,7 +31,7 @@ impl FailCall {
         Some(Self { call: call.parse().ok()?, kind })
     }
 
-    /// For a command line.
+    /// The command-line option that selects this call.
     #[must_use]
     pub fn option(&self) -> String {
         let kind = if self.kind == StoreFaultKind::Full { "full" } else { "io" };
@@ -47,18 +46,17 @@ struct State {
     failed: Option<&'static str>,
 }
 
-/// The calls of a world. Clones count together.
+/// Counts the storage calls of a run. Clones share the count.
 #[derive(Clone, Debug, Default)]
 pub struct Countdown(Rc<RefCell<State>>);
 
 impl Countdown {
-    /// Of a world in which that call fails.
     #[must_use]
     pub fn new(fails: Option<FailCall>) -> Self {
         Self(Rc::new(RefCell::new(State { fails, ..State::default() })))
     }
 
-    /// A call.
+    /// Counts a call, which `what` describes.
     ///
     /// # Errors
     /// The fault, if this is the call that fails.
@@ -80,7 +78,7 @@ impl Countdown {
         self.0.borrow().calls
     }
 
-    /// What failed, if anything has.
+    /// The description of the call that failed, if one has.
     #[must_use]
     pub fn failed(&self) -> Option<&'static str> {
         self.0.borrow().failed

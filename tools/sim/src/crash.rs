@@ -1,12 +1,11 @@
-//! Death between any two calls of a port.
+//! Crashes a simulated process between any two port calls.
 //!
-//! Every port of the node counts its calls here. Once the count that a crash was set for is used
-//! up, the process is dead: what it still calls in that duty cycle has no effect on the world, and
-//! the driver buries it after the cycle. So a crash falls after any write, sync or send, not only
-//! between duty cycles.
+//! Every port counts its calls here. When the count reaches zero the process is dead: its remaining
+//! calls in that duty cycle have no effect, and the scheduler then removes it. So a crash can
+//! follow any write, fsync or send.
 //!
-//! Inputs -> outputs: calls in; whether they may have an effect, out.
-//! Not here: what is lost (disk and network say).
+//! Inputs -> outputs: port calls -> whether each takes effect.
+//! Not here: what a crash loses, which the simulated disk and network decide.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -18,7 +17,7 @@ enum Fate {
     Dead,
 }
 
-/// The fate of one process, shared by its ports and the driver.
+/// When one process crashes. Shared by its ports and the scheduler.
 #[derive(Clone, Debug)]
 pub struct CrashPoint(Rc<Cell<Fate>>);
 
@@ -29,12 +28,12 @@ impl Default for CrashPoint {
 }
 
 impl CrashPoint {
-    /// The process dies right after so many more port calls: at once if that is 0.
+    /// Crashes the process after this many more port calls; at once for 0.
     pub fn set(&self, calls: u64) {
         self.0.set(if calls == 0 { Fate::Dead } else { Fate::DiesAfter(calls) });
     }
 
-    /// A port is called. False if the process is dead, and the call must have no effect.
+    /// Counts a port call. False if the process is dead, and the call must have no effect.
     #[must_use]
     pub fn call(&self) -> bool {
         match self.0.get() {
@@ -47,13 +46,12 @@ impl CrashPoint {
         }
     }
 
-    /// True if it is to die, or has.
+    /// True if a crash is pending or has happened.
     #[must_use]
     pub fn is_set(&self) -> bool {
         self.0.get() != Fate::Lives
     }
 
-    /// True once the process is dead.
     #[must_use]
     pub fn is_dead(&self) -> bool {
         self.0.get() == Fate::Dead

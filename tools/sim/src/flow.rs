@@ -1,9 +1,8 @@
-//! What a client asks for: orders around a moving price, cancels one by one and many at once,
-//! replaces, how orders stand, market data.
+//! A client's random requests: orders, cancels, mass cancels, replaces, status and market data.
 //!
-//! Inputs -> outputs: a stream of numbers, and what became of earlier orders -> messages.
-//! Invariants: a name is never used twice in a session, in no life of the client.
-//! Limits: [`REMEMBERED`] orders are remembered; older ones rest where they are.
+//! Inputs -> outputs: random numbers and earlier reports -> requests.
+//! Invariants: a session never reuses a ClOrdID, even after the client restarts.
+//! Limits: only the last [`REMEMBERED`] orders are cancelled or replaced.
 //! Not here: sessions.
 
 use crate::profile::SYMBOLS;
@@ -26,7 +25,7 @@ struct Known {
     side: Side,
 }
 
-/// A client's trading.
+/// Generates one client's requests.
 #[derive(Debug, Default)]
 pub struct Flow {
     next_name: u64,
@@ -146,7 +145,7 @@ impl Flow {
         self.known.push_back(known);
     }
 
-    /// A report was delivered.
+    /// Updates the remembered orders from a report.
     pub fn on_report(&mut self, body: &SequencedBody<'_>) {
         match body {
             SequencedBody::New(exec) => {
@@ -191,12 +190,12 @@ fn side(random: &mut Random) -> Side {
 }
 
 fn price(random: &mut Random) -> Price {
-    // Now and then between two ticks.
+    // One price in 60 is off the tick grid.
     let off = i64::from(random.one_in(60));
     Price(10_000 + 10 * random.below(16) as i64 + off)
 }
 
-/// None most of the time.
+/// Returns account 0, which means none, in two cases of three.
 fn account(random: &mut Random) -> Account {
     Account(random.below(6).saturating_sub(3) as u32)
 }

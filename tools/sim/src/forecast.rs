@@ -1,37 +1,36 @@
-//! The weather's numbers: which fault it is, and what it draws.
+//! Numbers the faults of a run, and records those that were injected.
 //!
-//! Every fault has a number and a stream of its own, so that the others come as they would have
-//! come if one of them is left out.
+//! Each fault has its own random stream, so leaving one out does not change the others.
 //!
-//! Inputs -> outputs: a seed -> numbered streams; what befell the world -> a list.
-//! Not here: what faults there are, and when (weather.rs, of both kinds of worlds).
+//! Inputs -> outputs: a seed -> numbered random streams; injected faults -> a list.
+//! Not here: the kinds of faults and their timing, which each world defines.
 
 use crate::less::Less;
 use gavel_types::Random;
 use std::cell::RefCell;
 
-/// So that the weather's streams are not the world's.
+/// Separates the faults' random streams from the world's.
 const WEATHER: u64 = 0xD6E8_FEB8_6659_FD93;
 
 thread_local! {
-    /// What befell this thread's world: it outlives a world whose build does not unwind.
+    /// A copy of the injected faults of this thread's run, for the panic hook.
     static BEFELL: RefCell<Vec<Befell>> = const { RefCell::new(Vec::new()) };
 }
 
-/// What befell the world that runs on this thread: for a hook, in builds that do not unwind.
+/// The faults injected so far on this thread, for the panic hook.
 #[must_use]
 pub fn so_far() -> Vec<Befell> {
     BEFELL.with(|befell| befell.try_borrow().map(|befell| befell.clone()).unwrap_or_default())
 }
 
-/// A fault that happened.
+/// A fault that was injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Befell {
     pub number: u64,
     pub kind: &'static str,
 }
 
-/// The faults of a world, one after the other.
+/// The sequence of a run's faults.
 #[derive(Clone, Debug)]
 pub struct Forecast {
     seed: u64,
@@ -41,17 +40,16 @@ pub struct Forecast {
 }
 
 impl Forecast {
-    /// Of the world of that seed, as far as the weather has numbers.
     #[must_use]
     pub fn new(seed: u64, less: &Less) -> Self {
         BEFELL.with(|befell| befell.borrow_mut().clear());
         Self { seed, number: 0, befell: Vec::new(), asserts_at: less.assert_at_fault }
     }
 
-    /// The next fault's number, from 1, and its stream.
+    /// Returns the next fault's number, from 1, and its random stream.
     ///
     /// # Panics
-    /// If that is planted.
+    /// At the fault that `--assert-at-fault` names.
     pub fn next_fault(&mut self) -> (u64, Random) {
         self.number += 1;
         assert!(self.asserts_at != Some(self.number), "planted: this is not fault {}", self.number);
@@ -59,14 +57,14 @@ impl Forecast {
         (self.number, stream)
     }
 
-    /// It happened.
+    /// Records that a fault was injected.
     pub fn befell(&mut self, number: u64, kind: &'static str) {
         let befell = Befell { number, kind };
         self.befell.push(befell);
         BEFELL.with(|so_far| so_far.borrow_mut().push(befell));
     }
 
-    /// All that happened.
+    /// The injected faults, in order.
     #[must_use]
     pub fn list(&self) -> &[Befell] {
         &self.befell

@@ -1,8 +1,7 @@
-//! How a client lives: whether it takes its leave, finishes its sessions, and what it asks for
-//! while it is away.
+//! How often clients log out or finish sessions, and whether they use cancel-on-disconnect.
 //!
-//! Inputs -> outputs: a profile's habits and a stream -> what one session does.
-//! Not here: how it does it (client.rs), what it trades (flow.rs).
+//! Inputs -> outputs: a profile's rates and random numbers -> one session's choices.
+//! Not here: carrying them out (client.rs), the choice of orders (flow.rs).
 
 use gavel_client::ClientConfig;
 use gavel_types::Random;
@@ -10,21 +9,20 @@ use gavel_types::Random;
 /// The habits of a world's clients.
 #[derive(Clone, Copy, Debug)]
 pub struct Habits {
-    /// Once in so many submissions a client says Terminate, and is away for a while; 0 for never.
+    /// One submission in this many is followed by Terminate and an absence; 0 for never.
     pub leaves_one_in: u64,
-    /// Longest time that it is away then (ns).
+    /// The longest such absence.
     pub away_ns: u64,
-    /// Once in so many submissions it finishes its session and begins another; 0 for never.
+    /// One submission in this many finishes the session and begins a new one; 0 for never.
     pub finishes_one_in: u64,
-    /// Half of the sessions have their orders cancelled when they are away, after this time at most
-    /// (ms); 0 for none.
+    /// The longest cancel-on-disconnect window, which half of the sessions ask for; 0 for none.
     pub cod_window_ms: u64,
-    /// Sessions that are away for long are forgotten: a client without memory begins another.
+    /// True if idle sessions expire. A client without a checkpoint then begins a new session.
     pub is_forgotten: bool,
 }
 
 impl Habits {
-    /// Of clients that come to stay.
+    /// Clients that stay connected in one session.
     pub const NONE: Self = Self {
         leaves_one_in: 0,
         away_ns: 0,
@@ -33,7 +31,7 @@ impl Habits {
         is_forgotten: false,
     };
 
-    /// Draws what a new session asks for while it is away.
+    /// Draws a new session's cancel-on-disconnect settings.
     pub fn draw(&self, config: &mut ClientConfig, random: &mut Random) {
         (config.cod_type, config.cod_window_ms) = (0, 0);
         if self.cod_window_ms > 0 && random.one_in(2) {
@@ -42,12 +40,12 @@ impl Habits {
         }
     }
 
-    /// True if it takes its leave now.
+    /// Draws whether the client logs out now.
     pub fn leaves(&self, random: &mut Random) -> bool {
         self.leaves_one_in > 0 && random.one_in(self.leaves_one_in)
     }
 
-    /// True if it finishes now.
+    /// Draws whether the client finishes its session now.
     pub fn finishes(&self, random: &mut Random) -> bool {
         self.finishes_one_in > 0 && random.one_in(self.finishes_one_in)
     }

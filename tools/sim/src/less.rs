@@ -1,54 +1,52 @@
-//! What a case leaves out of the world that its profile and seed make: how a failure is made small.
+//! The options that leave parts of a run out, to make a failure smaller.
 //!
 //! ```text
 //! --without crash,wipe      kinds of faults that do not happen
 //! --faults-only 3,17,20     of the numbered faults, these happen and no others (`none`: none)
-//! --until 12.4s             the weather is over then, however few commands there were
+//! --until 12.4s             faults and new requests stop at this time
 //! --clients 2               only the first clients
-//! --commands 400            nobody asks for more
+//! --commands 400            clients submit no more than this
 //! --nodes 3                 a smaller cluster
 //! ```
 //!
-//! Inputs -> outputs: words of a command line -> a [`Less`], and back.
-//! Invariants: what a command line says and what [`Less::options`] says of it are the same; a case
-//! that leaves nothing out is the whole world.
-//! Not here: how worlds obey (world.rs, weather.rs, of both kinds), how to find the least that
-//! fails (cli/shrink.rs).
+//! Inputs -> outputs: command-line options -> a [`Reduction`], and back.
+//! Invariants: [`Reduction::options`] parses to the same value; the default leaves nothing out.
+//! Not here: the search for a smaller failure (cli/shrink.rs).
 
 use clap::Args;
 use std::fmt::Write;
 
-/// What is left out.
+/// The parts of a run that are left out.
 #[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
 pub struct Less {
-    /// Kinds of faults that do not happen, by their names in the results.
+    /// Kinds of faults to leave out, by their names in the results.
     #[arg(long, value_name = "KINDS", value_delimiter = ',')]
     pub without: Vec<String>,
-    /// Of the numbered faults only these happen; `none` for none of them.
+    /// Inject only the faults with these numbers; `none` for no fault.
     #[arg(long = "faults-only", value_name = "NUMBERS")]
     pub only: Option<Numbers>,
-    /// The weather is over at that virtual time, as 12.4s or 300ms.
+    /// Stop faults and new requests at this virtual time, such as 12.4s or 300ms.
     #[arg(long = "until", value_name = "TIME", value_parser = time)]
     pub until_ns: Option<u64>,
-    /// Only so many clients.
+    /// Upper limit on clients.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub clients: Option<u64>,
     /// Upper limit on submitted commands.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub commands: Option<u64>,
-    /// A cluster of so many nodes, if it would have more.
+    /// Upper limit on a cluster's nodes.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(3..=5))]
     pub nodes: Option<u64>,
-    /// An assertion fails as that fault comes: to see how assertions are told of.
+    /// Panic at the fault with this number, to test the report of a failed assertion.
     #[arg(long, value_name = "NUMBER", hide = true)]
     pub assert_at_fault: Option<u64>,
 }
 
-/// Numbers of faults, in order.
+/// Fault numbers, sorted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Numbers(pub Vec<u64>);
 
-/// What `--faults-only` says for no fault at all.
+/// The value of `--faults-only` that selects no fault.
 const NONE: &str = "none";
 
 impl std::str::FromStr for Numbers {
@@ -87,26 +85,26 @@ fn time(text: &str) -> Result<u64, String> {
 }
 
 impl Less {
-    /// True if a fault of that number and kind happens.
+    /// True unless the fault with this number and kind is left out.
     #[must_use]
     pub fn has_fault(&self, number: u64, kind: &str) -> bool {
         let is_chosen = |numbers: &Numbers| numbers.0.binary_search(&number).is_ok();
         self.has(kind) && self.only.as_ref().is_none_or(is_chosen)
     }
 
-    /// True if that kind is not left out.
+    /// True unless this kind of fault is left out.
     #[must_use]
     pub fn has(&self, kind: &str) -> bool {
         !self.without.iter().any(|left_out| left_out == kind)
     }
 
-    /// The number of something, if it would be `whole` and no more than `part` are wanted.
+    /// Returns `whole`, or the limit `part` if that is smaller.
     #[must_use]
     pub fn of(part: Option<u64>, whole: usize) -> usize {
         part.map_or(whole, |part| whole.min(part as usize))
     }
 
-    /// For a command line; begins with a space if there is anything.
+    /// The command-line options for this value, each preceded by a space.
     #[must_use]
     pub fn options(&self) -> String {
         let Self { without, only, until_ns, clients, commands, nodes, assert_at_fault } = self;
@@ -118,7 +116,7 @@ impl Less {
             say("without", without.join(","));
         }
         only.iter().for_each(|only| say("faults-only", only.to_string()));
-        // Milliseconds are fine enough, and every number of them reads back as the same time.
+        // A time in milliseconds parses back to the same nanoseconds.
         until_ns.iter().for_each(|ns| say("until", format!("{}ms", *ns as f64 / 1e6)));
         clients.iter().for_each(|n| say("clients", n.to_string()));
         commands.iter().for_each(|n| say("commands", n.to_string()));

@@ -1,4 +1,4 @@
-//! The product's book, with room for a planted bug.
+//! Wraps the production book, so that bugs can be planted in it.
 //!
 //! Inputs -> outputs: those of [`Book`], exactly, unless a mutation is planted.
 //! Not here: the rules of matching.
@@ -14,50 +14,48 @@ use gavel_types::{
 };
 use std::cell::Cell;
 
-/// Of so many a planted bug spoils one.
+/// A planted bug affects one record in this many.
 const SPOILED_ONE_IN: u64 = 61;
 
-/// The book.
+/// The production book with an optional planted bug.
 #[derive(Debug)]
 pub struct SimBook {
     book: Book,
     mutation: Option<Mutation>,
     /// Records applied in this process since recovery began.
     applied: u64,
-    /// It pauses although nothing is left to do, as a machine may.
+    /// True while it pauses with no work left, which the `Machine` contract allows.
     rests: bool,
     pub(crate) divergence: Cell<Divergence>,
 }
 
-/// How one machine comes to differ from the others of its log.
+/// A fault that makes one machine's state differ from its peers'.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Divergence {
     #[default]
     None,
-    /// It drops the first new order after this index.
+    /// The machine drops the first new order after this index.
     DropsAfter(u64),
     Dropped,
-    /// An audit finds an order that never trades, so reports stay right.
+    /// The audit shows an extra order that never trades, so reports stay correct.
     StrayOrder,
 }
 
-/// Of so many records one pauses when all is done.
+/// One record in this many ends with a needless pause.
 const RESTS_ONE_IN: u64 = 5;
 
 impl SimBook {
-    /// A book, perhaps with a bug.
     #[must_use]
     pub fn new(book: Book, mutation: Option<Mutation>) -> Self {
         Self { book, mutation, applied: 0, rests: false, divergence: Cell::default() }
     }
 
-    /// The book itself.
     #[must_use]
     pub fn book(&self) -> &Book {
         &self.book
     }
 
-    /// The record as a machine with the bug takes it.
+    /// Returns the record as the planted bug alters it.
     fn spoiled(&self, record: &LogRecord) -> LogRecord {
         let spoils = self.applied.is_multiple_of(SPOILED_ONE_IN);
         let Ok(Body::NewOrder(order)) = record.command.parse() else { return *record };

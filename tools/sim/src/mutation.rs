@@ -1,16 +1,14 @@
-//! Planted bugs: each must be found by a checker, or the checkers are worth nothing.
+//! The bugs that can be planted in a single node or its clients, to test the checkers.
 //!
-//! Inputs -> outputs: a name -> which room planted, and how.
-//! Invariants: a run without a mutation is a run of the product as it is.
-//! Not here: the bugs themselves (journal and pipeline behind their feature `mutate`, ports.rs,
-//! machine.rs, client.rs, node.rs).
+//! Invariants: without a mutation, the product runs unchanged.
+//! Not here: the bugs' code, which is in the journal, the pipeline and this crate's ports.
 
 /// A planted bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutation {
     /// The journal raises `durable` when it submits a block.
     DurableAtSubmit,
-    /// The journal raises `durable` to any block that completes, whatever is before it.
+    /// The journal raises `durable` to any completed block, even if an earlier one is pending.
     DurableByAnyCompletion,
     /// The store drops the durable flag: what completes may be lost.
     LyingDisk,
@@ -20,37 +18,37 @@ pub enum Mutation {
     RecoveryDropsLastBlock,
     /// A restarted process takes its predecessor's incarnation.
     IncarnationReused,
-    /// After a restart the machine expects every session to begin its numbers anew.
+    /// After a restart the machine expects every session to restart its sequence numbers.
     SequencesForgotten,
-    /// The gateway drops a message when some wait in the ring to the sequencer.
+    /// The gateway drops a message when the ring to the sequencer is filling up.
     GatewayDropsWhenTight,
     /// The transport drops what a full socket did not take.
     ShortWriteForgotten,
-    /// The transport takes bytes, says that it took none, and is given them again.
+    /// The transport sends bytes but reports a full socket, so they are sent again.
     SentTwice,
     /// The machine's result depends on how long the process has run.
     Unrepeatable,
     /// The machine loses a unit of quantity now and then.
     QuantityLost,
-    /// The machine takes a buyer for a seller now and then, and always the same.
+    /// The machine turns some buy orders into sell orders, the same ones in every replay.
     WrongSide,
     /// The store loses a completion now and then.
     CompletionLost,
     /// The SDK sends unanswered messages again under new numbers after a reconnect.
     SdkRenumbers,
-    /// The SDK takes what a full socket left over for sent.
+    /// The SDK treats the unsent rest of a short write as sent.
     SdkForgets,
     /// The SDK sends another quantity than it was given, now and then.
     SdkAlters,
     /// The store does not sync the directory: a segment's name may be lost.
     DirectoryNotSynced,
-    /// The store tries a failed sync again, and takes its success for that of the first.
+    /// The store reports a failed write of the log as successful.
     SyncRetried,
-    /// The same, of a file beside the log.
+    /// A failed fsync of a snapshot or report file is retried, and the retry's success is trusted.
     FileSyncRetried,
-    /// Recovery takes a torn block at the end for whole.
+    /// Recovery accepts a torn last block.
     TornTailTrusted,
-    /// The store takes one segment more for a new one than it may.
+    /// The store recycles one segment that is still needed.
     RecycledTooEarly,
     /// The shadow applies what is in the log's files, durable or not.
     ShadowAheadOfDurable,
@@ -60,22 +58,21 @@ pub enum Mutation {
     SessionsNotSaved,
     /// The directory is not synced after a snapshot got its name.
     SnapshotNameNotSynced,
-    /// The log is given up to where the newest snapshot needs it, not the oldest.
+    /// The log is kept only from the newest snapshot on, instead of the oldest.
     FloorOfNewest,
-    /// The log is given up before the snapshot that needs less of it is durable.
+    /// Segments are recycled before the snapshot that replaces them is durable.
     FloorBeforeDurable,
     /// A snapshot is written before the reports that belong to it.
     ReportsUnflushed,
-    /// Stored reports are sent from the one after the one wanted.
+    /// A fetch of stored reports starts one report too late.
     FetchOffByOne,
-    /// A session's orders are cancelled for its absence although it came back in time.
+    /// Cancel-on-disconnect fires although the client reconnected in time.
     CancelsAlthoughBack,
-    /// A start forgets whose orders are to be cancelled.
+    /// A start forgets the pending cancel-on-disconnect timers.
     TimersForgotten,
 }
 
 impl Mutation {
-    /// All of them.
     pub const ALL: [Self; 32] = [
         Self::DurableAtSubmit,
         Self::DurableByAnyCompletion,
@@ -111,7 +108,7 @@ impl Mutation {
         Self::TimersForgotten,
     ];
 
-    /// Its name on the command line.
+    /// The name for `--mutate`.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -150,22 +147,22 @@ impl Mutation {
         }
     }
 
-    /// The kind of world in which it shows.
+    /// The profile in which the checkers find this bug.
     #[must_use]
     pub fn profile(self) -> &'static str {
         match self {
-            // What one client alone asked for says what the book must be.
+            // Only with one client do the requests alone determine the book.
             Self::SdkAlters => "single",
             // A crash would hide the hang.
             Self::CompletionLost => "calm",
-            // Elsewhere no call to files fails.
+            // Only this profile makes file calls fail.
             Self::FileSyncRetried => "tight",
             _ => "storm",
         }
     }
 
-    /// A bug of the session rules. The oracle's machine has it as well, so that it need not show as
-    /// a difference between the two.
+    /// The same bug in the session rules, if it is one. The oracle's machine gets it too, so that a
+    /// checker must find it without comparing the two machines.
     #[must_use]
     pub fn of_rules(self) -> Option<gavel_pipeline::session::Mutation> {
         match self {
@@ -177,7 +174,6 @@ impl Mutation {
         }
     }
 
-    /// The mutation of that name.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|mutation| mutation.name() == name)

@@ -1,11 +1,10 @@
-//! An in-memory transport: what lies between the clients' sockets and the node's two halves.
+//! An in-memory TCP-like transport between clients and one node.
 //!
 //! Inputs -> outputs: bytes in, the same bytes out, in pieces of any size.
-//! Invariants: within one connection bytes keep their order; a crash of either end, or a cut, may
-//! lose any suffix of what was under way. A new process names its connections as every process
-//! does, from generation 1, so names come again.
+//! Invariants: a connection keeps its bytes in order; a crash or a cut may lose any suffix of those
+//! in flight. Each node process numbers its connections from generation 1, so ids recur.
 //! Limits: [`NetLimits`].
-//! Not here: time, the driver decides when bytes move; the node's ports (ports.rs).
+//! Not here: time, since the scheduler decides when bytes move; the node's ports (ports.rs).
 
 use gavel_contract::{IngressEvent, Received, Sent};
 use gavel_types::ConnId;
@@ -30,7 +29,7 @@ struct Pipe {
 }
 
 impl Pipe {
-    /// The connection broke: of what was under way any suffix is lost.
+    /// Ends the pipe, and loses a random suffix of the bytes in flight.
     fn lose(&mut self, random: &mut Random) {
         let keep = random.index(self.bytes.len() + 1);
         self.bytes.truncate(keep);
@@ -49,13 +48,13 @@ impl Pipe {
 struct Connection {
     to_node: Pipe,
     to_client: Pipe,
-    /// Of the client's end.
+    /// Identifies the client's socket.
     serial: u64,
-    /// Of the node's end, in the present process.
+    /// Identifies the connection within the node's current process.
     generation: u32,
     /// The client's end is closed or cut: the node's bytes go nowhere.
     is_cut: bool,
-    /// The node has let go of it, or the process that held it is dead.
+    /// True if the node has released the connection, or its process is dead.
     is_free: bool,
 }
 
@@ -90,7 +89,7 @@ impl State {
         (connection.serial == socket.serial).then_some(connection)
     }
 
-    /// The connection, if the slot has not gone to another since.
+    /// The connection, unless it was released or its slot reused.
     fn of_node(&mut self, conn: ConnId) -> Option<&mut Connection> {
         let connection = &mut self.connections[slot(conn)];
         let same = u64::from(connection.generation) == conn.0 >> 32;
@@ -221,7 +220,7 @@ impl Net {
         }
     }
 
-    /// Bytes that a client has not read, and whether it can learn something by reading.
+    /// True if the client has unread bytes, or its connection has ended.
     #[must_use]
     pub fn has_news(&self, socket: Socket) -> bool {
         let mut state = self.0.borrow_mut();
@@ -236,7 +235,7 @@ impl Net {
         self.0.borrow_mut().events.pop_front()
     }
 
-    /// The node reads.
+    /// Reads bytes for the node.
     pub fn recv(&self, conn: ConnId, into: &mut [u8]) -> Received {
         let state = &mut *self.0.borrow_mut();
         let share = state.random.word();
@@ -246,16 +245,16 @@ impl Net {
         if most == 0 {
             return if pipe.is_finished { Received::Closed } else { Received::Empty };
         }
-        // Mostly all there is, else any piece of it.
+        // Three reads in four return all available bytes.
         let taken = if share.is_multiple_of(4) { 1 + (share >> 2) as usize % most } else { most };
         pipe.take(&mut into[..taken]);
         Received::Bytes(taken)
     }
 
-    /// The node lets go of a connection.
+    /// Releases the node's end of a connection.
     ///
     /// # Panics
-    /// If it did so before.
+    /// If it was already released.
     pub fn release(&self, conn: ConnId) {
         let state = &mut *self.0.borrow_mut();
         let connection = state.of_node(conn).expect("a connection is released once");
@@ -264,10 +263,10 @@ impl Net {
         connection.to_client.is_finished = true;
     }
 
-    /// The node writes.
+    /// Writes bytes for the node.
     ///
     /// # Panics
-    /// If the node has let go of the connection.
+    /// If the node has released the connection.
     pub fn send(&self, conn: ConnId, bytes: &[u8]) -> Sent {
         let state = &mut *self.0.borrow_mut();
         let limit = state.limits.socket_bytes;
@@ -285,7 +284,7 @@ impl Net {
         Sent::Bytes(taken)
     }
 
-    /// The node says that no more bytes will follow.
+    /// Shuts down the node's sending direction.
     pub fn finish(&self, conn: ConnId) {
         if let Some(connection) = self.0.borrow_mut().of_node(conn) {
             connection.to_client.is_finished = true;

@@ -20,10 +20,10 @@ use gavel_pipeline::snapshot::Plain;
 use gavel_pipeline::{Assembly, Handles, PortTypes, Ports, ShadowNews, StartMode, assemble};
 use gavel_types::Index;
 
-/// Agents of a node.
+/// The number of agents in a node.
 pub const AGENTS: usize = 6;
 
-/// The shadow's place among them.
+/// The shadow's index among the agents.
 pub const SHADOW: usize = 5;
 
 struct NodePorts;
@@ -50,36 +50,29 @@ impl Clock for StartClock {
 pub struct Node {
     assembly: Assembly<SimBook, NodePorts>,
     crash: CrashPoint,
-    /// The newest snapshot that the checkers know to be announced, and the segment below which the
-    /// log is given up.
+    /// The last snapshot and the last floor of the log that were checked.
     announced: Index,
     floor: SegmentNo,
 }
 
 /// What a process is started with.
 pub struct Start<'a> {
-    /// The node's limits.
     pub plan: &'a Plan,
     pub disk: &'a MemoryDisk,
-    /// Its network.
     pub net: &'a Net,
-    /// Its number.
     pub incarnation: u64,
-    /// When it starts.
     pub now: Now,
     pub checkers: &'a Shared,
-    /// Which call of storage fails.
     pub countdown: &'a Countdown,
-    /// What errs.
     pub mutation: Option<Mutation>,
 }
 
 impl Node {
-    /// Starts a process: recovers the log, and compares what came of it with the oracle. None if
-    /// it refuses to serve because a call of storage failed meanwhile.
+    /// Starts a process, and compares its recovered state with the oracle's. Returns None if an
+    /// injected storage failure made it refuse to start.
     ///
     /// # Errors
-    /// [`Violation`] if recovery refuses what it must not, or the state is not what the log says.
+    /// If recovery refuses for another reason, or the state differs from the log's.
     pub fn start(
         start: &Start<'_>,
         oracle: &mut Oracle,
@@ -224,7 +217,7 @@ impl Node {
         }
         let (newest, floor) = (handles.snapshot.read().index, handles.floor.read().0);
         if newest > self.announced {
-            // What was there when the process started was looked at then.
+            // The snapshot that this process started from was checked at the start.
             let is_new = handles.restart.snapshot != Some(newest);
             self.announced = newest;
             oracle.follow(disk, sure, &mut checkers.sights)?;
@@ -258,14 +251,14 @@ impl Node {
         Ok(())
     }
 
-    /// True if the shadow has come as far as the log, or has stopped.
+    /// True if the shadow has applied all durable records, or has stopped.
     #[must_use]
     pub fn shadow_is_at_rest(&self) -> bool {
         let Assembly { shadow, handles, .. } = &self.assembly;
         shadow.is_stopped() || handles.shadowed.read().index == handles.durable.read().index
     }
 
-    /// How far the shadow has come.
+    /// The last record that the shadow has applied.
     #[must_use]
     pub fn shadow_stands_at(&self) -> Index {
         self.assembly.handles.shadowed.read().index
@@ -276,7 +269,6 @@ impl Node {
         self.assembly.handles.snapshot_asked.add(1);
     }
 
-    /// Its fate.
     #[must_use]
     pub fn crash(&self) -> &CrashPoint {
         &self.crash
@@ -294,13 +286,13 @@ impl Node {
         self.assembly.journal.counts().stops
     }
 
-    /// Tells it to stop.
+    /// Requests an orderly shutdown.
     pub fn stop(&mut self) {
         self.assembly.handles.stop.set(true);
     }
 
-    /// Checks the book against itself, and against the oracle, once all that was stamped is applied
-    /// and on the disk.
+    /// Checks the book's invariants and compares the state with the oracle's. Call it once every
+    /// record is applied and durable.
     ///
     /// # Errors
     /// [`Violation`].

@@ -1,8 +1,9 @@
-//! The node's ports: the simulated disk and network, watched, and deaf once the process is dead.
+//! A node's ports on the simulated disk and network. They feed the checkers, carry planted bugs,
+//! and have no effect once the process is dead.
 //!
-//! Inputs -> outputs: what the port traits say; every call counts towards a crash.
+//! Inputs -> outputs: as the port traits say; every call counts towards a crash.
 //! Invariants: the checkers see a byte before any client can.
-//! Not here: what disk and network do (gavel-journal's memory, net.rs).
+//! Not here: the simulated disk (gavel-journal's `memory`) and network (net.rs).
 
 use crate::check::Shared;
 use crate::countdown::Countdown;
@@ -22,12 +23,9 @@ use gavel_types::ConnId;
 /// What all ports of one process share.
 #[derive(Clone)]
 pub struct Rim {
-    /// Its fate.
     pub crash: CrashPoint,
-    /// Which call of storage fails.
     pub countdown: Countdown,
     pub checkers: Shared,
-    /// What errs.
     pub mutation: Option<Mutation>,
 }
 
@@ -37,12 +35,11 @@ pub struct SimStore {
     disk: MemoryDisk,
     rim: Rim,
     completed: u64,
-    /// What could not even begin.
+    /// The completion of a call that failed before it reached the disk.
     refused: Option<LogDone>,
 }
 
 impl SimStore {
-    /// A store of one process over a disk.
     #[must_use]
     pub fn new(disk: &MemoryDisk, buffers: usize, buffer_bytes: usize, rim: Rim) -> Self {
         disk.set_lying(rim.mutation == Some(Mutation::LyingDisk));
@@ -120,7 +117,7 @@ impl LogStore for SimStore {
     }
 }
 
-/// Files beside the log.
+/// The store of snapshots and stored reports.
 pub struct SimFiles {
     inner: MemoryFiles,
     disk: MemoryDisk,
@@ -128,13 +125,12 @@ pub struct SimFiles {
 }
 
 impl SimFiles {
-    /// Of one process over a disk.
     #[must_use]
     pub fn new(disk: &MemoryDisk, rim: Rim) -> Self {
         Self { inner: disk.files(), disk: disk.clone(), rim }
     }
 
-    /// A call that may be the process's last, or fail.
+    /// Counts a call. Returns an error if the process is dead, and arms an injected failure.
     fn call(&self, what: &'static str) -> Result<(), StoreFault> {
         if !self.rim.crash.call() {
             let facts = format!("{what}: the process is dead");
@@ -198,14 +194,13 @@ impl FileStore for SimFiles {
     }
 }
 
-/// The node's reading half.
+/// The port on which the node reads from clients.
 pub struct SimIngress {
     net: Net,
     rim: Rim,
 }
 
 impl SimIngress {
-    /// Of one process.
     #[must_use]
     pub fn new(net: &Net, rim: Rim) -> Self {
         Self { net: net.clone(), rim }
@@ -228,7 +223,7 @@ impl Ingress for SimIngress {
     }
 }
 
-/// The node's writing half.
+/// The port on which the node writes to clients.
 pub struct SimEgress {
     net: Net,
     rim: Rim,
@@ -236,14 +231,13 @@ pub struct SimEgress {
 }
 
 impl SimEgress {
-    /// Of one process.
     #[must_use]
     pub fn new(net: &Net, rim: Rim) -> Self {
         Self { net: net.clone(), rim, calls: 0 }
     }
 }
 
-/// Of so many calls a planted bug of a port spoils one.
+/// A bug planted in a port affects one call in this many.
 const SPOILED_ONE_IN: u64 = 97;
 
 impl Egress for SimEgress {
@@ -277,7 +271,7 @@ impl Egress for SimEgress {
 pub struct SimReader {
     inner: MemoryReader,
     countdown: Countdown,
-    /// What its reads are for.
+    /// The description of its reads, for the countdown.
     reading: &'static str,
     /// Bytes that a planted bug shows instead of those on the disk.
     instead: Option<(SegmentNo, u64, Vec<u8>)>,
@@ -291,7 +285,7 @@ impl SimReader {
         Self { inner, countdown, reading: "following the log", instead: None }
     }
 
-    /// For a start.
+    /// A reader for recovery.
     #[must_use]
     pub fn new(disk: &MemoryDisk, rim: &Rim) -> Self {
         let mut inner = disk.reader();
@@ -336,7 +330,7 @@ impl LogReader for SimReader {
     }
 }
 
-/// The block with the highest number: its place and its bytes.
+/// Returns the segment, offset and bytes of the block with the highest number.
 fn last_block(reader: &mut MemoryReader) -> Option<(SegmentNo, u64, Vec<u8>)> {
     let mut last = None;
     for info in reader.segments().ok()? {

@@ -1,8 +1,8 @@
-//! Profiles: what kind of weather a world has, and its limits.
+//! The profiles of a single node: load, faults and limits.
 //!
-//! Inputs -> outputs: a name -> a [`Profile`]; a profile and a seed -> the Plan of the node.
-//! Invariants: every fault of every profile is legal: the node must come through.
-//! Not here: when what happens (world.rs).
+//! Inputs -> outputs: a name -> a [`Profile`]; a profile and a seed -> the node's `Plan`.
+//! Invariants: every fault is within the fault model, so every violation is a bug.
+//! Not here: scheduling (world.rs).
 
 use crate::faults::Fault;
 use crate::habits::Habits;
@@ -13,47 +13,45 @@ use gavel_contract::{
 use gavel_types::Random;
 use gavel_types::{Price, Qty, StpInstruction, SymbolId};
 
-/// Instruments of a world.
+/// The number of symbols.
 pub const SYMBOLS: u32 = 3;
 
-/// Bytes of a chunk of the windows.
+/// The chunk size of the retransmission windows.
 const CHUNK_BYTES: usize = 8 << 10;
 
-/// A kind of world.
+/// The load and faults of a single node's run.
 #[derive(Clone, Copy, Debug)]
 pub struct Profile {
-    /// Its name on the command line.
+    /// The name for `--profile`.
     pub name: &'static str,
-    /// What it is for.
+    /// The description that `--list` prints.
     pub about: &'static str,
     /// Clients, one session each.
     pub clients: usize,
-    /// Messages that are submitted at least.
+    /// The least number of submitted messages.
     pub commands: u64,
-    /// Virtual time that passes at least (s).
+    /// The least virtual duration.
     pub seconds: u64,
-    /// A fault happens once in so many steps, on average.
+    /// The mean number of steps between two faults.
     pub fault_one_in_steps: u64,
-    /// How often each fault is the one.
+    /// The faults, with their relative weights.
     pub faults: &'static [(Fault, u32)],
     /// Longest period without submissions (ns).
     pub quiet_ns: u64,
     /// Longest jump of time while all actors are idle (ns).
     pub jump_ns: u64,
-    /// How its clients live.
     pub habits: Habits,
     /// Rings, sockets and windows are as small as they may be.
     pub is_tight: bool,
-    /// Reports may be lost, if the client is told: little is stored of them, and calls to files
-    /// fail.
+    /// True if reports may be declared lost: the report store is small, and file calls may fail.
     pub is_lossy: bool,
 }
 
-/// In worlds of a minute.
+/// The quiet period and time jump of a one-minute run.
 const QUIET_NS: u64 = 1_500_000_000;
 const JUMP_NS: u64 = 20_000_000;
 
-/// In worlds of a minute.
+/// The clients' habits in a one-minute run.
 const LIVELY: Habits = Habits {
     leaves_one_in: 300,
     away_ns: 1_000_000_000,
@@ -93,7 +91,7 @@ const FILE_FAULTS_TOO: &[(Fault, u32)] = &[
     (Fault::FileCallFails, 6),
 ];
 
-/// All profiles; the first is the one that runs unless another is named.
+/// All profiles; the first is the default.
 pub const PROFILES: &[Profile] = &[
     Profile {
         name: "storm",
@@ -227,13 +225,12 @@ pub const PROFILES: &[Profile] = &[
 ];
 
 impl Profile {
-    /// The profile of that name.
     #[must_use]
     pub fn named(name: &str) -> Option<&'static Self> {
         PROFILES.iter().find(|profile| profile.name == name)
     }
 
-    /// Most sessions at one time. One that is finished, or left with live orders, is kept for long.
+    /// The session limit. Finished sessions and those with live orders keep their slots for long.
     fn sessions_max(&self) -> u32 {
         match (self.is_tight, self.habits.is_forgotten) {
             (_, true) => 256,
@@ -242,12 +239,12 @@ impl Profile {
         }
     }
 
-    /// So short that a snapshot is seldom due.
+    /// True if a run is so short that it needs a shorter snapshot interval.
     fn is_short(&self) -> bool {
         self.commands < 1_000
     }
 
-    /// The node's limits in a world of this profile.
+    /// Draws the node's limits.
     #[must_use]
     pub fn plan(&self, random: &mut Random) -> Plan {
         let mut depth = |least: u64, doublings: u64| {
@@ -317,7 +314,7 @@ impl Profile {
         }
     }
 
-    /// Bytes that a socket holds.
+    /// Draws the size of a socket's buffer.
     #[must_use]
     pub fn socket_bytes(&self, random: &mut Random) -> usize {
         if self.is_tight { 2 << 10 } else { 4_096 << random.below(5) }

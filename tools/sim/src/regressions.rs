@@ -1,21 +1,21 @@
-//! Seeds that once found something, which are played again for ever.
+//! The seeds that once found a bug, which every test run replays.
 //!
-//! Inputs -> outputs: `testdata/regressions.txt` -> kinds of worlds and seeds.
-//! Invariants: a line that is not understood is a fault, not passed over.
-//! Limits: a seed names a world only as long as the simulator draws the same numbers: what a line
-//! found is kept by the test of its fix, and the line keeps the seed.
+//! Inputs -> outputs: `testdata/regressions.txt` -> profiles and seeds.
+//! Invariants: a malformed line is an error.
+//! Limits: a seed reproduces its run only while the simulator draws the same numbers, so each fix
+//! also has a test of its own.
 
 use crate::cli::Kind;
 
-/// Where they stand, in the checkout.
+/// The file's path in the repository.
 pub const FILE: &str = "tools/sim/testdata/regressions.txt";
 
 const TEXT: &str = include_str!("../testdata/regressions.txt");
 
-/// All of them.
+/// The profile and seed of every line.
 ///
 /// # Errors
-/// The line that is not understood.
+/// The first malformed line.
 pub fn all() -> Result<Vec<(Kind, u64)>, String> {
     read(TEXT)
 }
@@ -26,14 +26,14 @@ fn read(text: &str) -> Result<Vec<(Kind, u64)>, String> {
         let mut words = line.split_whitespace();
         let kind = words.next().and_then(Kind::named)?;
         let seed = words.next()?.parse().ok()?;
-        // Since when, and why.
+        // The commit and the reason must be present.
         words.nth(1).map(|_| (kind, seed))
     };
     let wrong = |line| format!("{FILE}: not `profile seed since why`: {line}");
     text.lines().filter(is_entry).map(|line| entry(line).ok_or_else(|| wrong(line))).collect()
 }
 
-/// A line of the file: why it is there fits on it.
+/// Formats a line of the file, with the reason cut to 100 characters.
 #[must_use]
 pub fn line(kind: &str, seed: u64, since: &str, why: &str) -> String {
     let why: String = why.split_whitespace().collect::<Vec<_>>().join(" ");

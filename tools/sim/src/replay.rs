@@ -1,7 +1,7 @@
-//! What one client's messages alone say that the book must be.
+//! Computes the expected book from a single client's requests, without the log.
 //!
-//! Inputs -> outputs: messages that were answered, in the order of their numbers -> a book digest.
-//! Not here: the log, sessions, several clients (their order is the log's).
+//! Inputs -> outputs: the applied requests, by sequence number -> a book digest.
+//! Not here: several clients, whose order only the log knows.
 
 use crate::check::{Once, uuid};
 use gavel_book::reference::ReferenceBook;
@@ -19,7 +19,7 @@ impl Outbox for Nowhere {
     fn push(&mut self, _report: Report) {}
 }
 
-/// The digest of the book that the first client's messages make.
+/// The digest of the reference book after the first client's requests.
 #[must_use]
 pub(crate) fn book_digest(plan: &Plan, once: &Once) -> u64 {
     let mut book = ReferenceBook::new(&plan.book);

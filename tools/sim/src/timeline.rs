@@ -1,4 +1,4 @@
-//! What happened, twice: as a hash of everything, and as the last events for a person.
+//! Records a run's events: a hash of all of them, and the last ones for a failure report.
 //!
 //! Inputs -> outputs: events in; a hash and lines out.
 //! Invariants: equal runs have equal hashes; one different event makes them differ.
@@ -9,7 +9,7 @@ use std::collections::VecDeque;
 use std::fmt::Write;
 use xxhash_rust::xxh3::Xxh3Default;
 
-/// Events that are kept for a person, of either sort.
+/// How many major events, and how many other events, a failure report shows.
 pub const EVENTS_KEPT: usize = 80;
 
 /// The events of a run.
@@ -17,7 +17,8 @@ pub const EVENTS_KEPT: usize = 80;
 pub struct Timeline {
     hash: Xxh3Default,
     last: VecDeque<(u64, Nanos, Happened)>,
-    /// Faults, starts and lives: rarer than the others, and what a story turns on.
+    /// The last major events (faults, starts, connections), kept apart so that others do not evict
+    /// them.
     turns: VecDeque<(u64, Nanos, Happened)>,
     step: u64,
     time: Nanos,
@@ -30,62 +31,51 @@ pub enum Happened {
     Worked { agent: &'static str, work: u64 },
     /// The journal gave a block to the disk.
     BlockIssued {
-        /// Its number.
         block_seq: u64,
-        /// Its last record.
         last: u64,
     },
-    /// The log is durable to here, says the disk.
+    /// The disk holds the log durably up to this record.
     Durable {
-        /// Its last record.
         index: u64,
     },
     /// Bytes left the node.
     Sent { conn: u64, bytes: u64 },
     /// A report reached a client.
     Received {
-        /// The session.
         client: usize,
         number: u64,
-        /// Of its frame.
+        /// The hash of the report's frame.
         hash: u64,
     },
     /// A client handed a message to its session.
     Submitted {
-        /// The session.
         client: usize,
-        /// Its number.
         seq: u64,
-        /// What it asks for.
         asked: crate::check::Asked,
     },
-    /// A client's connection, or life, began or ended.
+    /// A client connected, disconnected or restarted.
     Client {
-        /// The session.
         client: usize,
         what: String,
     },
-    /// A snapshot was announced.
+    /// The snapshot of this record was announced.
     Snapshot {
-        /// Of the state after this record.
         index: u64,
     },
-    /// The log's head was given up.
+    /// The segments below this one may be recycled.
     GivenUp {
-        /// The segments below.
         below: u64,
     },
-    /// The shadow has something to say.
+    /// The shadow reported an event.
     Shadow { what: String },
     /// An injected fault.
     Fault { what: String },
     /// A process started and recovered.
     Started {
-        /// Its number.
         incarnation: u64,
         /// The log's last record.
         last: u64,
-        /// What recovery cut.
+        /// A description of the torn tail that recovery removed, if any.
         cut: String,
     },
 }
@@ -156,7 +146,7 @@ impl std::fmt::Display for Happened {
 }
 
 impl Timeline {
-    /// Where the run stands: what is noted next happened there.
+    /// Sets the step and time of the events that follow.
     pub fn at(&mut self, step: u64, time: Nanos) {
         (self.step, self.time) = (step, time);
     }
@@ -173,25 +163,25 @@ impl Timeline {
         kept.push_back((self.step, self.time, happened));
     }
 
-    /// Of all events.
+    /// The hash of all events.
     #[must_use]
     pub fn hash(&self) -> u64 {
         self.hash.digest()
     }
 
-    /// The step that is under way.
+    /// The current step.
     #[must_use]
     pub fn step(&self) -> u64 {
         self.step
     }
 
-    /// The time that it is.
+    /// The current virtual time.
     #[must_use]
     pub fn now(&self) -> Nanos {
         self.time
     }
 
-    /// The last turns of fate and the last of all other events, oldest first, one a line.
+    /// The kept events, oldest first, one per line.
     #[must_use]
     pub fn lines(&self) -> String {
         let mut all: Vec<&(u64, Nanos, Happened)> = self.turns.iter().chain(&self.last).collect();

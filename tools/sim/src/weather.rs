@@ -1,9 +1,9 @@
-//! What the weather brings.
+//! Injects the faults of a single node.
 //!
-//! Inputs -> outputs: a draw -> a fault, done to the world and counted.
-//! Invariants: every fault ends, or is repaired by what comes after it.
-//! Limits: the times below (ns).
-//! Not here: how often, and which (profile.rs).
+//! Inputs -> outputs: random numbers -> a fault, applied to the world and recorded.
+//! Invariants: every fault ends, or a later restart repairs it.
+//! Limits: the longest durations below.
+//! Not here: the rates and weights of faults (profile.rs).
 
 use crate::faults::Fault;
 use crate::timeline::Happened;
@@ -24,12 +24,12 @@ const FAILING_CALLS: u64 = 40;
 const CRASH_CALLS: u64 = 24;
 
 impl World {
-    /// One fault, of those that the profile has.
+    /// Draws and injects one of the profile's faults.
     pub(crate) fn weather(&mut self) {
         let (number, random) = self.forecast.next_fault();
-        // A fault that is left out leaves the world's own stream as it is.
+        // Use the fault's own stream, so that leaving it out does not change the world's.
         let usual = std::mem::replace(&mut self.random, random);
-        // Most come close upon each other, so that they overlap; the mean is the profile's.
+        // Most gaps are short, so that faults overlap. The mean is the profile's.
         let (steps, most) = (self.steps(), 4 * self.profile.fault_one_in_steps);
         self.weather_at = steps + 1 + (self.random.below(most) >> self.random.below(4));
         let weights = self.profile.faults.iter().map(|(_, weight)| *weight).collect::<Vec<_>>();
@@ -43,7 +43,7 @@ impl World {
         self.random = usual;
     }
 
-    /// A time within a bound. Mostly far below it: short faults overlap with more.
+    /// Draws a future time within the bound, usually far below it.
     fn soon(&mut self, bound_ns: u64) -> Nanos {
         let bound = bound_ns >> (2 * self.random.below(4));
         Nanos(self.time.0 + 1 + self.random.below(bound))
@@ -75,7 +75,7 @@ impl World {
             Fault::FullDisk => {
                 self.full_until = self.soon(FULL_DISK_NS);
                 self.disk.set_full(u32::MAX);
-                // Reports that find no room may be lost, if that is legal.
+                // Only a lossy profile may lose stored reports to a full disk.
                 self.disk.set_files_full(self.profile.is_lossy);
             }
             Fault::FileCallFails => {

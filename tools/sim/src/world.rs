@@ -1,14 +1,14 @@
-//! A world: one node, its disk, its network, its clients, and the one seed that drives them.
+//! The scheduler of a single node, its disk, its network and its clients.
 //!
 //! One thread and virtual time. At every step the seed picks an actor: an agent (with changing
 //! weights), the disk, a client, or the fault injector. Time advances a little with each step, and
 //! jumps when all are idle. Busy periods, in which clients submit, alternate with quiet ones, in
 //! which logs are sealed and sessions kept alive.
 //!
-//! Inputs -> outputs: a seed and a profile -> a world that can be stepped, and in the end judged.
+//! Inputs -> outputs: a seed and a profile -> a storm of faults under load, a calm, a verdict.
 //! Invariants: the same seed, profile and mutation give the same events, bit for bit.
 //! Limits: [`STEPS_MAX`], [`CALM_STEPS_MAX`], [`CALM_NS`].
-//! Not here: what must hold (check/), what the weather brings (weather.rs).
+//! Not here: the invariants (shared/check), the faults (fault_schedule.rs).
 
 use crate::check::{CLIENTS_MAX, Oracle, Shared, Snapshots, Verdict, Violation};
 use crate::client::{ClientLimits, SimClient, Turn};
@@ -46,18 +46,18 @@ const ACT_NS: u64 = 3_000_000;
 const BUSY_NS: u64 = 12_000_000;
 /// Time between the end of a process and the next start, at most (ns).
 const DOWN_NS: u64 = 400_000_000;
-/// An operator asks for a snapshot once in so many steps, on average.
+/// The mean number of steps between two requests for a snapshot.
 const ASK_ONE_IN_STEPS: u64 = 60_000;
 /// Steps between two draws of the scheduling weights.
 const FAVOUR_STEPS: u64 = 4_096;
 
-/// A world.
+/// The state of a single node's run.
 pub struct World {
     pub(crate) profile: &'static Profile,
     pub(crate) plan: Plan,
     pub(crate) random: Random,
     pub(crate) time: Nanos,
-    /// What UTC is ahead of virtual time; may be wound back.
+    /// How far UTC is ahead of virtual time; negative if behind.
     pub(crate) skew_ns: i64,
     pub(crate) disk: MemoryDisk,
     pub(crate) net: Net,
@@ -97,7 +97,7 @@ pub struct World {
 pub(crate) const NEVER: Nanos = Nanos(u64::MAX);
 
 impl World {
-    /// A world at its dawn: nothing runs yet.
+    /// Creates the world, with no process started yet.
     #[must_use]
     pub fn new(case: Case, countdown: Countdown, checkers: Shared) -> Self {
         let Case { seed, profile, mutation, less, .. } = case;
@@ -158,7 +158,7 @@ impl World {
         }
     }
 
-    /// Lives through the storm and the calm after it.
+    /// Runs the storm, the calm after it and the final checks.
     ///
     /// # Errors
     /// The first [`Violation`].
@@ -217,7 +217,7 @@ impl World {
         self.less.commands.unwrap_or(u64::MAX)
     }
 
-    /// Virtual time since dawn.
+    /// The virtual time since the start.
     #[must_use]
     pub fn elapsed(&self) -> Nanos {
         self.time
@@ -247,7 +247,8 @@ impl World {
         self.steps
     }
 
-    /// What has its time: the start and end of processes, of stretches and of faults.
+    /// Handles what is due: process starts and stops, busy and quiet periods, faults and their
+    /// ends.
     fn turn_of_the_world(&mut self) -> Verdict {
         if self.node.is_none() && self.time >= self.start_at {
             self.start()?;
@@ -286,7 +287,7 @@ impl World {
 
     fn now(&self) -> Now {
         let utc = DAWN.saturating_add_signed(self.skew_ns) + self.time.0;
-        // Every process has an origin of its own.
+        // Each process's monotone clock has a different origin.
         let mono = self.time.0 + self.incarnation * 1_000_000_000_000;
         Now { mono: Nanos(mono), utc: Nanos(utc) }
     }
@@ -362,14 +363,14 @@ impl World {
         };
         self.node = Node::start(&start, &mut self.oracle, &mut self.snapshots)?;
         if self.node.is_none() {
-            // It is started again, as whatever watches over processes does.
+            // Start it again later, as a service manager would.
             self.crash();
         }
         self.asleep_until = [Nanos(0); AGENTS];
         Ok(())
     }
 
-    /// The process ends, and everything that was not safe may be lost.
+    /// Ends the process. Anything that was not durable may be lost.
     pub(crate) fn crash(&mut self) {
         if let Some(node) = self.node.take() {
             let sights = &mut self.checkers.borrow_mut().sights;
@@ -385,7 +386,7 @@ impl World {
         self.checkers.borrow_mut().timeline.note(Happened::Fault { what });
     }
 
-    /// No faults from here on.
+    /// Ends all faults.
     fn clear_up(&mut self) {
         self.disk.set_stalled(false);
         self.disk.set_full(0);
@@ -434,9 +435,8 @@ impl World {
     }
 }
 
-/// The end of a world.
 impl World {
-    /// What must hold in the end, of the living node and of what a last crash leaves.
+    /// Runs the final checks on the running node, then crashes it and checks recovery.
     fn judge(&mut self) -> Verdict {
         self.oracle.extend(&self.disk, &mut self.checkers.borrow_mut().sights)?;
         let node = self.node.as_ref().expect("a world at rest has a node");

@@ -1,19 +1,17 @@
 //! Checks disconnected sessions. Cancel-on-disconnect fires on a Tick, never early, and cancels
 //! every order. Only a disconnected session without live orders expires.
 //!
-//! A naive twin of the session rules, of what times do alone: it knows connections, types, windows
-//! and live orders from records and reports, and nothing of the machine's deadlines.
+//! A naive model of the session timers. It derives connections, cancel-on-disconnect types, windows
+//! and live orders from records and reports, and never reads the machine's deadlines.
 //!
-//! | record                   | of the session                                                 |
-//! |--------------------------|----------------------------------------------------------------|
-//! | Establish, accepted      | it is back: nothing is due                                     |
-//! | Disconnect               | its type covers it: due after its window                       |
-//! | AdminStart               | connected and type 1 or 3, or due already: its window from now |
-//! | Tick                     | what is due ends, each order with its reason; of others none   |
-//! | Negotiate, another's slot | a Tick found that one away long enough, with nothing live     |
+//! - Accepted Establish: the session's timer stops.
+//! - Disconnect: the timer starts, if the session's type covers the cause.
+//! - AdminStart: the timer restarts, if it ran or the session was connected with type 1 or 3.
+//! - Tick: the orders of sessions that are due are cancelled, and no others.
+//! - Negotiate into a used slot: a Tick must have found the old session expired.
 //!
 //! Inputs -> outputs: records and their reports in log order -> verdicts.
-//! Source: SAFETY 21; the types are B3's.
+//! Source: SAFETY 21; the cancel-on-disconnect types are those of the B3 exchange.
 
 use super::{Verdict, Violation};
 use gavel_types::{
@@ -24,9 +22,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const CHECKER: &str = "absence";
 
-/// A finished session is forgotten when it was away for so long (ns).
+/// A finished session expires after it has been disconnected this long.
 const LINGER_NS: u64 = 60_000_000_000;
-/// A tick may come so late (ns), agents being stopped and clocks stepping.
+/// How late a Tick may be, since agents are paused and clocks step.
 const LATE_NS: u64 = 20_000_000_000;
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -37,27 +35,27 @@ struct Known {
     due: Option<Nanos>,
     away_since: Nanos,
     is_finished: bool,
-    /// A Tick found it away for long enough, with nothing live: it may be forgotten since.
+    /// A Tick found the session disconnected long enough and without live orders, so it may expire.
     may_be_gone: bool,
 }
 
-/// The checker.
+/// The checker of cancel-on-disconnect and session expiry.
 #[derive(Debug, Default)]
 pub struct Absence {
     sessions: BTreeMap<u32, Known>,
     /// Live orders: OrderID -> session.
     live: BTreeMap<u64, u32>,
     idle_expiry_ns: u64,
-    /// Of the record that is being applied.
+    /// The time of the record that is being applied.
     time: Nanos,
     asked: Option<EstablishSession>,
-    /// Whose orders end with it.
+    /// The sessions whose orders the current record must cancel.
     ending: BTreeSet<u32>,
     violation: Option<Violation>,
 }
 
 impl Absence {
-    /// A record is about to be applied.
+    /// Call before a record is applied.
     pub fn on_record(&mut self, record: &LogRecord) {
         self.time = record.stamp.time;
         self.asked = None;
@@ -103,7 +101,7 @@ impl Absence {
         }
     }
 
-    /// A report of that record.
+    /// Call for each report of the current record.
     pub fn on_report(&mut self, report: &Report) {
         let slot = report.session;
         match report.parse() {
@@ -167,7 +165,7 @@ impl Absence {
         self.live.values().any(|owner| *owner == slot)
     }
 
-    /// The record is applied.
+    /// Call after a record is applied.
     pub fn on_applied(&mut self, record: &LogRecord) -> Verdict {
         if matches!(record.command.parse(), Ok(Body::Tick)) {
             self.forget();
@@ -215,7 +213,7 @@ mod tests {
         Stamp { index: Index(1), term: Term(1), time: Nanos(at) }
     }
 
-    /// A record at a time, and its reports.
+    /// Applies a record with this time and these reports.
     fn apply(absence: &mut Absence, at: u64, command: Command, reports: &[Report]) -> Verdict {
         let record = LogRecord { stamp: stamp(at), command };
         absence.on_record(&record);

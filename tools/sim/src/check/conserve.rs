@@ -13,17 +13,17 @@ use super::{Verdict, Violation};
 use gavel_types::{ExecTrade, OrderState, Report, ReportBody};
 use std::collections::BTreeMap;
 
-/// The checker.
+/// The checker of quantities.
 #[derive(Debug, Default)]
 pub struct Conserve {
-    /// By OrderID: what has filled.
+    /// The filled quantity of each live order, by OrderID.
     cum: BTreeMap<u64, u64>,
     /// The aggressor's side of a match whose other side must follow.
     half: Option<ExecTrade>,
 }
 
 impl Conserve {
-    /// The next report.
+    /// Checks the next report in log order.
     pub fn on_report(&mut self, report: &Report) -> Verdict {
         let Ok(body) = report.parse() else {
             return fail("a report has no meaning", report);

@@ -1,10 +1,11 @@
-//! Every report reaches the client's application once and in order, or is named to it as lost.
+//! Checks that every report reaches the client's application once and in order, or is declared
+//! lost.
 //!
-//! Judged where the application stands, behind the SDK, and by numbers alone: a life of a client
-//! begins behind its checkpoint, or with report 1; from there every number is delivered or named
-//! lost, each once, none left out, to the last that the log gives.
+//! Only report numbers are checked, as the SDK delivers them. A client process starts after its
+//! checkpoint, or at report 1. From there each number up to the log's last must be delivered or
+//! declared lost exactly once.
 //!
-//! Inputs -> outputs: lives, deliveries and losses -> verdicts.
+//! Inputs -> outputs: client restarts, deliveries and losses -> verdicts.
 //! Not here: what a report says (ledger.rs), which message it answers (once.rs).
 //! Source: docs/sessions.md.
 
@@ -12,24 +13,23 @@ use super::{Verdict, Violation};
 
 const CHECKER: &str = "delivery";
 
-/// The checker, of one session.
+/// The delivery checker of one session.
 #[derive(Clone, Copy, Debug)]
 pub struct Delivery {
     next: u64,
     delivered: u64,
     lost: u64,
-    /// Reports may be lost at all.
+    /// True if the profile allows reports to be lost.
     may_lose: bool,
 }
 
 impl Delivery {
-    /// Of a client that has not been there.
     #[must_use]
     pub fn new(may_lose: bool) -> Self {
         Self { next: 1, delivered: 0, lost: 0, may_lose }
     }
 
-    /// A life begins, whose memory reaches to this number.
+    /// The client restarts from a checkpoint at report `last`.
     pub fn on_life(&mut self, last: u64) {
         self.next = last + 1;
     }
@@ -45,7 +45,7 @@ impl Delivery {
         Ok(())
     }
 
-    /// Reports were named as lost: from the first up to the second (not included).
+    /// The SDK declared the reports `from..until` lost.
     pub fn on_lost(&mut self, from: u64, until: u64) -> Verdict {
         if !self.may_lose {
             return fail(format!("reports {from} to before {until} are lost for good"));
@@ -61,7 +61,7 @@ impl Delivery {
         Ok(())
     }
 
-    /// In the end: the log gives so many.
+    /// Final check: the client has reached the last of the log's `reports`.
     pub fn finish(&self, reports: u64) -> Verdict {
         if self.next != reports + 1 {
             let at = self.next - 1;

@@ -1,11 +1,11 @@
-//! Nothing that a record led to leaves before the record is surely on the disk.
+//! Checks that no report is sent before its record is durable.
 //!
-//! The disk is asked, not the watermark: a block counts once its write has completed, every block
-//! before it counts, and its bytes are found among those that survive a crash at that moment.
+//! The checker reads the disk, not the node's watermark. A block is durable once it and all earlier
+//! blocks have completed, and their bytes would survive a crash.
 //!
 //! Inputs -> outputs: blocks and completions as the store saw them, bytes as the transport took
 //! them -> a verdict on every frame.
-//! Invariants: `sure` is a lower bound of what survives.
+//! Invariants: every record up to `sure` survives a crash.
 //! Source: ARCHITECTURE.md, invariant 2; SAFETY 1.
 
 use super::{Verdict, Violation};
@@ -27,15 +27,15 @@ struct Block {
     is_written: bool,
 }
 
-/// The checker.
+/// The durability checker.
 #[derive(Debug, Default)]
 pub struct Durable {
     sure: Index,
-    /// Blocks in the order of submission that are not sure yet.
+    /// Submitted blocks that are not durable yet, oldest first.
     blocks: VecDeque<Block>,
-    /// By connection: what the transport took of a frame that is not whole.
+    /// By connection: the bytes sent so far of an incomplete frame.
     partial: BTreeMap<u64, Vec<u8>>,
-    /// The highest record that a frame has named.
+    /// The highest record index in any report that was sent.
     told: Index,
 }
 
@@ -47,7 +47,7 @@ impl Durable {
         self.partial.clear();
     }
 
-    /// A block is on its way. Returns its number and its last record, if it is a block.
+    /// Notes a submitted write. Returns its block number and last record, if it holds a block.
     pub fn on_submit(&mut self, write: LogWrite, bytes: &[u8]) -> Option<(u64, Index)> {
         let Probe::Header(fields) = probe(bytes) else { return None };
         let last = fields.last_index();
@@ -55,7 +55,7 @@ impl Durable {
         Some((fields.name.block_seq, last))
     }
 
-    /// A write completed. Returns how far the log surely survives.
+    /// Notes a completed write. Returns the last durable record.
     pub fn on_written(&mut self, write: &LogWrite, disk: &MemoryDisk) -> Index {
         if let Some(block) = self.blocks.iter_mut().find(|block| block.write == *write) {
             block.is_written = true;
@@ -70,19 +70,20 @@ impl Durable {
         self.sure
     }
 
-    /// How far the log surely survives.
+    /// The last record that is certain to survive a crash.
     #[must_use]
     pub fn sure(&self) -> Index {
         self.sure
     }
 
-    /// The highest record that a client was told of.
+    /// The highest record index in any report that was sent.
     #[must_use]
     pub fn told(&self) -> Index {
         self.told
     }
 
-    /// The transport took `taken` of `bytes`: looks at every frame that began in them.
+    /// Checks every frame that begins in the first `taken` of `bytes`, which the transport
+    /// accepted.
     pub fn on_send(&mut self, conn: ConnId, bytes: &[u8], taken: usize) -> Verdict {
         let partial = self.partial.entry(conn.0).or_default();
         let before = partial.len();

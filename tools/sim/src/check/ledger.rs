@@ -1,11 +1,11 @@
-//! What a client was told stays so: same number, same bytes, through every crash.
+//! Checks that a report never changes: the same number has the same bytes, across all crashes.
 //!
-//! Every sequenced frame that a client's socket gives is written down, less what is stamped when it
-//! is sent (envelope, PossResend). A number that comes again must come with the same bytes; and
-//! whatever was written down must be what the log that survives a crash gives again.
+//! The ledger keeps a hash of every sequenced frame that a client receives, without the fields that
+//! are set at send time (envelope, PossResend). A resent report must have the same hash, and so
+//! must the report that the surviving log produces.
 //!
 //! Inputs -> outputs: frames -> verdicts; the session's reports in order, to [`Once`].
-//! Not here: what the log gives (oracle.rs).
+//! Not here: the reports that the log produces (oracle.rs).
 //! Source: SAFETY 8 and 20; reports are a function of the log.
 
 use super::once::{Says, answer_of};
@@ -20,7 +20,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 const CHECKER: &str = "ledger";
 
-/// The envelope that stands for all.
+/// The envelope that replaces each frame's own before hashing.
 pub(super) const ENVELOPE: Envelope =
     Envelope { sender_term: Term(0), commit: Index(0), rule: AckRule::Local };
 
@@ -32,20 +32,20 @@ struct SeenReport {
     says: Says,
 }
 
-/// What one session was told.
+/// The reports that one session received.
 #[derive(Debug, Default)]
 pub struct SessionLedger {
-    /// By number, from 1.
+    /// Indexed by report number minus 1.
     told: Vec<Option<SeenReport>>,
-    /// Reports that were walked without a gap.
+    /// The count of reports received without a gap.
     walked: usize,
     /// Numbers that the oracle has not confirmed.
     unconfirmed: Vec<u64>,
-    /// Answers.
+    /// Matches these reports with the session's requests.
     pub once: Once,
 }
 
-/// The checker.
+/// The reports that all sessions received.
 #[derive(Debug, Default)]
 pub struct Ledger {
     sessions: Vec<SessionLedger>,
@@ -64,7 +64,7 @@ impl Ledger {
         &mut self.sessions[client]
     }
 
-    /// A whole frame reached a client.
+    /// Records a complete frame that a client received.
     pub fn on_frame(
         &mut self,
         client: usize,
@@ -100,7 +100,7 @@ impl Ledger {
         self.session(client).write(client, number, told)
     }
 
-    /// Compares what was told with what the log gives.
+    /// Compares the received reports with those that the log produces.
     pub fn confirm(&mut self, oracle: &Oracle) -> Verdict {
         for (client, ledger) in self.sessions.iter_mut().enumerate() {
             for number in core::mem::take(&mut ledger.unconfirmed) {
@@ -152,14 +152,14 @@ impl SessionLedger {
         Ok(())
     }
 
-    /// Reports up to `until` (not included) are lost to the client, and it was told so.
+    /// The SDK declared the reports before number `until` lost.
     pub fn skip(&mut self, until: u64) {
         self.walked = self.walked.max(until as usize - 1);
         self.once.on_loss();
     }
 
-    /// A connection has ended. Reports that came behind a gap were never delivered, and can be
-    /// rolled back without a word.
+    /// Call when a connection ends. Reports after a gap were never delivered to the application, so
+    /// they may be rolled back without notice.
     pub fn forget_undelivered(&mut self) {
         self.roll_back(self.walked as u64);
         self.told.truncate(self.walked);
@@ -170,14 +170,14 @@ impl SessionLedger {
         self.unconfirmed.retain(|number| *number <= surviving);
     }
 
-    /// Reports that were received without a gap.
+    /// The count of reports received without a gap.
     #[must_use]
     pub fn walked(&self) -> u64 {
         self.walked as u64
     }
 }
 
-/// What a report says of its order's copies.
+/// The observation's name for the acknowledgement rule that a report met.
 fn met(rule: AckRule) -> &'static str {
     match rule {
         AckRule::Local => "met local",

@@ -1,21 +1,21 @@
-//! The checkers: what must hold of a world, each rule in a file of its own.
+//! The checkers of matching nodes and their clients, one invariant per file.
 //!
 //! | file | rule |
 //! |---|---|
-//! | durable | nothing that a record led to leaves before the record is surely on the disk |
-//! | ledger | what a client was told stays so: same number, same bytes, through every crash |
-//! | delivery | every report reaches the application once, in order, or is named to it as lost |
-//! | once | every message is answered once, in order, or the client is told that it never will be |
-//! | absence | orders of a session that is away are cancelled if it asked, and not else |
+//! | durable | no report is sent before its record is durable |
+//! | ledger | a report number always has the same bytes, across all crashes |
+//! | delivery | every report reaches the application once and in order, or is declared lost |
+//! | once | every request is answered once and in order, or declared not applied |
+//! | absence | a disconnected session's orders are cancelled if and only if it asked for that |
 //! | conserve | no quantity appears or vanishes |
-//! | oracle | the log that survives says what the node's state must be |
-//! | snapshots | a snapshot is the state that the log gives, and what it needs is kept |
+//! | oracle | the node's state equals the reference machine's, applied to the surviving log |
+//! | snapshots | a snapshot equals the log's state at its index, and the log after it is kept |
 //!
 //! The world itself checks that every client is answered and that recovery never refuses.
 //!
 //! Inputs -> outputs: what ports and clients saw; the first [`Violation`].
-//! Invariants: a checker believes the disk and the wire, never the node.
-//! Not here: what makes things go wrong.
+//! Invariants: a checker trusts the disk and the network, never the node.
+//! Not here: fault injection.
 
 mod absence;
 mod conserve;
@@ -42,12 +42,12 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// A rule that did not hold.
+/// A broken invariant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// Which checker says so.
+    /// The name of the checker that found it.
     pub checker: &'static str,
-    /// The facts.
+    /// The details, for a person.
     pub what: String,
 }
 
@@ -65,29 +65,26 @@ impl std::fmt::Display for Violation {
     }
 }
 
-/// What a rule comes to.
+/// The result of a check.
 pub type Verdict = Result<(), Violation>;
 
 /// The checkers that ports and clients feed.
 #[derive(Default)]
 pub struct Checkers {
-    /// What happened.
     pub timeline: Timeline,
-    /// Nothing leaves too early.
     pub durable: Durable,
-    /// What clients were told.
     pub ledger: Ledger,
-    /// What clients and starts met with, and how often: proof that a world was not idle.
+    /// Counts of notable events, which show that a run exercised what it is meant to.
     pub sights: Sights,
     violation: Option<Violation>,
 }
 
-/// How often what was seen.
+/// Counts of notable events, by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Sights(pub BTreeMap<String, u64>);
 
 impl Sights {
-    /// It was seen.
+    /// Counts one event.
     pub fn see(&mut self, what: &str) {
         match self.0.get_mut(what) {
             Some(times) => *times += 1,
@@ -95,7 +92,7 @@ impl Sights {
         }
     }
 
-    /// Adds another world's.
+    /// Adds the counts of another run.
     pub fn add(&mut self, other: &Self) {
         for (what, times) in &other.0 {
             *self.0.entry(what.clone()).or_default() += times;
@@ -120,7 +117,7 @@ impl Checkers {
         self.violation.as_ref()
     }
 
-    /// Bytes were handed to the transport: of `bytes` it took `taken`.
+    /// The transport accepted the first `taken` of `bytes`.
     pub fn on_send(&mut self, conn: ConnId, bytes: &[u8], taken: usize) {
         self.timeline.note(Happened::Sent { conn: conn.0, bytes: taken as u64 });
         let verdict = self.durable.on_send(conn, bytes, taken);

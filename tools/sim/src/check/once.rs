@@ -1,12 +1,12 @@
-//! Every message is answered once, in order, or the client is told that it never will be.
+//! Checks that every request is answered once and in order, or declared not applied.
 //!
-//! A session's reports are walked in the order of their numbers. Each answers at most one message,
-//! which is found by kind and name: clients of the simulator never use a name twice, in no life.
-//! (The answer to OrderStatusRequest names the order and not the question: it answers the first
-//! that is open. A message that is refused is named by its number too.)
+//! A session's reports are read in order. Each answers at most one request, which is found by kind
+//! and name (such as ClOrdID); simulated clients never reuse a name, even after a restart. An
+//! OrderStatusRequest has no name, so its answer is matched with the first open one. A
+//! BusinessReject also carries the request's sequence number.
 //!
 //! Inputs -> outputs: messages as submitted, reports as received -> a verdict.
-//! Invariants: numbers that were applied ascend along the reports; none is both applied and burnt.
+//! Invariants: applied sequence numbers rise; none is both applied and declared not applied.
 //! Not here: the SDK's own table of answers, on purpose.
 //! Source: SAFETY 17; FIXP 1.1, idempotent flow.
 
@@ -34,7 +34,7 @@ pub enum AskedFor {
     MassAction,
     /// OrderStatusRequest.
     Status,
-    /// Whatever steers the venue.
+    /// An operator's request, such as a change of phase.
     Steering,
 }
 
@@ -42,17 +42,16 @@ pub enum AskedFor {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Asked {
     pub kind: AskedFor,
-    /// ClOrdID, MDReqID or the name of a steering request; of an OrderStatusRequest the order's, if
-    /// it has one there.
+    /// ClOrdID, MDReqID or the id of an operator's request. For OrderStatusRequest, the order's
+    /// ClOrdID.
     pub name: u64,
 }
 
 impl Asked {
-    /// Of a message.
+    /// Identifies a request.
     ///
     /// # Panics
-    /// If it is one that no client of the simulator sends: they do not reduce, whose answer does
-    /// not always name its request.
+    /// For a Reduce or a malformed request, which simulated clients never send.
     #[must_use]
     pub fn of(message: &Application) -> Self {
         let (kind, name) = match message {
@@ -74,22 +73,21 @@ impl Asked {
     }
 }
 
-/// What a report says of messages.
+/// Which request a report answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Says {
-    /// This one is answered.
     Answered(Asked),
-    /// The one of this number and this name is refused, whatever it asked for.
+    /// The request with this sequence number and name was refused, whatever its kind.
     Refused(u64, u64),
-    /// A question for an order of these names is answered.
+    /// The answer to a status request for the order with these ids.
     Status(ClOrdId, OrderId),
-    /// These numbers never will be applied: from the first, up to the second (not included).
+    /// The sequence numbers `from..until` will never be applied.
     Burnt(u64, u64),
-    /// Nothing of any message.
+    /// The report answers no request.
     Nothing,
 }
 
-/// What a report says of messages.
+/// Finds which request a report answers.
 #[must_use]
 pub fn answer_of(body: &SequencedBody<'_>) -> Says {
     use AskedFor::{Cancel, MarketData, New, Replace};
@@ -137,26 +135,26 @@ struct Given {
     is_refused: bool,
 }
 
-/// Names from here on are ours, for questions that have none.
+/// The checker gives status requests names from this number on.
 const NAMELESS: u64 = 1 << 63;
 
-/// The checker, of one session.
+/// The exactly-once checker of one session.
 #[derive(Debug, Default)]
 pub struct Once {
-    /// By name.
+    /// Submitted requests, by name.
     asked: BTreeMap<u64, Given>,
-    /// Questions without a name so far.
+    /// The count of status requests so far.
     nameless: u64,
-    /// By number of the client's flow: the name that was applied under it.
+    /// The name of each applied request, by sequence number.
     applied: BTreeMap<u64, u64>,
-    /// From -> until.
+    /// Ranges of sequence numbers that were declared not applied: start -> exclusive end.
     burnt: BTreeMap<u64, u64>,
-    /// Reports were lost to the client, and it was told so: answers may be among them.
+    /// True if the SDK declared reports lost, so that answers may be missing.
     is_lossy: bool,
 }
 
 impl Once {
-    /// A client handed over a message.
+    /// Records a request that the client submitted.
     pub fn on_submit(&mut self, life: u32, seq: u64, message: Application) {
         let Asked { kind, mut name } = Asked::of(&message);
         if kind == AskedFor::Status {
@@ -167,7 +165,7 @@ impl Once {
         self.asked.entry(name).or_insert(given);
     }
 
-    /// The next report in the order of numbers.
+    /// Checks the session's next report.
     pub fn on_report(&mut self, number: u64, says: Says) -> Verdict {
         match says {
             Says::Nothing => Ok(()),
@@ -200,14 +198,14 @@ impl Once {
         }
     }
 
-    /// The first question without a name that can still be answered, of those.
+    /// The first status request that passes the filter and can still be answered.
     fn open_question(&self, of_those: impl Fn(&Given) -> bool) -> Option<u64> {
         let after = self.applied.last_key_value().map_or(0, |(seq, _)| *seq);
         let can = |given: &Given| {
             given.answered_by.is_none() && given.seq > after && !self.is_burnt(given.seq)
         };
         let open = self.asked.range(NAMELESS..).filter(|(_, given)| can(given) && of_those(given));
-        // Of two lives that gave one number, only the later one's message can have arrived.
+        // If two client processes used a sequence number, only the later one's request arrived.
         open.min_by_key(|(_, given)| (given.seq, Reverse(given.life))).map(|(name, _)| *name)
     }
 
@@ -257,12 +255,12 @@ impl Once {
         Ok(())
     }
 
-    /// Reports were lost to the client, and it was told so.
+    /// The SDK declared reports lost.
     pub fn on_loss(&mut self) {
         self.is_lossy = true;
     }
 
-    /// In the end: every message of the present life was answered, or burnt.
+    /// Final check: every request of this client process was answered or declared not applied.
     pub fn finish(&self, life: u32) -> Verdict {
         let open = |given: &Given| {
             given.life == life && given.answered_by.is_none() && !self.is_burnt(given.seq)
@@ -278,7 +276,7 @@ impl Once {
         }
     }
 
-    /// What was applied, in the order of numbers, but for what was refused before it was.
+    /// The applied requests by sequence number, without those that got a BusinessReject.
     pub fn applied(&self) -> impl Iterator<Item = (u64, &Application)> + '_ {
         let given = self.applied.iter().map(|(seq, name)| (*seq, &self.asked[name]));
         given.filter(|(_, given)| !given.is_refused).map(|(seq, given)| (seq, &given.message))

@@ -1,11 +1,10 @@
-//! What the log that survives says: the naive machine, applied to it.
+//! The oracle: the reference machine, applied to the log on the disk.
 //!
-//! At every start, before segments are given up, and in the end, the disk is read with an honest
-//! reader, and what is new in it is applied and kept: the node may give up its log's head, the
-//! oracle never does. What was read once is durable, so history only grows: a record that was there
-//! must be there again, the same, or its segment was given up.
+//! The disk is read without faults at every start, before segments are recycled, and at the end.
+//! New records are applied and kept for the whole run. A record that was read once is durable, so
+//! it must be read again unchanged unless its segment was recycled.
 //!
-//! Inputs -> outputs: a disk -> the reports of every session, and the state, as they must be.
+//! Inputs -> outputs: a disk -> the expected state, and each session's expected reports.
 //! Not here: the fast book, the node, snapshots (snapshots.rs).
 //! Source: ARCHITECTURE.md: the state is a function of the log alone.
 
@@ -24,10 +23,10 @@ use xxhash_rust::xxh3::xxh3_64;
 
 const CHECKER: &str = "oracle";
 
-/// Most clients of a world. A client's sessions have its number, and then one so much higher each.
+/// The most clients in a run. Client `n` uses the sessions `n`, `n + CLIENTS_MAX`, and so on.
 pub const CLIENTS_MAX: usize = 16;
 
-/// The name of a session.
+/// The UUID of a session.
 #[must_use]
 pub fn uuid(session: usize) -> SessionUuid {
     let mut uuid = [session as u8 + 1; 16];
@@ -86,12 +85,12 @@ impl Outbox for ExpectedReports {
     }
 }
 
-/// The log so far, and what came of it.
+/// The log so far, with the state and reports that it produces.
 struct History {
     machine: Sessioned<ReferenceBook>,
     records: Vec<LogRecord>,
     told: ExpectedReports,
-    /// A record that is not what it was.
+    /// The first record that differed when it was read again.
     changed: Option<Index>,
 }
 
@@ -125,19 +124,18 @@ impl History {
     }
 }
 
-/// The checker.
+/// The reference state and reports of a log.
 pub struct Oracle {
     history: History,
-    /// Where the log ended at each start, oldest first, and its beginning: from the oldest whose
-    /// segments are all there it is read again.
+    /// The log's origin and its end at each start, oldest first. Reading restarts at the oldest
+    /// point whose segments all still exist.
     points: Vec<LogPoint>,
-    /// How far it was read.
+    /// The end of what has been read.
     read: LogPoint,
     segment_bytes: u64,
 }
 
 impl Oracle {
-    /// Of an empty log.
     #[must_use]
     pub fn new(plan: &Plan) -> Self {
         Self {
@@ -156,7 +154,7 @@ impl Oracle {
     /// Reads a disk to its end.
     ///
     /// # Errors
-    /// [`Violation`] if the log is refused, or is not what it was, or does not conserve quantities.
+    /// If recovery refuses the log, a record has changed, or quantities are not conserved.
     pub fn extend(
         &mut self,
         disk: &MemoryDisk,
@@ -167,8 +165,8 @@ impl Oracle {
         let whole = |from: &LogPoint| {
             let needed = from.end.segment.0..=self.read.end.segment.0;
             let has = |n| there.iter().any(|info| info.segment == SegmentNo(n));
-            // A segment that is full to its end is not needed for what comes behind it, and the
-            // one behind it may not be there yet.
+            // The current read position always qualifies: its segment may be full and recycled, and
+            // the next one may not exist yet.
             needed.clone().all(has) || *from == self.read
         };
         self.points.drain(..self.points.iter().position(whole).unwrap_or(self.points.len()));
@@ -197,7 +195,7 @@ impl Oracle {
         Ok(recovered)
     }
 
-    /// Applies records that are decided, from the log's first on.
+    /// Applies a committed log, given from its first record.
     ///
     /// # Errors
     /// [`Violation`] if they do not conserve quantities.
@@ -206,7 +204,7 @@ impl Oracle {
         self.history.verdict()
     }
 
-    /// Reads on to a record that is surely durable, before segments that hold it are given up.
+    /// Reads up to the durable record `sure`, before its segments can be recycled.
     ///
     /// # Errors
     /// [`Violation`], as for [`Oracle::extend`].
@@ -242,13 +240,13 @@ impl Oracle {
         &self.history.records
     }
 
-    /// Hash of a session's report, if the log gives it.
+    /// The hash of a session's report, if the log produces it.
     #[must_use]
     pub fn report(&self, session: usize, number: u64) -> Option<u64> {
         self.history.told.hashes.get(&uuid(session))?.get(number as usize - 1).copied()
     }
 
-    /// How many reports the log gives a session.
+    /// The count of reports that the log produces for a session.
     #[must_use]
     pub fn reports(&self, session: usize) -> u64 {
         self.history.told.hashes.get(&uuid(session)).map_or(0, |hashes| hashes.len() as u64)
@@ -268,13 +266,13 @@ impl Oracle {
         self.history.machine.plant(mutation);
     }
 
-    /// The book, as it must be.
+    /// The expected digest of the book.
     #[must_use]
     pub fn book_digest(&self) -> u64 {
         self.history.machine.book_digest()
     }
 
-    /// The node's state agrees.
+    /// Checks that a node's machine has the expected index and digest.
     pub fn agree<M: OrderMachine>(&self, machine: &Sessioned<M>, when: &str) -> Verdict {
         if machine.applied() != self.applied() {
             return Err(Violation::new(

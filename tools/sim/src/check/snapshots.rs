@@ -1,16 +1,12 @@
-//! A snapshot is what the log says at its record, is there once it is said to be, and the log that
-//! it and those before it need is kept.
+//! Checks snapshots, and that the log which they need is kept.
 //!
-//! | when                        | what must hold                                                |
-//! |-----------------------------|---------------------------------------------------------------|
-//! | one is announced            | a crash now would leave it, whole; its state is the oracle's |
-//! | the log's head is given up  | nothing that the oldest of those to be kept needs             |
-//! | a process starts            | every snapshot is whole that did not rot; the newest is used |
+//! - An announced snapshot would survive a crash, and holds the oracle's state at its index.
+//! - No segment is recycled that the oldest kept snapshot needs.
+//! - At a start, every uncorrupted snapshot is readable, and the newest one is used.
 //!
 //! Inputs -> outputs: announcements and starts, the disk -> verdicts.
-//! Invariants: the disk is asked, not the node; the state is made by the naive machine.
-//! Not here: the reports that belong to a snapshot (once a client asks for them, the ledger
-//! judges).
+//! Invariants: the checker reads the disk, and computes states with the reference machine.
+//! Not here: stored reports, which the ledger checks when a client fetches them.
 //! Source: SAFETY 2; docs/recovery.md.
 
 use super::{Oracle, Verdict, Violation};
@@ -46,23 +42,22 @@ impl Outbox for Nowhere {
     fn push(&mut self, _report: Report) {}
 }
 
-/// The checker.
+/// The snapshot checker.
 pub struct Snapshots {
     plan: Plan,
-    /// Where the newest announced snapshot is.
+    /// The reference machine, at the index of the newest announced snapshot.
     machine: Sessioned<ReferenceBook>,
-    /// A bug that all machines have.
+    /// A planted bug of the session rules, which the reference machine must have too.
     mutation: Option<gavel_pipeline::session::Mutation>,
-    /// Announced, or found at a start, and surely there then: where the log goes on.
+    /// Each snapshot that was announced or found at a start, with the log position after it.
     announced: BTreeMap<Index, LogPoint>,
-    /// A bit of these was turned.
+    /// Snapshots that a fault has corrupted.
     rotten: BTreeSet<Index>,
-    /// The log below is given up.
+    /// Segments below this one may be recycled.
     floor: SegmentNo,
 }
 
 impl Snapshots {
-    /// Of an empty disk.
     #[must_use]
     pub fn new(plan: &Plan, mutation: Option<gavel_pipeline::session::Mutation>) -> Self {
         Self {
@@ -75,7 +70,7 @@ impl Snapshots {
         }
     }
 
-    /// The node says that a snapshot is there.
+    /// Checks a snapshot that the node has announced as durable.
     pub fn on_announced(&mut self, index: Index, disk: &MemoryDisk, oracle: &Oracle) -> Verdict {
         let least = disk.least();
         let mut machine = Sessioned::new(&self.plan.session, Book::new(&self.plan.book));
@@ -119,7 +114,7 @@ impl Snapshots {
         }
     }
 
-    /// The node gives up the log below a segment.
+    /// Checks that the segments below `floor` are no longer needed.
     pub fn on_floor(&mut self, floor: SegmentNo, disk: &MemoryDisk) -> Verdict {
         self.floor = floor;
         if floor.0 <= 1 {
@@ -144,9 +139,9 @@ impl Snapshots {
         Ok(())
     }
 
-    /// A process starts on a disk.
+    /// Checks the snapshots on a disk, before a process starts on it.
     pub fn on_start(&mut self, disk: &MemoryDisk) -> Verdict {
-        // Nothing is on its way there, and what was made to fail is not ours.
+        // Use a copy without pending writes or injected failures.
         let found = disk.least();
         for name in found.file_names() {
             let FileName::Snapshot(index) = name else { continue };
@@ -165,7 +160,7 @@ impl Snapshots {
         Ok(())
     }
 
-    /// It has started.
+    /// Checks that a start used the newest uncorrupted snapshot.
     pub fn on_started(&self, restart: &Restart, disk: &MemoryDisk) -> Verdict {
         if let Some(passed) = restart.passed_over.iter().find(|p| !self.rotten.contains(&p.index)) {
             return fail(format!("a good one was not used: {passed}"));
@@ -177,7 +172,7 @@ impl Snapshots {
         Ok(())
     }
 
-    /// The snapshots on a disk of which no bit was turned, oldest first.
+    /// The uncorrupted snapshots on a disk, oldest first.
     fn good(&self, disk: &MemoryDisk) -> Vec<Index> {
         let names = disk.file_names().into_iter();
         let snapshots = names.filter_map(|name| match name {
@@ -187,21 +182,21 @@ impl Snapshots {
         snapshots.collect()
     }
 
-    /// One that may rot, if another good one is kept, and the log that it needs.
+    /// The newest snapshot, if it may be corrupted because an older one and its log can replace it.
     #[must_use]
     pub fn may_rot(&self, disk: &MemoryDisk) -> Option<Index> {
         let (good, names) = (self.good(&disk.least()), disk.file_names());
         let [.., other, newest] = good[..] else { return None };
         let is_kept = names.contains(&FileName::Snapshot(other));
         let needed = self.announced.get(&other).filter(|_| is_kept)?.end.segment;
-        // One that was removed may be back after a crash, without the log that it needs.
+        // A crash can bring back a removed snapshot without the log that it needs.
         let there = disk.reader().segments().ok()?;
         let behind = there.iter().filter(|info| info.segment >= needed).count() as u64;
         let has_log = there.last().is_some_and(|last| last.segment.0 + 1 == needed.0 + behind);
         (has_log && needed >= self.floor).then_some(newest)
     }
 
-    /// A bit of it was turned.
+    /// Notes that a fault has corrupted this snapshot.
     pub fn rot(&mut self, index: Index) {
         self.rotten.insert(index);
     }

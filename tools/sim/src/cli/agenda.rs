@@ -1,13 +1,13 @@
-//! Which worlds are run, in which order.
+//! The order in which a sweep runs profiles and seeds.
 //!
-//! Inputs -> outputs: kinds and seeds, or a list -> the n-th world.
-//! Invariants: of several kinds each has its turn, so that a run that is out of time has been fair.
+//! Inputs -> outputs: profiles and a range of seeds, or a list -> the n-th run.
+//! Invariants: profiles take turns, so a sweep that runs out of time has covered them evenly.
 
 use super::kind::Kind;
 
-/// Which worlds.
+/// The runs of a sweep.
 pub(super) enum Agenda {
-    /// So many seeds of each kind.
+    /// Up to `most` seeds of each profile, beginning with `from`.
     Seeds {
         kinds: Vec<Kind>,
         from: u64,
@@ -17,7 +17,7 @@ pub(super) enum Agenda {
 }
 
 impl Agenda {
-    /// The n-th kind and seed, from 0, if there are so many.
+    /// The profile and seed of run `n`, from 0; None past the end.
     pub(super) fn at(&self, n: u64) -> Option<(Kind, u64)> {
         match self {
             Self::Seeds { kinds, from, most } => {
@@ -29,7 +29,7 @@ impl Agenda {
         }
     }
 
-    /// The number of worlds, if one was given.
+    /// The number of runs, unless it is unlimited.
     pub(super) fn count(&self) -> Option<u64> {
         match self {
             Self::Seeds { most: u64::MAX, .. } => None,
@@ -38,7 +38,7 @@ impl Agenda {
         }
     }
 
-    /// Each kind that occurs, once.
+    /// The distinct profiles.
     pub(super) fn kinds(&self) -> Vec<Kind> {
         let all = match self {
             Self::Seeds { kinds, .. } => kinds.clone(),

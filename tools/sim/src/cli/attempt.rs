@@ -1,8 +1,7 @@
-//! A world in a process of its own: whatever becomes of it, an assertion of the product included,
-//! in builds that do not unwind too, this process goes on.
+//! Runs a trial in a child process, so that a failed assertion cannot abort the caller.
 //!
-//! Inputs -> outputs: a trial, a time -> what failed in it, if anything did.
-//! Invariants: a process that is out of time is ended.
+//! Inputs -> outputs: a trial and a time limit -> its failure, if any.
+//! Invariants: a child that exceeds the limit is killed.
 
 use super::kind::Trial;
 use serde_json::Value;
@@ -11,7 +10,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::channel;
 use std::time::Duration;
 
-/// What failed.
+/// The failure of a trial.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Attempt {
     pub(super) checker: String,
@@ -19,13 +18,13 @@ pub(super) struct Attempt {
     /// Virtual time.
     pub(super) elapsed_ns: u64,
     pub(super) commands: u64,
-    /// Numbered faults that happened.
+    /// The numbers of the injected faults.
     pub(super) faults: Vec<u64>,
-    /// All kinds that happened, numbered or not.
+    /// The kinds of the injected faults.
     pub(super) kinds: Vec<String>,
 }
 
-/// Runs it; none if nothing failed in it, or it was out of time.
+/// Runs the trial. None if it passed or timed out.
 pub(super) fn run(trial: &Trial, limit: Duration) -> Option<Attempt> {
     let mut command = Command::new(std::env::current_exe().ok()?);
     command.args(trial.options().split_whitespace());
@@ -34,7 +33,7 @@ pub(super) fn run(trial: &Trial, limit: Duration) -> Option<Attempt> {
     let mut child = command.spawn().ok()?;
     let line = line(&mut child, limit);
     if line.is_none() {
-        // It may have ended meanwhile: then there is nothing to end.
+        // The child may have exited meanwhile.
         let _ = child.kill();
     }
     child.wait().ok()?;

@@ -1,6 +1,6 @@
-//! Every storage call of every seed fails once, with each kind of fault.
+//! `--countdown`: fails every storage call of every seed once, with each kind of error.
 //!
-//! Inputs -> outputs: a profile -> a table, or one line of JSON; true if every rule held.
+//! Inputs -> outputs: a profile -> a table, or one line of JSON; true without a violation.
 
 use super::Cli;
 use super::sweep::progress;

@@ -1,11 +1,10 @@
-//! What is told of a world in which a rule did not hold, or in which the product asserts that.
+//! The report of a run that broke an invariant or failed an assertion.
 //!
-//! Inputs -> outputs: a trial and what came of it -> a report for a person, and a part of the line
-//! of JSON: the seed, the commit, the last events, the command that plays it again, the smallest
-//! world that fails in the same way, and the line that makes it a regression test.
-//! Invariants: an assertion of the product is told of like any violation, also in builds that do
-//! not unwind: there a hook does it, before the process ends.
-//! Not here: how the smallest is found (shrink.rs).
+//! Inputs -> outputs: a trial and its outcome -> text and JSON with the seed, the commit, the last
+//! events, the command that replays it, a smaller failing run, and a line for the regressions.
+//! Invariants: a failed assertion is reported like a violation. Builds that do not unwind report it
+//! from the panic hook.
+//! Not here: the search for a smaller run (shrink.rs).
 
 use super::kind::{Ran, Trial};
 use super::shrink::{self, Shrunk};
@@ -16,10 +15,10 @@ use serde_json::{Value, json};
 use std::panic::PanicHookInfo;
 use std::process::Command;
 
-/// What a shell says of a process that a closed pipe ended: 128, and the number of SIGPIPE.
+/// The exit status that a shell reports for SIGPIPE: 128 plus the signal's number.
 const CLOSED_PIPE: i32 = 128 + 13;
 
-/// A failure, and what was made of it.
+/// A failed trial, with the smaller one that was found for it.
 #[derive(Clone, Debug)]
 pub(super) struct Failure {
     trial: Trial,
@@ -32,7 +31,7 @@ pub(super) struct Failure {
 }
 
 impl Failure {
-    /// Looks for a smaller one, for so long (s).
+    /// Searches for a smaller failing trial for up to `shrink_seconds`.
     pub(super) fn new(trial: Trial, ran: &Ran, shrink_seconds: u64) -> Self {
         let nothing = || Violation::new(ASSERTION, "nothing was said");
         let violation = ran.violation.clone().unwrap_or_else(nothing);
@@ -50,7 +49,7 @@ impl Failure {
         }
     }
 
-    /// For a person.
+    /// The report as text.
     pub(super) fn report(&self) -> String {
         let Self { trial, violation, timeline, commit, .. } = self;
         let (seed, kind, ms) = (trial.seed, trial.kind.name(), self.elapsed_ns / 1_000_000);
@@ -93,7 +92,7 @@ impl Failure {
     }
 }
 
-/// The commit of the checkout that this was built in, and whether files differ from it.
+/// The commit of the source tree, with `+changes` if tracked files differ from it.
 fn commit() -> String {
     let git = |words: &[&str]| {
         let mut git = Command::new("git");
@@ -116,8 +115,8 @@ fn is_closed_pipe(panic: &PanicHookInfo<'_>) -> bool {
     said.starts_with("failed printing to stdout") && said.contains("Broken pipe")
 }
 
-/// Where the build unwinds, a failed assertion is a violation like any other, and nothing is said
-/// at the spot. Where it does not, this is the last that is heard of it.
+/// Installs the panic hook. If the build unwinds, a run catches its own panic and the hook is
+/// silent. Otherwise the hook reports the failure and exits.
 pub(super) fn hook(cli: &Cli) {
     let cli = cli.clone();
     std::panic::set_hook(Box::new(move |panic| {
@@ -134,7 +133,7 @@ pub(super) fn hook(cli: &Cli) {
         let place = panic.location().map(|place| format!(" ({}:{})", place.file(), place.line()));
         let what = text(panic.payload()) + &place.unwrap_or_default();
         ran.violation = Some(Violation::new(ASSERTION, what));
-        // Held to the end: of two worlds that fail at one time, one is told of.
+        // Hold the lock until exit, so that only one of two simultaneous failures is reported.
         let mut under_way = sweep::under_way();
         match under_way.as_mut() {
             Some(run) => {

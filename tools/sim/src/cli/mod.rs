@@ -1,9 +1,9 @@
-//! `gavel-sim`: runs seeds of either kind of world, and says what came of them.
+//! The command line of `gavel-sim`: runs seeds and prints the results.
 //!
 //! ```text
 //! command line -> Cli -> Agenda (which worlds) -> sweep -> Sums -> tables, or one line of JSON
 //!                                                  |
-//!                                  the first failure -> report, and the least that still fails
+//!                                  the first failure -> report, and a smaller run that fails
 //! ```
 //!
 //! Inputs -> outputs: the command line -> tables or one line of JSON on standard output, progress
@@ -31,51 +31,49 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-/// Seeds of each kind of world, unless told.
+/// The default number of seeds per profile.
 const SEEDS: u64 = 100;
 
-/// Runs whole nodes and clusters in virtual time, one seed after the other, and checks what must
-/// hold.
+/// Runs whole nodes and clusters in virtual time, seed by seed, and checks their invariants.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "gavel-sim")]
 struct Cli {
-    /// How many seeds of each profile; without it 100, or as many as there is time for.
+    /// Seeds per profile. Default: 100, or unlimited with --minutes.
     #[arg(long, value_name = "N")]
     seeds: Option<u64>,
     /// The first seed; `fresh` takes one from the clock, and prints it.
     #[arg(long, value_name = "K", default_value = "1", value_parser = first_seed)]
     from: u64,
-    /// The kind of world; `--list` says which there are. Without it: storm, or the one in which the
-    /// planted bug shows. `all`, `node-all`, `cluster-all` and `venue-all` are groups of them.
+    /// A profile or a group of profiles, from `--list`. Default: storm, or the profile that finds
+    /// the planted bug.
     #[arg(long, value_name = "NAME")]
     profile: Option<String>,
-    /// Plant a bug, and stop at the first violation. `all` plants one after the other, prints how
-    /// many seeds each took, and fails if one of them was not found.
+    /// Plant a bug, and stop at the first violation. `all` plants each in turn, prints how many
+    /// seeds it took, and fails if one is not found.
     #[arg(long, value_name = "NAME")]
     mutate: Option<String>,
-    /// With `--mutate all`: plant each bug in all kinds of worlds in turn, and not only in that in
-    /// which it shows.
+    /// With `--mutate all`: try each bug in every profile of its world, not only in its own.
     #[arg(long, requires = "mutate")]
     mixed: bool,
     /// Fail the storage call of that number, as N:io or N:full.
     #[arg(long, value_name = "CALL", value_parser = fail_call)]
     fail_call: Option<FailCall>,
-    /// Run every seed again for each of its storage calls, which fails, with each kind of fault.
+    /// Rerun every seed once for each storage call and kind of error, and fail that call.
     #[arg(long, conflicts_with_all = ["mutate", "fail_call", "regressions"])]
     countdown: bool,
-    /// Run the seeds that once found something (tools/sim/testdata/regressions.txt).
+    /// Run the seeds that once found a bug (tools/sim/testdata/regressions.txt).
     #[arg(long, conflicts_with_all = ["seeds", "profile", "mutate", "fail_call"])]
     regressions: bool,
-    /// Stop after so many minutes, also if seeds are left.
+    /// Stop after this many minutes, even if seeds are left.
     #[arg(long, value_name = "M", value_parser = minutes)]
     minutes: Option<Duration>,
-    /// Longest search for a smaller world that fails as the first failure did; 0 for none.
+    /// Time limit of the search for a smaller failing run; 0 for no search.
     #[arg(long, value_name = "S", default_value_t = 60)]
     shrink_seconds: u64,
-    /// Worlds at one time; without it as many as there are CPUs.
+    /// Parallel runs. Default: the number of CPUs.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=256))]
     jobs: Option<u64>,
-    /// Do as builds do that do not unwind: end the process where an assertion fails.
+    /// Exit at a failed assertion, like a build that does not unwind.
     #[arg(long, hide = true)]
     no_unwind: bool,
     /// One line of JSON on standard output.
@@ -113,14 +111,14 @@ impl Cli {
         self.jobs.map_or_else(cpus, |jobs| jobs as usize)
     }
 
-    /// Seeds of each kind, at most.
+    /// The most seeds per profile.
     fn most(&self) -> u64 {
         let unless_told = if self.minutes.is_some() { u64::MAX } else { SEEDS };
         self.seeds.unwrap_or(unless_told)
     }
 }
 
-/// Does what a command line says.
+/// Runs a command line.
 #[must_use]
 pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
     let cli = Cli::parse_from(words);
@@ -139,7 +137,7 @@ pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
     }
 }
 
-/// False if something falls short.
+/// Returns false after a violation, or if a planted bug was not found.
 fn run(cli: &Cli) -> Result<bool, String> {
     if cli.mutate.as_deref() == Some("all") {
         return planted::table(cli);

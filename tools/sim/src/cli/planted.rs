@@ -1,8 +1,7 @@
-//! Every planted bug: how many seeds until a checker found it, and which.
+//! `--mutate all`: plants each bug, and prints which checker found it after how many seeds.
 //!
 //! Inputs -> outputs: the command line -> a table, or one line of JSON; true if all were found.
-//! Invariants: an assertion on the spot does not count, nor what is found in a seed without the bug
-//! as well: the next seed is tried.
+//! Invariants: a failed assertion does not count, nor does a seed that also fails without the bug.
 
 use super::agenda::Agenda;
 use super::attempt::{self, Attempt};
@@ -16,13 +15,13 @@ use std::sync::PoisonError;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-/// Longest life of one world.
+/// The time limit of one run.
 const LIMIT: Duration = Duration::from_secs(300);
 
-/// A bug, and if it was found: the worlds that it took, the kind of the last, and what it was.
+/// A bug and, if it was found, the number of runs, the last run's profile and its failure.
 type Row = (Bug, Option<(u64, Kind, Attempt)>);
 
-/// True if all were found.
+/// Plants the bugs and prints the table. True if all were found.
 ///
 /// # Errors
 /// If there is no profile of that name.

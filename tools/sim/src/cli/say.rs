@@ -1,7 +1,7 @@
-//! What runs come to, for a person and as one line of JSON.
+//! Prints the results of a sweep, as tables or as JSON.
 //!
-//! Inputs -> outputs: sums -> standard output.
-//! Invariants: with `--json` one line, whatever was run.
+//! Inputs -> outputs: totals -> standard output.
+//! Invariants: `--json` prints exactly one line.
 
 use super::kind::{Bug, Kind};
 use super::sweep::{Run, Sum};
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Profiles, faults and mutations.
+/// Prints the profiles, faults and planted bugs.
 pub(super) fn list() {
     for (title, is_cluster) in [("one node", false), ("clusters", true)] {
         println!("profiles of {title}");
@@ -29,7 +29,7 @@ pub(super) fn list() {
     }
 }
 
-/// A whole run.
+/// Prints the results of a sweep.
 pub(super) fn run(run: &Run) {
     let elapsed = run.began.elapsed();
     let mut all = Sum::default();
@@ -78,7 +78,7 @@ fn table(run: &Run) {
     }
 }
 
-/// Those that happened, in four columns.
+/// Prints the counts of injected faults in four columns.
 fn faults(faults: &BTreeMap<&'static str, u64>) {
     let happened: Vec<String> = faults
         .iter()
@@ -89,7 +89,7 @@ fn faults(faults: &BTreeMap<&'static str, u64>) {
     happened.chunks(4).for_each(|row| println!("  {}", row.join("   ")));
 }
 
-/// Middle and greatest time to recover (ms).
+/// The median and maximum time to recover.
 fn recovered_ms(sum: &Sum) -> (f64, f64) {
     let mut sorted = sum.recovered.clone();
     sorted.sort_unstable();
@@ -113,7 +113,7 @@ fn line(run: &Run, all: &Sum, elapsed: Duration) -> Value {
     line["times_real_time"] = json!(simulated_s / elapsed_s.max(1e-9));
     line["jobs"] = json!(cli.threads());
     line["failure"] = run.failure.as_ref().map_or(Value::Null, super::failure::Failure::json);
-    // Of several kinds of worlds the first is the one that was met first.
+    // With several profiles, this is the first failure in the agenda's order.
     line["first_violation_seed"] = line["failure"]["seed"].clone();
     if run.sums.len() > 1 {
         let profile = |(kind, sum): &(Kind, Sum)| {
@@ -126,7 +126,7 @@ fn line(run: &Run, all: &Sum, elapsed: Duration) -> Value {
     line
 }
 
-/// What every line has.
+/// The fields that the total and each profile's entry share.
 fn of(sum: &Sum) -> Value {
     let (middle_ms, greatest_ms) = recovered_ms(sum);
     json!({

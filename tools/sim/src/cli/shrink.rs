@@ -1,15 +1,14 @@
-//! Looks for a smaller world that fails as the first one did.
+//! Searches for a smaller run that fails in the same way as a given one.
 //!
 //! ```text
 //! end earlier -> no faults at all, or fewer kinds -> fewer of the numbered faults
 //!             -> fewer nodes, clients, commands -> end earlier again -> fewer faults again
 //! ```
 //!
-//! Inputs -> outputs: a trial that fails -> one that leaves more out and fails by the same checker.
-//! Invariants: what it finds has failed when it was tried last; it ends in time.
-//! Limits: it finds a small one, not the smallest: another order of leaving out may find another.
-//! Source: Zeller and Hildebrandt, Simplifying and isolating failure-inducing input (2002), for the
-//! halves of halves.
+//! Inputs -> outputs: a failing trial -> a reduced one that fails by the same checker.
+//! Invariants: the result has been seen to fail; the search ends by its deadline.
+//! Limits: the result is small, but not minimal.
+//! Source: Zeller and Hildebrandt, Simplifying and isolating failure-inducing input (2002).
 
 use super::attempt::{self, Attempt};
 use super::kind::Trial;
@@ -17,20 +16,20 @@ use crate::check::Violation;
 use crate::less::{Less, Numbers};
 use std::time::{Duration, Instant};
 
-/// Times that the end is looked for in the middle of what is left.
+/// The most bisection steps for the end time, and for the number of commands.
 const HALVINGS: u32 = 7;
 
-/// What was found.
+/// The result of a search.
 #[derive(Clone, Debug)]
 pub(super) struct Shrunk {
     pub(super) trial: Trial,
     pub(super) tries: u64,
     pub(super) seconds: f64,
-    /// Numbered faults that happen in it.
+    /// The number of faults that the reduced trial injects.
     pub(super) faults: usize,
 }
 
-/// Tries worlds in processes of their own; none if none is smaller.
+/// Searches with child processes. None if no smaller trial fails.
 pub(super) fn with_processes(trial: &Trial, found: &Violation, seconds: u64) -> Option<Shrunk> {
     let deadline = Instant::now() + Duration::from_secs(seconds);
     let mut attempt =
@@ -42,7 +41,7 @@ type Attempts<'a> = &'a mut dyn FnMut(&Trial) -> Option<Attempt>;
 
 struct Shrinker<'a> {
     best: Trial,
-    /// Of the best.
+    /// The failure of `best`.
     found: Attempt,
     tries: u64,
     deadline: Instant,
@@ -56,7 +55,7 @@ fn shrink(
     attempt: Attempts<'_>,
 ) -> Option<Shrunk> {
     let began = Instant::now();
-    // What is known of it so far came from elsewhere: it must fail here as well.
+    // The failure was seen in another process, so confirm it first.
     let found = attempt(trial).filter(|found| found.checker == checker)?;
     let mut shrinker = Shrinker { best: trial.clone(), found, tries: 1, deadline, attempt };
     shrinker.all();
@@ -81,7 +80,7 @@ impl Shrinker<'_> {
         }
     }
 
-    /// True if it still fails, and by the same checker: then it is the best.
+    /// Tries a further reduction, and keeps it if the same checker still fails.
     fn try_less(&mut self, change: impl FnOnce(&mut Less)) -> bool {
         let mut trial = self.best.clone();
         change(&mut trial.less);
@@ -98,7 +97,7 @@ impl Shrinker<'_> {
         }
     }
 
-    /// The weather ends earlier.
+    /// Bisects the time at which faults stop.
     fn earlier(&mut self) {
         let mut least_ms = 0;
         let failed_ms = |found: &Attempt| found.elapsed_ns.div_ceil(1_000_000);
@@ -116,7 +115,7 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Kinds of faults that need not be.
+    /// Tries to leave out each kind of fault.
     fn kinds(&mut self) {
         for kind in self.found.kinds.clone() {
             if self.best.less.has(&kind) {
@@ -125,7 +124,7 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Numbered faults that need not be: all of them, then halves of halves.
+    /// Tries to leave out numbered faults: all of them, then halves, quarters and so on.
     fn numbers(&mut self) {
         let mut size = self.found.faults.len();
         while size > 0 {
@@ -142,7 +141,7 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Fewer nodes, clients and commands.
+    /// Tries fewer nodes, clients and commands.
     fn smaller(&mut self) {
         if self.best.kind.is_cluster() {
             self.try_less(|less| less.nodes = Some(3));
@@ -162,7 +161,7 @@ mod tests {
     use super::*;
     use crate::cli::Kind;
 
-    /// A world of 40 faults, of which a few matter: it fails at 20 s if they happen.
+    /// A fake run of 40 faults that fails within 20 s if all faults in `needs` are injected.
     fn fails(trial: &Trial, needs: &[u64]) -> Option<Attempt> {
         let less = &trial.less;
         let kind = |number: u64| if number.is_multiple_of(3) { "crash" } else { "wipe" };
@@ -193,7 +192,7 @@ mod tests {
         assert_eq!(less.only, Some(Numbers(vec![3, 17, 21])));
         let until_s = less.until_ns.expect("it ends earlier") / 1_000_000_000;
         assert!((12..14).contains(&until_s), "{until_s} s");
-        // With one client another rule breaks: that is another failure.
+        // With one client another checker fails, which is a different failure.
         assert_eq!((less.clients, less.nodes), (Some(2), Some(3)));
         assert!(less.commands.is_some_and(|commands| commands < 100));
         let less = shrunk(&[]).trial.less;

@@ -1,9 +1,9 @@
-//! Runs the worlds of an agenda, several at one time, and adds up what came of them.
+//! Runs an agenda on several threads, and adds up the outcomes.
 //!
-//! Inputs -> outputs: an agenda -> [`Sum`]s by kind of world, said; true if every rule held.
-//! Invariants: results are taken in the agenda's order, whichever world ends first, so that the
-//! first failure is the same on every machine.
-//! Not here: how results look (say.rs), what is told of a failure (failure.rs).
+//! Inputs -> outputs: an agenda -> printed [`Sum`]s by profile; true without a violation.
+//! Invariants: outcomes are taken in the agenda's order, so the first failure is the same on every
+//! machine.
+//! Not here: printing (messages.rs), the report of a failure (failure.rs).
 
 use super::agenda::Agenda;
 use super::failure::Failure;
@@ -17,7 +17,7 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// What all seeds of a kind together came to.
+/// The totals of a profile's runs.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Sum {
     pub(super) seeds: u64,
@@ -29,9 +29,9 @@ pub(super) struct Sum {
     pub(super) answers: u64,
     pub(super) faults: BTreeMap<&'static str, u64>,
     pub(super) sights: Sights,
-    /// Of each seed (ns).
+    /// Each run's time to recover (ns).
     pub(super) recovered: Vec<u64>,
-    /// Of all worlds' hashes, in order.
+    /// The runs' hashes, combined in order.
     pub(super) hash: u64,
 }
 
@@ -52,7 +52,7 @@ impl Sum {
         }
     }
 
-    /// Adds the worlds of another kind.
+    /// Adds the totals of another profile.
     pub(super) fn join(&mut self, other: &Self) {
         self.seeds += other.seeds;
         self.violations += other.violations;
@@ -68,7 +68,7 @@ impl Sum {
     }
 }
 
-/// A run, as far as it has come.
+/// A sweep in progress.
 pub(super) struct Run {
     pub(super) cli: Cli,
     pub(super) began: Instant,
@@ -77,7 +77,7 @@ pub(super) struct Run {
     bar: ProgressBar,
 }
 
-/// The run that is under way: a hook must be able to say what has come of it so far.
+/// The current sweep. It is global so that the panic hook can print its totals.
 static RUN: Mutex<Option<Run>> = Mutex::new(None);
 
 pub(super) fn under_way() -> MutexGuard<'static, Option<Run>> {
@@ -85,7 +85,7 @@ pub(super) fn under_way() -> MutexGuard<'static, Option<Run>> {
 }
 
 impl Run {
-    /// Takes what came of a world, and the first failure with it.
+    /// Adds a run's outcome, and reports it if it is the first failure.
     pub(super) fn take(&mut self, trial: &Trial, ran: &Ran) {
         let of_kind = |(kind, _): &&mut (Kind, Sum)| kind.name() == trial.kind.name();
         if let Some((_, sum)) = self.sums.iter_mut().find(of_kind) {
@@ -107,7 +107,7 @@ impl Run {
     }
 }
 
-/// Runs all of it; true if no rule was broken.
+/// Runs the agenda. True if no invariant was broken.
 pub(super) fn run(cli: &Cli, agenda: &Agenda, bug: Option<Bug>) -> bool {
     let sums = agenda.kinds().into_iter().map(|kind| (kind, Sum::default())).collect();
     let bar = progress(agenda.count());
@@ -139,7 +139,7 @@ pub(super) fn run(cli: &Cli, agenda: &Agenda, bug: Option<Bug>) -> bool {
         }
         drop(sender);
         take_in_order(&receiver, |trial, ran| {
-            // A planted bug is found once.
+            // With a planted bug, the sweep stops at the first violation.
             let is_enough = bug.is_some() && ran.violation.is_some();
             if let Some(run) = under_way().as_mut() {
                 run.take(trial, ran);
@@ -154,7 +154,7 @@ pub(super) fn run(cli: &Cli, agenda: &Agenda, bug: Option<Bug>) -> bool {
     run.violations() == 0
 }
 
-/// Hands on what comes by its number, until that is enough.
+/// Passes the results to `take` in order of their numbers, until it returns true.
 fn take_in_order(
     results: &Receiver<(u64, Trial, Ran)>,
     mut take: impl FnMut(&Trial, &Ran) -> bool,
@@ -171,7 +171,7 @@ fn take_in_order(
     }
 }
 
-/// Drawn only on a terminal.
+/// A progress bar, which is drawn only on a terminal.
 pub(super) fn progress(length: Option<u64>) -> ProgressBar {
     let (bar, template) = match length {
         Some(length) => {

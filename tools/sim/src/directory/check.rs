@@ -1,8 +1,8 @@
-//! What must hold of a directory's history.
+//! Checks a directory's history against the reference store.
 //!
-//! An audit watches all keys at every node; the nodes must agree on each revision's events.
-//! Revisions then give the one order to test for linearizability: each must come from exactly one
-//! call or one expired lease, the naive twin must give the same replies and events in that order,
+//! An audit watch on all keys runs at every node, and the nodes must agree on each revision's
+//! events. Revisions then give the order that is tested for linearizability: each must come from
+//! exactly one call or expired lease, the reference store must give the same replies and events,
 //! and no call may take effect before a revision that was visible when it began.
 
 use super::MS;
@@ -18,19 +18,19 @@ use gavel_directory::{Bytes, Error};
 use gavel_types::Term;
 use std::collections::BTreeMap;
 
-/// Clients' channels are odd.
+/// The audit watch's channel. Clients' channels are odd, so none collides with it.
 pub(super) const AUDIT: Channel = Channel(0);
 
 #[derive(Debug)]
 pub(super) struct Operation {
     pub(super) call: Call,
-    /// The newest revision at any node when it began, and when it was answered.
+    /// The newest revision at any node when the call began (floor) and ended (ceiling).
     pub(super) floor: i64,
     pub(super) ceiling: i64,
     pub(super) result: Option<Result<Reply, Error>>,
 }
 
-/// A key that a client takes to be unchanged since a revision.
+/// A key that a client caches, and expects to be unchanged after `revision` until the time `until`.
 #[derive(Debug)]
 pub(super) struct Held {
     pub(super) key: Bytes,
@@ -47,7 +47,7 @@ pub(super) struct History {
     /// By lease: when its last acknowledged renewal was sent.
     pub(super) renewed_at: BTreeMap<i64, u64>,
     pub(super) held: Option<Held>,
-    /// From revision 2: when it was first seen, and its events.
+    /// Each revision from 2 on: when it was first seen, and its events.
     revisions: Vec<(u64, Vec<Event>)>,
     /// When a term's leader began to serve, and the revision then.
     terms: BTreeMap<Term, (u64, i64)>,
@@ -67,7 +67,7 @@ fn has_written(txn: &TxnResponse) -> bool {
 }
 
 impl Operation {
-    /// Of an answered call on keys: the revision that it saw, and whether it made the next.
+    /// For an answered call on keys: the revision that it read, and whether it wrote the next one.
     fn place(&self) -> Option<(i64, bool)> {
         let (header, writes) = match self.result.as_ref()?.as_ref().ok()? {
             Reply::Range(it) => (&it.header, false),
@@ -130,7 +130,8 @@ impl History {
 
     pub(super) fn judge(&self) -> Verdict {
         let mut twin = self.replay()?;
-        // The twin keeps no history of leases, and puts on expired ones are asked again below.
+        // The reference store keeps no history of leases. Grant them all again, so that the puts
+        // that used them can be replayed below.
         let grants = self.operations.iter().filter(|it| matches!(it.call, Call::Grant(_)));
         grants.for_each(|it| _ = twin.execute(&it.call));
         for operation in &self.operations {
@@ -155,7 +156,7 @@ impl History {
         Ok(())
     }
 
-    /// Runs the cause of each revision through the twin.
+    /// Applies the call that caused each revision to the reference store, and compares the events.
     fn replay(&self) -> Result<Reference, Violation> {
         let (mut twin, mut causes, mut unanswered) =
             (Reference::default(), BTreeMap::new(), BTreeMap::new());

@@ -1,5 +1,5 @@
-//! Clients that make one call at a time. One with a session repeats its call at any node until it
-//! is answered.
+//! The directory's simulated clients, each with one call in flight. A client with a session retries
+//! its call at random nodes until it is answered.
 
 use super::MS;
 use super::check::{Held, Operation};
@@ -22,7 +22,7 @@ pub(super) enum Role {
     Sessionless,
     /// Takes a lease, puts a key on it, renews it for a while.
     Lessee,
-    /// Holds keys.
+    /// Takes holds on keys, as a caching client does.
     Cacher,
     /// Appends, loses many replies, and repeats so late that snapshots and restarts come between.
     Straggler,
@@ -33,10 +33,10 @@ pub(super) struct Client {
     session: u64,
     link: Link,
     calls: RandomCalls,
-    /// The operation under way, and when it was first sent.
+    /// The index of the call in flight, and when it was first sent.
     open: Option<(usize, u64)>,
     next: Option<Call>,
-    /// When it gives up waiting, or makes its next call.
+    /// When the client stops waiting for a reply, or makes its next call.
     due: u64,
 }
 
@@ -59,7 +59,7 @@ impl Client {
         self.open.is_none()
     }
 
-    /// True if it sent something.
+    /// Sends, retries or completes a call. True if it sent a request.
     pub(super) fn turn(&mut self, turn: &mut Turn<'_>) -> bool {
         let Some((at, sent_at)) = self.open else {
             if !turn.is_storm || turn.time < self.due {
@@ -119,7 +119,7 @@ impl Client {
                 call
             }
             (_, Role::Any) => match self.calls.call() {
-                // The audit must be able to go on after a restart.
+                // Compact no future revision, so that the audit watch can resume after a restart.
                 Call::Compact(at) => {
                     let revision = at.revision.min(self.calls.revision);
                     turn.history.compacted = turn.history.compacted.max(revision);

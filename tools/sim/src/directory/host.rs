@@ -1,4 +1,4 @@
-//! One host: its disk, and the directory node that recovery makes on it.
+//! One host of a directory: its disk, and the process that runs on it.
 
 use super::NODES;
 use crate::check::{Verdict, Violation};
@@ -25,13 +25,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::rc::Rc;
 
-/// A channel with so many unread responses has no room.
+/// A channel with this many unread responses is full.
 const UNREAD_MAX: usize = 3;
 
 #[derive(Default)]
 pub(super) struct Mailboxes {
     unread: BTreeMap<Channel, VecDeque<Response>>,
-    /// The connection to the leader: each write with the place of its host.
+    /// Writes that wait to be forwarded, each with the index of the leader's host.
     pub(super) uplink: VecDeque<(usize, Forward)>,
 }
 
@@ -92,7 +92,7 @@ impl Process {
 pub(super) struct Host {
     pub(super) process: Option<Process>,
     pub(super) lives: u64,
-    /// Until these times (ns) it does not run, its service does not, and its disk does not.
+    /// The times (ns) until which the process, its service and its disk are paused.
     pub(super) paused_until: u64,
     pub(super) busy_until: u64,
     pub(super) stalled_until: u64,
@@ -258,7 +258,7 @@ impl Host {
     }
 }
 
-/// A client's connection: it lasts as long as the process at its other end.
+/// A client's connection to one process. It breaks when that process ends.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Link {
     pub(super) channel: Channel,

@@ -14,13 +14,13 @@ use gavel_directory::random_calls::RandomCalls;
 
 #[derive(Default)]
 pub(super) struct Watcher {
-    /// Its start is the next revision that is owed.
+    /// The watch request. Its start revision is the next one that the watcher must receive.
     request: Option<WatchCreate>,
     link: Option<Link>,
     stalled_until: u64,
 }
 
-/// The events that are owed up to a revision.
+/// The events that a watch must deliver up to revision `last`.
 fn owed(request: &WatchCreate, history: &History, last: i64) -> Vec<Event> {
     let all = (request.start_revision..=last).flat_map(|revision| history.events(revision));
     all.filter(|event| request.span().contains(&event.kv.key))
@@ -65,7 +65,7 @@ impl Watcher {
         {
             match response.reply {
                 Reply::Watch(response) => self.check(&response, turn.history)?,
-                // A watch from now on has timed out at a node that has not caught up.
+                // A watch from the current revision timed out at a node that has not caught up.
                 _ => self.request = None,
             }
         }

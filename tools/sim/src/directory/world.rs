@@ -23,7 +23,7 @@ pub(crate) const FAULTS: [&str; 8] =
     ["crash", "crash_all", "pause", "service_busy", "partition", "disk_stall", "lossy", "transfer"];
 
 const STORM_NS: u64 = 20_000 * MS;
-/// Time in which the cluster must come to rest afterwards.
+/// The time within which the cluster must settle after the faults.
 const CALM_NS: u64 = 60_000 * MS;
 const WATCHERS: usize = 4;
 
@@ -113,7 +113,8 @@ impl World {
         self.setting.checkers.borrow_mut().timeline.note(Happened::Fault { what });
     }
 
-    /// Until all calls are answered, all leases have ended, and all nodes and watchers are current.
+    /// Runs until all calls are answered, all leases have ended, and nodes and watchers are
+    /// current.
     fn come_to_rest(&mut self) -> Verdict {
         let until = self.time() + CALM_NS;
         while self.time() < until {
@@ -136,7 +137,7 @@ impl World {
         ))
     }
 
-    /// One fault, half of the time on the leader. Returns the time until the next.
+    /// Injects one fault, half of the time at the leader. Returns the time until the next.
     fn inflict(&mut self) -> u64 {
         let (number, mut random) = self.forecast.next_fault();
         let leads = |host: &mut Host| {

@@ -1,20 +1,20 @@
-//! A list of numbers in order, from which one can be lifted and to which it can be lowered again.
+//! A doubly linked list of indexes, with constant-time removal and undo.
 //!
-//! Inputs -> outputs: places in or out -> the first, and which follows which.
-//! Invariants: what was lifted last is lowered first; a lifted place keeps its own links, so that
-//! lowering it needs no search.
+//! Invariants: removals are undone in reverse order. A removed index keeps its links, so restoring
+//! it needs no search.
 //! Source: Knuth 2000, "Dancing links".
 
-/// The list.
+/// A list of indexes in rising order.
 #[derive(Debug)]
 pub(super) struct Line {
-    /// By place; the last one is the list's own, before its first and after its last.
+    /// The links of each index. The last element is the sentinel before the first and after the
+    /// last.
     next: Vec<usize>,
     previous: Vec<usize>,
 }
 
 impl Line {
-    /// The places where `is_in` says so. Those where it does not are never to be lowered.
+    /// Creates a list of the indexes at which `is_in` is true. No other can be added later.
     pub(super) fn new(is_in: &[bool]) -> Self {
         let end = is_in.len();
         let mut line = Self { next: vec![end; end + 1], previous: vec![end; end + 1] };
@@ -28,17 +28,17 @@ impl Line {
         line
     }
 
-    /// The first place, or one past all if there is none.
+    /// The first index, or the sentinel if the list is empty.
     pub(super) fn first(&self) -> usize {
         self.next[self.next.len() - 1]
     }
 
-    /// The place after this one, or one past all.
+    /// The index after this one, or the sentinel.
     pub(super) fn after(&self, place: usize) -> usize {
         self.next[place]
     }
 
-    /// Takes a place out.
+    /// Removes an index.
     pub(super) fn lift(&mut self, place: usize) {
         let (before, after) = (self.previous[place], self.next[place]);
         assert!(self.next[before] == place, "what is lifted is in the line");
@@ -46,7 +46,7 @@ impl Line {
         self.previous[after] = before;
     }
 
-    /// Puts back the place that was taken out last.
+    /// Restores the index that was removed last.
     pub(super) fn lower(&mut self, place: usize) {
         let (before, after) = (self.previous[place], self.next[place]);
         assert!(self.next[before] == after, "what was lifted last is lowered first");

@@ -1,8 +1,8 @@
-//! What a single thread would answer: the specification that a history is held against.
+//! Sequential specifications, against which histories are checked.
 //!
 //! Inputs -> outputs: a state and a call -> the next state and the answer.
-//! Invariants: a function: the same state and call always give the same.
-//! Not here: time, clients, anything that overlaps.
+//! Invariants: a specification is deterministic.
+//! Not here: time, clients, concurrency.
 //! Source: Herlihy and Wing 1990, 2.2 (sequential specifications).
 
 use std::fmt::{Debug, Display, Formatter, Result};
@@ -10,30 +10,27 @@ use std::hash::Hash;
 
 /// A sequential specification.
 pub trait Sequential {
-    /// What is asked for.
     type Call: Clone + Debug;
-    /// What is answered.
     type Answer: Clone + Debug + Eq;
-    /// What is remembered between calls.
     type State: Clone + Debug + Eq + Hash;
 
     /// The next state and the answer; `None` if the call cannot happen in this state.
     fn apply(state: &Self::State, call: &Self::Call) -> Option<(Self::State, Self::Answer)>;
 
-    /// Whether a call that is answered so changes no state whatsoever. It makes searches short, and
-    /// `false` is never wrong.
+    /// True if a call with this answer changes no state. It shortens the search; `false` is always
+    /// safe.
     fn only_reads(call: &Self::Call, answer: &Self::Answer) -> bool;
 }
 
 /// A specification of many independent objects, each under a key.
 pub trait Model: Sequential<Call: Display, Answer: Display> {
-    /// Which object.
+    /// Identifies an object.
     type Key: Clone + Ord + Display;
 
-    /// The one object that a call is for.
+    /// The object that a call is for.
     fn key(call: &Self::Call) -> Self::Key;
 
-    /// How an object begins.
+    /// An object's initial state.
     fn start(key: &Self::Key) -> Self::State;
 }
 
@@ -48,18 +45,14 @@ pub struct RegisterCall {
     pub ask: RegisterAsk,
 }
 
-/// What a register is asked for.
+/// An operation on a register.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RegisterAsk {
-    /// What it holds.
     Get,
-    /// To hold this.
     Put(u64),
-    /// To hold the new value if it holds the expected one.
+    /// Stores `new` if the register holds `expected`.
     CompareAndSwap {
-        /// What it must hold.
         expected: Option<u64>,
-        /// What it then holds.
         new: u64,
     },
 }
@@ -67,11 +60,11 @@ pub enum RegisterAsk {
 /// What a register answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RegisterAnswer {
-    /// To a get: what it holds.
+    /// The value that a get read.
     Holds(Option<u64>),
-    /// To a put.
+    /// A put succeeded.
     Done,
-    /// To a compare-and-swap: whether it held what was expected.
+    /// Whether a compare-and-swap found the expected value.
     Swapped(bool),
 }
 

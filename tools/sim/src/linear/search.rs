@@ -1,4 +1,4 @@
-//! The search for an order: depth first, one operation at a time, never twice from the same place.
+//! A depth-first search for a valid order of one key's operations, with memoisation.
 //!
 //! ```text
 //! operation  a |---------|            first return of what is left: b's. Candidates: a and b
@@ -7,21 +7,20 @@
 //!            p    |------------ ...
 //! ```
 //!
-//! A configuration is what was taken (a bit an operation) and the state after it. Three rules keep
-//! their number near that of operations, in histories of a few clients at once:
+//! A configuration is the set of operations taken so far and the state after them. Three rules keep
+//! their number near that of the operations, if few clients overlap:
 //!
-//! - A read that gives its answer here is taken at once, and nothing else is tried in its place:
-//!   what could come before it can come after it. (Not so a write of what is there already: later
-//!   it would be worth more.)
+//! - A read that matches the current state is taken at once, with no alternative tried, since it
+//!   changes nothing. This does not hold for a write of the current value, which may be needed
+//!   later.
 //! - Among configurations with the same answered operations and the same state, one that used fewer
 //!   open operations can do all that the others can. A configuration is pruned if an earlier one
 //!   used a subset of its open operations.
 //! - Operations are tried in the order of their return, which leaves the others until they are
 //!   observed. Open ones come last, so they are used only where they must have happened.
 //!
-//! Inputs -> outputs: a sequence and a state -> an order, or that there is none, or that it would
-//! take too long to say.
-//! Invariants: every order found respects real time and gives every answer that was given.
+//! Inputs -> outputs: a sequence and a state -> an order, no order, or undecided.
+//! Invariants: an order respects real time, and gives every answer that clients received.
 //! Limits: the caller's on configurations; [`ANSWERS_MAX`].
 //! Not here: keys (each has a search of its own).
 //! Source: Wing and Gong 1993 (the search); Lowe 2017 (memoised configurations); Horn and Kroening
@@ -35,22 +34,21 @@ use super::sequence::{Edge, Sequence};
 use std::cmp::Reverse;
 use std::mem::{replace, take};
 
-/// Other answers that are kept of the operation that ended last.
+/// The most alternative answers that are kept for the operation that ended last.
 pub(super) const ANSWERS_MAX: usize = 8;
 
-/// What a search came to.
+/// The result of a search.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Found<A> {
-    /// An order: places of members. Those that are missing never happened.
+    /// A valid order, as indexes of members. Members that are missing never took effect.
     Order(Vec<usize>),
-    /// There is none. The answers, other than the one it gave, that the operation that ended last
-    /// would have given along the ways that were tried.
+    /// No order is valid. Holds the other answers that the last operation could have given.
     Nothing(Vec<A>),
-    /// More configurations than the bound.
+    /// The search exceeded its bound on configurations.
     Undecided,
 }
 
-/// What a search came to, and what it took.
+/// The result of a search, and how many configurations it visited.
 pub(super) struct Searched<A> {
     pub(super) found: Found<A>,
     pub(super) configurations: usize,
@@ -67,7 +65,7 @@ pub(super) fn search<S: Sequential>(
     Searched { found, configurations: walk.seen.count() }
 }
 
-/// One step of the way.
+/// One step of the current path.
 #[derive(Debug)]
 struct Step<S> {
     place: usize,
@@ -80,9 +78,9 @@ struct Walk<'a, S: Sequential> {
     left: Line,
     /// Answered operations that are not taken.
     left_count: usize,
-    /// By place: the rank among the answered ones, or among the open ones.
+    /// By member: its rank among the answered operations, or among the open ones.
     ranks: Vec<usize>,
-    /// Places of open operations, by call.
+    /// The indexes of the open operations, in call order.
     open: Vec<usize>,
     /// Ranks of answered operations that are taken.
     taken: Bits,
@@ -90,7 +88,7 @@ struct Walk<'a, S: Sequential> {
     used: Bits,
     state: S::State,
     way: Vec<Step<S::State>>,
-    /// Here and at each step of the way: the candidates that are not tried, the next one last.
+    /// For each step of the path and its end: the untried candidates, the next one last.
     ahead: Vec<Vec<usize>>,
     seen: Seen<S::State>,
     last: Option<usize>,
@@ -153,7 +151,7 @@ impl<'a, S: Sequential> Walk<'a, S> {
         Found::Order(self.way.iter().map(|step| step.place).collect())
     }
 
-    /// What can come next in real time, the best one last.
+    /// The operations that real time allows next, the most promising one last.
     fn candidates(&self) -> Vec<usize> {
         let members = &self.sequence.members;
         let mut candidates = Vec::new();
@@ -176,7 +174,7 @@ impl<'a, S: Sequential> Walk<'a, S> {
         candidates
     }
 
-    /// Whether an operation is a read, and would give its answer here.
+    /// True if the operation is a read whose answer matches the current state.
     fn reads_well(&self, place: usize) -> bool {
         let member = &self.sequence.members[place];
         let Some(answer) = &member.answer else { return false };
@@ -184,7 +182,7 @@ impl<'a, S: Sequential> Walk<'a, S> {
             && S::apply(&self.state, &member.call).is_some_and(|(_, told)| told == *answer)
     }
 
-    /// Takes a candidate, if it can happen here and leads to where we have not been.
+    /// Takes a candidate, if its answer matches and it leads to a new configuration.
     fn take(&mut self, place: usize) -> bool {
         let member = &self.sequence.members[place];
         let Some((state, told)) = S::apply(&self.state, &member.call) else { return false };
@@ -195,7 +193,7 @@ impl<'a, S: Sequential> Walk<'a, S> {
                 }
                 return false;
             }
-            // It would change nothing, and is worth more unused.
+            // An open operation that changes nothing is better kept for later.
             None if state == self.state => return false,
             _ => {}
         }

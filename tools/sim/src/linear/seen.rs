@@ -1,10 +1,8 @@
-//! Where a search has been: sets of operations as bits, and the configurations that were met.
+//! The configurations that a search has visited.
 //!
-//! Inputs -> outputs: a configuration -> whether it can lead to anything new.
-//! Invariants: of two configurations that differ in open operations only, and of which one used a
-//! part of what the other used, the other is never new. Nothing is kept as a mere hash: a collision
-//! would be a false violation.
-//! Limits: the search's.
+//! Inputs -> outputs: a configuration -> whether it is worth exploring.
+//! Invariants: a configuration is not new if a visited one differs only in having used a subset of
+//! its open operations. Keys are stored in full, since a hash collision would be a false violation.
 //! Source: Lowe 2017.
 
 use std::collections::HashMap;
@@ -16,8 +14,8 @@ const WORD_BITS: usize = u64::BITS as usize;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Bits(Box<[u64]>);
 
-/// A set of ranks without the words that are full at its front and empty at its back: operations
-/// are taken nearly in order, so little is left.
+/// A bit set without its leading full words and trailing empty ones. Operations are taken nearly in
+/// order, so few words remain.
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct Middle {
     full_words: usize,
@@ -25,7 +23,7 @@ struct Middle {
 }
 
 impl Bits {
-    /// None of so many.
+    /// An empty set with room for `count` ranks.
     pub(super) fn new(count: usize) -> Self {
         Self(vec![0; count.div_ceil(WORD_BITS)].into())
     }
@@ -87,23 +85,22 @@ impl Hasher for Mixer {
     }
 }
 
-/// The configurations that were met.
+/// The visited configurations.
 #[derive(Debug)]
 pub(super) struct Seen<S> {
-    /// By answered operations taken, and the state: the sets of open ones used, none of which is a
-    /// part of another.
+    /// By answered operations taken and state: the minimal sets of open operations that were used.
     used: HashMap<(Middle, S), Vec<Bits>, BuildHasherDefault<Mixer>>,
     count: usize,
 }
 
 impl<S: Clone + Eq + Hash> Seen<S> {
-    /// With room for so many: one for each operation is usual.
+    /// Reserves room for `count` configurations; one per operation is typical.
     pub(super) fn with_room(count: usize) -> Self {
         let used = HashMap::with_capacity_and_hasher(count, BuildHasherDefault::default());
         Self { used, count: 0 }
     }
 
-    /// Keeps a configuration. False if what it can lead to was, or is being, tried already.
+    /// Records a configuration. False if a visited one already covers it.
     pub(super) fn is_new(&mut self, taken: &Bits, state: &S, used: &Bits) -> bool {
         let met = self.used.entry((taken.middle(), state.clone())).or_default();
         if met.iter().any(|met| met.is_within(used)) {
@@ -115,7 +112,7 @@ impl<S: Clone + Eq + Hash> Seen<S> {
         true
     }
 
-    /// Configurations that were new.
+    /// The number of configurations that were new.
     pub(super) fn count(&self) -> usize {
         self.count
     }

@@ -7,12 +7,12 @@ use gavel_raft::memory::{Disk, Entry, Payload};
 use gavel_raft::{Change, ChangeMode, Config, DiskId, Input, NodeSet, Options, ReadKind};
 use gavel_types::{Index, NodeId, Term};
 
-/// Why a command has no answer.
+/// Why a command failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Stop {
-    /// It is not understood, or there is nothing that it could mean.
+    /// The command is malformed, or refers to something that does not exist.
     Unplayable(String),
-    /// Something is not as the command expects.
+    /// The cluster's state differs from what the command expects.
     Disagrees(String),
 }
 
@@ -23,7 +23,7 @@ pub(super) fn unplayable<T>(what: impl Into<String>) -> Result<T, Stop> {
 pub(super) type Answer = Result<String, Stop>;
 pub(super) const DONE: Answer = Ok(String::new());
 
-/// Does what a command says, and answers.
+/// Executes a command, and returns its output.
 pub(super) fn run(world: &mut World, command: &str) -> Answer {
     let command = names::resolve(world, command)?;
     let mut words = Words::new(&command);
@@ -61,7 +61,7 @@ pub(super) fn run(world: &mut World, command: &str) -> Answer {
     Ok(answer)
 }
 
-/// Options of nodes.
+/// Parses node options into `options`.
 fn options(words: &mut Words<'_>, options: &mut Options) -> Result<(), Stop> {
     for (key, value) in words.options() {
         match key {
@@ -118,11 +118,11 @@ fn cluster(world: &mut World, words: &mut Words<'_>) -> Answer {
     DONE
 }
 
-/// A node that no configuration knows yet.
+/// `node 4`: adds a node that is in no configuration, or restarts an existing one with new options.
 fn join(world: &mut World, words: &mut Words<'_>) -> Answer {
     let id = words.node()?;
     if world.cluster.slots.contains_key(&id) {
-        // Its options change with its next start.
+        // New options take effect at a start.
         let mut own = world.cluster.slots[&id].options.clone();
         options(words, &mut own)?;
         if let Some(slot) = world.cluster.slots.get_mut(&id) {
@@ -136,11 +136,11 @@ fn join(world: &mut World, words: &mut Words<'_>) -> Answer {
     DONE
 }
 
-/// `preset 1 term=7 vote=2 log=1,1,4x3 base=2`: what is on a disk, before the story begins.
+/// `preset 1 term=7 vote=2 log=1,1,4x3 base=2`: sets a node's initial disk.
 fn preset(world: &mut World, words: &mut Words<'_>) -> Answer {
     let id = words.node()?;
     let terms = words::terms(words.option("log").unwrap_or(""))?;
-    // What another node's log has in this term at this index is the same.
+    // All entries are no-ops, so equal terms and indexes mean equal entries on all nodes.
     let entries: Vec<Entry> =
         terms.iter().map(|term| Entry { term: *term, payload: Payload::Noop }).collect();
     let newest = entries.last().map_or(0, |entry| entry.term.0);
@@ -215,7 +215,7 @@ fn wire(world: &mut World, name: &str, words: &mut Words<'_>) -> Answer {
     DONE
 }
 
-/// The same for each node that is named: `crash 1,2`.
+/// Runs a disk or process command on each named node: `crash 1,2`.
 fn processes(world: &mut World, name: &str, words: &mut Words<'_>) -> Answer {
     let nodes = words::nodes(words.need("a node")?)?;
     if nodes.is_empty() {

@@ -1,4 +1,4 @@
-//! What a script may expect.
+//! The command `expect`: compares the cluster's state with expected values.
 
 use super::command::Stop;
 use super::show;
@@ -16,7 +16,7 @@ fn disagree<T>(what: impl Into<String>) -> Result<T, Stop> {
 const OF_CLUSTER: &str = "there are leader, speakers, committed, wire, aside, messages, entries and the \
                           kinds of messages; of a node, write expect 1 role=leader";
 
-/// How what is found is compared with what is expected.
+/// How the actual value is compared with the expected one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Relation {
     Same,
@@ -25,7 +25,7 @@ enum Relation {
     AtLeast,
 }
 
-/// `key=value`, `key!=value`, `key<=value` or `key>=value`, without the value.
+/// Splits the comparison from a key: `key!`, `key<` and `key>` are what precedes the `=`.
 fn relation(key: &str) -> (&str, Relation) {
     for (end, relation) in
         [('!', Relation::Other), ('<', Relation::AtMost), ('>', Relation::AtLeast)]
@@ -103,7 +103,7 @@ fn of_read(world: &World, words: &mut Words<'_>) -> Result<(), Stop> {
     compare(&format!("read {name}"), relation, expected, &found)
 }
 
-/// Messages of a kind, or of all kinds, since the script last began to count.
+/// The count of messages of one kind, or of all, since the last `count` command.
 fn sent(world: &World, what: &str) -> u64 {
     let sent = &world.cluster.sent;
     match what {
@@ -112,7 +112,7 @@ fn sent(world: &World, what: &str) -> u64 {
     }
 }
 
-/// All of them have the same entries, all committed.
+/// `expect agree`: checks that the nodes have the same entries, all committed.
 fn agree(world: &World, words: &mut Words<'_>) -> Result<(), Stop> {
     let named = words.nodes()?;
     let mut first: Option<&Host> = None;
@@ -168,7 +168,7 @@ fn of_node(world: &World, id: NodeId, words: &mut Words<'_>) -> Result<(), Stop>
     Ok(())
 }
 
-/// What is so of a node.
+/// The value of a node's named property.
 fn fact(world: &World, id: NodeId, host: &Host, name: &str) -> Result<String, Stop> {
     let raft = &host.raft;
     Ok(match name {
@@ -205,7 +205,7 @@ fn fact(world: &World, id: NodeId, host: &Host, name: &str) -> Result<String, St
     })
 }
 
-/// What a leader knows of another member.
+/// The value of a named property of a leader's progress for another member.
 fn of_peer(host: &Host, what: &str, other: NodeId) -> Result<String, Stop> {
     let Some(peer) = host.raft.peer(other) else {
         return disagree(format!("node {} keeps nothing of node {other}", host.raft.id()));

@@ -1,8 +1,8 @@
 //! Forged or stale messages that a script puts on the wire.
 //!
-//! Inputs -> outputs: the words of a message -> the message, at the back of the wire.
-//! Invariants: what is not said is as if the node that it is from had sent it now.
-//! Not here: what becomes of it: `deliver` hands it over.
+//! Inputs -> outputs: the words of `inject` -> a message, at the back of the wire.
+//! Invariants: header fields that the script omits have the sender's current values.
+//! Not here: delivery, which is the command `deliver`.
 
 use super::command::{Stop, unplayable};
 use super::words::{self, Words};
@@ -47,7 +47,7 @@ pub(super) fn run(world: &mut World, words: &mut Words<'_>) -> Result<(), Stop> 
     Ok(())
 }
 
-/// An entry of a term at an index is what any node has there in that term.
+/// Replaces each forged entry with the real one of that term and index, if some node has it.
 fn known_entries(world: &World, msg: &Message, mut entries: Vec<Entry>) -> Vec<Entry> {
     let Body::Append(append) = msg.body else { return entries };
     for (place, entry) in entries.iter_mut().enumerate() {
@@ -62,7 +62,7 @@ fn known_entries(world: &World, msg: &Message, mut entries: Vec<Entry>) -> Vec<E
     entries
 }
 
-/// What the message says, and the terms of the entries that it carries.
+/// Parses a message's body, and the terms of the entries that it carries.
 fn body(kind: &str, words: &mut Words<'_>) -> Result<(Body, Vec<Term>), Stop> {
     let mut options = Options { words };
     let said = match kind {
@@ -169,7 +169,7 @@ impl Options<'_, '_> {
         Ok(Progress { received, durable })
     }
 
-    /// `append-reject prev=9 last=7 log=1x3,2x4`: the runs of a log, the whole of it.
+    /// `append-reject prev=9 last=7 log=1x3,2x4`: parses the term runs of the sender's whole log.
     fn log_end(&mut self) -> Result<Runs, Stop> {
         let terms = words::terms(self.words.option("log").unwrap_or(""))?;
         runs(1, &terms)

@@ -1,11 +1,10 @@
-//! Interaction scripts: stories about the consensus core, told in commands and what they answer.
+//! Interaction scripts: scenarios for the consensus core, as commands with expected results.
 //!
-//! Inputs -> outputs: the text of a script -> agreed, or where it disagrees; `raft/testdata` has
-//! the scripts, and a page on how to write one.
-//! Invariants: the same script always plays the same; after every command all that must hold of any
-//! cluster is checked, whatever the script expects.
+//! Inputs -> outputs: a script's text -> success, or the first line that disagrees. `raft/testdata`
+//! has the scripts and their format.
+//! Invariants: a script is deterministic; the core's invariants are checked after every command.
 //! Limits: [`MESSAGES_MAX`] messages a command, [`STEPS_MAX`] commands.
-//! Not here: nodes with machines and sessions (the rest of this crate).
+//! Not here: whole nodes with machines and sessions (the rest of this crate).
 //! Source: the data-driven interaction tests of etcd's raft, for the idea.
 
 mod command;
@@ -26,10 +25,10 @@ pub use world::World;
 /// Most messages that one command delivers.
 pub const MESSAGES_MAX: usize = 100_000;
 
-/// Most commands of a script, with what is repeated.
+/// Most commands of a script, after repeats are unrolled.
 pub const STEPS_MAX: u64 = 100_000;
 
-/// Why a script did not end well.
+/// Why a script failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Failure {
     /// What happened is not what the script expects.
@@ -87,7 +86,7 @@ fn steps(text: &str) -> Vec<Step<'_>> {
     steps
 }
 
-/// Writes out what `repeat 10` and `end` enclose, so many times.
+/// Unrolls each `repeat N` ... `end` block.
 fn unroll<'a>(steps: &[Step<'a>]) -> Result<Vec<Step<'a>>, Failure> {
     let unplayable = |line, what: &str| Failure::Unplayable { line, what: what.to_owned() };
     let mut unrolled: Vec<Step<'a>> = Vec::new();
@@ -120,7 +119,7 @@ fn unroll<'a>(steps: &[Step<'a>]) -> Result<Vec<Step<'a>>, Failure> {
 /// Plays a script, perhaps with a bug planted in every core.
 ///
 /// # Errors
-/// [`Failure`] at the first command that does not answer as expected, or breaks what must hold.
+/// [`Failure`] at the first command that gives an unexpected answer or breaks an invariant.
 pub fn play(text: &str, planted: Option<gavel_raft::Mutation>) -> Result<(), Failure> {
     let mut world = World::new(planted);
     for step in unroll(&steps(text))? {
@@ -168,7 +167,7 @@ fn differs(command: &str, expected: &Option<Vec<&str>>, answer: &[&str]) -> Stri
     text.trim_end().to_owned()
 }
 
-/// The command line `gavel-sim script FILE...`: none if it says something else. Exit status 0: all
+/// Runs `gavel-sim script FILE...`, or returns None for any other command line. Exit status 0: all
 /// agree, 1: one disagrees, 2: one could not be played.
 #[must_use]
 pub fn main(mut args: impl Iterator<Item = OsString>) -> Option<ExitCode> {
@@ -323,7 +322,7 @@ mod tests {
         assert_ne!(sent("seed=3"), sent("seed=4"));
     }
 
-    // A planted bug: the checkers are on in every script.
+    // The planted bug is found although the script expects nothing: the checkers are always on.
     #[test]
     fn what_must_hold_is_checked_after_each_command() {
         let text = "cluster 3 pre-vote=off\npersist 1 slow\npersist 2 slow\npersist 3 slow\n\

@@ -10,7 +10,7 @@ const OF_NODES: &[&str] = &["from", "to", "add", "learner", "witness", "remove"]
 
 /// Replaces `leader` (of the highest term), `others` (the rest) and `everybody` with node numbers.
 ///
-/// Where these words are something else (`role=leader`, `expect leader=1`) they stay.
+/// `role=leader` and `expect leader=1` are left unchanged.
 pub(super) fn resolve<'a>(world: &World, command: &'a str) -> Result<Cow<'a, str>, Stop> {
     let mut words = command.split_whitespace();
     let Some(name) = words.next() else { return Ok(Cow::Borrowed(command)) };

@@ -1,4 +1,4 @@
-//! Links: cut and healed, and what happens on them by chance.
+//! The commands that cut and heal links, and set random message loss.
 
 use super::command::{Answer, DONE, Stop, unplayable};
 use super::words::{self, Words};
@@ -41,7 +41,7 @@ pub(super) fn run(world: &mut World, name: &str, words: &mut Words<'_>) -> Answe
     DONE
 }
 
-/// These nodes, if there are such.
+/// Returns the nodes, or an error if one does not exist.
 fn known(world: &World, nodes: NodeSet) -> Result<NodeSet, Stop> {
     let strangers = nodes.without(world.everybody());
     match strangers.is_empty() {

@@ -1,4 +1,4 @@
-//! What a script may look at.
+//! The commands that print the cluster's state.
 
 use super::command::Stop;
 use super::words::Words;
@@ -18,7 +18,7 @@ pub(super) fn role(role: Role) -> &'static str {
     }
 }
 
-/// How a leader sends to a member, in a word.
+/// The name of a leader's replication state for a member.
 pub(super) fn pace(pace: PeerState) -> &'static str {
     match pace {
         PeerState::Probe => "probe",
@@ -27,7 +27,7 @@ pub(super) fn pace(pace: PeerState) -> &'static str {
     }
 }
 
-/// A node's log as its terms, equal ones counted: `1x3,2`.
+/// A node's log as run-length encoded terms: `1x3,2`.
 pub(super) fn log(host: &Host) -> String {
     let base = host.raft.log().base().index.0 as usize;
     let mut text = String::new();
@@ -49,7 +49,7 @@ pub(super) fn log(host: &Host) -> String {
     if text.is_empty() { String::from("empty") } else { text }
 }
 
-/// What became of a read.
+/// A named read's result: its index, `failed` or `waiting`.
 pub(super) fn read(world: &World, name: &str) -> Option<String> {
     let (node, context) = *world.reads.get(name)?;
     let answer = world

@@ -1,11 +1,11 @@
-//! Time: it runs, it is waited for, and clocks go wrong.
+//! The commands that advance time and disturb clocks.
 
 use super::command::{Answer, DONE, Stop, unplayable};
 use super::expect;
 use super::words::{self, Words};
 use super::world::World;
 
-/// How often an expectation is looked at while time runs.
+/// How often an expectation is checked while time advances.
 const LOOK_NS: u64 = 1_000_000;
 
 pub(super) fn run(world: &mut World, name: &str, words: &mut Words<'_>) -> Answer {
@@ -42,7 +42,7 @@ fn look(world: &World, expected: &Words<'_>) -> Result<(), Stop> {
     expected.end()
 }
 
-/// Time runs until what is expected is there, and at most so long.
+/// Advances time until the expectation holds, for at most `ns`.
 fn wait(world: &mut World, ns: u64, expected: &Words<'_>) -> Result<(), Stop> {
     let mut left = ns;
     loop {
@@ -59,7 +59,7 @@ fn wait(world: &mut World, ns: u64, expected: &Words<'_>) -> Result<(), Stop> {
     }
 }
 
-/// Time runs, and what is expected is there all the while.
+/// Advances time by `ns`, and checks that the expectation holds throughout.
 fn hold(world: &mut World, ns: u64, expected: &Words<'_>) -> Result<(), Stop> {
     let mut left = ns;
     loop {
@@ -84,8 +84,7 @@ fn clock(world: &mut World, words: &mut Words<'_>) -> Result<(), Stop> {
     };
     for (key, value) in options {
         match key {
-            // A new rate must not move what the clock shows now by much: it is counted from the
-            // beginning, which was not long ago.
+            // The new rate applies from time zero. Scripts set it early, so the clock barely jumps.
             "drift" => slot.clock.drift_ppm = words::ppm(value)?,
             "jump-boot" => slot.clock.boot_ns += words::duration_ns(value)?,
             "jump-raw" => slot.clock.raw_ns += words::duration_ns(value)?,

@@ -4,7 +4,7 @@ use super::command::Stop;
 use gavel_raft::{LogId, NodeSet};
 use gavel_types::{Index, NodeId, Term};
 
-/// Most entries of a kind that a word stands for.
+/// The most entries that one run of terms, such as `1x3`, can stand for.
 const ENTRIES_MAX: u64 = 100_000;
 
 /// Kinds of messages, as `wire` shows them.
@@ -28,7 +28,7 @@ pub(super) const KINDS: &[&str] = &[
     "term-over",
 ];
 
-/// A kind of message: a word that names none would mean no message, and pass unnoticed.
+/// Validates a message kind. A misspelt one would otherwise silently match nothing.
 pub(super) fn kind(word: &str) -> Result<&str, Stop> {
     match KINDS.contains(&word) {
         true => Ok(word),
@@ -36,7 +36,7 @@ pub(super) fn kind(word: &str) -> Result<&str, Stop> {
     }
 }
 
-/// The words behind a command's name, taken one after the other.
+/// The unread words of a command.
 #[derive(Clone, Debug)]
 pub(super) struct Words<'a> {
     rest: Vec<&'a str>,
@@ -46,7 +46,7 @@ fn unplayable<T>(what: String) -> Result<T, Stop> {
     Err(Stop::Unplayable(what))
 }
 
-/// A node's id.
+/// Parses a node's id.
 pub(super) fn node(word: &str) -> Result<NodeId, Stop> {
     match word.parse::<u8>() {
         Ok(id) if (1..32).contains(&id) => Ok(NodeId(id)),
@@ -63,7 +63,6 @@ pub(super) fn nodes(word: &str) -> Result<NodeSet, Stop> {
     Ok(set)
 }
 
-/// A number.
 pub(super) fn number(word: &str) -> Result<u64, Stop> {
     word.parse().or_else(|_| unplayable(format!("{word} is no number")))
 }
@@ -94,7 +93,7 @@ pub(super) fn terms(word: &str) -> Result<Vec<Term>, Stop> {
     Ok(terms)
 }
 
-/// A share of a hundred.
+/// Parses a percentage, such as `10%`.
 pub(super) fn percent(word: &str) -> Result<u64, Stop> {
     let count = word.strip_suffix('%').and_then(|count| count.parse().ok());
     count
@@ -149,42 +148,42 @@ impl<'a> Words<'a> {
         if self.rest.is_empty() { None } else { Some(self.rest.remove(0)) }
     }
 
-    /// The next word.
+    /// The next word, or an error that says that `what` is missing.
     pub(super) fn need(&mut self, what: &str) -> Result<&'a str, Stop> {
         self.next().map_or_else(|| unplayable(format!("{what} is missing")), Ok)
     }
 
-    /// A node.
+    /// Takes the next word as a node's id.
     pub(super) fn node(&mut self) -> Result<NodeId, Stop> {
         node(self.need("a node")?)
     }
 
-    /// The value of `key=value`, wherever it stands.
+    /// Takes the value of `key=value`, from any position.
     pub(super) fn option(&mut self, key: &str) -> Option<&'a str> {
         let is_key = |word: &&str| word.split_once('=').is_some_and(|(name, _)| name == key);
         let place = self.rest.iter().position(is_key)?;
         self.rest.remove(place).split_once('=').map(|(_, value)| value)
     }
 
-    /// All `key=value`, in order.
+    /// Takes all `key=value` pairs, in order.
     pub(super) fn options(&mut self) -> Vec<(&'a str, &'a str)> {
         let options = self.rest.iter().filter_map(|word| word.split_once('=')).collect();
         self.rest.retain(|word| !word.contains('='));
         options
     }
 
-    /// All that is left.
+    /// Takes all remaining words.
     pub(super) fn rest(&mut self) -> Self {
         Self { rest: std::mem::take(&mut self.rest) }
     }
 
-    /// True if the word stands there, wherever.
+    /// Takes this flag from any position. True if it was there.
     pub(super) fn flag(&mut self, flag: &str) -> bool {
         let place = self.rest.iter().position(|word| *word == flag);
         place.map(|place| self.rest.remove(place)).is_some()
     }
 
-    /// Nodes, all words that are left.
+    /// Takes all remaining words as nodes.
     pub(super) fn nodes(&mut self) -> Result<NodeSet, Stop> {
         let mut set = NodeSet::EMPTY;
         while let Some(word) = self.next() {
@@ -193,7 +192,7 @@ impl<'a> Words<'a> {
         Ok(set)
     }
 
-    /// That nothing is left.
+    /// Returns an error if a word is left.
     pub(super) fn end(&self) -> Result<(), Stop> {
         match self.rest.first() {
             Some(word) => unplayable(format!("{word} is not understood")),

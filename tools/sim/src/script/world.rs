@@ -1,4 +1,4 @@
-//! The cluster that a script plays with, and what a script may do to it between its messages.
+//! The in-memory cluster on which a script runs, and the operations on it.
 
 use super::MESSAGES_MAX;
 use super::command::Stop;
@@ -10,21 +10,21 @@ use gavel_types::NodeId;
 use gavel_types::Random;
 use std::collections::BTreeMap;
 
-/// Steps of time within which messages arrive when time runs.
+/// The step in which time advances. Messages are delivered after each.
 const RUN_STEP_NS: u64 = 1_000_000;
 
-/// A cluster and what the script named.
+/// A script's cluster, with its named reads, backups and held messages.
 #[derive(Debug)]
 pub struct World {
     pub(super) cluster: Cluster,
     /// Reads by their name in the script: the node asked, and the read's number.
     pub(super) reads: BTreeMap<String, (NodeId, u64)>,
     pub(super) backups: BTreeMap<NodeId, Disk>,
-    /// What happens to messages while time runs; nothing, if there is none.
+    /// Random loss, duplication and delay while time advances; None for a perfect network.
     pub(super) weather: Option<Weather>,
-    /// Messages that a script took off the wire and keeps.
+    /// Messages that `hold` took off the wire.
     pub(super) aside: Vec<Envelope>,
-    /// Options that nodes get unless they have their own.
+    /// The default options of new nodes.
     pub(super) usual: Options,
     /// Messages under way, and when they are due.
     flying: Vec<(u64, Envelope)>,
@@ -32,16 +32,15 @@ pub struct World {
     next_disk: u32,
 }
 
-/// What a network does to messages by chance.
+/// Random faults of the network.
 #[derive(Clone, Debug)]
 pub(super) struct Weather {
-    /// Of a hundred, so many are lost.
+    /// The percentage of messages that are lost.
     pub(super) loss: u64,
-    /// Of a hundred, so many come twice.
+    /// The percentage of messages that are duplicated.
     pub(super) dup: u64,
-    /// They take up to so long, so that they overtake each other.
+    /// The longest delay, which also reorders messages.
     pub(super) late_ns: u64,
-    /// Decides.
     pub(super) random: Random,
 }
 
@@ -51,7 +50,7 @@ impl Default for Weather {
     }
 }
 
-/// Which messages a command means.
+/// Selects the messages that a command applies to.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Filter<'a> {
     pub(super) link: Option<(NodeId, NodeId)>,
@@ -62,7 +61,7 @@ pub(super) struct Filter<'a> {
 }
 
 impl Filter<'_> {
-    /// Takes those that are meant, and at most so many, the oldest first.
+    /// Removes and returns up to `count` matching messages, oldest first.
     pub(super) fn take(&self, messages: &mut Vec<Envelope>, count: u64) -> Vec<Envelope> {
         let (mut taken, mut left) = (Vec::new(), Vec::new());
         for envelope in messages.drain(..) {
@@ -84,11 +83,11 @@ impl Filter<'_> {
 }
 
 impl World {
-    /// Nothing yet.
+    /// Creates a world without nodes.
     pub(super) fn new(planted: Option<Mutation>) -> Self {
         let mut cluster = Cluster::default();
         cluster.planted = planted;
-        // The clocks of a host that was just started have run for a while.
+        // Start at one second, since a host's clocks never begin at zero.
         cluster.now.0 = 1_000_000_000;
         Self {
             cluster,
@@ -108,7 +107,7 @@ impl World {
         self.cluster.violation.clone()
     }
 
-    /// Adds a node with a disk that has nothing on it.
+    /// Adds a node with an empty disk.
     pub(super) fn add(&mut self, options: Options, founding: Config) {
         self.cluster.add(options, Disk::new(DiskId(1), founding));
     }
@@ -118,7 +117,7 @@ impl World {
         self.cluster.host(id).ok_or_else(|| Stop::Unplayable(format!("node {id} does not run")))
     }
 
-    /// Steps a core; the answer says why it was refused, if it was.
+    /// Gives a node an input. Returns the refusal as text, or an empty string.
     pub(super) fn step(&mut self, id: NodeId, input: Input<'_>) -> Result<String, Stop> {
         self.host(id)?;
         self.cluster.step(id, input);
@@ -126,7 +125,7 @@ impl World {
         Ok(refused.map_or(String::new(), |refusal| format!("refused: {refusal:?}")))
     }
 
-    /// Does something with a host.
+    /// Calls `work` on a running node.
     pub(super) fn with<T>(
         &mut self,
         id: NodeId,
@@ -136,7 +135,7 @@ impl World {
         result.ok_or_else(|| Stop::Unplayable(format!("node {id} does not run")))
     }
 
-    /// A leader takes so many new values.
+    /// Proposes `count` new values at a node.
     pub(super) fn propose(&mut self, id: NodeId, count: u64) -> Result<String, Stop> {
         for _ in 0..count {
             self.next_value += 1;
@@ -150,7 +149,7 @@ impl World {
         Ok(String::new())
     }
 
-    /// Delivers what is on the wire now, not what comes of it; says how many.
+    /// Delivers the matching messages that are on the wire now, but not their replies.
     pub(super) fn deliver(&mut self, filter: Filter<'_>, count: u64) -> u64 {
         let mut taken = self.take(filter, count);
         for envelope in taken.drain(..) {
@@ -164,7 +163,7 @@ impl World {
         filter.take(&mut self.cluster.wire, count)
     }
 
-    /// Delivers until nothing that is meant is left.
+    /// Delivers matching messages, including replies, until none is left.
     pub(super) fn stabilize(&mut self, filter: Filter<'_>) -> Result<(), Stop> {
         for _ in 0..MESSAGES_MAX {
             let Some(place) = self.cluster.wire.iter().position(|envelope| filter.means(envelope))
@@ -176,7 +175,7 @@ impl World {
         Err(Stop::Disagrees(format!("after {MESSAGES_MAX} messages there are still more")))
     }
 
-    /// Time passes, and messages arrive.
+    /// Advances time by `ns`, and delivers messages.
     pub(super) fn run(&mut self, ns: u64) -> Result<(), Stop> {
         let mut left = ns;
         while left > 0 && self.cluster.violation.is_none() {
@@ -195,14 +194,14 @@ impl World {
         Ok(())
     }
 
-    /// Stops the clock, and puts messages in flight back on the wire in order.
+    /// Puts delayed messages back on the wire, in the order in which they are due.
     pub(super) fn come_to_rest(&mut self) {
         self.flying.sort_by_key(|(due_ns, _)| *due_ns);
         let flying = std::mem::take(&mut self.flying);
         self.cluster.wire.extend(flying.into_iter().map(|(_, envelope)| envelope));
     }
 
-    /// Messages are lost, doubled, or late; those that are due arrive.
+    /// Loses, duplicates and delays new messages, and delivers those that are due.
     fn blow(&mut self, weather: &mut Weather) -> Result<(), Stop> {
         for _ in 0..MESSAGES_MAX {
             for envelope in std::mem::take(&mut self.cluster.wire) {
@@ -223,7 +222,7 @@ impl World {
         Err(Stop::Disagrees(format!("after {MESSAGES_MAX} messages there are still more")))
     }
 
-    /// Time passes for some, and nothing arrives.
+    /// Advances time and ticks these nodes, without delivering messages.
     pub(super) fn tick(&mut self, ns: u64, nodes: NodeSet) {
         let mut left = ns;
         while left > 0 {
@@ -245,7 +244,7 @@ impl World {
         all
     }
 
-    /// Starts a node again, with its disk, or with a new one that has nothing on it.
+    /// Restarts a node, with an empty disk if `is_wiped`.
     pub(super) fn restart(&mut self, id: NodeId, is_wiped: bool) -> Result<(), Stop> {
         if self.cluster.host(id).is_some() {
             self.cluster.crash(id);
@@ -259,7 +258,7 @@ impl World {
         Ok(())
     }
 
-    /// Another disk takes the place of a node's, which does not run.
+    /// Replaces the disk of a node that is down.
     pub(super) fn replace_disk(
         &mut self,
         id: NodeId,
@@ -278,7 +277,7 @@ impl World {
         self.cluster.slots.get(&id)?.disk()
     }
 
-    /// The newest life of a node that is over.
+    /// The node's newest incarnation that has ended.
     pub(super) fn dead_life(&self, id: NodeId) -> Option<Incarnation> {
         let newest = self.disk_of(id)?.incarnation;
         let runs = self.cluster.host(id).is_some();

@@ -1,4 +1,4 @@
-//! What must hold in a venue, beside what its clients check (../check).
+//! The invariants of a matching cluster. Those of its clients are in shared/check.
 //!
 //! | checker | holds |
 //! |---|---|
@@ -6,16 +6,17 @@
 //! | agreement | all members commit the same records |
 //! | copies | a released record is on as many disks as the rule asks; `local` keeps its bound |
 //! | archive | a released record is in the final log or in an archive |
-//! | members | a change rests on a roster that a majority stored; a new voter has the log |
-//! | sessions | no session is answered while one node alone has its beginning |
+//! | members | a change follows a roster that a majority stored; a new voter has the log |
+//! | sessions | no session is answered while only one node has its Negotiate record |
 //! | versions | the version of the matching rules never falls |
 //! | history | no term is used in two histories, and no member leads an abandoned one |
-//! | disks | no sound disk is taken for an old copy |
+//! | disks | no intact disk is mistaken for an old copy |
+//! | kept | a restart keeps the term and the committed records that were durable |
 //! | time | no record is stamped far in the future |
-//! | oracle | every member's state is what the naive machine makes of the committed log |
+//! | oracle | every member's state equals the reference machine's on the committed log |
 //!
 //! Inputs -> outputs: a member after its replicator's turn, the venue at rest -> verdicts.
-//! Not here: what frames may say (gavel-replication, `memory`).
+//! Not here: the checks of peers' frames (gavel-replication, `memory`).
 
 use super::member::Process;
 use super::operator::place;
@@ -30,14 +31,14 @@ use gavel_replication::{regime_of, rule_of};
 use gavel_types::{CommandKind, Index, LogRecord, RulesVersion, Term};
 use std::collections::BTreeMap;
 
-/// More than the small steps of clocks add up to.
+/// How far a record's time may be ahead of true time: more than the small clock steps add up to.
 const AHEAD_NS_MAX: u64 = 10_000 * MS;
 
 /// What the cluster has decided and released.
 #[derive(Default)]
 pub(super) struct History {
     committed: Vec<LogRecord>,
-    /// Of the newest history.
+    /// The generation of the newest history.
     generation: ClusterGeneration,
     /// The newest committed rule.
     rule: Option<CopyRule>,
@@ -53,12 +54,12 @@ pub(super) struct History {
     oracle: Option<Oracle>,
 }
 
-/// A process at the last look.
+/// A process's state at its last check.
 #[derive(Clone, Copy, Default)]
 struct Seen {
     commit: Index,
     released: Index,
-    /// The term in which it led, and its voters.
+    /// The term in which the process led, and the voters then.
     led: Option<(Term, NodeSet)>,
     could_change: bool,
 }
@@ -68,7 +69,7 @@ impl History {
         self.seen[at] = Seen::default();
     }
 
-    /// A backup is restored whose log is known to be committed up to this record.
+    /// Forgets the records after `kept`, because a backup that ends there is restored.
     pub(super) fn go_back(&mut self, kept: Index) {
         self.committed.truncate(kept.0 as usize);
         self.rule = self.committed.iter().rev().find_map(rule_of).map(|at| at.rule);
@@ -121,7 +122,7 @@ fn id_at(raft: &Raft, index: Index) -> LogId {
 }
 
 impl World {
-    /// After a turn of this member's replicator.
+    /// Checks a member after its replicator's turn.
     pub(super) fn check_member(&mut self, at: usize) -> Verdict {
         let (utc, member) = (DAWN + self.time(), &mut self.members[at]);
         let Some(process) = &member.process else { return Ok(()) };
@@ -179,7 +180,7 @@ impl World {
         let safe = replicator.raft().held().index.max(replicator.raft().commit());
         let mut exposed = (safe.0 + 1..=released.0).filter_map(|it| replicator.record(Index(it)));
         match exposed.find(|record| record.command.kind == CommandKind::Negotiate.code()) {
-            // A majority may have held it before a restart.
+            // After a restart this is no violation: a majority may have held the record before.
             Some(record) if self.members.iter().all(|member| member.lives == 1) => fail(
                 "sessions",
                 format!("record {} begins one and may be lost", record.stamp.index),
@@ -243,7 +244,8 @@ impl World {
         nodes.filter_map(|node| self.members[place(node)].process.as_ref())
     }
 
-    /// The cluster is whole, all of its log is executed everywhere, and clients have their answers.
+    /// True if the cluster is healthy, every replica has applied the whole log, and clients are
+    /// answered.
     pub(super) fn is_at_rest(&self) -> bool {
         let Some((_, primary)) = self.primary() else { return false };
         let last = primary.replicator.raft().log().last().index;
@@ -264,7 +266,7 @@ impl World {
             && self.is_whole()
     }
 
-    /// What must hold at rest.
+    /// The final checks, for a cluster at rest.
     pub(super) fn judge(&mut self) -> Verdict {
         let oracle = self.history.oracle.take();
         let mut oracle = oracle.unwrap_or_else(|| Oracle::new(&self.setting.plan));

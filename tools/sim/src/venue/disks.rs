@@ -1,10 +1,9 @@
-//! Disks as operators and hardware treat them: put back to an old image, losing a confirmed write,
-//! rotting while the node runs, and too slow for a snapshot's transfer.
+//! Disk faults of several steps: a revert to an old image, a lost write, corruption under a running
+//! node, and a snapshot transfer that is too slow.
 //!
-//! Inputs -> outputs: a fault -> its steps, one after the other; verdicts on scrubbing and catching
-//! up.
-//! Invariants: each begins while the cluster is whole, and no other fault comes before it is over.
-//! Not here: that nothing is lost (check.rs); backups (restore.rs).
+//! Inputs -> outputs: a fault -> its timed steps; verdicts on scrubbing and catching up.
+//! Invariants: each begins in a healthy cluster, and no other fault overlaps with it.
+//! Not here: the check that nothing is lost (check.rs); backups (restore.rs).
 //! Source: SAFETY 3, 15.
 
 use super::member::Image;
@@ -18,32 +17,32 @@ use gavel_pipeline::snapshot::{self, Plain};
 use gavel_replication::ControlRequest;
 use gavel_types::Term;
 
-/// Until every peer has stored what it has seen of a node.
+/// Long enough for every peer to store what it has seen of a node.
 const LEARNT_NS: u64 = 2_000 * MS;
-/// One rest of the scrubber, its pass, and the repair.
+/// Long enough for the scrubber's pause, one pass and a repair.
 const SCRUBBED_NS: u64 = 12_000 * MS;
 /// How long a slow host stays slow.
 const SLOW_NS: u64 = 40_000 * MS;
-/// The second may be needed because the first was given up before the member asked for it.
+/// A member may need a second snapshot, if the first was deleted before it asked for it.
 const SNAPSHOTS_IN_A_ROW_MAX: u32 = 2;
 
 /// A later step of one of these faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
-    /// The image is old by now, if the log has grown.
+    /// Continue if the member's log has grown beyond the image.
     ImageIsOld(Hit),
     /// Another member goes down for maintenance.
     StopWitness(Hit),
-    /// The two that ran fail, and the image takes the place of one of them.
+    /// The two running members crash, and one of them is reverted to the image.
     PutBack(Hit),
-    /// The member crashes, and its log is that of the image.
+    /// The member crashes, and its log is reverted to the image's.
     LoseWrites(Hit),
-    /// The member, if it is still in this life, has only sound files.
+    /// The member's files must be intact by now, unless it has restarted since this incarnation.
     Scrubbed(usize, u64),
 }
 
 impl World {
-    /// Keeps other faults away for so long.
+    /// Allows no other fault for this long.
     pub(super) fn hold_faults(&mut self, ns: u64) {
         self.faults_end = self.faults_end.max(self.time() + ns);
     }
@@ -62,7 +61,8 @@ impl World {
         Some(())
     }
 
-    /// A primary that loses a write may lose the last copy beside one, so it is spared.
+    /// Makes a standby lose its latest writes. The primary is spared, since it may have one of only
+    /// two copies.
     pub(super) fn lose_write(&mut self, hit: Hit) -> Option<()> {
         let at = if self.primary()?.0 == hit.at { hit.other } else { hit.at };
         self.operator.image = Some(self.members[at].image()?);
@@ -70,8 +70,8 @@ impl World {
         Some(())
     }
 
-    /// A snapshot or the log rots while the node runs. If it is the primary's snapshot, another
-    /// member may need it at once.
+    /// Corrupts a snapshot or the log under a running node. If it is the primary's snapshot,
+    /// another member may be made to need it at once.
     pub(super) fn rot_live(&mut self, hit: Hit) -> Option<()> {
         let is_primary = self.primary()?.0 == hit.at;
         let member = &mut self.members[hit.at];
@@ -98,7 +98,7 @@ impl World {
         Some(())
     }
 
-    /// A member gets an empty disk, on which a transfer and a restart outlast several snapshots.
+    /// Gives a member an empty disk, and makes its catch-up outlast several snapshots.
     pub(super) fn slow_transfer(&mut self, hit: Hit) -> Option<()> {
         let (primary, process) = self.primary()?;
         let needs_snapshot = process.replicator.raft().log().base().index.0 > 0;
@@ -154,7 +154,7 @@ impl World {
             self.end(at, if at == hit.at { 0 } else { 5_000 * MS });
         }
         self.members[hit.at].put_back(&image);
-        // Restarts bring its count of starts level with what the others have seen.
+        // Restarts raise its incarnation to the one that its peers have seen.
         for restart in 1..=hit.draw >> 4 & 3 {
             self.agenda.push((self.time() + restart * 150 * MS, Timed::End(hit.at)));
         }
@@ -162,13 +162,14 @@ impl World {
         self.see("an old image is put back");
     }
 
-    /// Every snapshot of a running member, and the log behind the oldest, can be read.
+    /// Checks that a running member's snapshots, and the log after the oldest, are readable.
     fn check_files(&self, at: usize) -> Verdict {
         let Some(disk) = self.members[at].image().map(|image| image.disk) else { return Ok(()) };
         let fail = |what| Err(Violation::new("scrub", format!("node {} keeps {what}", at + 1)));
         let (mut files, mut oldest) = (disk.files(), LogPoint::ORIGIN);
         let names = self.members[at].disk.file_names();
-        // A removal is not durable at once, and a snapshot that a member fetched stays a while.
+        // Skip removed snapshots, which the durable image may still list, and fetched ones beyond
+        // `keep`.
         let listed = snapshot::list(&mut files).unwrap_or_default().into_iter();
         let kept = listed.filter(|index| names.contains(&FileName::Snapshot(*index)));
         for index in kept.take(self.setting.plan.snapshot.keep as usize) {
@@ -184,7 +185,7 @@ impl World {
         }
     }
 
-    /// A member has installed a snapshot. Under one leader it must not need one after another.
+    /// Counts an installed snapshot. Within one term a member must not need one after another.
     pub(super) fn count_snapshot(&mut self, at: usize, term: Term) {
         let member = &mut self.members[at];
         let before = member.snapshots_in_a_row.filter(|it| it.0 == term).map_or(0, |it| it.1);

@@ -1,7 +1,7 @@
-//! Wrong states, planted in a member's executor, its shadow, or both.
+//! Corrupts the state of a member's executor, its shadow or both, and checks the repair.
 //!
-//! Inputs -> outputs: a fault -> a machine that differs; the member's findings -> verdicts.
-//! Invariants: a wrong machine is replaced within [`REPAIR_NS`]; no other is ever called wrong.
+//! Inputs -> outputs: a fault -> a diverged machine; the member's findings -> verdicts.
+//! Invariants: a diverged machine is replaced within [`REPAIR_NS`]; there is no false alarm.
 //! Not here: whether the rebuilt state is right (check.rs).
 
 use super::weather::Hit;
@@ -10,7 +10,7 @@ use crate::check::{Verdict, Violation};
 use crate::machine::Divergence;
 use gavel_pipeline::ShadowNews;
 
-/// Two intervals of verification, two restarts, and a snapshot that fails once.
+/// Long enough for two verifications, two restarts and one failed snapshot.
 const REPAIR_NS: u64 = 10_000 * MS;
 
 impl World {
@@ -23,7 +23,7 @@ impl World {
         let (executor, shadow) = match (hit.draw % 4, hit.at == primary) {
             (0, _) => (Divergence::None, drops),
             (_, true) => (Divergence::StrayOrder, Divergence::None),
-            // This node may lead soon, and a wrong primary's reports are not taken back.
+            // This node may lead soon, and a diverged primary's reports cannot be taken back.
             _ if is_clock_outvoted => (Divergence::None, drops),
             (1, false) => (drops, Divergence::None),
             (_, false) => (drops, drops),
@@ -35,7 +35,8 @@ impl World {
         Some(())
     }
 
-    /// A repair needs a primary, and nodes with wrong clocks do not lead: the operator sets them.
+    /// Corrects the clocks if a repair is overdue: it needs a primary, and nodes with wrong clocks
+    /// do not lead.
     fn set_clocks_for_repair(&mut self, at: usize) {
         if self.members[at].repaired_by.is_some_and(|by| by <= self.time())
             && self.primary().is_none()

@@ -1,11 +1,11 @@
-//! Members that hold the cluster's key and send wrong frames. Nothing is promised then, but that no
-//! node panics: it drops the frame, or ends with a message.
+//! Tests corrupted frames from authenticated peers. The only guarantee then is that no node panics:
+//! it drops the frame, or exits with a message.
 
 use super::world::{MS, World};
 use super::{PROFILES, Trial};
 use crate::cli::Kind;
 
-/// Seeds of a run of the tests. `GAVEL_SEEDS` asks for more.
+/// The default number of seeds. `GAVEL_SEEDS` overrides it.
 const SEEDS: u64 = 20;
 
 #[test]
@@ -20,7 +20,7 @@ fn no_frame_of_a_peer_makes_a_member_panic() {
             while world.elapsed_ns() < 10_000 * MS {
                 let has_served = world.submitted > 0 || seed.is_multiple_of(8);
                 world.setting.wires.garble(if has_served { 4 << (seed % 6) } else { 0 });
-                // Clients' checkers do find fault.
+                // Violations are expected here, and ignored.
                 let _ = world.round();
             }
         });

@@ -1,4 +1,4 @@
-//! Grey failures: the primary runs and is heard, but its disk stalls or its clock jumps.
+//! Grey failures: the primary still sends heartbeats, but its disk stalls or its clock jumps.
 //!
 //! Invariants: another member serves within [`REPLACED_NS`], after [`TERMS_MAX`] elections at most.
 //! Not here: that the wrong time stays out of the log (check.rs).
@@ -11,7 +11,7 @@ use gavel_types::Term;
 
 const REPLACED_NS: u64 = 4_000 * MS;
 const TERMS_MAX: u64 = 3;
-/// Until the member is willing to lead again.
+/// Long enough for the impaired member to be willing to lead again.
 const RECOVERY_NS: u64 = 10_000 * MS;
 const JUMP_NS: i64 = 86_400_000 * MS as i64;
 
@@ -36,7 +36,7 @@ impl World {
     pub(super) fn check_replaced(&mut self, at: usize, term: Term) -> Verdict {
         self.members[at].skew_ns = 0;
         let now = self.primary().map(|(place, it)| (place, it.replicator.raft().term()));
-        // After the storm the log may be idle, and clocks are set right.
+        // After the storm nothing need replace it: the log may be idle, and clocks are corrected.
         if self.is_storm && now.is_none_or(|(place, now)| place == at || now.0 > term.0 + TERMS_MAX)
         {
             let what = format!("node {} was impaired in term {term}; now serves {now:?}", at + 1);

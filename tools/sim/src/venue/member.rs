@@ -1,8 +1,8 @@
-//! One host of a venue: its disk, and the process that `assemble()` makes on it.
+//! One host of a venue: its disk, and the production member that runs on it.
 //!
-//! Inputs -> outputs: what a crash left -> agents to be given turns.
+//! Inputs -> outputs: a disk after a crash -> agents for the scheduler.
 //! Invariants: as in production, recovery is the only way to a state.
-//! Not here: who has a turn (world.rs), what must hold (check.rs).
+//! Not here: scheduling (world.rs), the invariants (check.rs).
 
 use super::ports::{Archive, LeasedEgress, Mortal, StartClock, Vote, VoteFile, Votes, term};
 use super::world::{MS, Setting};
@@ -29,12 +29,12 @@ use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-/// Agents of a member, and the thread that stores the roster.
+/// The number of a member's agents, including the thread that stores the roster.
 pub(super) const AGENTS: usize = 9;
-/// The replicator's number among them.
+/// The replicator's index among the agents.
 pub(super) const REPLICATOR: usize = 3;
 const SUPPLIER: usize = 7;
-/// What a slow host takes for a part of a snapshot.
+/// How long a slow host takes to store one part of a snapshot.
 const SLOW_PART_NS: u64 = 4_000 * MS;
 
 pub(super) struct HostPorts;
@@ -58,11 +58,11 @@ pub(super) struct Process {
     pub(super) control: ControlEnds,
     roster: RosterEnds,
     must_restart: gavel_pipeline::RestartRequest,
-    /// Reads that wait, each with a record that was released before it.
+    /// Pending reads, each with a record that was released before it began.
     pub(super) reads: VecDeque<(ReadTicket, LogId)>,
     pub(super) lease: Lease,
     pub(super) crash: CrashPoint,
-    /// By agent: it gets no turn until then (ns).
+    /// By agent: the time (ns) until which it is paused.
     pub(super) asleep_until: [u64; AGENTS],
 }
 
@@ -72,17 +72,17 @@ pub(super) struct Image {
     vote: Vote,
     roster: Roster,
     lives: u64,
-    /// Its log ends here at most, and is committed up to there at least.
+    /// The image's log ends at `last` or earlier, and is committed at least up to `kept`.
     pub(super) last: Index,
     pub(super) kept: Index,
 }
 
-/// A host.
+/// A host and its durable state.
 pub(super) struct Member {
     pub(super) id: NodeId,
     pub(super) net: Net,
     pub(super) disk: MemoryDisk,
-    /// The name that an empty disk gets.
+    /// The id that an empty disk gets.
     disk_id: DiskId,
     pub(super) votes: Rc<RefCell<VoteFile>>,
     /// The nodes that its configuration file lists.
@@ -95,7 +95,7 @@ pub(super) struct Member {
     pub(super) durable: LogId,
     /// Stored bytes were corrupted or lost: recovery may refuse them, and peers may bar the node.
     pub(super) is_damaged: bool,
-    /// Its state was made wrong, and must be right again by then (ns).
+    /// If a fault corrupted its state: the time (ns) by which it must be repaired.
     pub(super) repaired_by: Option<u64>,
     pub(super) skew_ns: i64,
     /// The newest matching rules of its build.
@@ -105,13 +105,13 @@ pub(super) struct Member {
     pub(super) lease_ns: u64,
     /// The last vote of the disk that it was restored from.
     former: Option<Vouched>,
-    /// Until then a snapshot's transfer and the restart after it are slow (ns).
+    /// Until this time (ns), snapshot transfers and the restarts after them are slow.
     pub(super) slow_until: u64,
-    /// Snapshots that it has installed in this term since its disk was new.
+    /// A term, and how many snapshots the member installed in it since its disk was replaced.
     pub(super) snapshots_in_a_row: Option<(Term, u32)>,
-    /// Until then a lease that it believes to hold is from before a pause (ns).
+    /// Until this time (ns) the checkers ignore its lease, which dates from before a machine pause.
     pub(super) lease_void_until: u64,
-    /// It does nothing until then (ns).
+    /// The time (ns) until which the host is paused.
     pub(super) paused_until: u64,
     /// When its next process starts (ns); never if None.
     pub(super) starts_at: Option<u64>,
@@ -163,7 +163,7 @@ impl Member {
         (self.former, self.snapshots_in_a_row, self.slow_until) = (None, None, 0);
     }
 
-    /// What a snapshot of its volume would hold, if it runs.
+    /// Copies the host's durable state, as a volume snapshot would. None if it is down.
     pub(super) fn image(&self) -> Option<Image> {
         let raft = self.raft()?;
         Some(Image {
@@ -176,7 +176,7 @@ impl Member {
         })
     }
 
-    /// Its volume is reverted to an image.
+    /// Reverts the host's disk to an image.
     pub(super) fn put_back(&mut self, image: &Image) {
         assert!(self.process.is_none(), "a disk is changed while the host is down");
         (self.disk, self.roster, self.lives) = (image.disk.least(), image.roster, image.lives);
@@ -184,7 +184,7 @@ impl Member {
         self.is_damaged = true;
     }
 
-    /// Its empty disk gets the log and the snapshots of an image, and no vote.
+    /// Fills an empty disk with a backup's log and snapshots, but not its vote file.
     pub(super) fn restore(&mut self, backup: &Image) {
         (self.disk, self.lives) = (backup.disk.least(), backup.lives);
         self.former = Vouched::of(Default::default(), &backup.vote.body);
@@ -305,7 +305,7 @@ impl Member {
         }
     }
 
-    /// Gives an agent its turn. True if it did anything.
+    /// Runs one agent's duty cycle. True if there was work.
     pub(super) fn turn(&mut self, agent: usize, now: Now, setting: &Setting) -> bool {
         self.mono.set(now.mono);
         let Some(process) = &mut self.process else { return false };
@@ -375,7 +375,7 @@ impl Process {
         self.node.executor.machine().applied()
     }
 
-    /// True if it has died, or must end and start again.
+    /// True if the process has crashed, or must restart.
     pub(super) fn is_over(&self) -> bool {
         self.crash.is_dead()
             || self.must_restart.cause().is_some()

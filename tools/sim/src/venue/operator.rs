@@ -1,8 +1,8 @@
-//! The operator of a venue: changes members at random, sensible or not, and repairs what faults
-//! leave behind. The cluster must refuse the changes that would stop it.
+//! A simulated operator. It requests random membership changes, including unsafe ones that the
+//! cluster must refuse, and repairs what faults leave behind.
 //!
 //! Inputs -> outputs: the primary's status -> control requests, hosts installed and switched off.
-//! Not here: when a change is tried (weather.rs).
+//! Not here: when a change is tried (fault_schedule.rs).
 
 use super::member::Image;
 use super::weather::Hit;
@@ -13,20 +13,20 @@ use gavel_replication::memory::roster_entry;
 use gavel_replication::{ControlAnswer, ControlRequest, MemberChange, RosterEntry, Stage};
 use gavel_types::NodeId;
 
-/// Between two repairs.
+/// The interval between two attempts at repair.
 const REPAIR_NS: u64 = 500 * MS;
 /// Unanswered heartbeats after which a primary has noticed that a member is gone.
 const NOTICED_ROUNDS: u64 = 12;
 
 pub(super) struct Operator {
-    /// The members as last seen: what new configuration files list.
+    /// The members as last seen, which new configuration files list.
     pub(super) members: NodeSet,
-    /// A disk was lost, and the cluster was not seen whole since.
+    /// True from the loss of a disk until the cluster is healthy again.
     pub(super) is_healing: bool,
-    /// Of a member's disk, to be put back.
+    /// An image of one member's disk, which a fault will revert it to.
     pub(super) image: Option<Image>,
     pub(super) backup: Option<Image>,
-    /// Of all disks before the last restore.
+    /// Images of all disks from before the last restore.
     pub(super) abandoned: Vec<Image>,
     repaired_at: u64,
 }
@@ -145,7 +145,7 @@ impl World {
         } else if self.can_upgrade() {
             self.ask(at, ControlRequest::UpgradeRules);
         } else if let Some(node) = gone {
-            // The last voter that stays needs a successor first.
+            // The last remaining voter can be removed only after a learner is promoted.
             let with = |role| status.roster.nodes(|it| it.stays() && it.role == role);
             let is_last = with(MemberRole::Voter) == NodeSet::one(node);
             let change = match with(MemberRole::Learner).iter().next().filter(|_| is_last) {

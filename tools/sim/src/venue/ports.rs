@@ -1,7 +1,7 @@
 //! The ports of one member's process. Every call counts towards a crash and has no effect after it.
 //!
 //! Inputs -> outputs: as the port traits say.
-//! Not here: files beside the log and ingress, which a single node has too (../ports.rs).
+//! Not here: the file store and ingress, which a single node has too (shared/ports.rs).
 
 use crate::crash::CrashPoint;
 use crate::net::Net;
@@ -18,7 +18,7 @@ use gavel_types::{ConnId, LogRecord, Nanos, NodeId};
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-/// Time stands still while a process starts.
+/// A clock that stands still, for recovery.
 pub(crate) struct StartClock(pub(crate) Now);
 
 impl Clock for StartClock {
@@ -27,7 +27,7 @@ impl Clock for StartClock {
     }
 }
 
-/// A port that ends with its process.
+/// Wraps a port, so that its calls have no effect once the process has crashed.
 pub(crate) struct Mortal<T>(pub(crate) T, pub(crate) CrashPoint);
 
 impl LogStore for Mortal<MemoryStore> {
@@ -117,7 +117,7 @@ pub(crate) struct Vote {
     pub(crate) body: Vec<u8>,
 }
 
-/// The term that a vote begins with.
+/// Reads the term from the first bytes of a vote's body.
 pub(crate) fn term(body: &[u8]) -> u64 {
     body.first_chunk().map_or(0, |term| u64::from_le_bytes(*term))
 }

@@ -1,4 +1,4 @@
-//! Reads on any member, begun just after a report has left.
+//! Checks read indexes, requested at a random member just after a record is released.
 //!
 //! Invariants: a read index is committed, and covers every record that was released before the
 //! read and not lost since; every read of a replica is answered in the end.
@@ -8,7 +8,7 @@ use super::world::World;
 use crate::check::{Verdict, Violation};
 use gavel_raft::LogId;
 
-/// Of so many releases one is followed by a read.
+/// One release in this many is followed by a read.
 const READS_ONE_IN: u64 = 6;
 
 impl World {

@@ -9,13 +9,13 @@ use super::member::Image;
 use super::weather::{Hit, Timed};
 use super::world::{MS, World};
 
-/// How long old members run beside the newer history before the operator empties them.
+/// How long old members run beside the newer history before the operator wipes them.
 const MEETING_NS: u64 = 3_000 * MS;
-/// From a restore until the new cluster has served a while.
+/// Long enough for a restored cluster to form and serve.
 const RESTORED_NS: u64 = 4_000 * MS;
 
 impl World {
-    /// The first time it makes the backup; later it mostly restores that one.
+    /// Takes a backup if there is none, or one time in eight. Otherwise restores it.
     pub(super) fn back_up_or_restore(&mut self, hit: Hit) -> Option<()> {
         if self.operator.backup.is_none() || hit.draw & 7 == 0 {
             self.operator.backup = Some(self.members[hit.at].image()?);
@@ -29,7 +29,7 @@ impl World {
         Some(())
     }
 
-    /// Two hosts boot with their disks of before the last restore.
+    /// Restarts all hosts but the primary with their disks from before the last restore.
     pub(super) fn bring_old_members_back(&mut self, hit: Hit) -> Option<()> {
         let (survivor, _) = self.primary()?;
         let abandoned = std::mem::take(&mut self.operator.abandoned);
@@ -44,7 +44,7 @@ impl World {
         Some(())
     }
 
-    /// The operator empties the other directories, and founds a cluster from this member's log.
+    /// Wipes all other members, and founds a new cluster from this member's log.
     pub(super) fn go_on_from(&mut self, at: usize) {
         if self.members[at].process.is_none() {
             return self.agenda.push((self.time() + 10 * MS, Timed::GoOnFrom(at)));

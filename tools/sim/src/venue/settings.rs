@@ -1,17 +1,17 @@
 //! Settings that are changed node by node amid faults, and a virtual machine that is paused.
 //!
-//! Invariants: no member stops for another's limits (check.rs); a limit that all members have comes
-//! into force.
+//! Invariants: differing limits stop no member (check.rs); a limit takes effect once all members
+//! have it.
 //! Source: SAFETY 9, 11.
 
 use super::weather::Hit;
 use super::world::{MS, World};
 
-/// By how much `book.orders_max` rises, and what members begin with.
+/// The members' initial `book.orders_max`, and the step by which it rises.
 pub(super) const ORDERS_STEP: u32 = 256;
 
 impl World {
-    /// The member with the smallest limit, or this one, is restarted with a larger one.
+    /// Restarts the target, or the member with the smallest limit, with a larger limit.
     pub(super) fn raise_limit(&mut self, hit: Hit) -> Option<()> {
         let least = (0..self.members.len()).min_by_key(|at| self.members[*at].orders_max)?;
         let at = if hit.draw & 1 == 0 { least } else { hit.at };
@@ -27,7 +27,7 @@ impl World {
         self.members.iter().all(|member| member.orders_max > self.history.orders_max)
     }
 
-    /// A member is restarted with another length of the lease.
+    /// Restarts a member with a different lease duration.
     pub(super) fn change_lease(&mut self, hit: Hit) -> Option<()> {
         let (usual, member) = (self.setting.cluster.timing.lease_ns, &mut self.members[hit.at]);
         member.lease_ns = if member.lease_ns == usual { usual / 2 } else { usual };
@@ -35,7 +35,7 @@ impl World {
         Some(())
     }
 
-    /// No clock of the member counts the pause, so it wakes with a lease that is long over.
+    /// Pauses a virtual machine with all its clocks, so that it wakes with an expired lease.
     pub(super) fn pause_machine(&mut self, hit: Hit) -> Option<()> {
         self.pause(hit)?;
         self.setting.wires.freeze(hit.at + 1, hit.ns);

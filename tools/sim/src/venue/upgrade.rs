@@ -1,8 +1,8 @@
 //! A rolling upgrade amid faults: members get the newest matching rules one by one, and the
 //! operator asks for them at any time, also too early.
 //!
-//! Invariants: once all members support them, they come into force.
-//! Not here: that the version never falls (check.rs); a member that cannot follow stops.
+//! Invariants: the newest rules take effect once all members support them.
+//! Not here: the check that the version never falls (check.rs).
 //! Source: SAFETY 22.
 
 use super::weather::Hit;
@@ -11,7 +11,7 @@ use gavel_types::RulesVersion;
 
 impl World {
     pub(super) fn upgrade_member(&mut self, hit: Hit) -> Option<()> {
-        // A new cluster begins with its founder's version.
+        // Wait for a primary, because a new cluster begins with its founder's version.
         self.primary()?;
         let mut places = (0..self.members.len()).map(|nth| (hit.at + nth) % self.members.len());
         let at = places.find(|at| self.members[*at].rules_max < RulesVersion::CURRENT)?;

@@ -1,9 +1,9 @@
 //! The faults of a venue. Datagrams are always lost, doubled and delayed, clocks always drift, and
 //! every crash tears or loses the writes in flight.
 //!
-//! Inputs -> outputs: a numbered draw -> a fault, done to the world.
+//! Inputs -> outputs: random numbers -> a fault, applied to the world.
 //! Invariants: every fault ends, or the operator repairs it. A disk is lost or damaged only while
-//! the cluster is whole and can spare it.
+//! the cluster is healthy and can spare it.
 //! Limits: [`FAULT_NS`], [`GAP_NS`].
 //! Not here: which classes a profile has (profile.rs).
 
@@ -17,17 +17,17 @@ use gavel_types::{Nanos, Term};
 /// Longest fault, and longest time between two.
 const FAULT_NS: u64 = 3_000 * MS;
 const GAP_NS: u64 = 5_000 * MS;
-/// Most port calls until a crash or a failure that is set.
+/// The most port calls before an armed crash or failure happens.
 const CALLS: u64 = 40;
 
-/// Faults that a profile has or lacks together.
+/// A set of faults that a profile enables together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Class {
     /// One node, link or client is affected for a while.
     Single,
-    /// Several nodes are; with this class, faults also overlap.
+    /// Several nodes are affected at once. With this class, faults also overlap.
     Correlated,
-    /// A client loses its memory.
+    /// A client crashes, and may lose its checkpoint.
     ClientLoss,
     /// Durable data is lost.
     DiskLoss,
@@ -46,7 +46,7 @@ pub(super) enum Class {
     Restore,
 }
 
-/// Something that happens later; numbers are places in the list of members.
+/// A scheduled event. The numbers are indexes into the list of members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Timed {
     Fault,
@@ -60,21 +60,21 @@ pub(super) enum Timed {
     GoOnFrom(usize),
 }
 
-/// Whom a fault hits, and for how long.
+/// A fault's targets and duration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Hit {
-    /// A member: mostly the primary.
+    /// The index of the member, which is usually the primary.
     pub(super) at: usize,
-    /// Another member.
+    /// The index of a different member.
     pub(super) other: usize,
     pub(super) client: usize,
     pub(super) ns: u64,
     pub(super) until: u64,
-    /// A random word.
+    /// Random bits for the fault's own choices.
     pub(super) draw: u64,
 }
 
-/// Name, class, weight, and what it does: None if it cannot happen now.
+/// A fault's name, class, weight and action. The action returns None if it is impossible now.
 type Fault = (&'static str, Class, u32, fn(&mut World, Hit) -> Option<()>);
 
 const FAULTS: &[Fault] = &[
@@ -158,7 +158,7 @@ impl World {
 
     fn fault(&mut self) {
         let ((number, mut random), time) = (self.forecast.next_fault(), self.time());
-        // Mostly far below the bounds, so that faults overlap.
+        // Most gaps are far below the bound, so that faults overlap.
         let gap_ns = random.below(GAP_NS) >> (2 * random.below(3));
         self.agenda.push((time + gap_ns, Timed::Fault));
         let has = |class| self.profile.faults.contains(&class);
@@ -178,7 +178,7 @@ impl World {
         }
     }
 
-    /// Now and then a minority stands still for longer than a new cluster waits for it.
+    /// Sometimes pauses a minority for longer than a new cluster waits for it.
     pub(super) fn disturb_founding(&mut self) {
         if self.profile.faults.contains(&Class::Correlated) && self.random.one_in(8) {
             let (until, voters) = (self.time() + 2 * FAULT_NS, self.profile.voters);
@@ -212,7 +212,7 @@ impl World {
         Some(())
     }
 
-    /// As on SIGTERM: it hands over, gives up its lease, and ends.
+    /// Stops a member as SIGTERM does: it hands over, gives up its lease, and exits.
     fn stop(&mut self, Hit { at, .. }: Hit) -> Option<()> {
         self.ask(at, ControlRequest::Transfer(None))?;
         let time = self.time();
@@ -226,7 +226,7 @@ impl World {
         is_running.then(|| self.members[hit.at].paused_until = hit.until)
     }
 
-    /// One of its clocks stands still too.
+    /// Suspends a host: the process pauses, and so does its raw clock.
     fn suspend(&mut self, hit: Hit) -> Option<()> {
         self.pause(hit).map(|()| self.setting.wires.suspend(hit.at + 1, hit.ns))
     }
@@ -235,7 +235,7 @@ impl World {
         self.process(hit.at).map(|it| it.asleep_until[hit.draw as usize % AGENTS] = hit.until)
     }
 
-    /// Nothing passes between the members whose bits are set and the others; neither side is told.
+    /// Silently partitions the members whose bits are set in `side` from the others.
     fn split(&mut self, hit: Hit, side: u64) -> Option<()> {
         for from in 0..self.members.len() {
             for to in (0..self.members.len()).filter(|to| (side >> from ^ side >> to) & 1 == 1) {
@@ -252,7 +252,7 @@ impl World {
         Some(())
     }
 
-    /// The connections between two members break, and both are told.
+    /// Closes the connections between two members, and notifies both.
     fn disconnect(&mut self, hit: Hit) -> Option<()> {
         self.setting.wires.set_cut(hit.at + 1, hit.other + 1, true);
         self.agenda.push((hit.until, Timed::Reconnect(hit.at, hit.other)));
@@ -342,7 +342,7 @@ impl World {
         Some(())
     }
 
-    /// The host never comes back.
+    /// Destroys a host, which never returns.
     fn destroy(&mut self, hit: Hit) -> Option<()> {
         self.lose_disk(hit).map(|()| self.members[hit.at].starts_at = None)
     }

@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: a trial -> turns of agents, disks and clients in virtual time.
 //! Limits: [`STORM_NS`], [`COMMANDS`], [`FAULTS`], [`CALM_NS`].
-//! Not here: faults (weather.rs), the operator (operator.rs), what must hold (check.rs).
+//! Not here: faults (fault_schedule.rs), the operator (operator.rs), the invariants (check.rs).
 
 use super::check::History;
 use super::member::{AGENTS, Member, Process, REPLICATOR};
@@ -35,15 +35,15 @@ const COMMANDS: u64 = 5_000;
 const FAULTS: usize = 5;
 /// A storm ends after this long in any case.
 const STORM_NS_MAX: u64 = 10 * STORM_NS;
-/// Time in which the venue must come to rest afterwards.
+/// The time within which the venue must settle after the storm.
 const CALM_NS: u64 = 60_000 * MS;
 
-/// What a slow host takes to start from a snapshot that it has fetched.
+/// How long a slow host takes to start from a fetched snapshot.
 const SLOW_START_NS: u64 = 6_000 * MS;
 const SLOW_EVERY_RECORDS: u64 = 120;
 
 const CLIENTS: usize = 3;
-/// Hosts of a venue whose members change.
+/// The number of hosts if the profile changes members.
 const HOSTS: usize = 6;
 /// Longest round with work, and longest jump after one without.
 const ROUND_NS: u64 = 100_000;
@@ -51,14 +51,14 @@ const JUMP_NS: u64 = 30 * MS;
 /// UTC when the world begins.
 pub(crate) const DAWN: u64 = 1_700_000_000_000_000_000;
 
-/// What all members are made with.
+/// The settings and simulated network that all members share.
 pub(crate) struct Setting {
     pub(crate) plan: Plan,
     pub(crate) cluster: ClusterPlan,
     pub(crate) wires: Rc<Wires>,
     pub(crate) checkers: Shared,
     pub(crate) mutation: Option<Mutation>,
-    /// The `book.orders_max` that members begin with; the plan has the most that they get.
+    /// The members' initial `book.orders_max`. The plan has the highest value that they can reach.
     pub(crate) orders_max: u32,
 }
 
@@ -67,12 +67,12 @@ pub(super) struct World {
     pub(super) less: Less,
     pub(super) setting: Setting,
     pub(super) members: Vec<Member>,
-    /// Each with the member that it is connected to, or tries next.
+    /// Each client, with the index of the member that it is connected to or tries next.
     pub(super) clients: Vec<(SimClient, usize)>,
     pub(super) history: History,
     pub(super) operator: Operator,
     pub(super) forecast: Forecast,
-    /// What happens when (ns).
+    /// Scheduled events, with their times (ns).
     pub(super) agenda: Vec<(u64, Timed)>,
     /// When the last of the faults so far ends (ns).
     pub(super) faults_end: u64,
@@ -83,11 +83,11 @@ pub(super) struct World {
     pub(super) submitted: u64,
     began: u64,
     pub(super) is_storm: bool,
-    /// False where members are made to break the protocol, so that no promise holds.
+    /// False if members are made to break the protocol, so that no invariant holds.
     pub(super) is_checked: bool,
 }
 
-/// Slower than production, so that a minute has few heartbeats and many faults.
+/// The cluster's plan. Timeouts are longer than in production, so that heartbeats cost few steps.
 pub(crate) fn cluster_plan(profile: &Profile, retain_bytes: u64) -> ClusterPlan {
     ClusterPlan {
         node: NodeId(0),
@@ -127,7 +127,7 @@ impl World {
         plan.snapshot.scrub_bytes_per_s = u64::from(mutation != Some(Mutation::NeverScrubs)) << 22;
         let has = |class| profile.faults.contains(&class);
         if has(Class::Hardware) && random.one_in(2) {
-            // Several snapshots fall into one slow transfer.
+            // Snapshot so often that several fall into one slow transfer.
             plan.snapshot.every_records = SLOW_EVERY_RECORDS;
         }
         let orders_max = if has(Class::Settings) { ORDERS_STEP } else { plan.book.orders_max };
@@ -155,10 +155,10 @@ impl World {
         let members = (1..=hosts as u8).map(member).collect();
         let mut habits = node.habits;
         if may_roll_back {
-            // A client that has finished its session never hears of a rollback.
+            // A client that has finished its session would never learn of a rollback.
             habits.finishes_one_in = 0;
         }
-        // Stored reports do not travel with a snapshot.
+        // Reports may be lost, because a snapshot transfer does not include stored reports.
         let limits = ClientLimits { history_may_be_lost: true, act_ns: 330 * MS, habits };
         let client = |client| (SimClient::new(client, limits, &mut random, None), 0);
         Self {
@@ -191,7 +191,7 @@ impl World {
         self.agenda.retain(|(_, timed)| *timed != Timed::Fault);
         self.come_to_rest()?;
         self.judge()?;
-        // What the disks hold must give the same state.
+        // Recovery from the disks must give the same state.
         (0..self.members.len()).for_each(|at| self.end(at, 0));
         self.come_to_rest()?;
         self.judge()
@@ -228,7 +228,7 @@ impl World {
         self.time() - self.began
     }
 
-    /// A member's clocks: each has an origin of its own, and drifts.
+    /// A member's clocks. Each member's monotone clock has its own origin and drift.
     fn now(&self, at: usize) -> Now {
         let mono = self.setting.wires.clocks(at + 1).boot.0 + at as u64 * 1_000_000 * MS;
         let utc = (DAWN + self.time()).saturating_add_signed(self.members[at].skew_ns);
@@ -255,7 +255,7 @@ impl World {
         self.setting.checkers.borrow_mut().sights.see(what);
     }
 
-    /// Members, their disks and the clients have a turn; then time passes.
+    /// Gives the members, their disks and the clients one turn each, then advances time.
     pub(super) fn round(&mut self) -> Verdict {
         self.rounds += 1;
         let (time, elapsed) = (self.time(), Nanos(self.elapsed_ns()));
@@ -330,7 +330,7 @@ impl World {
         }
     }
 
-    /// Ends a member's process, if it runs; the next one starts after so long.
+    /// Ends a member's process, if it runs. The next one starts after `down_ns`.
     pub(super) fn end(&mut self, at: usize, mut down_ns: u64) {
         let Some(process) = &self.members[at].process else { return };
         if process.replicator.counts().snapshots_taken > 0 {

@@ -1,4 +1,4 @@
-//! Stories of histories that are linearizable, and of those that are not.
+//! Hand-written histories, some linearizable and some not.
 
 use super::*;
 
@@ -84,7 +84,7 @@ fn stale_read() {
 
 #[test]
 fn what_could_have_been_answered_agrees_with_what_others_were_told() {
-    // Of the puts either can be the last, but one read already says which.
+    // Either put could be the last, but the other read has already decided which.
     let refutation = rejects(
         "1> put 7 1
          2> put 7 2
@@ -100,7 +100,7 @@ fn what_could_have_been_answered_agrees_with_what_others_were_told() {
 
 #[test]
 fn lost_update() {
-    // Two that both read 1 cannot both have swapped it.
+    // Two swaps that both expect 1 cannot both succeed.
     let refutation = rejects(
         "1> put 7 1
          1< done
@@ -110,7 +110,7 @@ fn lost_update() {
          2< swapped",
     );
     assert_eq!(refutation.possible, ["not swapped"]);
-    // A write that was acknowledged is not there.
+    // An acknowledged write is missing.
     rejects(
         "1> put 7 1
          1< done
@@ -235,7 +235,7 @@ fn what_was_refused_never_happened() {
     };
     accepts(&story("nothing", "nothing"));
     rejects(&story("nothing", "1"));
-    // It is the refusal that contradicts what was read before.
+    // The violation is the refusal, which contradicts the earlier read.
     let refutation = rejects(&story("1", "nothing"));
     assert_eq!((refutation.last, refutation.events), (OpId(1), 4));
 }
@@ -294,7 +294,7 @@ fn of_many_operations_the_last_are_shown_and_the_open() {
 
 #[test]
 fn a_key_that_takes_too_long_is_undecided_and_hides_no_violation() {
-    // Nothing orders the puts, and the read that nothing explains makes all orders be tried.
+    // The puts all overlap, so the impossible read makes the search try every order.
     let puts: String = (1..=12).map(|n| format!("{n}> put 7 {n}\n")).collect();
     let ends: String = (1..=12).map(|n| format!("{n}< done\n")).collect();
     let hard = format!("{puts}{ends}99> get 7\n99< 77\n");

@@ -1,9 +1,8 @@
-//! Against another checker: crate `todc-utils`, its own specification of one etcd register.
+//! Compares the checker with the one in the crate `todc-utils`, on its model of an etcd register.
 //!
-//! It takes complete histories only. An operation that was never answered is closed at the very
-//! end with an unknown result, which says the same: calls are total, so to never have happened and
-//! to have happened after everything cannot be told apart. A get without an answer is left out, as
-//! is what was refused.
+//! That checker takes only complete histories. So an unanswered write ends last with an unknown
+//! result, which no read can tell from never having happened. Unanswered gets and refused
+//! operations are left out.
 
 use super::random::{Bug, Run, SMALL, Shape};
 use super::*;
@@ -14,7 +13,7 @@ fn narrow(value: u64) -> u32 {
     value.try_into().expect("values are small")
 }
 
-/// A call, or its answer, in the other's terms.
+/// Translates a call or its answer for the other checker.
 fn said(operation: &Operation<Register>, status: EtcdStatus) -> EtcdOperation {
     match (operation.call.ask, &operation.ended) {
         (Get, Ended::Answered(RegisterAnswer::Holds(value))) => {
@@ -71,7 +70,7 @@ fn another_checker_decides_the_same() {
             let Run { history, .. } = Run::new(seed, shape).finish();
             let actions = translated(&history);
             if actions.is_empty() {
-                continue; // which it does not take
+                continue; // the other checker rejects an empty history
             }
             let other =
                 WGLChecker::<EtcdSpecification>::is_linearizable(Other::from_actions(actions));
