@@ -18,7 +18,7 @@ fn a_mistaken_request_gets_problem_details_and_changes_nothing() {
         ("POST /admin/stop", "", 404, "not_found"),
         ("POST /admin/transfer_leadership", "\u{feff}{}\r\n", 409, "single_node"),
         ("POST /admin/backup", "", 409, "not_configured"),
-        ("POST /admin/kill_switch", &" ".repeat((4 << 20) + 1), 413, "too_large"),
+        ("POST /admin/kill_switch", &" ".repeat((64 << 10) + 1), 413, "too_large"),
     ] {
         let (got, problem) = api.send(request, &[], body);
         assert_eq!(json!([got, problem["status"], problem["code"]]), json!([status, status, code]));
