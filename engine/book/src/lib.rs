@@ -79,7 +79,7 @@ pub use book::Book;
 pub use digest::LiveOrder;
 pub use ended::ENDED_MAX;
 pub use moves::Export;
-pub use operator::{Controls, Receipt, SymbolSummary};
+pub use operator::{Controls, Receipt, SymbolSettings, SymbolSummary};
 
 /// Template of OrderStatusRequest on the wire, which BusinessMessageReject names.
 pub const ORDER_STATUS_REQUEST_TEMPLATE: u16 = 104;

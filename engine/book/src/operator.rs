@@ -8,12 +8,12 @@
 use crate::book::{Book, Step, Task};
 use crate::reports::{Emit, Steered};
 use crate::risk::Party;
-use crate::symbol::resting;
+use crate::symbol::{Bands, resting};
 use gavel_contract::Outbox;
 use gavel_types::{
-    Account, CommandKind, Kill, KillAction, KillScope, OperatorAction, OperatorCommand, Price, Qty,
-    RiskLimits, RiskScope, SessionSlot, SetRisk, Side, Stamp, SteeringResult, SymbolId,
-    TradingPhase,
+    Account, CommandKind, DefineSymbol, Kill, KillAction, KillScope, OperatorAction,
+    OperatorCommand, Price, Qty, RiskLimits, RiskScope, SessionSlot, SetBands, SetPhase, SetRisk,
+    Side, Stamp, SteeringResult, SymbolId, TradingPhase,
 };
 
 /// The outcome of an operator's command.
@@ -53,6 +53,14 @@ pub struct SymbolSummary {
     pub orders: u32,
     /// Price levels of both sides.
     pub levels: u32,
+}
+
+/// A symbol's settings, as the commands that would set them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SymbolSettings {
+    pub definition: DefineSymbol,
+    pub phase: SetPhase,
+    pub bands: SetBands,
 }
 
 impl Book {
@@ -135,6 +143,37 @@ impl Book {
     #[must_use]
     pub fn account_controls(&self, nth: usize) -> Option<(Account, Controls)> {
         self.risk.accounts.get(nth).map(|(account, party)| (*account, controls(party)))
+    }
+
+    /// The settings of a symbol, if it is defined.
+    #[must_use]
+    pub fn symbol_settings(&self, symbol: SymbolId) -> Option<SymbolSettings> {
+        let book = &self.books[self.book_of(symbol)?.index()];
+        let (rules, Bands { low, high, dynamic, action }) = (&book.rules, book.bands);
+        let (request_id, reserved) = (0, [0; 3]);
+        let definition = DefineSymbol {
+            request_id,
+            tick: Price(rules.tick),
+            price_min: Price(rules.price_min),
+            price_max: Price(rules.price_max),
+            lot: Qty(rules.lot),
+            qty_max: Qty(rules.qty_max),
+            protection: Price(rules.protection),
+            symbol,
+            qty_scale: rules.qty_scale,
+            stp: rules.stp,
+            reserved: [0; 2],
+        };
+        let (reference, phase) = (book.reference, book.phase);
+        let phase = SetPhase { request_id, reference, symbol, phase, reserved };
+        let bands = SetBands { request_id, low, high, dynamic, symbol, action, reserved };
+        Some(SymbolSettings { definition, phase, bands })
+    }
+
+    /// The result that this definition would have now.
+    #[must_use]
+    pub fn check_definition(&self, definition: &DefineSymbol) -> SteeringResult {
+        self.checked_rules(definition).err().unwrap_or(SteeringResult::Done)
     }
 
     /// The n-th symbol, in the order of definition.

@@ -35,22 +35,24 @@ impl Book {
     }
 
     fn define(&mut self, asked: &DefineSymbol) -> Result<(), SteeringResult> {
+        let rules = self.checked_rules(asked)?;
+        match self.book_of(asked.symbol) {
+            Some(place) => self.books[place.index()].rules = rules,
+            None => self.add_symbol(rules, TradingPhase::Closed),
+        }
+        Ok(())
+    }
+
+    /// The rules of a definition, if the book can take it now.
+    pub(crate) fn checked_rules(&self, asked: &DefineSymbol) -> Result<Rules, SteeringResult> {
         use SteeringResult as No;
         let limits = self.regime.limits;
         let rules = Rules::new(asked, limits.orders_max).ok_or(No::ValueIncorrect)?;
-        let Some(place) = self.book_of(asked.symbol) else {
-            if self.books.len() >= limits.symbols_max as usize {
-                return Err(No::NoRoom);
-            }
-            self.add_symbol(rules, TradingPhase::Closed);
-            return Ok(());
-        };
-        let book = &mut self.books[place.index()];
-        if book.live > 0 && !book.rules.is_alike(&rules) {
-            return Err(No::OrdersLive);
+        match self.book_of(asked.symbol).map(|place| &self.books[place.index()]) {
+            None if self.books.len() >= limits.symbols_max as usize => Err(No::NoRoom),
+            Some(book) if book.live > 0 && !book.rules.is_alike(&rules) => Err(No::OrdersLive),
+            _ => Ok(rules),
         }
-        book.rules = rules;
-        Ok(())
     }
 
     pub(crate) fn define_planned(&mut self, spec: &SymbolSpec) {

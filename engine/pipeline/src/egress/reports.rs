@@ -69,7 +69,7 @@ impl<P: Port> Egress<P> {
         }
         self.hear_gateway(now);
         match report.parse().expect("the machine makes only reports that can be read") {
-            // The session was created by a symbol's move and has no connection.
+            // The session was created by a symbol's move or the admin API, and has no connection.
             ReportBody::NegotiationAccepted(body) if body.conn == ConnId::NONE => {
                 self.restore(report)
             }
@@ -80,6 +80,7 @@ impl<P: Port> Egress<P> {
                 let event = FromEgress::Negotiated { conn: body.conn, accepted: true };
                 self.links.events.push(event);
             }
+            ReportBody::NegotiationRefused(body) if body.conn == ConnId::NONE => {}
             ReportBody::NegotiationRefused(body) => {
                 let at = self.open_for_answer(body.conn);
                 self.say(at, |out| server::negotiation_reject(body, out));
