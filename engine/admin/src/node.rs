@@ -3,7 +3,7 @@
 use crate::access;
 use crate::model::{
     Applied, Book, Change, ConfigCheck, Configuration, Consistency, Order, Sessions, SnapshotFile,
-    Status, Venue,
+    Status, SymbolSettings, Venue,
 };
 use crate::problem::Problem;
 use std::sync::Arc;
@@ -53,6 +53,12 @@ pub trait Node: Send + Sync {
     /// # Errors
     /// If there is no such symbol, or the consistency cannot be had in time.
     fn book(&self, symbol: &str, depth: u8, how: Consistency) -> Result<Book, Problem>;
+
+    /// The settings of a symbol, by name or id.
+    ///
+    /// # Errors
+    /// If there is no such symbol, or the consistency cannot be had in time.
+    fn symbol(&self, symbol: &str, how: Consistency) -> Result<SymbolSettings, Problem>;
 
     /// An order of a session, by its ClOrdID.
     ///

@@ -4,7 +4,7 @@ use crate::call::{JSON, PROBLEM_JSON};
 use crate::changes::TEXT_CHARS_MAX;
 use crate::model::{DEPTH_MAX, Operation};
 use crate::problem::Problem;
-use crate::route::{BOOK, Handler, ORDER, Route, SESSIONS};
+use crate::route::{BOOK, Handler, ORDER, Route, SESSIONS, SYMBOL};
 use schemars::generate::SchemaSettings;
 use schemars::{Schema, SchemaGenerator};
 use serde_json::{Value, json};
@@ -96,7 +96,7 @@ fn parameters(route: &Route) -> Vec<Value> {
         add("path", name, &schema, "A number; for a session, its UUID; for a symbol, its name");
     }
     let number = json!({ "type": "integer", "minimum": 0, "maximum": u64::MAX });
-    if [SESSIONS, BOOK, ORDER].contains(&route.request) {
+    if [SESSIONS, BOOK, SYMBOL, ORDER].contains(&route.request) {
         add("query", "stale", &json!({ "type": "boolean" }), "Answer without asking the primary");
     }
     if route.request == BOOK {

@@ -99,6 +99,10 @@ pub(crate) fn symbols(api: &Api, _: &Call) -> Result<Reply, Problem> {
     ok(&Symbols { symbols: api.node.venue()?.symbols.clone() })
 }
 
+pub(crate) fn symbol(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    ok(&api.node.symbol(&call.parameter, consistency(call)?)?)
+}
+
 pub(crate) fn kill_switches(api: &Api, _: &Call) -> Result<Reply, Problem> {
     ok(&KillSwitches { kill_switches: api.node.venue()?.kill_switches() })
 }

@@ -11,6 +11,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 
 pub(crate) const SESSIONS: &str = "GET /admin/sessions";
 pub(crate) const BOOK: &str = "GET /admin/book/{symbol}";
+pub(crate) const SYMBOL: &str = "GET /admin/symbols/{symbol}";
 pub(crate) const ORDER: &str = "GET /admin/session/{id}/order";
 
 type Read = fn(&Api, &Call) -> Result<Reply, Problem>;

@@ -4,12 +4,12 @@ use crate::access::Role::{Operator, Risk};
 use crate::call::{Call, ok};
 use crate::health::ProbeKind;
 use crate::model::{
-    Audit, Book, Change, ConfigCheck, ConfigText, Configuration, Empty, Join, Leave, Limits,
-    Maintenance, MemberLimits, Operation, Order, Replication, Scope, Sessions, Status, SymbolMove,
-    Target, Transfer,
+    AckRule, Audit, Bands, Book, Change, ConfigCheck, ConfigText, Configuration, Definition, Empty,
+    Join, Leave, Limits, Maintenance, MemberLimits, Operation, Order, PhaseChange, Replication,
+    RoleChange, Scope, Sessions, Status, SymbolMove, SymbolSettings, Target, Transfer, Verify,
 };
 use crate::problem::Problem;
-use crate::route::{BOOK, ORDER, Route, SESSIONS, change, operation, probe, read};
+use crate::route::{BOOK, ORDER, Route, SESSIONS, SYMBOL, change, operation, probe, read};
 use crate::{metrics, openapi, reads};
 use schemars::JsonSchema;
 
@@ -35,6 +35,7 @@ pub(crate) static ROUTES: &[Route] = &[
     read::<Book>(BOOK, "The best price levels of a symbol", reads::book),
     read::<Order>(ORDER, "An order of a session", reads::order).role(Risk),
     read::<reads::Symbols>("GET /admin/symbols", "The symbols", reads::symbols),
+    read::<SymbolSettings>(SYMBOL, "A symbol's definition, phase and bands", reads::symbol),
     read::<reads::KillSwitches>(
         "GET /admin/kill_switch",
         "Active kill switches",
@@ -102,6 +103,23 @@ pub(crate) static ROUTES: &[Route] = &[
         bare(call, Change::Disconnect(Target::Name(call.parameter.clone())))
     })
     .role(Risk),
+    change("PATCH /admin/symbols/{symbol}", "Add a symbol, or change its definition", |call| {
+        Ok(Change::DefineSymbol(call.parameter.clone(), call.json()?))
+    })
+    .takes::<Definition>(),
+    change("POST /admin/symbols/{symbol}/phase", "Move a symbol to a trading phase", |call| {
+        Ok(Change::SetPhase(call.parameter.clone(), call.json()?))
+    })
+    .needs::<PhaseChange>(),
+    change("PATCH /admin/symbols/{symbol}/bands", "Change a symbol's price bands", |call| {
+        Ok(Change::SetBands(call.parameter.clone(), call.json()?))
+    })
+    .takes::<Bands>()
+    .role(Risk),
+    change("POST /admin/ack_rule", "Change the acknowledgement rule", |call| {
+        call.json().map(Change::SetAckRule)
+    })
+    .needs::<AckRule>(),
     change("POST /admin/transfer_leadership", "Hand over to another node", |call| {
         call.json().map(Change::Transfer)
     })
@@ -124,6 +142,17 @@ pub(crate) static ROUTES: &[Route] = &[
         call.json().map(Change::Leave)
     })
     .needs::<Leave>(),
+    operation("POST /admin/member_role", "Make a member a voter or a learner", |call| {
+        call.json().map(Change::SetRole)
+    })
+    .needs::<RoleChange>(),
+    operation("POST /admin/upgrade", "Switch to the newest matching rules", |call| {
+        bare(call, Change::Upgrade)
+    }),
+    operation("POST /admin/verify", "Compare the state of all members", |call| {
+        call.json().map(Change::Verify)
+    })
+    .takes::<Verify>(),
     operation("POST /admin/snapshot", "Write a snapshot", |call| bare(call, Change::Snapshot)),
     operation("POST /admin/backup", "Write a backup", |call| bare(call, Change::Backup)),
 ];

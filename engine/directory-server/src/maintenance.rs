@@ -126,8 +126,10 @@ pub(crate) async fn move_leader(hub: &Hub, target: u64) -> Result<Reply, Error> 
         return Err(Error::NotLeader);
     }
     let to = Some(u8::try_from(target).map_err(|_| Error::BadTransferee)?);
+    let control = std::sync::Arc::clone(&hub.control);
+    let transfer = move || control(Request::Transfer(to));
     if target != now.leader
-        && !matches!((hub.control)(Request::Transfer(to)), Answer::Transferring(_))
+        && !matches!(tokio::task::spawn_blocking(transfer).await, Ok(Answer::Transferring(_)))
     {
         return Err(Error::BadTransferee);
     }

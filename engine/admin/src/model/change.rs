@@ -1,7 +1,9 @@
 //! Requests that change something, and their results.
 
+use super::symbol::{Bands, Definition, PhaseChange, SymbolSettings};
 use super::symbol_move::{MoveStatus, SymbolMove};
 use super::venue::{Limits, Scope, Target};
+use super::verification::Verification;
 use crate::problem::Problem;
 use std::collections::BTreeMap;
 
@@ -22,6 +24,12 @@ pub enum Change {
     SetLimits(String, Limits),
     /// Close a session's connection.
     Disconnect(Target),
+    /// Add a symbol, or change its definition. Symbols are named by id or name.
+    DefineSymbol(String, Definition),
+    /// Move a symbol to a trading phase.
+    SetPhase(String, PhaseChange),
+    /// Change a symbol's price bands.
+    SetBands(String, Bands),
     /// Hand leadership to another node.
     Transfer(Transfer),
     /// Make this node the primary.
@@ -32,6 +40,14 @@ pub enum Change {
     Join(Join),
     /// Remove a member.
     Leave(Leave),
+    /// Make a learner a voter, or a voter a learner.
+    SetRole(RoleChange),
+    /// Change the acknowledgement rule.
+    SetAckRule(AckRule),
+    /// Raise the matching rules to the newest version.
+    Upgrade,
+    /// Compare the state of all members.
+    Verify(Verify),
     /// Take a step of a symbol's move.
     Move(SymbolMove),
     /// Write a snapshot.
@@ -73,6 +89,35 @@ documents! {
         /// The node stays a learner instead of becoming a voter once it has caught up.
         #[serde(default)]
         pub learner: bool,
+        /// The node votes, and holds no copy of the log.
+        #[serde(default)]
+        pub witness: bool,
+        /// A member to remove once the new one has caught up.
+        pub replaces: Option<u8>,
+    }
+
+    /// A member that gains or loses its vote.
+    #[serde(deny_unknown_fields)]
+    pub struct RoleChange {
+        /// The member's node id.
+        pub node: u8,
+        /// True makes it a learner, false a voter.
+        pub learner: bool,
+    }
+
+    /// When an order counts as acknowledged.
+    #[serde(deny_unknown_fields)]
+    pub struct AckRule {
+        /// quorum, held, local, or how many nodes must have an order: durable=2,held=3.
+        pub rule: String,
+    }
+
+    /// A comparison of all members' state.
+    #[serde(deny_unknown_fields)]
+    pub struct Verify {
+        /// How long to wait for all members' digests; by default 30, at most 3,600.
+        #[schemars(range(max = u32::MAX))]
+        pub wait_seconds: Option<u32>,
     }
 
     /// A node that leaves the cluster.
@@ -91,7 +136,8 @@ documents! {
         pub dry_run: bool,
         /// The result in a sentence.
         pub summary: String,
-        /// The log record of the change, the snapshot or the backup.
+        /// The log record of the change, the snapshot or the backup; for a symbol, the record as of
+        /// which `symbol` is shown.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub index: Option<u64>,
         /// Orders cancelled.
@@ -109,6 +155,12 @@ documents! {
         /// The symbol after a step of its move.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub symbol_move: Option<MoveStatus>,
+        /// The symbol after a change of its definition, phase or bands.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub symbol: Option<SymbolSettings>,
+        /// What a comparison of the members has found.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub verification: Option<Verification>,
     }
 
     /// The state of a long operation.
@@ -144,9 +196,9 @@ documents! {
         pub seq: u64,
         /// When it ended (Unix milliseconds).
         pub time_ms: u64,
-        /// The user's name.
+        /// The user's name, or `control socket`.
         pub actor: String,
-        /// The caller's address.
+        /// The caller's address, or `control socket`.
         pub source: String,
         /// Method and path.
         pub request: String,

@@ -4,12 +4,16 @@ mod change;
 mod directories;
 mod query;
 mod status;
+mod symbol;
 mod symbol_move;
 mod venue;
+mod verification;
 
 pub use change::*;
 pub use directories::*;
 pub use query::*;
 pub use status::*;
+pub use symbol::*;
 pub use symbol_move::*;
 pub use venue::*;
+pub use verification::*;

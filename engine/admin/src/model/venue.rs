@@ -5,7 +5,7 @@ use crate::problem::Problem;
 use std::fmt;
 
 /// A decimal number with at most nine decimals.
-const DECIMAL: &str = r"^[0-9]{1,11}(\.[0-9]{1,9})?$";
+pub(super) const DECIMAL: &str = r"^[0-9]{1,11}(\.[0-9]{1,9})?$";
 
 documents! {
     /// What a stop, a kill switch or a mass cancel applies to.

@@ -7,7 +7,7 @@ use crate::events::event;
 use gavel_admin::access::Access;
 use gavel_admin::model::{
     Book, Change, ConfigCheck, Configuration, Consistency, Order, Sessions, SnapshotFile, Status,
-    Venue,
+    SymbolSettings, Venue,
 };
 use gavel_admin::{Node, Problem, Progress};
 use gavel_pipeline::Handles;
@@ -56,6 +56,10 @@ impl Node for Service {
         self.read_book(symbol, depth, how)
     }
 
+    fn symbol(&self, symbol: &str, how: Consistency) -> Result<SymbolSettings, Problem> {
+        self.read_symbol(symbol, how)
+    }
+
     fn order(&self, session: &str, cl_ord_id: u64, how: Consistency) -> Result<Order, Problem> {
         self.read_order(session, cl_ord_id, how)
     }
@@ -88,11 +92,18 @@ impl Node for Service {
             Change::MassCancel(scope) => self.control(OperatorAction::MassCancel, scope, dry_run),
             Change::SetLimits(member, limits) => self.set_limits(member, limits, dry_run),
             Change::Disconnect(session) => self.disconnect(session, dry_run),
-            Change::Transfer(transfer) => self.transfer(transfer.to, dry_run),
-            Change::Promote => self.promote(dry_run),
-            Change::Maintenance(maintenance) => self.maintain(maintenance.enabled, dry_run),
-            Change::Join(join) => self.join(join, dry_run),
-            Change::Leave(leave) => self.leave(leave.node, dry_run),
+            Change::DefineSymbol(symbol, new) => self.define_symbol(symbol, new, dry_run),
+            Change::SetPhase(symbol, new) => self.set_phase(symbol, new, dry_run),
+            Change::SetBands(symbol, new) => self.set_bands(symbol, new, dry_run),
+            Change::Transfer(_)
+            | Change::Promote
+            | Change::Maintenance(_)
+            | Change::Join(_)
+            | Change::Leave(_)
+            | Change::SetRole(_)
+            | Change::SetAckRule(_)
+            | Change::Upgrade
+            | Change::Verify(_) => return self.cluster.begin(change, dry_run),
             Change::Move(step) => self.move_symbol(step, dry_run),
             Change::Snapshot => self.take_snapshot(dry_run),
             Change::Backup => self.back_up(dry_run),

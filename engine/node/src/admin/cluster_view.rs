@@ -5,6 +5,7 @@
 use super::directories::{directories, ids, pending_limits, transfer};
 use super::observers::ReplicatorSample;
 use super::tables::snake_case;
+use crate::control::verification::{self, Verification};
 use gavel_admin::model::{ClusterMember, Link, Peer, Replication, StateHash};
 use gavel_config::ClusterSettings;
 use gavel_contract::{Copies, MemberRole};
@@ -125,8 +126,7 @@ impl ClusterView {
 }
 
 fn state_hash(status: &gavel_replication::VerifyStatus) -> Option<StateHash> {
-    let crate::control::verification::Verification { index, digests, differing, .. } =
-        status.into();
+    let Verification { index, digests, differing, .. } = verification::of(status);
     let digests = digests.into_iter().map(|each| (each.node.to_string(), each.digest)).collect();
     (index > 0).then_some(StateHash { index, digests, differing })
 }

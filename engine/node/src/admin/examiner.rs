@@ -6,24 +6,30 @@
 use super::diagnosis::Diagnosis;
 use super::monitor::{Agents, Monitor, STALL};
 use super::observers::Readers;
-use super::wait::wait;
+use super::wait::{CHANGE_TIMEOUT, wait};
 use super::{host, reload_result};
 use crate::cluster::member::Member;
 use crate::cluster::network;
 use crate::start::Start;
 use crate::start::admin_files::AdminFiles;
-use gavel_admin::model::{Link, Status};
-use gavel_admin::{health, lock, unix_seconds};
+use gavel_admin::model::{Link, Replication, Status, Venue};
+use gavel_admin::{Problem, health, lock, unix_seconds};
 use gavel_io::clock::SystemClock;
 use gavel_io::peers::{AddressBook, DialResult};
 use gavel_link::Watermark;
 use gavel_pipeline::Handles;
 use gavel_types::{Nanos, NodeId};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::SystemTime;
 
 pub(crate) struct Examiner {
-    start: Start,
+    pub(super) start: Start,
+    /// The `[admin]` section in force.
+    pub(super) loaded: Mutex<Arc<AdminFiles>>,
+    pub(super) is_in_maintenance: AtomicBool,
+    /// False on a directory node, which has no tables of a venue.
+    pub(super) has_venue: bool,
     clock: SystemClock,
     monitor: Mutex<Monitor>,
     /// The state of the connections to peers; `None` on a single node.
@@ -45,34 +51,65 @@ impl Examiner {
         let clock = readers.clock.clone();
         let monitor = Mutex::new(Monitor::new(readers, agents, handles.applied.clone()));
         let (commit, shadowed) = (handles.commit.clone(), handles.shadowed.clone());
-        Self { start: start.clone(), clock, monitor, peers, commit, shadowed, diagnosis }
+        Self {
+            start: start.clone(),
+            loaded: Mutex::new(Arc::new(start.admin.clone())),
+            is_in_maintenance: false.into(),
+            has_venue: !matches!(agents, Agents::Hosted),
+            clock,
+            monitor,
+            peers,
+            commit,
+            shadowed,
+            diagnosis,
+        }
     }
 
     /// The status of a node without an admin API.
     pub(crate) fn status(&self) -> Status {
-        let loaded = &self.start.admin;
-        let mut status = self.figures(loaded, self.await_samples(loaded, false));
-        health::assess(&mut status, f64::from(loaded.settings.lag_ms_max) / 1e3);
+        let mut status = self.figures(self.await_samples(false));
+        health::assess(&mut status, f64::from(self.loaded().settings.lag_ms_max) / 1e3);
         status
     }
 
+    pub(super) fn loaded(&self) -> Arc<AdminFiles> {
+        Arc::clone(&lock(&self.loaded))
+    }
+
+    /// Role, term and lag, from samples taken after this call began.
+    pub(super) fn replication(&self) -> Replication {
+        self.await_samples(false);
+        self.monitor().replication(&self.start)
+    }
+
+    /// The tables of the venue, from a scan that begins after this call.
+    pub(super) fn venue(&self) -> Result<Arc<Venue>, Problem> {
+        let asked = self.clock.mono();
+        self.monitor().readers.tables.request_scan(asked);
+        let scanned = wait(CHANGE_TIMEOUT, || {
+            let tables = &self.monitor().readers.tables;
+            (tables.began >= asked).then(|| Arc::clone(&tables.venue))
+        });
+        scanned.ok_or_else(|| Problem::new(503, "agent_stalled", "The executor does not answer."))
+    }
+
     /// Locks the monitor and drains all pending samples into it.
-    pub(super) fn monitor(&self, loaded: &AdminFiles) -> MutexGuard<'_, Monitor> {
+    pub(super) fn monitor(&self) -> MutexGuard<'_, Monitor> {
         let mut monitor = lock(&self.monitor);
-        monitor.drain(&self.start, loaded);
+        monitor.drain(&self.start, &self.loaded());
         monitor
     }
 
     /// Waits for the next samples, so that an answer reflects everything that happened before the
     /// request. If `with_tables`, also waits for a new count of sessions and orders. Returns the
     /// time at which the wait began.
-    pub(super) fn await_samples(&self, loaded: &AdminFiles, with_tables: bool) -> Nanos {
+    pub(super) fn await_samples(&self, with_tables: bool) -> Nanos {
         let asked = self.clock.mono();
         if with_tables {
-            self.monitor(loaded).readers.tables.request_scan(asked);
+            self.monitor().readers.tables.request_scan(asked);
         }
         wait(STALL, || {
-            let monitor = self.monitor(loaded);
+            let monitor = self.monitor();
             let has_tables = !with_tables || monitor.readers.tables.began >= asked;
             (has_tables && monitor.is_current(asked)).then_some(())
         });
@@ -81,14 +118,15 @@ impl Examiner {
 
     /// The status before the health rules are applied. An agent not sampled since `asked` counts as
     /// stalled.
-    pub(super) fn figures(&self, loaded: &AdminFiles, asked: Nanos) -> Status {
-        let mut status = self.monitor(loaded).status(&self.start, asked);
+    pub(super) fn figures(&self, asked: Nanos) -> Status {
+        let mut status = self.monitor().status(&self.start, asked);
         let facts = self.diagnosis.facts();
         status.version = env!("CARGO_PKG_VERSION").into();
         status.time = unix_seconds(SystemTime::now());
         status.findings = facts.of_service;
         status.findings.extend(reload_result::finding());
         status.stopping = facts.is_stopping;
+        status.maintenance = self.is_in_maintenance.load(Relaxed);
         status.host.clock_behind_seconds = facts.clock_behind.map(|by| by.as_secs_f64());
         status.host.clock_ahead_seconds = facts.clock_ahead.map(|by| by.as_secs_f64());
         let Status { storage, replication, venue, .. } = &mut status;

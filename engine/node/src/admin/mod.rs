@@ -1,8 +1,9 @@
-//! The node's side of the admin API.
+//! The node's side of the admin API and of the control socket.
 //!
 //! ```text
 //! hot agents --probes: rings--> monitor --> Service --> gavel-admin (HTTP)
-//! sequencer  <--control ring--------------- Service --> replicator's control ring
+//! sequencer  <--control ring--------------- Service
+//! replicator <--control ring-- Cluster <--- Service, and Control for the socket
 //! ```
 //!
 //! Invariants: hot threads publish on a timer, so a scrape costs them nothing; they never wait for
@@ -28,9 +29,11 @@ mod queries;
 mod reads;
 pub(crate) mod reload_result;
 mod service;
+mod session;
 mod settings;
 mod socket;
 mod storage_changes;
+mod symbol_changes;
 mod symbol_move;
 mod tables;
 mod venue_changes;
@@ -43,36 +46,40 @@ pub(crate) use observers::probes;
 pub(crate) use service::Service;
 
 use crate::cluster::member::Member;
-use crate::start::Start;
+use cluster_changes::Cluster;
 use gavel_admin::Node;
 use gavel_pipeline::Handles;
+use socket::Control;
 use std::sync::Arc;
+
+/// Sets up the path of operators' changes, which every kind of node has.
+pub(crate) fn control(examiner: Examiner, member: Option<&Member>) -> Control {
+    let changes =
+        audit::changes(&examiner.start.settings.data_dir, Arc::clone(&examiner.diagnosis));
+    let replicator = member.map(|member| Arc::clone(&member.control));
+    Control { cluster: Arc::new(Cluster { examiner: Arc::new(examiner), replicator }), changes }
+}
 
 /// Starts the node's diagnosis, a member's control socket, and the admin API if there is a
 /// listener. Their threads run on the caller's CPUs.
 pub(crate) fn start(
-    start: &Start,
-    examiner: Examiner,
-    member: Option<&Member>,
-    (listener, handles): (Option<Listener>, &mut Handles),
+    control: &Control,
+    listener: Option<Listener>,
+    handles: &mut Handles,
 ) -> std::io::Result<Option<Arc<Service>>> {
-    let (data, diagnosis) = (&start.settings.data_dir, Arc::clone(&examiner.diagnosis));
-    let replicator = member.map(|member| Arc::clone(&member.control));
-    if let Some(replicator) = replicator.clone() {
-        socket::serve(data, replicator, Arc::clone(&diagnosis));
+    let Cluster { examiner, replicator } = &*control.cluster;
+    if replicator.is_some() {
+        control.serve();
     }
     let Some(listener) = listener else {
-        diagnosis.start(move || examiner.status(), replicator);
+        let examined = Arc::clone(examiner);
+        examiner.diagnosis.start(move || examined.status(), replicator.clone());
         return Ok(None);
     };
-    let service = Service::new(start, examiner, handles, &replicator);
-    service.resume_maintenance();
-    gavel_admin::serve(
-        listener.socket,
-        service.clone(),
-        audit::changes(data, Arc::clone(&diagnosis)),
-    )?;
+    let service = Service::new(&examiner.start, &control.cluster, handles);
+    control.cluster.resume_maintenance();
+    gavel_admin::serve(listener.socket, service.clone(), Arc::clone(&control.changes))?;
     let examined = Arc::clone(&service);
-    diagnosis.start(move || examined.health(), replicator);
+    examiner.diagnosis.start(move || examined.health(), replicator.clone());
     Ok(Some(service))
 }

@@ -5,18 +5,23 @@
 
 use super::export::{self, Exported, Exporter};
 use gavel_admin::model::DEPTH_MAX;
-use gavel_book::Book;
+use gavel_book::{Book, SymbolSettings};
 use gavel_link::{Reader, Writer, ring};
-use gavel_pipeline::session::Sessioned;
 use gavel_pipeline::session::moves::{MoveReceipt, MoveState};
+use gavel_pipeline::session::{Session, Sessioned};
 use gavel_types::{
-    ClOrdId, Index, MdLevel, OrderState, Price, Qty, SessionSlot, SessionUuid, Side, SymbolId,
+    ClOrdId, DefineSymbol, Index, MdLevel, OrderState, Price, Qty, SessionSlot, SessionUuid, Side,
+    SteeringResult, SymbolId,
 };
 
 #[derive(Clone, Copy)]
 pub(super) enum Query {
     Book(SymbolId, u8),
     Order(Owner, ClOrdId),
+    Session(SessionUuid),
+    Symbol(SymbolId),
+    /// Checks a definition without applying it.
+    Define(DefineSymbol),
     Move(SymbolId),
     /// Starts the export of a move with this number.
     Export(SymbolId, u32),
@@ -37,6 +42,9 @@ pub(super) struct Answer {
     /// Bids and asks, each with its number of levels.
     pub(super) sides: Option<[([MdLevel; DEPTH_MAX as usize], usize); 2]>,
     pub(super) order: Option<OrderState>,
+    pub(super) session: Option<(SessionSlot, Session)>,
+    pub(super) symbol: Option<(SymbolSettings, MoveState)>,
+    pub(super) definition: SteeringResult,
     /// `None` if the matching rules in force do not support symbol moves.
     pub(super) symbol_move: Option<((MoveState, u32), MoveReceipt)>,
 }
@@ -77,6 +85,9 @@ impl Responder {
             index: machine.applied(),
             sides: None,
             order: None,
+            session: None,
+            symbol: None,
+            definition: SteeringResult::Done,
             symbol_move: None,
         };
         match query {
@@ -99,6 +110,15 @@ impl Responder {
                 });
                 answer.order = slot.and_then(|slot| machine.machine().order_state(slot, cl_ord_id));
             }
+            Query::Session(uuid) => {
+                let slot = machine.slot(&uuid);
+                answer.session = slot.map(|slot| (slot, machine.sessions()[slot.0 as usize]));
+            }
+            Query::Symbol(symbol) => {
+                let settings = machine.machine().symbol_settings(symbol);
+                answer.symbol = settings.map(|settings| (settings, machine.move_state(symbol).0));
+            }
+            Query::Define(new) => answer.definition = machine.machine().check_definition(&new),
             Query::Move(symbol) => {
                 // Until its first AdminStart record, a machine has the build's matching rules, not
                 // the log's.

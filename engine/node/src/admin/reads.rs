@@ -20,22 +20,24 @@ use gavel_admin::{Problem, lock};
 use gavel_types::{ClOrdId, MdLevel, Price, SessionSlot, SessionUuid, SymbolId};
 
 impl Service {
+    /// The id of the symbol with this name in the configuration, or else the number in `name`.
+    pub(super) fn symbol_id(&self, name: &str) -> Result<SymbolId, Problem> {
+        let named = self.start.settings.plan.book.symbols.iter().find(|spec| spec.name == name);
+        let number = || name.parse().ok().filter(|id| *id != u32::MAX).map(SymbolId);
+        named.map(|spec| spec.symbol).or_else(number).ok_or_else(|| unknown_symbol(name))
+    }
+
     pub(super) fn read_book(
         &self,
         name: &str,
         depth: u8,
         how: Consistency,
     ) -> Result<model::Book, Problem> {
-        let unknown = || {
-            Problem::not_found(format!("There is no symbol {name:?}. `gavel symbols` lists them."))
-        };
-        let named = self.start.settings.plan.book.symbols.iter().find(|spec| spec.name == name);
-        let symbol = named.map(|spec| spec.symbol.0).or_else(|| name.parse().ok());
-        let symbol = symbol.ok_or_else(unknown)?;
+        let SymbolId(symbol) = self.symbol_id(name)?;
         self.catch_up(how)?;
         let answer = self.query(Query::Book(SymbolId(symbol), depth), how)?;
         let level = |level: &MdLevel| Level { price: price(level.price), qty: level.qty.0 };
-        let sides = answer.sides.ok_or_else(unknown)?;
+        let sides = answer.sides.ok_or_else(|| unknown_symbol(name))?;
         let [bids, asks] = sides.map(|(levels, count)| levels[..count].iter().map(level).collect());
         Ok(model::Book { index: answer.index.0, symbol, bids, asks })
     }
@@ -83,7 +85,8 @@ impl Service {
 
     /// Waits until this node has executed every record that any node acknowledged before the call.
     pub(super) fn catch_up(&self, how: Consistency) -> Result<(), Problem> {
-        let Some(replicator) = self.replicator.as_ref().filter(|_| how != Consistency::Stale)
+        let Some(replicator) =
+            self.cluster.replicator.as_ref().filter(|_| how != Consistency::Stale)
         else {
             return Ok(());
         };
@@ -115,12 +118,16 @@ impl Service {
     }
 }
 
+pub(super) fn unknown_symbol(name: &str) -> Problem {
+    Problem::not_found(format!("There is no symbol {name:?}. `gavel venue symbols` lists them."))
+}
+
 fn not_current() -> Problem {
     let detail = "This node cannot confirm that its state is current: it is cut off, behind or \
                   under repair. Ask another node, or accept its state with stale=true (--stale).";
     Problem::new(503, "not_current", detail)
 }
 
-fn price(price: Price) -> String {
+pub(super) fn price(price: Price) -> String {
     format!("{}{}", if price.0 < 0 { "-" } else { "" }, decimal(price.0.unsigned_abs()))
 }

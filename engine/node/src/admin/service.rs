@@ -3,13 +3,12 @@
 //! Invariants: every wait has a deadline; the monitor is not locked while waiting.
 //! Not here: the dispatch of calls (api.rs).
 
+use super::cluster_changes::{Cluster, not_primary};
 use super::examiner::Examiner;
 use super::export::Pages;
 use super::host;
 use super::monitor::Monitor;
 use super::queries::Queries;
-use super::wait::{CHANGE_TIMEOUT, wait};
-use crate::cluster::handle::ReplicatorHandle;
 use crate::start::Start;
 use crate::start::admin_files::AdminFiles;
 use gavel_admin::model::{Host, Replication, Status, Venue};
@@ -17,9 +16,9 @@ use gavel_admin::{Problem, health, lock, unix_seconds};
 use gavel_io::clock::SystemClock;
 use gavel_link::{Watermark, Writer};
 use gavel_pipeline::Handles;
-use gavel_types::Command;
+use gavel_types::{Command, SessionUuid};
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -28,11 +27,11 @@ const TUNING_INTERVAL: Duration = Duration::from_secs(300);
 
 pub(crate) struct Service {
     pub(super) start: Start,
-    pub(super) loaded: Mutex<Arc<AdminFiles>>,
     /// The control ring to the sequencer.
     pub(super) commands: Mutex<Writer<Command>>,
-    pub(super) replicator: Option<Arc<ReplicatorHandle>>,
-    pub(super) is_in_maintenance: AtomicBool,
+    pub(super) cluster: Arc<Cluster>,
+    /// The session in which symbols are changed, once there is one.
+    pub(super) session: Mutex<Option<SessionUuid>>,
     pub(super) clock: SystemClock,
     pub(super) queries: Arc<Mutex<Queries>>,
     pub(super) applied: Watermark,
@@ -40,7 +39,7 @@ pub(crate) struct Service {
     /// The clients' keys in force.
     pub(crate) keys: Mutex<Vec<gavel_contract::SessionKey>>,
     pub(super) export: Mutex<Option<Pages>>,
-    pub(super) examiner: Examiner,
+    pub(super) examiner: Arc<Examiner>,
     pub(super) shadowed: Watermark,
     pub(super) snapshot: Watermark,
     pub(super) wants_snapshot: AtomicBool,
@@ -51,19 +50,14 @@ pub(crate) struct Service {
 
 impl Service {
     /// Takes the control ring from `handles`.
-    pub(super) fn new(
-        start: &Start,
-        examiner: Examiner,
-        handles: &mut Handles,
-        replicator: &Option<Arc<ReplicatorHandle>>,
-    ) -> Arc<Self> {
+    pub(super) fn new(start: &Start, cluster: &Arc<Cluster>, handles: &mut Handles) -> Arc<Self> {
+        let examiner = Arc::clone(&cluster.examiner);
         let (clock, queries) = {
-            let readers = &examiner.monitor(&start.admin).readers;
+            let readers = &examiner.monitor().readers;
             (readers.clock.clone(), Arc::clone(&readers.queries))
         };
         Arc::new(Self {
             start: start.clone(),
-            loaded: Mutex::new(Arc::new(start.admin.clone())),
             commands: Mutex::new(std::mem::replace(&mut handles.control, gavel_link::ring(1).0)),
             clock,
             queries,
@@ -72,8 +66,8 @@ impl Service {
             examiner,
             keys: Mutex::new(start.keys.clone()),
             export: Mutex::default(),
-            replicator: replicator.clone(),
-            is_in_maintenance: false.into(),
+            cluster: Arc::clone(cluster),
+            session: Mutex::default(),
             shadowed: handles.shadowed.clone(),
             snapshot: handles.snapshot.clone(),
             wants_snapshot: false.into(),
@@ -84,45 +78,32 @@ impl Service {
     }
 
     pub(super) fn loaded(&self) -> Arc<AdminFiles> {
-        Arc::clone(&lock(&self.loaded))
+        self.examiner.loaded()
     }
 
-    /// The tables of the venue, from a scan that begins after this call.
     pub(super) fn venue(&self) -> Result<Arc<Venue>, Problem> {
-        let asked = self.clock.mono();
-        self.monitor().readers.tables.request_scan(asked);
-        let scanned = wait(CHANGE_TIMEOUT, || {
-            let tables = &self.monitor().readers.tables;
-            (tables.began >= asked).then(|| Arc::clone(&tables.venue))
-        });
-        scanned.ok_or_else(|| Problem::new(503, "agent_stalled", "The executor does not answer."))
+        self.examiner.venue()
     }
 
     /// Locks the monitor and drains all pending samples into it.
     pub(super) fn monitor(&self) -> MutexGuard<'_, Monitor> {
-        self.examiner.monitor(&self.loaded())
+        self.examiner.monitor()
     }
 
     pub(super) fn replication(&self) -> Replication {
-        self.examiner.await_samples(&self.loaded(), false);
-        self.monitor().replication(&self.start)
+        self.examiner.replication()
     }
 
     pub(super) fn require_primary(&self) -> Result<Replication, Problem> {
         let view = self.replication();
-        if view.primary {
-            return Ok(view);
-        }
-        let detail = format!("{} Send this request to the primary.", health::not_primary(&view));
-        Err(Problem { leader: view.leader, ..Problem::conflict("not_primary", detail) })
+        if view.primary { Ok(view) } else { Err(not_primary(view.node, view.leader)) }
     }
 
     /// Builds the status with its health findings. If `with_tables`, recounts sessions and orders.
     pub(super) fn examine(&self, with_tables: bool) -> Status {
         let loaded = self.loaded();
-        let asked = self.examiner.await_samples(&loaded, with_tables);
-        let mut status = self.examiner.figures(&loaded, asked);
-        status.maintenance = self.is_in_maintenance.load(Relaxed);
+        let asked = self.examiner.await_samples(with_tables);
+        let mut status = self.examiner.figures(asked);
         status.host.certificate_expiry_time =
             loaded.access.tls.as_ref().and_then(|tls| tls.expiry_time);
         let capacity = f64::from(loaded.settings.capacity_per_s);

@@ -109,7 +109,7 @@ impl Service {
     pub(super) fn reload_admin(&self) -> Result<(), Problem> {
         let _one_at_a_time = lock(&PARSING);
         let loaded = self.read_admin(&lock(&self.keys))?;
-        *lock(&self.loaded) = Arc::new(loaded);
+        *lock(&self.examiner.loaded) = Arc::new(loaded);
         Ok(())
     }
 

@@ -2,7 +2,6 @@
 //!
 //! Limits: one request at a time, for [`TIMEOUT`] at most.
 
-use super::preconditions;
 use crate::control::socket::TIMEOUT;
 use crate::control::{Answer, Request, Status, refusals};
 use gavel_replication::{ControlAnswer, ControlEnds, ControlRequest, ReadIndex};
@@ -45,14 +44,15 @@ impl ReplicatorHandle {
         None
     }
 
-    pub(crate) fn answer(&self, request: Request) -> Answer {
-        let status = || match self.ask(ControlRequest::Status)? {
+    pub(crate) fn status(&self) -> Option<Status> {
+        match self.ask(ControlRequest::Status)? {
             ControlAnswer::Status(status) => Some(Status::new(&status)),
             _ => None,
-        };
-        if let Some(why) = preconditions::objection(request, status) {
-            return Answer::Refused(why);
         }
+    }
+
+    /// Passes a request on, without checks or audit: operators' changes come by admin/socket.rs.
+    pub(crate) fn answer(&self, request: Request) -> Answer {
         let asked = match request {
             Request::Status => ControlRequest::Status,
             // The control socket answers this one itself.

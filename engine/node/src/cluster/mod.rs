@@ -6,6 +6,6 @@ pub(crate) mod fail_stop;
 pub(crate) mod handle;
 pub(crate) mod member;
 pub(crate) mod network;
-mod preconditions;
+pub(crate) mod preconditions;
 mod roster_updates;
 pub(crate) mod transitions;

@@ -4,7 +4,7 @@
 //! Limits: a leader that comes and goes between two polls shows only in the term.
 
 use super::handle::ReplicatorHandle;
-use crate::control::{Answer, Request, Status};
+use crate::control::Status;
 use crate::events::event;
 use gavel_types::Term;
 
@@ -15,7 +15,7 @@ pub(crate) struct Transitions(Option<Status>);
 impl Transitions {
     /// Logs what has changed since the last call.
     pub(crate) fn log(&mut self, replicator: &ReplicatorHandle) {
-        let Answer::Status(now) = replicator.answer(Request::Status) else { return };
+        let Some(now) = replicator.status() else { return };
         let before = self.0.replace(now.clone());
         let is_new =
             before.as_ref().is_none_or(|it| (it.leader, it.term) != (now.leader, now.term));

@@ -9,13 +9,15 @@
 //! Invariants: tools and nodes of different releases understand each other's messages.
 //! Not here: the node's side (admin/socket.rs).
 
+mod effect;
 pub mod members;
 mod protocol;
 pub(crate) mod refusals;
 pub(crate) mod socket;
 pub mod verification;
 
+pub use effect::{Effect, Unfinished, await_effect, usual_timeout};
 pub(crate) use protocol::describe_impairment;
-pub use protocol::{Answer, Peer, Request, Status};
+pub use protocol::{Answer, Envelope, Peer, Request, Status};
 pub use refusals::TRY_AGAIN;
-pub use socket::{SOCKET, ask};
+pub use socket::{SOCKET, ask, send};

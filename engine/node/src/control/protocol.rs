@@ -1,7 +1,7 @@
 //! The requests and answers on the control socket.
 
 use super::members::{Change, Member};
-use super::verification::Verification;
+use super::verification::{self, Verification};
 use gavel_admin::model::Finding;
 use gavel_replication::{CopyRule, Impairment, MemberStatus, ROUNDS_OWED_MAX};
 use serde::{Deserialize, Serialize};
@@ -37,6 +37,23 @@ pub enum Request {
     UpgradeRules,
 }
 
+/// A request with its options. Nodes of older builds refuse the options, and change nothing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Envelope {
+    pub request: Request,
+    /// Only check the change.
+    pub dry_run: bool,
+    /// Free text for the audit trail.
+    pub reason: Option<String>,
+}
+
+impl From<Request> for Envelope {
+    fn from(request: Request) -> Self {
+        Self { request, dry_run: false, reason: None }
+    }
+}
+
 /// An answer on the control socket.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -50,6 +67,8 @@ pub enum Answer {
     Transferring(u8),
     /// The request was accepted: the status shows when it has taken effect.
     Proposed,
+    /// A dry run has passed its checks, and would have this result.
+    Checked(String),
     /// The request was refused for this reason, and nothing was changed.
     Refused(String),
 }
@@ -170,7 +189,7 @@ impl Status {
             unsure: status.is_unsure,
             peers: peers.collect(),
             members: status.roster.entries().map(Member::from).collect(),
-            verification: Box::new((&status.verification).into()),
+            verification: Box::new(verification::of(&status.verification)),
             maintenance: status.in_maintenance,
             impaired: status.impairment.map(describe_impairment),
             matching_rules: status.matching_rules.0,

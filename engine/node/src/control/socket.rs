@@ -3,7 +3,7 @@
 //! Invariants: only the node's user and root can connect.
 //! Limits: [`LINE_BYTES_MAX`], [`TIMEOUT`].
 
-use super::protocol::{Answer, Request};
+use super::protocol::{Answer, Envelope, Request};
 use serde::Serialize;
 use std::fs::{self, File, Permissions};
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
@@ -41,16 +41,19 @@ pub(crate) fn bind(data: &Path) -> io::Result<UnixListener> {
     Ok(listener)
 }
 
-/// Reads one caller's line, and writes the answer to it.
-pub(crate) fn answer(
-    caller: &UnixStream,
-    handle: impl FnOnce(Request) -> Answer,
-) -> io::Result<()> {
-    let answer = match serde_json::from_str(&read_line(caller, TIMEOUT)?) {
-        Ok(request) => handle(request),
-        Err(error) => Answer::Refused(format!("no request that this node knows: {error}")),
+/// Reads a caller's request. If it is invalid, the caller is told so, and this returns `None`.
+pub(crate) fn receive(caller: &UnixStream) -> Option<Envelope> {
+    let line = read_line(caller, TIMEOUT).ok()?;
+    let bare = serde_json::from_str::<Request>(&line).map(Envelope::from);
+    let refuse = |error: &serde_json::Error| {
+        reply(caller, &Answer::Refused(format!("no request that this node knows: {error}")));
     };
-    write_line(caller, &answer)
+    bare.or_else(|error| serde_json::from_str(&line).map_err(|_| error)).inspect_err(refuse).ok()
+}
+
+pub(crate) fn reply(caller: &UnixStream, answer: &Answer) {
+    // A caller that has disconnected is not an error.
+    let _ = write_line(caller, answer);
 }
 
 /// Asks the node that runs on this data directory.
@@ -58,8 +61,20 @@ pub(crate) fn answer(
 /// # Errors
 /// If no node runs there, it is not a cluster member, or it does not answer.
 pub fn ask(data: &Path, request: Request) -> io::Result<Answer> {
+    send(data, &request.into())
+}
+
+/// As [`ask`], with options. Without any, the bare request is sent, which every build reads.
+///
+/// # Errors
+/// As [`ask`].
+pub fn send(data: &Path, envelope: &Envelope) -> io::Result<Answer> {
     let node = connect(data)?;
-    write_line(&node, &request)?;
+    if *envelope == envelope.request.into() {
+        write_line(&node, &envelope.request)?;
+    } else {
+        write_line(&node, envelope)?;
+    }
     Ok(serde_json::from_str(&read_line(&node, 2 * TIMEOUT)?)?)
 }
 
@@ -93,12 +108,16 @@ mod tests {
         let listener = bind(&data).unwrap();
         let mode = fs::metadata(data.join(SOCKET)).unwrap().permissions().mode();
         assert_eq!(mode & 0o777, 0o600, "for its owner only");
-        let echo = |request| Answer::Refused(format!("{request:?}"));
+        let echo = |envelope: &Envelope| Answer::Refused(format!("{envelope:?}"));
         std::thread::spawn(move || {
-            listener.incoming().for_each(|caller| answer(&caller.unwrap(), echo).unwrap());
+            for caller in listener.incoming().flatten() {
+                receive(&caller).inspect(|envelope| reply(&caller, &echo(envelope)));
+            }
         });
         let request = Request::Transfer(Some(2));
-        assert_eq!(ask(&data, request).unwrap(), echo(request));
+        assert_eq!(ask(&data, request).unwrap(), echo(&request.into()));
+        let envelope = Envelope { request, dry_run: true, reason: Some("a test".into()) };
+        assert_eq!(send(&data, &envelope).unwrap(), echo(&envelope));
         for nonsense in ["", "\n", "{}\n", "\"stop\"\n", "\u{0}\u{0}\n"] {
             let mut caller = connect(&data).unwrap();
             caller.write_all(nonsense.as_bytes()).unwrap();

@@ -110,7 +110,7 @@ fn run(
     registration::start(start, address, listener.as_ref()).map_err(no_thread)?;
     let probed = (readers, if member.is_some() { Agents::Member } else { Agents::Single });
     let examiner = Examiner::new(start, probed, &handles, member.as_ref(), &watch.diagnosis);
-    let admin = admin::start(start, examiner, member.as_ref(), (listener, &mut handles));
+    let admin = admin::start(&admin::control(examiner, member.as_ref()), listener, &mut handles);
     let admin = admin.map_err(no_thread)?;
     let (admin, handles) = (admin.as_deref(), &mut handles);
     let reload = &|| reload::run(start, authenticator.as_ref(), admin);

@@ -32,7 +32,7 @@ use std::task::Waker;
 pub struct Hosted {
     pub replica: Replica<Directory>,
     pub clock: SystemClock,
-    /// Sends a request to the replicator, as the control socket does, and blocks until the answer.
+    /// Answers a request as the control socket does, with its checks and its audit. It blocks.
     pub control: Arc<dyn Fn(control::Request) -> control::Answer + Send + Sync>,
     /// The node's findings, to which the service may add its own.
     pub diagnosis: Arc<Diagnosis>,
@@ -91,11 +91,15 @@ pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
     let reads = replicator.0.read_index();
     let ReplicaParts { replica, sequencer, journal, shadow, mut handles } =
         node.into_replica(reads.clone());
-    let (control, diagnosis) = (Arc::clone(&member.control), Arc::clone(&watch.diagnosis));
-    let control = Arc::new(move |request| control.answer(request));
+    let (probes, readers) = admin::probes(&clock, false);
+    let (probed, diagnosis) = ((readers, Agents::Hosted), Arc::clone(&watch.diagnosis));
+    let examiner = Examiner::new(start, probed, &handles, Some(&member), &diagnosis);
+    let operators = admin::control(examiner, Some(&member));
+    let shared = operators.clone();
+    let control =
+        Arc::new(move |request: control::Request| shared.answer("etcd API", &request.into()));
     let service = service(Hosted { replica, clock: clock.clone(), control, diagnosis })?;
     let (address, waker) = (service.address(), service.waker());
-    let (probes, readers) = admin::probes(&clock, false);
     let agents: Vec<Box<dyn Agent + Send>> = vec![
         Box::new(probes.replicator.attach(replicator)),
         Box::new(Waking { sequencer, reads, waker, seen: Default::default() }),
@@ -108,9 +112,7 @@ pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
     if !life.signals.begin_serving() {
         return Ok(());
     }
-    let probed = (readers, Agents::Hosted);
-    let examiner = Examiner::new(start, probed, &handles, Some(&member), &watch.diagnosis);
-    admin::start(start, examiner, Some(&member), (None, &mut handles)).map_err(no_thread)?;
+    admin::start(&operators, None, &mut handles).map_err(no_thread)?;
     event!(Startup, "the directory serves etcd's API and the binary protocol on {address}");
     let serving = Serving {
         address,

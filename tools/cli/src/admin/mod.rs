@@ -9,6 +9,7 @@ pub(crate) mod cluster;
 pub(crate) mod node_verbs;
 mod print;
 mod screen;
+mod symbol;
 mod top;
 pub(crate) mod venue;
 
@@ -68,8 +69,8 @@ fn call(connection: &Connection, ask: impl FnOnce(&Node) -> Result<Answer>) -> R
     } else {
         println!("{}", lines(&answer)?.join("\n"));
     }
-    let is_wrong =
-        answer["healthy"] == false || answer["valid"] == false || answer["broken_at"].is_u64();
+    let verdicts = [&answer["healthy"], &answer["valid"], &answer["verification"]["agree"]];
+    let is_wrong = verdicts.iter().any(|it| **it == false) || answer["broken_at"].is_u64();
     Ok(Outcome::agrees_if(!is_wrong))
 }
 

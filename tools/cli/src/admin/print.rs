@@ -29,13 +29,32 @@ pub(super) fn screen(answer: &Value) -> Lines {
 
 pub(super) fn applied(answer: &Value) -> Lines {
     let applied = Applied::deserialize(answer)?;
+    if let Some(found) = applied.verification {
+        return Ok(found.to_string().lines().map(printable).collect());
+    }
     let prefix = match (applied.dry_run, applied.changed) {
         (true, _) => "Dry run, nothing was changed. The result would be: ",
         (false, false) => "No change was needed. ",
         (false, true) => "",
     };
     let summary = format!("{prefix}{}", applied.summary);
-    Ok(with_differences(&summary, &applied.differences.unwrap_or_default()))
+    let mut lines = with_differences(&summary, &applied.differences.unwrap_or_default());
+    if applied.symbol.is_some() {
+        lines.extend(symbol(&answer["symbol"])?);
+    }
+    Ok(lines)
+}
+
+pub(super) fn symbol(answer: &Value) -> Lines {
+    let parts = [
+        (answer, "id phase reference"),
+        (&answer["definition"], "tick price_min price_max lot qty_max qty_scale stp protection"),
+        (&answer["bands"], "low high dynamic action"),
+    ];
+    let lines = |(part, fields): (&Value, &str)| {
+        table(&fields.to_uppercase(), std::iter::once(cells(part, fields)))
+    };
+    Ok(parts.into_iter().flat_map(lines).collect())
 }
 
 pub(super) fn check(answer: &Value) -> Lines {

@@ -2,6 +2,7 @@
 
 use super::args::{ChangeArgs, Connection, LimitArgs, OrderEntryArgs, ReadArgs, ScopedArgs};
 use super::client::Node;
+use super::symbol::{self, SymbolVerb};
 use super::{Answer, call, post, print, read, send};
 use crate::outcome::Outcome;
 use crate::steer::{self, SteerArgs};
@@ -13,6 +14,8 @@ use serde_json::json;
 pub(crate) enum VenueVerb {
     /// List the symbols with their phases and live orders.
     Symbols(Connection),
+    #[command(flatten)]
+    Symbol(SymbolVerb),
     /// Show the best price levels of a symbol, from any node.
     Book {
         /// Its name or id.
@@ -79,6 +82,7 @@ pub(crate) fn run(verb: &VenueVerb) -> Result<Outcome> {
     use VenueVerb as V;
     match verb {
         V::Symbols(connection) => read(connection, "symbols", print::symbols),
+        V::Symbol(verb) => symbol::run(verb),
         V::Book { symbol, depth, read: ReadArgs { stale, connection } } => {
             let path = format!("book/{}?depth={depth}&stale={stale}", encode(symbol));
             read(connection, &path, print::book)

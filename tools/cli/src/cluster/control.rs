@@ -1,41 +1,21 @@
-//! `gavel cluster status` and `transfer`: speaking to members that run on this host.
+//! `gavel cluster status`, and finding the members that run on this host.
 //!
 //! Inputs -> outputs: data directories -> what their nodes answer.
-//! Invariants: a handover counts as done when the former leader follows the node that was named.
-//! Limits: [`HANDOVER_MAX`].
 //! Not here: the socket (gavel-node, `control`).
 
 use crate::outcome::Outcome;
-use crate::pause::pause;
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use gavel_admin::model::Finding;
 use gavel_node::control::{Answer, Request, SOCKET, Status, ask};
 use gavel_node::events::printable;
 use gavel_types::Term;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
 
-/// Longest time that a handover may take.
-const HANDOVER_MAX: Duration = Duration::from_secs(10);
-
-/// Arguments of `gavel cluster status` and `upgrade`.
+/// Arguments of `gavel cluster status`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct StatusArgs {
     /// The data directory of a node on this host, or the directory of `gavel cluster up --dir`.
     pub dir: PathBuf,
-    /// Print one line of JSON.
-    #[arg(long)]
-    pub json: bool,
-}
-
-/// Arguments of `gavel cluster transfer`.
-#[derive(Clone, Debug, clap::Args)]
-pub(crate) struct TransferArgs {
-    /// The leader's data directory, or the directory of `gavel cluster up --dir`.
-    pub dir: PathBuf,
-    /// Id of the new leader; by default the node with the longest log.
-    #[arg(long, value_name = "NODE")]
-    pub to: Option<u8>,
     /// Print one line of JSON.
     #[arg(long)]
     pub json: bool,
@@ -172,50 +152,4 @@ fn print_node(status: &Status, findings: &[Finding]) {
         );
     }
     findings.iter().for_each(|finding| println!("      ! {}", printable(&finding.to_string())));
-}
-
-/// Lets another node lead, and waits until it does.
-///
-/// # Errors
-/// If nobody leads, the node refuses, or it takes too long.
-pub(crate) fn transfer(args: &TransferArgs) -> Result<Outcome> {
-    let members = members(&args.dir)?;
-    let leader = leader_of(&members)?;
-    let began = Instant::now();
-    let to = hand_over(leader, args.to)?;
-    let took_ms = began.elapsed().as_secs_f64() * 1e3;
-    match args.json {
-        true => println!("{}", serde_json::json!({ "leader": to, "took_ms": took_ms })),
-        false => println!("node {to} leads now, after {took_ms:.1} ms"),
-    }
-    Ok(Outcome::Agrees)
-}
-
-/// Asks the node on `leader` to hand over, and waits until it follows another. Returns which.
-///
-/// # Errors
-/// As [`transfer`].
-pub(crate) fn hand_over(leader: &Path, to: Option<u8>) -> Result<u8> {
-    let answer = ask(leader, Request::Transfer(to))
-        .with_context(|| format!("the node on {} does not answer", leader.display()))?;
-    match answer {
-        Answer::Transferring(_) => {}
-        Answer::Refused(why) => bail!("{why}"),
-        _ => {
-            bail!("the node answers something else: it is of another version")
-        }
-    }
-    let until = Instant::now() + HANDOVER_MAX;
-    while Instant::now() < until {
-        if let Some(Status { role, leader: Some(leader), .. }) = status_of(leader)
-            && role == "follower"
-        {
-            if let Some(to) = to.filter(|to| *to != leader) {
-                bail!("node {to} did not take over: node {leader} was elected instead");
-            }
-            return Ok(leader);
-        }
-        pause(Duration::from_micros(200));
-    }
-    bail!("no other node leads after {HANDOVER_MAX:?}: look at `gavel cluster status`")
 }

@@ -3,23 +3,16 @@
 //! Inputs -> outputs: the primary's data directory and a change -> the members afterwards.
 //! Invariants: a change counts as done when a node's status shows it. The cluster carries it out,
 //! so ending this command does not cancel it.
-//! Limits: [`BUSY_MAX`]; `--wait`.
 //! Not here: what is refused, and why (gavel-replication).
 
-use super::control::{leader_of, members, status_of};
+use super::changes::Socket;
 use crate::outcome::Outcome;
-use crate::pause::pause;
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Result, ensure};
 use gavel_contract::Address;
-use gavel_node::control::{Answer, Request, TRY_AGAIN, ask};
+use gavel_node::control::{Effect, Request, Unfinished};
 use gavel_node::members::{Change, Member, Role};
+use serde_json::json;
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
-
-/// How long a change is offered again while the primary is new or busy.
-const BUSY_MAX: Duration = Duration::from_secs(5);
-/// Between two looks at the status.
-const POLL: Duration = Duration::from_millis(10);
 
 /// A change of the members.
 #[derive(Clone, Debug, clap::Subcommand)]
@@ -49,7 +42,7 @@ pub(crate) enum MemberVerb {
     Demote(Target),
 }
 
-/// What every change is told.
+/// The arguments that all changes of the members share.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Target {
     /// The data directory of the node that leads, or the directory of `gavel cluster up --dir`.
@@ -59,6 +52,12 @@ pub(crate) struct Target {
     /// How long to wait for the change to complete; with 0, only until it is accepted.
     #[arg(long, value_name = "SECONDS", default_value_t = 60)]
     wait: u32,
+    /// Check the change without making it.
+    #[arg(long)]
+    dry_run: bool,
+    /// A note for the audit trail.
+    #[arg(long, value_name = "TEXT")]
+    reason: Option<String>,
     /// Print one line of JSON.
     #[arg(long)]
     json: bool,
@@ -105,67 +104,33 @@ impl MemberVerb {
 /// If no node there leads, or the change is refused.
 pub(super) fn run(verb: &MemberVerb) -> Result<Outcome> {
     let (target, change) = verb.change();
-    let nodes = members(&target.dir)?;
-    let status = leader_of(&nodes).ok().and_then(|dir| status_of(dir));
-    let changed = !status.as_ref().is_some_and(|status| change.is_in_force(status));
-    let mut now = status.map(|status| status.members).unwrap_or_default();
-    if changed {
-        propose(&nodes, change)?;
-    }
-    let until = Instant::now() + Duration::from_secs(target.wait.into());
-    let done = loop {
-        now = roster(&nodes).unwrap_or(now);
-        if change.is_done(&now) || Instant::now() >= until {
-            break change.is_done(&now);
+    let Target { dir, wait, dry_run, reason, json, .. } = target;
+    let socket = Socket { dir, dry_run: *dry_run, reason: reason.as_deref(), json: *json };
+    socket.change(Request::Members(change), Some(*wait), |before, Effect { status, result }| {
+        let done = match result {
+            Ok(()) => true,
+            Err(Unfinished::Late) => false,
+            Err(lost) => return Err(lost.into()),
+        };
+        ensure!(
+            *wait == 0 || change.has_begun(&status.members),
+            "the change was accepted and is not in the list of members: run the command again at \
+             the primary"
+        );
+        let mut lines: Vec<_> = status.members.iter().map(Member::to_string).collect();
+        lines.push(if done { tolerance(&status.members) } else { UNFINISHED.into() });
+        for peer in status.peers.iter().filter(|peer| peer.votes && !peer.answers) {
+            lines.push(format!("Node {} does not answer, and counts as failed.", peer.node));
         }
-        pause(POLL);
-    };
-    ensure!(
-        target.wait == 0 || change.has_begun(&now),
-        "the change was accepted and is not in the list of members: it was taken back, or lost \
-         with its primary. Run the command again at the primary"
-    );
-    if target.json {
-        println!("{}", serde_json::json!({ "done": done, "changed": changed, "members": now }));
-    } else {
-        now.iter().for_each(|member| println!("{member}"));
-        println!("{}", if done { tolerance(&now) } else { UNFINISHED.into() });
-        let peers = leader_of(&nodes).ok().and_then(|dir| status_of(dir)).map(|it| it.peers);
-        for peer in peers.iter().flatten().filter(|peer| peer.votes && !peer.answers) {
-            println!("Node {} does not answer, and counts as failed.", peer.node);
-        }
-    }
-    Ok(Outcome::agrees_if(done || target.wait == 0))
+        let changed = !change.is_in_force(before);
+        let answer = json!({ "done": done, "changed": changed, "members": status.members });
+        Ok(socket.print(&answer, &lines.join("\n"), done || *wait == 0))
+    })
 }
 
 const UNFINISHED: &str = "Accepted and not complete yet: the cluster goes on with it. A joining node \
     must run with an empty data directory, the cluster's name and key, and a cluster.peers that \
     lists itself and the members.";
-
-/// The members, as the leader among these nodes knows them, or the only node.
-fn roster(nodes: &[PathBuf]) -> Option<Vec<Member>> {
-    Some(status_of(leader_of(nodes).ok()?)?.members)
-}
-
-fn propose(nodes: &[PathBuf], change: Change) -> Result<()> {
-    let until = Instant::now() + BUSY_MAX;
-    loop {
-        let may_retry = Instant::now() < until;
-        match leader_of(nodes) {
-            Ok(leader) => {
-                let silent = || format!("the node on {} does not answer", leader.display());
-                match ask(leader, Request::Members(change)).with_context(silent)? {
-                    Answer::Refused(why) if why.ends_with(TRY_AGAIN) && may_retry => {}
-                    Answer::Refused(why) => bail!("{why}"),
-                    _ => return Ok(()),
-                }
-            }
-            Err(_) if may_retry => {}
-            Err(error) => return Err(error),
-        }
-        pause(POLL);
-    }
-}
 
 /// How many failures the active members tolerate.
 fn tolerance(members: &[Member]) -> String {

@@ -4,11 +4,9 @@
 //! Not here: starting the processes (gavel-lab).
 
 mod alone;
+pub(crate) mod changes;
 pub(crate) mod control;
 mod members;
-mod rule;
-mod upgrade;
-mod verify;
 
 use crate::admin::{self, cluster::ClusterAdminVerb};
 use crate::outcome::Outcome;
@@ -25,12 +23,6 @@ pub(crate) enum ClusterVerb {
     Status(control::StatusArgs),
     #[command(flatten)]
     Admin(ClusterAdminVerb),
-    /// Change the acknowledgement rule of a running cluster.
-    Rule(rule::RuleArgs),
-    /// Compare digests of all members' state at one record.
-    Verify(verify::VerifyArgs),
-    /// After a rolling upgrade: switch to the newest matching rules. This cannot be taken back.
-    Upgrade(control::StatusArgs),
     /// Change the members.
     #[command(flatten)]
     Members(members::MemberVerb),
@@ -52,10 +44,7 @@ pub(crate) fn run(verb: &ClusterVerb) -> Result<Outcome> {
         ClusterVerb::Up(args) => up::run(args),
         ClusterVerb::Status(args) => control::status(args),
         ClusterVerb::Admin(verb) => admin::cluster::run(verb),
-        ClusterVerb::Rule(args) => rule::run(args),
         ClusterVerb::Members(verb) => members::run(verb),
-        ClusterVerb::Verify(args) => verify::run(args),
-        ClusterVerb::Upgrade(args) => upgrade::run(args),
         ClusterVerb::Alone(args) => alone::run(args),
         ClusterVerb::Key { file } => {
             gavel_lab::cluster::make_key(file)?;

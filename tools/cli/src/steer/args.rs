@@ -59,9 +59,13 @@ pub(crate) enum Request {
     DefineSymbol(DefineArgs),
     /// Move a symbol to a phase.
     Phase(PhaseArgs),
-    /// Set a symbol's price bands.
+    /// Replace a symbol's price bands: a band that is left out is removed.
+    ///
+    /// `gavel venue bands` changes only the bands that it names.
     Bands(BandsArgs),
-    /// Set risk limits for an account or a session.
+    /// Replace the risk limits of an account or a session: a limit that is left out is removed.
+    ///
+    /// `gavel venue limits` changes only the limits that it names.
     ///
     /// An account's limits apply only to orders that name it (tag 1). An order without an account
     /// has Account 0, and only its session's limits apply.
@@ -266,6 +270,21 @@ impl Request {
             Self::Risk(args) => args.whose.account.is_some(),
             Self::Kill(args) => args.whose.account.is_some(),
             Self::DefineSymbol(_) | Self::Phase(_) | Self::Bands(_) => false,
+        }
+    }
+
+    /// For a request that erases what it leaves out: a note that says so.
+    pub(crate) fn erases(&self) -> Option<&'static str> {
+        match self {
+            Self::Risk(_) => Some(
+                "every limit that this request left out is removed. `gavel venue limits` changes \
+                 only those that it names",
+            ),
+            Self::Bands(_) => Some(
+                "every band that this request left out is removed. `gavel venue bands` changes \
+                 only those that it names",
+            ),
+            Self::DefineSymbol(_) | Self::Phase(_) | Self::Kill(_) => None,
         }
     }
 

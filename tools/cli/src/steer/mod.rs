@@ -46,6 +46,9 @@ pub(crate) struct Answer {
     pub term: u64,
     /// Time of that record (UTC, ns).
     pub time_ns: u64,
+    /// Says that the request has erased what it left out.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub note: Option<&'static str>,
 }
 
 impl std::fmt::Display for Answer {
@@ -96,6 +99,7 @@ pub(crate) fn run(args: &SteerArgs) -> Result<Outcome> {
         println!("{}", serde_json::to_string(&answer)?);
     } else {
         println!("{answer}");
+        answer.note.inspect(|note| println!("note: {note}"));
         if answer.done && args.request.limits_an_account() {
             println!("{NOT_HELD}");
         }
@@ -183,5 +187,6 @@ fn answer_of(args: &SteerArgs, report: &Sequenced<'_>) -> Option<Answer> {
         index: report.stamp.index.0,
         term: report.stamp.term.0,
         time_ns: report.stamp.time.0,
+        note: args.request.erases().filter(|_| done),
     })
 }

@@ -33,6 +33,8 @@ fn keys_and_revisions_come_back_from_a_backup_and_from_the_last_survivor() {
     assert!(before.is_some());
     // A backup holds what is on the node's disk, which may be behind what it has applied.
     assert!(succeeds(dir.path(), "cluster verify node-1"));
+    let audit = std::fs::read_to_string(dir.path().join("node-1/audit.jsonl")).unwrap();
+    assert!(audit.contains("POST /admin/verify"), "a node without an admin API audits: {audit}");
     assert!(succeeds(dir.path(), "backup node-1 backup"));
     drop(directory);
 

@@ -81,6 +81,40 @@ fn a_planned_switchover_follows_the_runbook() {
 }
 
 #[test]
+fn the_api_and_the_control_socket_share_their_checks_and_their_audit_trail() {
+    let (cluster, all) = (Cluster::start(), &[1, 2, 3]);
+    let (primary, _) = cluster.change(all, "venue define 77 --tick 0.5 --price-max 100");
+    cluster.change(all, "venue bands 77 --low 10 --high 20");
+    cluster.change(all, "venue phase 77 opening-auction");
+    cluster.change(all, "venue bands 77 --high 30");
+    cluster.until(&[primary % 3 + 1], "venue symbol 77", |_, symbol| {
+        let bands = &symbol["bands"];
+        symbol["phase"] == "opening_auction" && bands["low"] == "10" && bands["high"] == "30"
+    });
+    for line in ["venue phase 77 opening-auction", "cluster rule quorum", "cluster upgrade"] {
+        cluster.until(all, line, |_, no| no["code"] == "not_primary" && no["leader"].is_u64());
+    }
+    cluster.until(all, "cluster rule durable=2,held=4 --dry-run", |_, no| no["code"] == "refused");
+    assert!(cluster.change(all, "cluster rule held").1["index"].as_u64() > Some(0));
+    assert_eq!(cluster.change(all, "cluster upgrade").1["changed"], false);
+    cluster.until(&[primary % 3 + 1], "cluster verify --wait 5", |_, found| {
+        found["verification"]["agree"] == true
+    });
+
+    let dir = cluster.dir.path();
+    let tried = crate::members::operate(dir, "rule . local --dry-run");
+    assert!(tried["summary"].as_str().unwrap().contains("WEAKER"), "{tried}");
+    assert_eq!(crate::members::operate(dir, "rule . quorum --reason drill")["rule"], "quorum");
+    let (_, trail) = cluster.until(all, "node audit", |_, audit| {
+        audit["records"].as_array().into_iter().flatten().any(|record| {
+            let who = [&record["actor"], &record["request"], &record["reason"]];
+            who == ["control socket", "POST /admin/ack_rule", "drill"] && record["status"] == 200
+        })
+    });
+    assert!(trail["broken_at"].is_null() && !trail.to_string().contains(":\\\"local"), "{trail}");
+}
+
+#[test]
 fn after_a_crash_the_survivors_say_who_leads_and_what_is_wrong() {
     let (mut cluster, all) = (Cluster::start(), &[1, 2, 3]);
     cluster.change(all, "kill-switch on --member 7");

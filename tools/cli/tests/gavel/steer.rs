@@ -37,6 +37,13 @@ fn a_request_is_done_or_refused_and_stands_in_the_log() {
     let index = said["index"].as_u64().unwrap();
     assert!(index > 0 && said["time_ns"].as_u64().unwrap() > 0, "{said}");
 
+    for words in [["risk", "--account", "7"], ["bands", "--symbol", "1"]] {
+        let (_, said) = node.steer(&dir, &words);
+        assert!(said["note"].as_str().unwrap().contains("left out is removed"), "{said}");
+        let help = String::from_utf8(gavel(dir.path(), &["steer", words[0], "-h"]).stdout).unwrap();
+        assert!(help.contains("left out is removed"), "{help}");
+    }
+
     let unknown = ["phase", "--symbol", "99", "halt", "--request-id", "7"];
     let (status, said) = node.steer(&dir, &unknown);
     assert_eq!((status, &said["result"]), (1, &"UnknownSymbol".into()), "{said}");

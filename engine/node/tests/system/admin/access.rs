@@ -111,6 +111,16 @@ fn under_tls_every_route_needs_a_token_or_a_listed_certificate() {
     assert_eq!([&ops, &alice].map(|api| api.status("GET /admin/config", "")), [200, 403]);
     let records = ops.ok("GET /admin/audit", "")["records"].take();
     assert_eq!([&records[0]["actor"], &records[1]["actor"]], ["ops", "alice"]);
+    for (request, body, expected) in [
+        ("PATCH /admin/symbols/1", r#"{"stp":"decrement"}"#, [200, 403]),
+        ("POST /admin/symbols/1/phase", r#"{"phase":"halt"}"#, [200, 403]),
+        ("PATCH /admin/symbols/1/bands", r#"{"low":"1"}"#, [403, 200]),
+        ("POST /admin/ack_rule", r#"{"rule":"local"}"#, [409, 403]),
+        ("POST /admin/upgrade", "", [409, 403]),
+        ("POST /admin/verify", "", [409, 403]),
+    ] {
+        assert_eq!([&ops, &alice].map(|api| api.status(request, body)), expected, "{request}");
+    }
     let bundle = ops.ok("POST /admin/support_bundle", "").to_string();
     assert!(bundle.contains("certificate_expiring") && !bundle.contains(TOKEN));
 }

@@ -3,6 +3,7 @@
 mod access;
 mod foreign;
 mod requests;
+mod symbols;
 mod venue;
 
 use crate::support::{Config, Node, Place, WITHIN};

@@ -10,7 +10,7 @@ const VENUE: &str = r#"{"scope":"venue"}"#;
 const KILLED: Option<OrderRejectReason> = Some(OrderRejectReason::Killed);
 
 /// Sends a bid; returns why it was rejected, if it was.
-fn bid(client: &mut Client, id: u64, qty: u64) -> Option<OrderRejectReason> {
+pub(super) fn bid(client: &mut Client, id: u64, qty: u64) -> Option<OrderRejectReason> {
     client.send(&say::order(id, Side::Buy, say::ticks(1), qty));
     match client.hear_next().report().body {
         SequencedBody::New(_) => None,

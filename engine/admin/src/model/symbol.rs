@@ -1,0 +1,102 @@
+//! A symbol's definition, trading phase and price bands. Prices are decimal strings.
+
+use super::venue::DECIMAL;
+
+documents! {
+    /// A symbol's definition. A field that is left out keeps its value. A new symbol needs `tick`
+    /// and `price_max`, and is closed at first.
+    #[serde(deny_unknown_fields)]
+    pub struct Definition {
+        /// Smallest price step.
+        #[schemars(pattern(DECIMAL))]
+        pub tick: Option<String>,
+        /// Lowest price accepted; at first one tick.
+        #[schemars(pattern(DECIMAL))]
+        pub price_min: Option<String>,
+        /// Highest price accepted.
+        #[schemars(pattern(DECIMAL))]
+        pub price_max: Option<String>,
+        /// Smallest quantity step; at first 1.
+        #[schemars(range(max = u64::MAX))]
+        pub lot: Option<u64>,
+        /// Largest quantity of one order; at first 1,000,000,000.
+        #[schemars(range(max = u64::MAX))]
+        pub qty_max: Option<u64>,
+        /// A quantity of 1 is 10^-qty_scale units of the instrument; at first 0.
+        pub qty_scale: Option<u8>,
+        /// Self-trade prevention for orders that name none: allow (at first), cancel-aggressor,
+        /// cancel-resting, cancel-both or decrement.
+        pub stp: Option<String>,
+        /// How far from the other side's best price a market order trades; 0 for any distance.
+        #[schemars(pattern(DECIMAL))]
+        pub protection: Option<String>,
+    }
+
+    /// A trading phase.
+    #[derive(Copy)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Phase {
+        /// Orders are collected.
+        PreOpen,
+        /// Orders are collected for the opening's uncross.
+        OpeningAuction,
+        /// Continuous trading.
+        Continuous,
+        /// Orders are collected for the closing's uncross.
+        ClosingAuction,
+        /// No trading; orders can be cancelled.
+        Halt,
+        /// No trading; orders can be cancelled, and Day orders have expired.
+        Closed,
+    }
+
+    /// A change of a symbol's trading phase.
+    #[serde(deny_unknown_fields)]
+    pub struct PhaseChange {
+        /// The new phase.
+        pub phase: Phase,
+        /// The reference price; it stays if left out.
+        #[schemars(pattern(DECIMAL))]
+        pub reference: Option<String>,
+    }
+
+    /// A symbol's price bands. A band that is left out stays; 0 removes one.
+    #[serde(deny_unknown_fields)]
+    pub struct Bands {
+        /// Lowest limit price accepted.
+        #[schemars(pattern(DECIMAL))]
+        pub low: Option<String>,
+        /// Highest limit price accepted.
+        #[schemars(pattern(DECIMAL))]
+        pub high: Option<String>,
+        /// Greatest distance of a trade from the last trade's price.
+        #[schemars(pattern(DECIMAL))]
+        pub dynamic: Option<String>,
+        /// What happens when an order breaches a band.
+        pub action: Option<BandAction>,
+    }
+
+    /// What happens when an order breaches a band.
+    #[derive(Copy)]
+    #[serde(rename_all = "snake_case")]
+    pub enum BandAction {
+        /// The order is rejected, or its remainder cancelled.
+        Reject,
+        /// As reject, and the symbol halts.
+        Halt,
+    }
+
+    /// The settings of a symbol that are in force.
+    pub struct SymbolSettings {
+        /// The symbol's id.
+        pub id: u32,
+        /// The trading phase.
+        pub phase: String,
+        /// The reference price, if there is one.
+        pub reference: Option<String>,
+        /// The definition, with every field set.
+        pub definition: Definition,
+        /// The bands; null where there is none.
+        pub bands: Bands,
+    }
+}

@@ -1,0 +1,89 @@
+//! The session in which the admin API logs changes of symbols. They are the same records as those
+//! of an operator's session on the order port, so every build replays them.
+//!
+//! Invariants: the session has no connection, and its UUID is random, so no client has opened it.
+//! It is used again only while it can neither expire nor be evicted before the command is logged;
+//! otherwise its slot could have passed to a client.
+
+use super::queries::Query;
+use super::service::Service;
+use super::wait::{CHANGE_TIMEOUT, wait};
+use gavel_admin::model::Consistency;
+use gavel_admin::{Problem, lock};
+use gavel_contract::Clock;
+use gavel_types::{Command, ConnId, KeyRole, NegotiateSession, SeqNo, SessionSlot, SessionUuid};
+use std::hash::{BuildHasher, RandomState};
+
+/// With fewer free slots than this, the session may be evicted soon. A new session cannot be.
+const FREE_SLOTS_MIN: usize = 8;
+
+impl Service {
+    /// Logs a command in the session, and waits until it is applied and committed.
+    pub(super) fn log_in_session(
+        &self,
+        command: impl FnOnce(SessionSlot, SeqNo) -> Command,
+    ) -> Result<(), Problem> {
+        let mut kept = lock(&self.session);
+        // After a failure the session is not kept: its last command may still be applied.
+        let (uuid, slot, seq) = match kept.take().and_then(|uuid| self.reusable(uuid)) {
+            Some(session) => session,
+            None => self.negotiate()?,
+        };
+        self.push(command(slot, seq))?;
+        let is_applied = || {
+            let (_, session) =
+                self.query(Query::Session(uuid), Consistency::Linearizable).ok()?.session?;
+            (session.expected_seq > seq).then_some(())
+        };
+        wait(CHANGE_TIMEOUT, is_applied).ok_or_else(|| {
+            Problem::unconfirmed(
+                "The command is not committed: the disk is full or the primary has changed. It may \
+                 still take effect. Check the state at the primary.",
+            )
+        })?;
+        *kept = Some(uuid);
+        Ok(())
+    }
+
+    fn reusable(&self, uuid: SessionUuid) -> Option<(SessionUuid, SessionSlot, SeqNo)> {
+        let taken = self.venue().ok()?.sessions.len();
+        let has_room =
+            taken + FREE_SLOTS_MIN <= self.start.settings.plan.session.sessions_max as usize;
+        let (slot, session) = self.query(Query::Session(uuid), Consistency::Stale).ok()?.session?;
+        let lasts =
+            u128::from(session.expire_at.since(self.clock.now().utc)) > CHANGE_TIMEOUT.as_nanos();
+        (has_room && lasts && session.conn.is_none()).then_some((uuid, slot, session.expected_seq))
+    }
+
+    fn negotiate(&self) -> Result<(SessionUuid, SessionSlot, SeqNo), Problem> {
+        let mut uuid = SessionUuid::default();
+        uuid.0[..8].copy_from_slice(&SessionUuid::OPERATOR);
+        uuid.0[8..].copy_from_slice(&RandomState::new().hash_one(0_u8).to_le_bytes());
+        let body = NegotiateSession {
+            uuid,
+            conn: ConnId::NONE,
+            timestamp: self.clock.now().utc,
+            key_id: 0,
+            role: KeyRole::Admin,
+            reserved: [0; 7],
+        };
+        self.push(Command::negotiate(SessionSlot::NONE, SeqNo(0), &body))?;
+        let committed =
+            || self.query(Query::Session(uuid), Consistency::Linearizable).ok()?.session;
+        let (slot, session) = wait(CHANGE_TIMEOUT, committed).ok_or_else(|| {
+            let detail = "No session could be opened for the command: all slots are taken \
+                          (sessions.sessions_max), the disk is full or the primary has changed.";
+            Problem::conflict("no_session", detail)
+        })?;
+        Ok((uuid, slot, session.expected_seq))
+    }
+
+    fn push(&self, command: Command) -> Result<(), Problem> {
+        let mut ring = lock(&self.commands);
+        if !ring.has_room(1) {
+            return Err(Problem::conflict("busy", "The log takes no records. See /healthz."));
+        }
+        ring.push(command);
+        Ok(())
+    }
+}

@@ -1,0 +1,276 @@
+//! A symbol's definition, trading phase and price bands.
+//!
+//! Invariants: a request is laid over the committed settings, so what it leaves out stays. Success
+//! is reported only once the committed settings show the change.
+
+use super::queries::Query;
+use super::reads::{price, unknown_symbol};
+use super::service::Service;
+use super::tables::snake_case;
+use gavel_admin::Problem;
+use gavel_admin::model::{self, Applied, Bands, Consistency, Definition, Phase, PhaseChange};
+use gavel_book::SymbolSettings;
+use gavel_config::STP_NAMES;
+use gavel_pipeline::session::moves::MoveState;
+use gavel_types::{
+    BandAction, Command, DefineSymbol, Price, Qty, SeqNo, SessionSlot, SetBands, SetPhase,
+    SteeringResult, StpInstruction, SymbolId, TradingPhase,
+};
+
+/// The largest quantity of one order in a new symbol, unless the request names one.
+const QTY_MAX: Qty = Qty(1_000_000_000);
+
+impl Service {
+    pub(super) fn read_symbol(
+        &self,
+        name: &str,
+        how: Consistency,
+    ) -> Result<model::SymbolSettings, Problem> {
+        let symbol = self.symbol_id(name)?;
+        self.catch_up(how)?;
+        let found = self.query(Query::Symbol(symbol), how)?.symbol;
+        Ok(document(&found.ok_or_else(|| unknown_symbol(name))?.0))
+    }
+
+    pub(super) fn define_symbol(
+        &self,
+        name: &str,
+        new: &Definition,
+        dry_run: bool,
+    ) -> Result<Applied, Problem> {
+        let symbol = self.symbol_id(name)?;
+        let before = self.settings_to_change(symbol)?;
+        let base = before.map_or_else(|| new_symbol(symbol, new), Ok)?;
+        let definition = overlay(base.definition, new)?;
+        check(self.query(Query::Define(definition), Consistency::Stale)?.definition)?;
+        self.change_symbol(
+            (before, SymbolSettings { definition, ..base }),
+            |slot, seq| Command::define_symbol(slot, seq, &definition),
+            |now| now.definition == definition,
+            dry_run,
+        )
+    }
+
+    pub(super) fn set_phase(
+        &self,
+        name: &str,
+        new: &PhaseChange,
+        dry_run: bool,
+    ) -> Result<Applied, Problem> {
+        let before = self.settings_to_change(self.symbol_id(name)?)?;
+        let before = before.ok_or_else(|| unknown_symbol(name))?;
+        let reference = decimal("reference", &new.reference)?;
+        if reference == Some(Price(0)) {
+            return Err(Problem::invalid("reference must be above 0."));
+        }
+        let phase = match new.phase {
+            Phase::PreOpen => TradingPhase::PreOpen,
+            Phase::OpeningAuction => TradingPhase::OpeningAuction,
+            Phase::Continuous => TradingPhase::Continuous,
+            Phase::ClosingAuction => TradingPhase::ClosingAuction,
+            Phase::Halt => TradingPhase::Halt,
+            Phase::Closed => TradingPhase::Closed,
+        };
+        let command =
+            SetPhase { phase, reference: reference.unwrap_or(Price::NULL), ..before.phase };
+        let after = SetPhase { reference: reference.unwrap_or(before.phase.reference), ..command };
+        // A reference price also supersedes the last trade, so it is logged even if it is the same.
+        let compared = reference.is_none().then_some(before);
+        self.change_symbol(
+            (compared, SymbolSettings { phase: after, ..before }),
+            |slot, seq| Command::set_phase(slot, seq, &command),
+            |now| now.phase.phase == phase,
+            dry_run,
+        )
+    }
+
+    pub(super) fn set_bands(
+        &self,
+        name: &str,
+        new: &Bands,
+        dry_run: bool,
+    ) -> Result<Applied, Problem> {
+        let before = self.settings_to_change(self.symbol_id(name)?)?;
+        let before = before.ok_or_else(|| unknown_symbol(name))?;
+        let old = before.bands;
+        let high =
+            decimal("high", &new.high)?.map(|it| if it == Price(0) { Price::NULL } else { it });
+        let bands = SetBands {
+            low: decimal("low", &new.low)?.unwrap_or(old.low),
+            high: high.unwrap_or(old.high),
+            dynamic: decimal("dynamic", &new.dynamic)?.unwrap_or(old.dynamic),
+            action: match new.action {
+                Some(model::BandAction::Reject) => BandAction::Reject,
+                Some(model::BandAction::Halt) => BandAction::Halt,
+                None => old.action,
+            },
+            ..old
+        };
+        if bands.high < bands.low {
+            let (low, high) = (price(bands.low), price(bands.high));
+            return Err(Problem::invalid(format!("high ({high}) would be below low ({low}).")));
+        }
+        self.change_symbol(
+            (Some(before), SymbolSettings { bands, ..before }),
+            |slot, seq| Command::set_bands(slot, seq, &bands),
+            |now| now.bands == bands,
+            dry_run,
+        )
+    }
+
+    /// The committed settings of a symbol that may be changed here; `None` if it is not defined.
+    fn settings_to_change(&self, symbol: SymbolId) -> Result<Option<SymbolSettings>, Problem> {
+        self.require_primary()?;
+        self.catch_up(Consistency::Linearizable)?;
+        match self.query(Query::Symbol(symbol), Consistency::Linearizable)?.symbol {
+            None => Ok(None),
+            Some((settings, MoveState::Open)) => Ok(Some(settings)),
+            Some((_, state)) => {
+                let state = snake_case(&state);
+                let detail = format!("Symbol {symbol} is {state} by a move between clusters.");
+                Err(Problem::conflict("symbol_moved", detail))
+            }
+        }
+    }
+
+    /// Logs the command, unless it changes nothing, and answers with the settings in force.
+    fn change_symbol(
+        &self,
+        (before, mut after): (Option<SymbolSettings>, SymbolSettings),
+        command: impl FnOnce(SessionSlot, SeqNo) -> Command,
+        is_in_force: impl FnOnce(&SymbolSettings) -> bool,
+        dry_run: bool,
+    ) -> Result<Applied, Problem> {
+        let (symbol, changed, mut index) = (after.definition.symbol, before != Some(after), None);
+        if changed && !dry_run {
+            self.log_in_session(command)?;
+            let answer = self.query(Query::Symbol(symbol), Consistency::Linearizable)?;
+            let now = answer.symbol.map(|(settings, _)| settings).filter(is_in_force);
+            after = now.ok_or_else(|| {
+                Problem::unconfirmed(format!(
+                    "The command is logged, but an order or another change came between, and it is \
+                     not in force. See `gavel venue symbol {symbol}`."
+                ))
+            })?;
+            index = Some(answer.index.0);
+        }
+        let settings = document(&after);
+        Ok(Applied {
+            index,
+            symbol: Some(settings.clone()),
+            ..Applied::new(changed, summary(&settings))
+        })
+    }
+}
+
+/// The settings of a new symbol before the request's optional fields are applied.
+fn new_symbol(symbol: SymbolId, new: &Definition) -> Result<SymbolSettings, Problem> {
+    let required = decimal("tick", &new.tick)?.zip(decimal("price_max", &new.price_max)?);
+    let (tick, price_max) = required.ok_or_else(|| {
+        Problem::invalid(format!(
+            "There is no symbol {symbol}. A new one needs tick and price_max."
+        ))
+    })?;
+    let (request_id, zero, none, reserved) = (0, Price(0), Price::NULL, [0; 3]);
+    let definition = DefineSymbol {
+        request_id,
+        tick,
+        price_min: tick,
+        price_max,
+        lot: Qty(1),
+        qty_max: QTY_MAX,
+        protection: zero,
+        symbol,
+        qty_scale: 0,
+        stp: StpInstruction::Allow,
+        reserved: [0; 2],
+    };
+    let (phase, action) = (TradingPhase::Closed, BandAction::Reject);
+    let phase = SetPhase { request_id, reference: none, symbol, phase, reserved };
+    let bands =
+        SetBands { request_id, low: zero, high: none, dynamic: zero, symbol, action, reserved };
+    Ok(SymbolSettings { definition, phase, bands })
+}
+
+fn overlay(old: DefineSymbol, new: &Definition) -> Result<DefineSymbol, Problem> {
+    if [new.lot, new.qty_max].contains(&Some(u64::MAX)) {
+        return Err(Problem::invalid("lot and qty_max must be below 2^64 - 1."));
+    }
+    let stp = new.stp.as_ref().map(|name| {
+        let found = STP_NAMES.iter().find(|(known, _)| known == name).map(|(_, stp)| *stp);
+        let names = STP_NAMES.map(|(name, _)| name).join(", ");
+        found.ok_or_else(|| Problem::invalid(format!("stp is one of {names}, not {name:?}.")))
+    });
+    Ok(DefineSymbol {
+        tick: decimal("tick", &new.tick)?.unwrap_or(old.tick),
+        price_min: decimal("price_min", &new.price_min)?.unwrap_or(old.price_min),
+        price_max: decimal("price_max", &new.price_max)?.unwrap_or(old.price_max),
+        protection: decimal("protection", &new.protection)?.unwrap_or(old.protection),
+        lot: new.lot.map_or(old.lot, Qty),
+        qty_max: new.qty_max.map_or(old.qty_max, Qty),
+        qty_scale: new.qty_scale.unwrap_or(old.qty_scale),
+        stp: stp.transpose()?.unwrap_or(old.stp),
+        ..old
+    })
+}
+
+/// Explains the book's verdict on a definition.
+fn check(result: SteeringResult) -> Result<(), Problem> {
+    Err(match result {
+        SteeringResult::Done => return Ok(()),
+        SteeringResult::NoRoom => Problem::conflict(
+            "no_room",
+            "The table of symbols is full. Raise book.symbols_max and restart.",
+        ),
+        SteeringResult::OrdersLive => Problem::conflict(
+            "orders_live",
+            "Only stp and protection can change while the symbol has live orders. Cancel them first.",
+        ),
+        _ => Problem::invalid(
+            "tick, price_min, lot and qty_max must be above 0, price_max at least price_min, \
+             qty_scale at most 18, and qty_max times book.orders_max below 2^64.",
+        ),
+    })
+}
+
+fn decimal(name: &str, text: &Option<String>) -> Result<Option<Price>, Problem> {
+    let parsed = text.as_deref().map(gavel_config::parse_decimal).transpose();
+    match parsed.map_err(|why| Problem::invalid(format!("{name}: {why}.")))? {
+        // The order port cannot express this value either: it stands for no price.
+        Some(Price::NULL) => Err(Problem::invalid(format!("{name} is too large."))),
+        value => Ok(value),
+    }
+}
+
+fn document(SymbolSettings { definition, phase, bands }: &SymbolSettings) -> model::SymbolSettings {
+    let if_set = |value: Price| (value != Price(0) && value != Price::NULL).then(|| price(value));
+    let stp = STP_NAMES.iter().find(|(_, stp)| *stp == definition.stp);
+    model::SymbolSettings {
+        id: definition.symbol.0,
+        phase: snake_case(&phase.phase),
+        reference: if_set(phase.reference),
+        definition: Definition {
+            tick: Some(price(definition.tick)),
+            price_min: Some(price(definition.price_min)),
+            price_max: Some(price(definition.price_max)),
+            lot: Some(definition.lot.0),
+            qty_max: Some(definition.qty_max.0),
+            qty_scale: Some(definition.qty_scale),
+            stp: stp.map(|(name, _)| (*name).into()),
+            protection: Some(price(definition.protection)),
+        },
+        bands: Bands {
+            low: if_set(bands.low),
+            high: if_set(bands.high),
+            dynamic: if_set(bands.dynamic),
+            action: Some(match bands.action {
+                BandAction::Reject => model::BandAction::Reject,
+                BandAction::Halt => model::BandAction::Halt,
+            }),
+        },
+    }
+}
+
+fn summary(model::SymbolSettings { id, phase, .. }: &model::SymbolSettings) -> String {
+    format!("Symbol {id} has the requested settings; its phase is {phase}.")
+}

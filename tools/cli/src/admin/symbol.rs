@@ -1,0 +1,118 @@
+//! The verbs of `gavel venue` that show or change one symbol. The node parses and checks the
+//! values.
+
+use super::args::{ChangeArgs, ReadArgs};
+use super::{print, read, send};
+use crate::outcome::Outcome;
+use anyhow::Result;
+use clap::builder::PossibleValuesParser;
+use gavel_admin::client::encode;
+use serde_json::json;
+
+const PHASES: [&str; 6] =
+    ["pre-open", "opening-auction", "continuous", "closing-auction", "halt", "closed"];
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum SymbolVerb {
+    /// Show a symbol's definition, phase and price bands, from any node.
+    Symbol {
+        /// The symbol's name or id.
+        symbol: String,
+        #[command(flatten)]
+        read: ReadArgs,
+    },
+    /// Add a symbol, which is closed at first, or change one. Values that are not named stay.
+    Define {
+        /// The symbol's name or id; for a new one, its id.
+        symbol: String,
+        #[command(flatten)]
+        definition: DefinitionArgs,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+    /// Move a symbol to a trading phase.
+    Phase {
+        /// The symbol's name or id.
+        symbol: String,
+        /// The new phase.
+        #[arg(value_parser = PHASES)]
+        phase: String,
+        /// The reference price; it stays if left out.
+        #[arg(long, value_name = "PRICE")]
+        reference: Option<String>,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+    /// Change a symbol's price bands. Bands that are not named stay; 0 removes one.
+    Bands {
+        /// The symbol's name or id.
+        symbol: String,
+        #[command(flatten)]
+        bands: BandArgs,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+}
+
+#[derive(Debug, clap::Args, serde::Serialize)]
+pub(crate) struct DefinitionArgs {
+    /// Smallest price step; a new symbol needs it.
+    #[arg(long, value_name = "PRICE")]
+    tick: Option<String>,
+    /// Lowest price accepted; at first one tick.
+    #[arg(long, value_name = "PRICE")]
+    price_min: Option<String>,
+    /// Highest price accepted; a new symbol needs it.
+    #[arg(long, value_name = "PRICE")]
+    price_max: Option<String>,
+    /// Smallest quantity step; at first 1.
+    #[arg(long, value_name = "QTY", value_parser = gavel_text::typed::<u64>)]
+    lot: Option<u64>,
+    /// Largest quantity of one order; at first 1000000000.
+    #[arg(long, value_name = "QTY", value_parser = gavel_text::typed::<u64>)]
+    qty_max: Option<u64>,
+    /// A quantity of 1 is 10^-SCALE units of the instrument; at first 0.
+    #[arg(long, value_name = "SCALE")]
+    qty_scale: Option<u8>,
+    /// Self-trade prevention for orders that name none; at first allow.
+    #[arg(long, value_name = "NAME")]
+    #[arg(value_parser = PossibleValuesParser::new(gavel_config::STP_NAMES.map(|(name, _)| name)))]
+    stp: Option<String>,
+    /// How far from the other side's best price a market order trades; 0 for any distance.
+    #[arg(long, value_name = "PRICE")]
+    protection: Option<String>,
+}
+
+#[derive(Debug, clap::Args, serde::Serialize)]
+pub(crate) struct BandArgs {
+    /// Lowest limit price accepted.
+    #[arg(long, value_name = "PRICE")]
+    low: Option<String>,
+    /// Highest limit price accepted.
+    #[arg(long, value_name = "PRICE")]
+    high: Option<String>,
+    /// Greatest distance of a trade from the last trade's price.
+    #[arg(long, value_name = "PRICE")]
+    dynamic: Option<String>,
+    /// At a band: reject the order, or also halt the symbol.
+    #[arg(long, value_parser = ["reject", "halt"])]
+    action: Option<String>,
+}
+
+pub(super) fn run(verb: &SymbolVerb) -> Result<Outcome> {
+    match verb {
+        SymbolVerb::Symbol { symbol, read: ReadArgs { stale, connection } } => {
+            read(connection, &format!("symbols/{}?stale={stale}", encode(symbol)), print::symbol)
+        }
+        SymbolVerb::Define { symbol, definition, change } => {
+            send(change, &format!("PATCH /admin/symbols/{}", encode(symbol)), json!(definition))
+        }
+        SymbolVerb::Phase { symbol, phase, reference, change } => {
+            let body = json!({ "phase": phase.replace('-', "_"), "reference": reference });
+            send(change, &format!("POST /admin/symbols/{}/phase", encode(symbol)), body)
+        }
+        SymbolVerb::Bands { symbol, bands, change } => {
+            send(change, &format!("PATCH /admin/symbols/{}/bands", encode(symbol)), json!(bands))
+        }
+    }
+}
