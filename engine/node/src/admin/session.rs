@@ -2,8 +2,8 @@
 //! of an operator's session on the order port, so every build replays them.
 //!
 //! Invariants: the session has no connection, and its UUID is random, so no client has opened it.
-//! It is used again only while it can neither expire nor be evicted before the command is logged;
-//! otherwise its slot could have passed to a client.
+//! It is used again only while it is not about to expire or be evicted, because its slot could then
+//! pass to a client before the command is logged.
 
 use super::queries::Query;
 use super::service::Service;
@@ -11,11 +11,17 @@ use super::wait::{CHANGE_TIMEOUT, wait};
 use gavel_admin::model::Consistency;
 use gavel_admin::{Problem, lock};
 use gavel_contract::Clock;
-use gavel_types::{Command, ConnId, KeyRole, NegotiateSession, SeqNo, SessionSlot, SessionUuid};
+use gavel_pipeline::session::AWAITED_NS;
+use gavel_types::{
+    Command, ConnId, KeyRole, Nanos, NegotiateSession, SeqNo, SessionSlot, SessionUuid,
+};
 use std::hash::{BuildHasher, RandomState};
 
-/// With fewer free slots than this, the session may be evicted soon. A new session cannot be.
+/// With fewer free slots than this, the session may be evicted once it is older than
+/// [`AWAITED_NS`].
 const FREE_SLOTS_MIN: usize = 8;
+/// How long the session must be certain to stay, for a command to reach the log (ns).
+const MARGIN_NS: u64 = 2_000_000_000;
 
 impl Service {
     /// Logs a command in the session, and waits until it is applied and committed.
@@ -46,13 +52,13 @@ impl Service {
     }
 
     fn reusable(&self, uuid: SessionUuid) -> Option<(SessionUuid, SessionSlot, SeqNo)> {
-        let taken = self.venue().ok()?.sessions.len();
-        let has_room =
-            taken + FREE_SLOTS_MIN <= self.start.settings.plan.session.sessions_max as usize;
+        let slots = self.start.settings.plan.session.sessions_max as usize;
+        let has_room = self.venue().ok()?.sessions.len() + FREE_SLOTS_MIN <= slots;
         let (slot, session) = self.query(Query::Session(uuid), Consistency::Stale).ok()?.session?;
-        let lasts =
-            u128::from(session.expire_at.since(self.clock.now().utc)) > CHANGE_TIMEOUT.as_nanos();
-        (has_room && lasts && session.conn.is_none()).then_some((uuid, slot, session.expected_seq))
+        let soon = Nanos(self.clock.now().utc.0 + MARGIN_NS);
+        let is_protected = session.is_awaited && soon.since(session.away_since) < AWAITED_NS;
+        let stays = (has_room || is_protected) && session.expire_at > soon;
+        (stays && session.conn.is_none()).then_some((uuid, slot, session.expected_seq))
     }
 
     fn negotiate(&self) -> Result<(SessionUuid, SessionSlot, SeqNo), Problem> {

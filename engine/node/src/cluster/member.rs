@@ -94,7 +94,7 @@ pub(crate) fn assemble<M: OrderMachine, I: Ingress, E: Egress>(
     let inputs = ReplicatorInputs {
         vote: &body,
         vote_seq: vote.seq,
-        disk: named.unwrap_or_else(|| votes::name_disk(&vote)),
+        disk: named.unwrap_or_else(|| votes::new_disk_id(&vote)),
         // No data directory sees four billion starts, so saturating is harmless.
         incarnation: Incarnation(u32::try_from(incarnation).unwrap_or(u32::MAX)),
         seed: seed(incarnation),

@@ -76,7 +76,7 @@ struct Name {
     lookup: Lookup,
     /// How many connections to the node there have been, and when that count last changed.
     connections: (u32, Instant),
-    told: Option<SocketAddr>,
+    reported: Option<SocketAddr>,
 }
 
 impl OrderAddresses {
@@ -95,7 +95,7 @@ impl OrderAddresses {
             let name = self.names.entry(entry.node).or_insert_with(|| Name {
                 lookup: Lookup::new(entry.orders, self.own),
                 connections: (0, Instant::now()),
-                told: None,
+                reported: None,
             });
             let connections = self.network.connections(entry.node);
             if connections != name.connections.0 {
@@ -105,9 +105,9 @@ impl OrderAddresses {
                 name.lookup.failure().is_some() || name.connections.1.elapsed() < LOOKUP_EVERY;
             name.lookup.refresh(if is_unsure { RETRY_EVERY } else { LOOKUP_EVERY });
             let found = name.lookup.found().first().copied();
-            if let Some(orders) = found.filter(|_| found != name.told && to.has_room(1)) {
+            if let Some(orders) = found.filter(|_| found != name.reported && to.has_room(1)) {
                 to.push((entry.node, orders));
-                name.told = found;
+                name.reported = found;
             }
         }
     }

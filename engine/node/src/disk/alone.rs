@@ -144,7 +144,7 @@ mod tests {
         };
         let peers = [1, 2, 3].map(peer).join(", ");
         let text = format!("[cluster]\nname = 'venue'\nnode = 2\npeers = [{peers}]\n");
-        stored_config::keep(directory, &text);
+        stored_config::store(directory, &text);
     }
 
     #[test]

@@ -31,7 +31,7 @@ pub(crate) const RECORDS_MAX: usize = 65_536;
 #[derive(Debug)]
 pub(crate) struct OrphanFiles {
     buffer: Option<Vec<LogRecord>>,
-    asks: SyncSender<Vec<LogRecord>>,
+    requests: SyncSender<Vec<LogRecord>>,
     done: Receiver<(Vec<LogRecord>, Result<(), StoreFault>)>,
 }
 
@@ -41,10 +41,10 @@ pub(crate) struct OrphanFiles {
 /// If the system refuses a thread.
 pub(crate) fn open(directory: &Path) -> io::Result<OrphanFiles> {
     let folder = directory.join(FOLDER);
-    let (asks, asked) = sync_channel::<Vec<LogRecord>>(1);
-    let (tell, done) = sync_channel(1);
+    let (requests, queue) = sync_channel::<Vec<LogRecord>>(1);
+    let (results, done) = sync_channel(1);
     std::thread::Builder::new().name("gavel-orphans".into()).spawn(move || {
-        while let Ok(records) = asked.recv() {
+        while let Ok(records) = queue.recv() {
             let kept = keep(&folder, &records).map_err(|error| StoreFault {
                 kind: StoreFaultKind::Io,
                 facts: format!(
@@ -52,12 +52,12 @@ pub(crate) fn open(directory: &Path) -> io::Result<OrphanFiles> {
                     folder.display()
                 ),
             });
-            if tell.send((records, kept)).is_err() {
+            if results.send((records, kept)).is_err() {
                 return;
             }
         }
     })?;
-    Ok(OrphanFiles { buffer: Some(Vec::with_capacity(RECORDS_MAX)), asks, done })
+    Ok(OrphanFiles { buffer: Some(Vec::with_capacity(RECORDS_MAX)), requests, done })
 }
 
 fn keep(folder: &Path, records: &[LogRecord]) -> io::Result<()> {
@@ -120,7 +120,7 @@ impl TailArchive for OrphanFiles {
         let mut buffer = self.buffer.take().expect("one archive is written at a time");
         buffer.clear();
         buffer.extend_from_slice(records);
-        let taken = self.asks.try_send(buffer);
+        let taken = self.requests.try_send(buffer);
         assert!(taken.is_ok(), "one archive is written at a time");
     }
 

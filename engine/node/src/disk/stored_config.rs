@@ -15,7 +15,7 @@ use std::path::Path;
 pub(crate) const NAME: &str = "configuration.toml";
 
 /// Stores the configuration text, unless the stored copy is identical.
-pub(crate) fn keep(directory: &Path, text: &str) {
+pub(crate) fn store(directory: &Path, text: &str) {
     let path = directory.join(NAME);
     if std::fs::read_to_string(&path).is_ok_and(|kept| kept == text) {
         return;

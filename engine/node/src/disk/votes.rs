@@ -31,11 +31,11 @@ const _: () = assert!(gavel_replication::state::VOTE_BYTES <= VOTE_BODY_BYTES);
 
 /// Most queued vote writes. Few ever queue up, because the replicator waits for votes to become
 /// durable.
-const ASKS_MAX: usize = 64;
+const QUEUED_MAX: usize = 64;
 
 /// A write request. Its body has a fixed size, so that sending it does not allocate.
 #[derive(Clone, Copy)]
-struct Ask {
+struct Write {
     seq: u64,
     mark: DurableMark,
     bytes: usize,
@@ -56,7 +56,7 @@ pub(crate) struct Vote {
 /// The hot thread's handle to the thread that writes votes.
 #[derive(Debug)]
 pub(crate) struct VoteFile {
-    asks: SyncSender<Ask>,
+    requests: SyncSender<Write>,
     done: Receiver<Result<u64, StoreFault>>,
     /// How far the log is durable, by records and by blocks.
     marks: Option<(Watermark, Watermark)>,
@@ -85,7 +85,7 @@ fn fault(path: &Path, doing: &str, error: &io::Error) -> StoreFault {
 /// The disk id for a data directory whose vote does not name one. It is random, so that an emptied
 /// directory is not mistaken for its former self (SAFETY 15). Votes of older builds all imply the
 /// same fixed id.
-pub(crate) fn name_disk(vote: &Vote) -> DiskId {
+pub(crate) fn new_disk_id(vote: &Vote) -> DiskId {
     if vote.seq > 0 {
         return DiskId(gavel_config::FOUNDING_DISK);
     }
@@ -170,13 +170,13 @@ pub(crate) fn open(directory: &Path) -> Result<(VoteFile, Vote), StoreFault> {
     let newest = read(&path)?;
     let file = OpenOptions::new().write(true).open(&path);
     let file = file.map_err(|error| fault(&path, "opening", &error))?;
-    let (asks, asked) = sync_channel(ASKS_MAX);
-    let (tell, done) = sync_channel(ASKS_MAX);
+    let (requests, queue) = sync_channel(QUEUED_MAX);
+    let (results, done) = sync_channel(QUEUED_MAX);
     std::thread::Builder::new()
         .name("gavel-votes".into())
-        .spawn(move || write_all(&path, &file, &asked, &tell))
+        .spawn(move || write_all(&path, &file, &queue, &results))
         .map_err(|error| fault(directory, "starting the thread that writes votes for", &error))?;
-    Ok((VoteFile { asks, done, marks: None }, newest))
+    Ok((VoteFile { requests, done, marks: None }, newest))
 }
 
 /// The newest record of a vote file.
@@ -220,22 +220,23 @@ fn make(path: &Path, directory: &Path, bytes: &[u8]) -> io::Result<()> {
 fn write_all(
     path: &Path,
     file: &File,
-    asked: &Receiver<Ask>,
-    tell: &SyncSender<Result<u64, StoreFault>>,
+    queue: &Receiver<Write>,
+    results: &SyncSender<Result<u64, StoreFault>>,
 ) {
     let mut slot = vec![0; VOTE_SLOT_BYTES];
-    while let Ok(mut ask) = asked.recv() {
+    while let Ok(mut write) = queue.recv() {
         // Write only the newest queued vote.
-        while let Ok(newer) = asked.try_recv() {
-            ask = newer;
+        while let Ok(newer) = queue.try_recv() {
+            write = newer;
         }
-        let record = VoteRecord { seq: ask.seq, mark: ask.mark, body: &ask.body[..ask.bytes] };
+        let record =
+            VoteRecord { seq: write.seq, mark: write.mark, body: &write.body[..write.bytes] };
         vote::encode(&record, &mut slot);
         let written = file
-            .write_all_at(&slot, slot_offset_bytes(ask.seq))
+            .write_all_at(&slot, slot_offset_bytes(write.seq))
             .and_then(|()| file.sync_data())
             .map_err(|error| fault(path, "writing", &error));
-        if tell.send(written.map(|()| ask.seq)).is_err() {
+        if results.send(written.map(|()| write.seq)).is_err() {
             return;
         }
         gavel_io::doorbell::ring();
@@ -246,9 +247,9 @@ impl VoteStore for VoteFile {
     fn submit(&mut self, seq: u64, body: &[u8]) {
         assert!(body.len() <= VOTE_BODY_BYTES, "a vote fits in a sector");
         let (mark, bytes) = (self.mark(), body.len());
-        let mut ask = Ask { seq, mark, bytes, body: [0; VOTE_BODY_BYTES] };
-        ask.body[..body.len()].copy_from_slice(body);
-        let taken = self.asks.try_send(ask);
+        let mut write = Write { seq, mark, bytes, body: [0; VOTE_BODY_BYTES] };
+        write.body[..body.len()].copy_from_slice(body);
+        let taken = self.requests.try_send(write);
         assert!(taken.is_ok(), "votes are written faster than they are cast");
     }
 

@@ -76,7 +76,7 @@ impl<'a> Life<'a> {
             match signal {
                 Some(Signal::Snapshot) => node.handles.snapshot_asked.add(1),
                 Some(Signal::Reload) => reload_result::run(node.reload),
-                Some(Signal::Pause) => messages::no_pause(),
+                Some(Signal::Pause) => messages::pause_ignored(),
                 Some(Signal::Stop) | None => {}
             }
             // Poll before a stop too, so that a very recent clock step is saved for the next start.

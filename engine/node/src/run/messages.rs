@@ -117,7 +117,7 @@ pub(crate) fn shadow(news: &ShadowNews) {
     }
 }
 
-pub(crate) fn keys_read_again(path: &Path, count: usize) {
+pub(crate) fn keys_reloaded(path: &Path, count: usize) {
     event!(
         Reloaded,
         "{count} keys are read from {}. Connections whose key is gone or may do less are \
@@ -126,7 +126,7 @@ pub(crate) fn keys_read_again(path: &Path, count: usize) {
     );
 }
 
-pub(crate) fn nothing_read_again() {
+pub(crate) fn reloaded_without_keys() {
     event!(
         Reloaded,
         "SIGHUP: the node goes on. Except for [admin] and the cluster key, its configuration is \
@@ -134,7 +134,7 @@ pub(crate) fn nothing_read_again() {
     );
 }
 
-pub(crate) fn no_pause() {
+pub(crate) fn pause_ignored() {
     event!(
         SignalIgnored,
         "Ctrl-Z does not halt a node that serves: orders go on. Ctrl-C stops it; to have the \

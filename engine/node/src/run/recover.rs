@@ -85,7 +85,7 @@ impl Storage {
                 (node, Some((replicator, member)))
             }
         };
-        stored_config::keep(data, &start.text);
+        stored_config::store(data, &start.text);
         // Recovery is done: free the read-ahead thread and its buffers.
         drop(log);
         if let Some(segment) = node.handles.recovered.unprepared {

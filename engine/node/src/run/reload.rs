@@ -21,7 +21,7 @@ pub(crate) fn run(
     network::reload_key(start);
     match start.settings.keys.as_ref().zip(authenticator) {
         Some((path, authenticator)) => reload_keys(path, authenticator, admin),
-        None => messages::nothing_read_again(),
+        None => messages::reloaded_without_keys(),
     }
     admin.inspect(|admin| admin.reload());
 }
@@ -32,7 +32,7 @@ fn reload_keys(path: &Path, authenticator: &authenticator::Running, admin: Optio
             let count = keys.len();
             admin.inspect(|admin| gavel_admin::lock(&admin.keys).clone_from(&keys));
             authenticator.replace_keys(keys);
-            messages::keys_read_again(path, count);
+            messages::keys_reloaded(path, count);
         }
         Err(error) => event!(
             ReloadFailed,

@@ -49,8 +49,8 @@ impl Watch {
             self.diagnosis.note(|facts| facts.clock_ahead = self.step.ahead);
         }
         admin.inspect(|admin| admin.tick(handles, now.utc));
-        if let Some(told) = self.clock.poll(now) {
-            let behind = if let ClockWarning::Behind(by) = told { Some(by) } else { None };
+        if let Some(warning) = self.clock.poll(now) {
+            let behind = if let ClockWarning::Behind(by) = warning { Some(by) } else { None };
             self.diagnosis.note(|facts| facts.clock_behind = behind);
         }
         while let Some(news) = handles.news.pop() {

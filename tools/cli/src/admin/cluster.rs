@@ -25,8 +25,9 @@ pub(crate) enum ClusterAdminVerb {
     /// Change the acknowledgement rule of a running cluster.
     #[command(override_usage = "gavel cluster rule [OPTIONS] [DIR] <RULE>")]
     Rule {
-        /// The rule, for the admin API. If a rule follows: the directory with the control socket.
-        #[arg(value_name = "DIR")]
+        /// The rule, to use the admin API; or a data directory and then the rule, to use its
+        /// socket.
+        #[arg(value_name = "DIR|RULE")]
         first: PathBuf,
         /// quorum, held, local, or how many nodes must have an order: durable=2,held=3.
         #[arg(conflicts_with_all = API_ONLY)]

@@ -19,10 +19,10 @@ use serde::Serialize;
 use std::time::Duration;
 
 /// How long the node may take to say that the session is over: nothing depends on it.
-const FAREWELL: Duration = Duration::from_millis(500);
+const FINISH_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// What limits of an account do not do.
-const NOT_HELD: &str = "note: this applies to orders that name the account. Orders without one (Account 0) are \
+const ACCOUNT_NOTE: &str = "note: this applies to orders that name the account. Orders without one (Account 0) are \
      subject to their session's limits only: --session";
 
 /// What the node answered.
@@ -101,7 +101,7 @@ pub(crate) fn run(args: &SteerArgs) -> Result<Outcome> {
         println!("{answer}");
         answer.note.inspect(|note| println!("note: {note}"));
         if answer.done && args.request.limits_an_account() {
-            println!("{NOT_HELD}");
+            println!("{ACCOUNT_NOTE}");
         }
     }
     Ok(Outcome::agrees_if(answer.done))
@@ -113,7 +113,7 @@ fn ask(args: &SteerArgs) -> Result<Answer> {
     let answer = exchange(&mut client, args, &message)?;
     client.finish();
     // The answer stands, whether the node still hears that nothing follows or not.
-    let _ = client.poll_until(FAREWELL, &mut |_| {}, Client::is_finished);
+    let _ = client.poll_until(FINISH_TIMEOUT, &mut |_| {}, Client::is_finished);
     client.close();
     Ok(answer)
 }
@@ -131,18 +131,18 @@ fn connect(args: &SteerArgs) -> Result<Client> {
 }
 
 fn exchange(client: &mut Client, args: &SteerArgs, message: &Application) -> Result<Answer> {
-    let patience = Duration::from_millis(u64::from(args.timeout_ms));
+    let timeout = Duration::from_millis(u64::from(args.timeout_ms));
     let (mut answer, mut rolled_back) = (None, false);
-    let mut hear = |event: Event<'_>| match event {
+    let mut on_event = |event: Event<'_>| match event {
         Event::Report(report) => answer = answer_of(args, &report).or(answer.take()),
         Event::RolledBack { .. } => rolled_back = true,
         _ => {}
     };
-    let polled = client.poll_until(patience, &mut hear, Client::is_established);
+    let polled = client.poll_until(timeout, &mut on_event, Client::is_established);
     let ready = polled.map_err(outcome::judge).with_context(|| no_session(args))?;
     ensure!(ready, "{}", no_session(args));
     client.submit(message)?;
-    let polled = client.poll_until(patience, &mut hear, |client| client.in_flight() == 0);
+    let polled = client.poll_until(timeout, &mut on_event, |client| client.in_flight() == 0);
     let answered = polled.map_err(outcome::judge)?;
     if rolled_back {
         return Err(Broken::RolledBack.into());
