@@ -42,7 +42,6 @@ pub(crate) enum Until {
 }
 
 /// The answer to a change that was not refused.
-#[expect(clippy::large_enum_variant, reason = "one answer exists at a time")]
 pub(crate) enum Outcome {
     Applied(Applied),
     Started(Operation),
