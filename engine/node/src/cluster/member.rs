@@ -43,6 +43,9 @@ pub(crate) struct Member {
     pub(crate) memory: Option<MemoryHolder>,
 }
 
+/// The agents of every node, the replicator, and the rest of a member.
+type Assembled<M, I, E> = (Node<M, I, E>, FailStop, Member);
+
 /// Recovers the log up to its commit index, and assembles a member's agents.
 ///
 /// # Errors
@@ -55,7 +58,7 @@ pub(crate) fn assemble<M: OrderMachine, I: Ingress, E: Egress>(
     incarnation: u64,
     clock: &SystemClock,
     (ports, xdp): (NodePorts<I, E>, Option<gavel_io::xdp::Device>),
-) -> Result<(Node<M, I, E>, FailStop, Member), Failure> {
+) -> Result<Assembled<M, I, E>, Failure> {
     let key = ClusterKey::read(&cluster.key).map_err(Failure::usage)?;
     let (votes, vote) = votes::open(data).map_err(Failure::directory)?;
     let roster = roster::open(data, cluster, vote.seq > 0).map_err(Failure::directory)?;

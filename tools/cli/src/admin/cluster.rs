@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 const API_ONLY: [&str; 5] = ["admin", "token_file", "ca", "cert", "idempotency_key"];
 
 #[derive(Debug, clap::Subcommand)]
+#[expect(clippy::large_enum_variant, reason = "one command line exists at a time")]
 pub(crate) enum ClusterAdminVerb {
     /// Make the primary hand over to another node. No acknowledged order is lost.
     Transfer {
