@@ -1,10 +1,10 @@
-//! How a verb ended.
+//! The exit status of a tool, and which errors lead to which status.
 
 use gavel_client::{ClientError, DisconnectReason};
 use gavel_types::{EstablishmentRejectCode, NegotiationRejectCode};
 use std::process::ExitCode;
 
-/// A promise of the node's that did not hold: a disagreement, although there is nothing to count.
+/// An error that shows that the node violated a guarantee. It gives exit status 1, not 2.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Broken {
     /// The node's log lacks reports that it had sent.
@@ -24,7 +24,8 @@ impl std::fmt::Display for Broken {
 
 impl std::error::Error for Broken {}
 
-/// Tells a node that broke its promise from one that could not be reached.
+/// Converts a client error, so that a protocol violation becomes [`Broken`] and a refused session
+/// names the configuration key behind it.
 pub fn judge(error: ClientError) -> anyhow::Error {
     match error {
         ClientError::Fatal(DisconnectReason::Protocol(rule)) => Broken::Protocol(rule).into(),
@@ -36,7 +37,7 @@ pub fn judge(error: ClientError) -> anyhow::Error {
     }
 }
 
-/// What of a node's configuration keeps a session from being opened.
+/// Explains a refused session by the node's configuration.
 fn in_the_way(reason: &DisconnectReason) -> Option<&'static str> {
     match reason {
         DisconnectReason::NegotiationRejected(NegotiationRejectCode::NoRoom) => {
@@ -59,23 +60,23 @@ fn in_the_way(reason: &DisconnectReason) -> Option<&'static str> {
 /// Exit status of `gavel`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// What was looked at agrees.
+    /// Status 0: every check passed.
     Agrees,
-    /// It disagrees, or falls short.
+    /// Status 1: a check failed, or a figure fell short.
     Disagrees,
-    /// There was nothing to look at.
+    /// Status 2: nothing could be checked.
     CouldNotRun,
 }
 
 impl Outcome {
-    /// What an error comes to.
+    /// The outcome of a verb that failed with this error.
     #[must_use]
     pub fn of(error: &anyhow::Error) -> Self {
         let disagrees = error.is::<Broken>() || error.is::<gavel_node::backup::Damaged>();
         if disagrees { Self::Disagrees } else { Self::CouldNotRun }
     }
 
-    /// [`Outcome::Agrees`] if so.
+    /// [`Outcome::Agrees`] if `agrees`, else [`Outcome::Disagrees`].
     #[must_use]
     pub fn agrees_if(agrees: bool) -> Self {
         if agrees { Self::Agrees } else { Self::Disagrees }

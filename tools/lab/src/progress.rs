@@ -1,8 +1,8 @@
-//! Progress on standard error; nothing at all if that is no terminal.
+//! Progress bars on standard error. They print nothing unless that is a terminal.
 
 use indicatif::{ProgressBar, ProgressStyle};
 
-/// A count of what has no known end.
+/// A counter without a known total.
 #[must_use]
 pub fn count(what: &'static str) -> ProgressBar {
     let bar = ProgressBar::new_spinner();

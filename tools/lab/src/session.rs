@@ -1,4 +1,4 @@
-//! Names and addresses of sessions.
+//! Session ids, keys and node addresses for the tools' clients.
 
 use anyhow::{Result, bail, ensure};
 use gavel_client::Key;
@@ -10,7 +10,7 @@ use std::io::ErrorKind;
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::Path;
 
-/// A session's name that no other client has: 128 random bits in the form of a UUID, version 4.
+/// A new session id: a random UUID of version 4.
 #[must_use]
 pub fn new_uuid() -> SessionUuid {
     let mut bytes = [0; 16];
@@ -24,7 +24,7 @@ pub fn new_uuid() -> SessionUuid {
     SessionUuid(bytes)
 }
 
-/// Such a name that says that its client steers the venue: one that is full has room for it.
+/// A new session id with the operator prefix, which a venue accepts even when it is full.
 #[must_use]
 pub fn new_operator_uuid() -> SessionUuid {
     let SessionUuid(mut bytes) = new_uuid();
@@ -32,8 +32,8 @@ pub fn new_operator_uuid() -> SessionUuid {
     SessionUuid(bytes)
 }
 
-/// The addresses behind `HOST:PORT`, or behind several with commas between them: the nodes of a
-/// cluster. A name that has no address now is left out while another has one: its node may be down.
+/// Resolves `HOST:PORT`, or several separated by commas. A name that does not resolve is skipped if
+/// another does, because its node may be down.
 pub fn resolve(text: &str) -> Result<Vec<SocketAddr>> {
     let (mut addrs, mut unknown) = (Vec::new(), Vec::new());
     for node in text.split(',').map(str::trim) {

@@ -3,10 +3,10 @@
 //!
 //! Inputs -> outputs: every session's answered messages -> each session's report digest, and the
 //! book digest.
-//! Invariants: it shares the machine's code with the node, and nothing else: no log, no network, no
-//! recovery. What differs is what these lost, repeated or changed.
+//! Invariants: it shares only the machine's code with the node: no log, no network, no recovery. So
+//! a difference shows that one of those lost, repeated or changed something.
 //! Limits: memory for the messages of the run.
-//! Not here: whether the machine itself is right (its own tests, and `gavel replay`, say that).
+//! Not here: whether the machine itself is right (its own tests, and `gavel lab replay`).
 
 use super::ledger::{Answered, digest_report};
 use gavel_contract::{Machine, OrderMachine, Outbox, Plan};
@@ -19,10 +19,10 @@ use gavel_wire::frame::split_server;
 use gavel_wire::server::{Envelope, MAX_SERVER_FRAME_BYTES, ServerMessage, decode, encode_report};
 use sha2::{Digest, Sha256};
 
-/// What the uninterrupted run came to.
+/// The digests of the uninterrupted run.
 pub(crate) struct Uninterrupted {
     pub(crate) book_digest: u64,
-    /// By session, in the order given.
+    /// The digest of each session's reports, in the order in which the sessions were given.
     pub(crate) reports: Vec<Sha256>,
 }
 
@@ -38,7 +38,7 @@ impl Outbox for Reports {
     }
 }
 
-/// Runs it.
+/// Applies all sessions' messages to `book`, in log order.
 pub(crate) fn run<M: OrderMachine>(
     plan: &Plan,
     book: M,
@@ -77,7 +77,8 @@ pub(crate) fn run<M: OrderMachine>(
     Uninterrupted { book_digest: machine.book_digest(), reports: hashes }
 }
 
-/// Brings reports to the form in which clients get them, part by part put together.
+/// Encodes and decodes reports as a client would receive them, and adds each to its session's
+/// digest.
 fn digest_all(reports: &[Report], hashes: &mut [Sha256]) {
     let (sender_term, commit) = (Term(1), Index(0));
     let envelope = Envelope { sender_term, commit, rule: AckRule::Local };

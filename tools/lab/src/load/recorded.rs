@@ -4,11 +4,11 @@ use anyhow::{Context, Result, ensure};
 use gavel_text::{Marks, Source, Table, plain};
 use std::path::Path;
 
-/// The first column of a table, in seconds, counted from its first row: `rows_max` at most, and
-/// none from `seconds` on.
+/// Reads times in seconds from the first column of a table, relative to its first row. Stops at
+/// `seconds` or after `rows_max` rows.
 ///
 /// # Errors
-/// If the file cannot be read, or a time is no number or falls.
+/// If the file cannot be read, or a time is not a number or is earlier than the previous one.
 pub fn recorded_times(path: &Path, seconds: f64, rows_max: usize) -> Result<Vec<f64>> {
     let mut table = Table::new(Source::open(path)?.lines()?);
     let (mut first, mut times) = (None, Vec::new());

@@ -1,10 +1,10 @@
 //! Synthetic order flow around a random-walk mid price.
 //!
-//! Inputs -> outputs: a seed and what is live -> the next message of a session.
-//! Invariants: every message is valid for the given symbols, so a reject is a finding; ClOrdIDs are
+//! Inputs -> outputs: a seed and a session's live orders -> its next message.
+//! Invariants: every message is valid for the given symbols, so a reject is a fault; ClOrdIDs are
 //! never reused.
-//! Limits: [`LIVE_MAX`] live orders a session.
-//! Not here: sending, judging.
+//! Limits: [`LIVE_MAX`] live orders per session.
+//! Not here: sending messages, checking reports.
 
 use super::ledger::{Ledger, Live};
 use super::random::Random;
@@ -15,7 +15,7 @@ use gavel_types::{
     SymbolId, TimeInForce,
 };
 
-/// Live orders from which a session only cancels.
+/// With more live orders than this, a session only cancels.
 const LIVE_MAX: usize = 500;
 
 /// The flow's price step: 0.01.
@@ -25,7 +25,7 @@ const STEP: i64 = 10_000_000;
 const MID: i64 = 10_000;
 const MID_RANGE: i64 = 100;
 
-/// Orders rest at most so far from the mid price (steps).
+/// Largest distance of a resting order from the mid price (steps).
 const DEPTH: u64 = 12;
 
 /// Which messages a session sends.
@@ -40,7 +40,7 @@ pub enum Mix {
 }
 
 impl Mix {
-    /// Where the shares of cancels, replaces and immediate orders end, from 0 to 100.
+    /// The cumulative percentages of cancels, replaces and immediate orders.
     fn ends(self) -> [u64; 3] {
         match self {
             Self::Balanced => [25, 38, 52],
@@ -50,7 +50,7 @@ impl Mix {
     }
 }
 
-/// Instruments and where they trade; shared by all sessions.
+/// The instruments and their mid prices, shared by all sessions.
 pub(crate) struct Market {
     instruments: Vec<Instrument>,
     /// Running sums of the instruments' shares of the flow.
@@ -65,7 +65,7 @@ struct Instrument {
 }
 
 impl Market {
-    /// The symbols that can trade around 100.00 in steps of 0.01.
+    /// Keeps only the symbols that can trade around 100.00 in steps of 0.01.
     pub(crate) fn new(symbols: &[SymbolSpec], zipf: f64) -> Self {
         let (low, high) = ((MID - 2 * MID_RANGE) * STEP, (MID + 2 * MID_RANGE) * STEP);
         let fits = |spec: &&SymbolSpec| {
@@ -103,7 +103,7 @@ pub(crate) struct Trader {
     random: Random,
     mix: Mix,
     last_name: u64,
-    /// Names of orders that were live once; looked through by chance, and cleaned on the way.
+    /// ClOrdIDs of orders that may still be live. Ended ones are removed when they are drawn.
     names: Vec<u64>,
 }
 
@@ -142,7 +142,7 @@ impl Trader {
             let name = self.names[at];
             match ledger.live().get(&name) {
                 Some(live) => return Some((name, *live)),
-                // What is that old was answered, so it is gone; the rest may be on its way.
+                // An order this old was answered, so it has ended; a newer one may be in flight.
                 None if name + (ledger.waiting() as u64) < self.last_name => {
                     self.names.swap_remove(at);
                 }
@@ -182,7 +182,7 @@ impl Trader {
         })
     }
 
-    /// Half of them take something off, half of them move.
+    /// Half of the replaces lower the quantity, and half change the price.
     fn replace(&mut self, orig: u64, live: &Live) -> Application {
         let name = self.name();
         self.names.push(name);
@@ -213,7 +213,7 @@ impl Trader {
         self.query_of(symbol, 5)
     }
 
-    /// A question for the top of a book.
+    /// A market data query for the best `depth` levels.
     pub(crate) fn query_of(&mut self, symbol: SymbolId, depth: u8) -> Application {
         let md_req_id = MdReqId(self.name());
         Application::MarketData(MarketDataQuery { md_req_id, symbol, depth, reserved: [0; 3] })
