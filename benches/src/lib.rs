@@ -8,11 +8,11 @@
 //! Not here: gates; the harness that drives open loops.
 #![forbid(unsafe_code)]
 
+pub mod background;
 pub mod disk;
 pub mod echo;
 pub mod network;
 pub mod node;
-pub mod open_loop;
 pub mod orders;
 pub mod replicated;
 pub mod stages;

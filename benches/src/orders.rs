@@ -1,11 +1,14 @@
-//! Orders to a node: one at a time, or pipelined.
+//! Orders to a node: one at a time, pipelined, or at a fixed rate.
 
 use anyhow::{Context, Result};
 use gavel_client::{Client, ClientConfig, Event, Order};
+use gavel_lab::load::{Answer, OpenLoop, Schedule, Sessions};
+use gavel_lab::pause::pause;
 use gavel_types::{
     CancelOrder, ClOrdId, OrderId, Price, Qty, SessionUuid, Side, SymbolId, TimeInForce,
 };
 use gavel_wire::client::Application;
+use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
@@ -17,7 +20,8 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 /// A session that adds orders and cancels them again, so that the book stays small.
 pub struct Flow {
     client: Client,
-    window: usize,
+    /// The scheduled and the actual send time of each unanswered message of an open loop.
+    scheduled: VecDeque<(Instant, Instant)>,
     next: u64,
     answered: u64,
     /// Orders rest on so many levels and stay; None: every order is cancelled again.
@@ -50,8 +54,8 @@ impl Flow {
             client.poll(&mut |_| {}).context("establishing a session")?;
             anyhow::ensure!(began.elapsed() < TIMEOUT, "no session within {TIMEOUT:?}");
         }
-        let (window, resting_levels) = (in_flight_max, None);
-        Ok(Self { client, window, next: 0, answered: 0, resting_levels, sleeps: false })
+        let (scheduled, resting_levels) = (VecDeque::with_capacity(in_flight_max), None);
+        Ok(Self { client, scheduled, next: 0, answered: 0, resting_levels, sleeps: false })
     }
 
     /// Connects as a client that has forgotten everything, and reads the session's reports from the
@@ -106,7 +110,7 @@ impl Flow {
             .into()
     }
 
-    fn poll(&mut self) -> Result<()> {
+    fn receive(&mut self) -> Result<()> {
         let answered = &mut self.answered;
         self.client.poll(&mut |event| {
             if matches!(event, Event::Report(_)) {
@@ -135,43 +139,6 @@ impl Flow {
         self.client.address()
     }
 
-    /// Most messages that may wait for their answer.
-    #[must_use]
-    pub fn window(&self) -> usize {
-        self.window
-    }
-
-    /// Messages that would be taken now.
-    #[must_use]
-    pub fn room(&self) -> usize {
-        self.client.room()
-    }
-
-    /// Hands over the next message.
-    ///
-    /// # Errors
-    /// If it is not taken.
-    pub fn submit_next(&mut self) -> Result<()> {
-        let message = self.message();
-        self.client.submit(&message)?;
-        Ok(())
-    }
-
-    /// Sends what was handed over.
-    pub fn flush(&mut self) {
-        self.client.flush();
-    }
-
-    /// Answers since the last call.
-    ///
-    /// # Errors
-    /// If the connection breaks.
-    pub fn take_answers(&mut self) -> Result<u64> {
-        let before = self.answered;
-        self.poll()?;
-        Ok(self.answered - before)
-    }
-
     /// From here on every message is an order that rests, on as many levels.
     pub fn rest_from_now_on(&mut self, levels: i64) {
         self.resting_levels = Some(levels);
@@ -198,7 +165,7 @@ impl Flow {
             self.client.flush();
             while self.answered == before {
                 self.rest()?;
-                self.poll()?;
+                self.receive()?;
                 anyhow::ensure!(began.elapsed() < TIMEOUT, "no answer within {TIMEOUT:?}");
             }
             record(began.elapsed().as_nanos() as u64);
@@ -226,12 +193,69 @@ impl Flow {
             if room == 0 {
                 self.rest()?;
             }
-            self.poll()?;
+            self.receive()?;
             if self.answered != moved.0 {
                 moved = (self.answered, Instant::now());
             }
             anyhow::ensure!(moved.1.elapsed() < TIMEOUT, "no answers for {TIMEOUT:?}");
         }
         Ok(began.elapsed())
+    }
+
+    /// Sends `rate` messages a second in an open loop while `go_on` is true, and then waits for all
+    /// answers. `record` gets each latency (ns), which includes up to one `poll_interval`: the
+    /// client sleeps between polls, so that it leaves its CPU to the nodes.
+    pub fn at_rate(
+        &mut self,
+        (rate, poll_interval): (f64, Duration),
+        mut go_on: impl FnMut() -> bool,
+        mut record: impl FnMut(u64),
+    ) -> Result<()> {
+        let mut open = OpenLoop::new(Schedule::Rate(rate), Instant::now());
+        let mut answered = |it: Answer| record((it.answered - it.due).as_nanos() as u64);
+        while go_on() {
+            open.step(Instant::now(), self, &mut answered)?;
+            pause(poll_interval);
+        }
+        let began = Instant::now();
+        while self.waiting() > 0 {
+            self.poll(&mut answered)?;
+            pause(poll_interval);
+            anyhow::ensure!(began.elapsed() < TIMEOUT, "no answers within {TIMEOUT:?}");
+        }
+        Ok(())
+    }
+}
+
+impl Sessions for Flow {
+    fn submit(&mut self, due: Instant) -> Result<bool> {
+        if self.client.room() == 0 {
+            return Ok(false);
+        }
+        let message = self.message();
+        self.client.submit(&message)?;
+        self.scheduled.push_back((due, Instant::now()));
+        Ok(true)
+    }
+
+    fn flush(&mut self) {
+        self.client.flush();
+    }
+
+    fn poll(&mut self, answer: &mut impl FnMut(Answer)) -> Result<usize> {
+        let before = self.answered;
+        self.receive()?;
+        let (count, answered) = ((self.answered - before) as usize, Instant::now());
+        for _ in 0..count {
+            // The orders never trade, so each message has one report, and they come in order.
+            let (due, submitted) =
+                self.scheduled.pop_front().context("more answers than messages")?;
+            answer(Answer { due, submitted, answered });
+        }
+        Ok(count)
+    }
+
+    fn waiting(&self) -> usize {
+        self.scheduled.len()
     }
 }

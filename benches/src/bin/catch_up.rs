@@ -2,17 +2,16 @@
 //! beside what they take without, in turns in one run.
 #![forbid(unsafe_code)]
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use clap::Parser;
-use gavel_benches::figures::{Times, median};
+use gavel_benches::background::{Comparison, compare};
+use gavel_benches::figures::Times;
 use gavel_benches::node;
-use gavel_benches::open_loop::OpenLoop;
 use gavel_benches::orders::Flow;
 use serde_json::json;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 /// Measures orders with and without another session that catches up.
@@ -38,7 +37,6 @@ struct Args {
 
 /// Room for all that is asked for again.
 const CONFIG: &str = "[reports]\nstore_mib = 2048\n";
-const FIRST_TURN: Duration = Duration::from_secs(1);
 const WINDOW: usize = 16_384;
 /// The session that was away.
 const AWAY: u8 = 1;
@@ -53,30 +51,11 @@ fn measure(args: &Args) -> Result<()> {
     let mut away = Flow::open(node.addr(), AWAY, WINDOW)?;
     away.pipelined(args.reports.next_multiple_of(2))?;
     drop(away);
-    let mut flow = OpenLoop::new(Flow::open(node.addr(), 2, WINDOW)?, args.rate);
-    flow.run_for(FIRST_TURN, |_| {})?;
-    let (mut quiet, mut busy) = (Times::new(), Times::new());
-    let (mut ratios, mut lengths) = (Vec::new(), Vec::new());
-    let mut turn = FIRST_TURN;
-    for round in 0..args.rounds {
-        let mut without = Times::new();
-        flow.run_for(turn, |ns| without.record(ns))?;
-        let (with, took) = while_catching_up(node.addr(), args.reports, &mut flow)?;
-        turn = took;
-        lengths.push(took.as_secs_f64());
-        ratios.push(with.us(99.0) / without.us(99.0));
-        quiet.add(&without);
-        busy.add(&with);
-        eprintln!(
-            "round {}/{}: caught up in {took:.2?}, others' p99 without {:.1} us, with {:.1} us",
-            round + 1,
-            args.rounds,
-            without.us(99.0),
-            with.us(99.0)
-        );
-    }
+    let (address, mut flow) = (node.addr(), Flow::open(node.addr(), 2, WINDOW)?);
+    let found = compare(&mut flow, args.rate, args.rounds, || fetch(address, args.reports))?;
     node.stop()?;
-    let (ratio, length) = (median(&mut ratios), median(&mut lengths));
+    let Comparison { quiet, busy, p99_ratios: ratios, p99_ratio_median: ratio, work_s: length } =
+        found;
     if args.json {
         println!(
             "{}",
@@ -100,26 +79,6 @@ fn measure(args: &Args) -> Result<()> {
         );
     }
     Ok(())
-}
-
-/// The others' orders, from the moment that the session connects until it has every report.
-fn while_catching_up(
-    address: SocketAddr,
-    reports: u64,
-    flow: &mut OpenLoop,
-) -> Result<(Times, Duration)> {
-    let is_done = AtomicBool::new(false);
-    let mut times = Times::new();
-    let took = std::thread::scope(|scope| {
-        let reader = scope.spawn(|| {
-            let took = fetch(address, reports);
-            is_done.store(true, Ordering::Release);
-            took
-        });
-        flow.run(|| !is_done.load(Ordering::Acquire), |ns| times.record(ns))?;
-        reader.join().map_err(|_| anyhow::anyhow!("the reader panicked"))?.context("catching up")
-    })?;
-    Ok((times, took))
 }
 
 /// Establishes the session as a client without memory, and reads all of its reports.

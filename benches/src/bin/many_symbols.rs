@@ -10,6 +10,7 @@ use anyhow::{Context, Result, ensure};
 use clap::Parser;
 use gavel_book::Book;
 use gavel_contract::{BookPlan, Machine, Outbox, StepResult, SymbolSpec};
+use gavel_types::Random;
 use gavel_types::{
     Account, CancelOrder, ClOrdId, Command, Index, LogRecord, Nanos, NewOrder, OrdType, OrderId,
     Price, Qty, Report, ReportKind, SeqNo, SessionSlot, Side, Stamp, StpInstruction, SymbolId,
@@ -49,19 +50,6 @@ impl Outbox for Accepted {
     }
 }
 
-/// splitmix64
-struct Dice(u64);
-
-impl Dice {
-    fn below(&mut self, n: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        (((z ^ (z >> 31)) >> 32) * n) >> 32
-    }
-}
-
 fn plan(args: &Args) -> BookPlan {
     let symbol = |n: u32| SymbolSpec {
         symbol: SymbolId(n),
@@ -84,18 +72,18 @@ fn plan(args: &Args) -> BookPlan {
 }
 
 /// An order of a symbol: bids below its price, asks above.
-fn order(name: u64, symbols: u32, dice: &mut Dice) -> NewOrder {
-    let symbol = 1 + dice.below(symbols.into()) as u32;
+fn order(name: u64, symbols: u32, random: &mut Random) -> NewOrder {
+    let symbol = 1 + random.below(symbols.into()) as u32;
     let middle = 10_000 + i64::from(symbol) * 7 % 500_000;
     // One in ten stands far away.
-    let reach = if dice.below(10) == 0 { 5_000 } else { 100 };
-    let away = 1 + dice.below(reach) as i64;
+    let reach = if random.below(10) == 0 { 5_000 } else { 100 };
+    let away = 1 + random.below(reach) as i64;
     let (side, ticks) =
-        if dice.below(2) == 0 { (Side::Buy, middle - away) } else { (Side::Sell, middle + away) };
+        if random.below(2) == 0 { (Side::Buy, middle - away) } else { (Side::Sell, middle + away) };
     NewOrder {
         cl_ord_id: ClOrdId(name),
         price: Price(ticks * 1_000),
-        qty: Qty(1 + dice.below(100)),
+        qty: Qty(1 + random.below(100)),
         min_qty: Qty(0),
         display_qty: Qty(0),
         stop_px: Price::NULL,
@@ -166,12 +154,12 @@ fn main() -> Result<()> {
     let mut venue =
         Venue { book: Book::new(&plan), out: Accepted(0), index: 0, waiting: Vec::new() };
     let made = resident()?;
-    let mut dice = Dice(7);
+    let mut random = Random::new(7);
     let count = u64::from(args.orders);
     let mut live: Vec<NewOrder> = Vec::with_capacity(args.orders as usize);
     let started = Instant::now();
     for name in 1..=count {
-        let order = order(name, args.symbols, &mut dice);
+        let order = order(name, args.symbols, &mut random);
         venue.apply(Command::new_order(SessionSlot(0), SeqNo(name), &order));
         live.push(order);
     }
@@ -182,9 +170,9 @@ fn main() -> Result<()> {
     let full = resident()?.saturating_sub(listed);
     let started = Instant::now();
     for name in count + 1..=count + count / 4 {
-        let at = dice.below(count) as usize;
+        let at = random.below(count) as usize;
         venue.apply(Command::cancel(SessionSlot(0), SeqNo(name), &cancel(&live[at])));
-        live[at] = order(name, args.symbols, &mut dice);
+        live[at] = order(name, args.symbols, &mut random);
         venue.apply(Command::new_order(SessionSlot(0), SeqNo(name), &live[at]));
     }
     venue.apply_all();

@@ -6,18 +6,15 @@
 //! request for one until it is there.
 #![forbid(unsafe_code)]
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use clap::Parser;
-use gavel_benches::figures::{Times, median};
+use gavel_benches::background::{Comparison, compare};
+use gavel_benches::figures::Times;
 use gavel_benches::node;
-use gavel_benches::open_loop::OpenLoop;
 use gavel_benches::orders::Flow;
-use gavel_lab::node::PrivateNode;
 use serde_json::json;
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 /// Measures orders with and without a snapshot being written.
 #[derive(Debug, Parser)]
@@ -42,8 +39,6 @@ struct Args {
 
 /// Snapshots only when asked for.
 const CONFIG: &str = "[snapshots]\nevery_records = 1_000_000_000_000\n";
-/// Length of the first quiet turn; later ones are as long as the last snapshot took.
-const FIRST_TURN: Duration = Duration::from_secs(1);
 const WINDOW: usize = 8_192;
 
 fn main() -> ExitCode {
@@ -61,30 +56,11 @@ fn measure(args: &Args) -> Result<()> {
     let took = node.take_snapshot()?;
     eprintln!("the first snapshot, with the way to it, took {took:.1?}");
 
-    let mut flow = OpenLoop::new(Flow::open(node.addr(), 2, WINDOW)?, args.rate);
-    let (mut quiet, mut busy) = (Times::new(), Times::new());
-    let (mut ratios, mut lengths) = (Vec::new(), Vec::new());
-    let mut turn = FIRST_TURN;
-    flow.run_for(turn, |_| {})?;
-    for round in 0..args.rounds {
-        let mut without = Times::new();
-        flow.run_for(turn, |ns| without.record(ns))?;
-        let (with, took) = with_snapshot(&node, &mut flow)?;
-        turn = took;
-        lengths.push(took.as_secs_f64());
-        ratios.push(with.us(99.0) / without.us(99.0));
-        quiet.add(&without);
-        busy.add(&with);
-        eprintln!(
-            "round {}/{}: snapshot {took:.2?}, p99 without {:.1} us, with {:.1} us",
-            round + 1,
-            args.rounds,
-            without.us(99.0),
-            with.us(99.0)
-        );
-    }
+    let mut flow = Flow::open(node.addr(), 2, WINDOW)?;
+    let found = compare(&mut flow, args.rate, args.rounds, || node.take_snapshot())?;
     node.stop()?;
-    let (ratio, length) = (median(&mut ratios), median(&mut lengths));
+    let Comparison { quiet, busy, p99_ratios: ratios, p99_ratio_median: ratio, work_s: length } =
+        found;
     if args.json {
         println!(
             "{}",
@@ -108,20 +84,4 @@ fn measure(args: &Args) -> Result<()> {
         );
     }
     Ok(())
-}
-
-/// Orders from the request for a snapshot until it is there.
-fn with_snapshot(node: &PrivateNode, flow: &mut OpenLoop) -> Result<(Times, Duration)> {
-    let is_there = AtomicBool::new(false);
-    let mut times = Times::new();
-    let took = std::thread::scope(|scope| {
-        let waiter = scope.spawn(|| {
-            let took = node.take_snapshot();
-            is_there.store(true, Ordering::Release);
-            took
-        });
-        flow.run(|| !is_there.load(Ordering::Acquire), |ns| times.record(ns))?;
-        waiter.join().map_err(|_| anyhow::anyhow!("the waiter panicked"))?.context("a snapshot")
-    })?;
-    Ok((times, took))
 }

@@ -9,10 +9,10 @@ use clap::Parser;
 use gavel_benches::node;
 use gavel_benches::orders::Flow;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
+use gavel_lab::pause::pause;
 use gavel_node::control::{Answer, Request, Status, ask};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::thread::park_timeout;
 use std::time::{Duration, Instant};
 
 const WINDOW: usize = 16_384;
@@ -61,7 +61,7 @@ fn measure(args: &Args) -> Result<()> {
         let began = Instant::now();
         while leader_status(&data)?.peers.iter().any(|peer| peer.behind > WINDOW as u64) {
             ensure!(began.elapsed() < CATCH_UP_MAX, "the standby does not catch up");
-            park_timeout(20 * SAMPLE_EVERY);
+            pause(20 * SAMPLE_EVERY);
         }
         Ok(began.elapsed())
     })?;
@@ -74,7 +74,7 @@ fn print_lag(flow: &mut Flow, primary: &Path, rate: f64, seconds: u64) -> Result
         let (began, mut lags) = (Instant::now(), Vec::new());
         while began.elapsed().as_secs() < seconds {
             lags.extend(leader_status(primary)?.peers.iter().map(|peer| peer.behind));
-            park_timeout(SAMPLE_EVERY);
+            pause(SAMPLE_EVERY);
         }
         Ok(lags)
     })?;
@@ -102,17 +102,8 @@ fn beside<T: Send>(
     work: impl FnOnce() -> Result<T> + Send,
 ) -> Result<(f64, T)> {
     std::thread::scope(|scope| {
-        let (work, began, mut sent, mut answered) = (scope.spawn(work), Instant::now(), 0, 0);
-        while !work.is_finished() || answered < sent {
-            let due = if work.is_finished() { 0.0 } else { began.elapsed().as_secs_f64() * rate };
-            while sent < due as u64 && flow.room() > 0 {
-                flow.submit_next()?;
-                sent += 1;
-            }
-            flow.flush();
-            park_timeout(SEND_EVERY);
-            answered += flow.take_answers()?;
-        }
+        let (work, began, mut answered) = (scope.spawn(work), Instant::now(), 0_u64);
+        flow.at_rate((rate, SEND_EVERY), || !work.is_finished(), |_| answered += 1)?;
         let served = answered as f64 / began.elapsed().as_secs_f64();
         Ok((served, work.join().ok().context("the sampler panicked")??))
     })

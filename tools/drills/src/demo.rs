@@ -1,28 +1,23 @@
-//! `gavel demo`: a few seconds of trading, with a crash in the middle.
+//! `gavel lab demo`: a few seconds of trading on one node, with a crash in the middle.
 //!
 //! Inputs -> outputs: a number of orders and a rate -> what clients saw: latency, the outage, and
 //! whether anything was lost.
-//! Invariants: open loop: messages are due at fixed times whether the node answers or not, and
-//! latency counts from when a message was due.
-//! Limits: memory for the messages of the run.
-//! Not here: latency under a tuned host (benches); the harness that proves it.
+//! Invariants: the load is an open loop, so latency counts from when a message was due.
+//! Not here: measurements that check their own validity (gavel-load).
 
 mod cluster;
 
-use crate::load::{Findings, Fleet, REST};
+use crate::load::Answer;
 use crate::outcome::Outcome;
-use crate::pause::pause;
+use crate::runner::{Ending, Preset, Runner};
 use crate::{digest, progress};
 use anyhow::{Context, Result};
-use gavel_config::Settings;
-use gavel_lab::node::{PrivateNode, Setup};
 use hdrhistogram::Histogram;
-use indicatif::ProgressBar;
 use serde::Serialize;
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-/// Longest latency told from a longer one: an hour, for which nothing here waits (ns).
+/// The upper bound of the histograms: an hour.
 const LATENCY_MAX_NS: u64 = 3_600_000_000_000;
 
 /// Arguments of `gavel demo`.
@@ -63,64 +58,51 @@ pub enum DemoKind {
     Cluster(cluster::ClusterDemoArgs),
 }
 
-/// From when a message was due until its answer (us).
-#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-pub struct LatencyUs {
-    /// Answers that were measured.
-    pub count: u64,
-    /// Half were faster.
-    pub p50: f64,
-    /// 99 of 100 were faster.
-    pub p99: f64,
-    /// 999 of 1,000 were faster.
-    pub p999: f64,
-    /// The slowest.
-    pub max: f64,
+/// Percentiles of the time from when a message was due until its answer (us).
+#[derive(Serialize)]
+struct LatencyUs {
+    count: u64,
+    p50: f64,
+    p99: f64,
+    p999: f64,
+    max: f64,
 }
 
-/// The result of a demonstration.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct DemoReport {
-    /// Messages that were answered.
-    pub answered: u64,
-    /// Orders that were accepted.
-    pub accepted: u64,
-    /// Trades.
-    pub trades: u64,
-    /// Reports received.
-    pub reports: u64,
+#[derive(Serialize)]
+struct DemoReport {
+    answered: u64,
+    accepted: u64,
+    trades: u64,
+    reports: u64,
     /// Messages scheduled per second.
-    pub rate: u64,
-    /// Messages due before the kill, answered before it.
-    pub before: LatencyUs,
-    /// Messages due after the node had recovered.
-    pub after: LatencyUs,
+    rate: u64,
+    /// Messages that were answered before the kill.
+    before: LatencyUs,
+    /// Messages that were due after the node had recovered.
+    after: LatencyUs,
     /// Messages that the kill and the recovery delayed.
-    pub delayed: LatencyUs,
-    /// From the kill to the first answer to a message first sent after it (ms).
-    pub outage_ms: f64,
-    /// From the restart to the same (ms).
-    pub recovery_ms: f64,
-    /// Messages that were sent again.
-    pub resent: u64,
+    delayed: LatencyUs,
+    /// From the kill to the first answer to a message first sent after it.
+    outage_ms: f64,
+    /// From the restart to that answer.
+    recovery_ms: f64,
+    resent: u64,
     /// Acknowledged orders, or reports, that are missing.
-    pub lost: u64,
-    /// Answers or reports that came twice.
-    pub duplicated: u64,
-    /// Anything else that is wrong: contradictions, books and streams that differ.
-    pub faults: u64,
-    /// The node's own log, replayed after it had stopped.
-    pub book_digest: String,
-    /// An uninterrupted run of the same messages.
-    pub expected_digest: String,
+    lost: u64,
+    duplicated: u64,
+    /// Contradictory reports, and books and report streams that differ from the expected ones.
+    faults: u64,
+    /// The digest of the book in the node's log.
+    book_digest: String,
+    /// The digest of the book after an uninterrupted run of the same messages.
+    expected_digest: String,
     /// sha256 over all reports received.
-    pub reports_digest: String,
+    reports_digest: String,
 }
 
 impl DemoReport {
     /// True if nothing was lost, repeated or changed.
-    #[must_use]
-    pub fn agrees(&self) -> bool {
+    fn agrees(&self) -> bool {
         self.lost + self.duplicated + self.faults == 0 && self.book_digest == self.expected_digest
     }
 }
@@ -133,7 +115,7 @@ pub fn run(args: &DemoArgs) -> Result<Outcome> {
     if let Some(DemoKind::Cluster(args)) = &args.what {
         return cluster::run(args);
     }
-    let (report, faults) = demo(args, PrivateNode::start)?;
+    let (report, faults) = demo(args)?;
     if args.json {
         println!("{}", serde_json::to_string(&report)?);
     } else {
@@ -187,181 +169,81 @@ struct Latencies {
     before: Histogram<u64>,
     after: Histogram<u64>,
     delayed: Histogram<u64>,
-}
-
-/// The times of the kill and the recovery.
-#[derive(Clone, Copy)]
-struct Death {
-    killed: Instant,
-    restarted: Instant,
-    /// First answer to a message first submitted after the kill.
-    first_new: Option<Instant>,
-}
-
-struct Demo {
-    node: PrivateNode,
-    fleet: Fleet,
-    latencies: Latencies,
-    death: Option<Death>,
-    /// A node that was restarted and has not been seen serving yet.
-    is_returning: bool,
-}
-
-/// Runs a demonstration on the node that `start` gives.
-///
-/// # Errors
-/// As for `gavel demo`.
-pub fn demo(
-    args: &DemoArgs,
-    start: impl FnOnce(&Setup) -> Result<PrivateNode>,
-) -> Result<(DemoReport, Vec<String>)> {
-    let settings = digest::settings(args.config.as_deref())?;
-    let bar = progress::bar(args.orders, "demo");
-    bar.set_message("starting a node");
-    let node =
-        start(&Setup { data: args.data.clone(), config: args.config.clone(), ..Setup::default() })?;
-    let sessions = usize::from(args.sessions);
-    let fleet = Fleet::new(&settings.plan, vec![node.addr()], sessions, args.seed)?;
-    let histogram = || {
-        let histogram = Histogram::new_with_bounds(1, LATENCY_MAX_NS, 3);
-        histogram.context("a histogram of three digits")
-    };
-    let latencies = Latencies { before: histogram()?, after: histogram()?, delayed: histogram()? };
-    let mut demo = Demo { node, fleet, latencies, death: None, is_returning: false };
-    gavel_io::cpu::shorten_slice();
-    demo.fleet.establish()?;
-    bar.set_message("trading");
-    demo.trade(args, &bar)?;
-    bar.set_message("settling");
-    demo.settle()?;
-    let (compared, different) = demo.fleet.compare_books()?;
-    bar.set_message("replaying the log");
-    let done = demo.finish(args, &settings, different);
-    bar.finish_and_clear();
-    debug_assert!(compared > 0, "there is a book to compare");
-    done
-}
-
-impl Demo {
-    fn trade(&mut self, args: &DemoArgs, bar: &ProgressBar) -> Result<()> {
-        let interval = Duration::from_secs(1).div_f64(args.rate as f64);
-        let began = Instant::now();
-        let mut sent = 0;
-        while sent < args.orders {
-            let due = began + interval.mul_f64(sent as f64);
-            if Instant::now() >= due && self.fleet.submit(due)? {
-                sent += 1;
-                if sent == args.orders / 2 {
-                    bar.set_message("killing it");
-                    self.die()?;
-                }
-                if !sent.is_multiple_of(64) {
-                    continue;
-                }
-                bar.set_position(sent);
-            }
-            let events = self.poll()?;
-            self.notice_return(bar)?;
-            if events == 0 {
-                pause(REST.min(interval));
-            }
-        }
-        Ok(())
-    }
-
-    fn die(&mut self) -> Result<()> {
-        self.fleet.flush();
-        let killed = Instant::now();
-        self.node.kill()?;
-        let restarted = Instant::now();
-        self.node.restart()?;
-        self.death = Some(Death { killed, restarted, first_new: None });
-        self.is_returning = true;
-        Ok(())
-    }
-
-    fn notice_return(&mut self, bar: &ProgressBar) -> Result<()> {
-        if self.is_returning && self.node.is_ready()? {
-            self.is_returning = false;
-            bar.set_message("trading again");
-        }
-        Ok(())
-    }
-
-    fn poll(&mut self) -> Result<usize> {
-        let (latencies, death) = (&mut self.latencies, &mut self.death);
-        self.fleet
-            .poll(&mut |sent, now| latencies.record(death, sent.intended, sent.submitted, now))
-    }
-
-    fn settle(&mut self) -> Result<()> {
-        self.node.wait_ready()?;
-        let (latencies, death) = (&mut self.latencies, &mut self.death);
-        self.fleet.settle(&mut |sent, now| {
-            latencies.record(death, sent.intended, sent.submitted, now);
-        })
-    }
-
-    fn finish(
-        mut self,
-        args: &DemoArgs,
-        settings: &Settings,
-        mut words: Vec<String>,
-    ) -> Result<(DemoReport, Vec<String>)> {
-        let resent = self.fleet.resent;
-        let Findings { counts, faults, streams_bad, expected_digest, reports_digest } =
-            self.fleet.finish(&settings.plan);
-        self.node.stop()?;
-        let log = digest::digest(self.node.data(), settings)?;
-        let since = |from: fn(&Death) -> Instant| {
-            let death = self.death.as_ref()?;
-            Some(death.first_new?.duration_since(from(death)).as_secs_f64() * 1e3)
-        };
-        let missing = "no new message was answered after the kill";
-        let report = DemoReport {
-            answered: counts.answered,
-            accepted: counts.accepted,
-            trades: counts.trades,
-            reports: counts.reports,
-            rate: args.rate,
-            before: show(&self.latencies.before),
-            after: show(&self.latencies.after),
-            delayed: show(&self.latencies.delayed),
-            outage_ms: since(|death| death.killed).context(missing)?,
-            recovery_ms: since(|death| death.restarted).context(missing)?,
-            resent,
-            lost: counts.missing + counts.gaps,
-            duplicated: counts.duplicates,
-            faults: counts.faults + streams_bad + words.len() as u64,
-            book_digest: log.book_digest,
-            expected_digest: digest::show(expected_digest),
-            reports_digest,
-        };
-        words.extend(faults);
-        Ok((report, words))
-    }
+    killed: Option<Instant>,
+    /// The first answer to a message first submitted after the kill.
+    recovered: Option<Instant>,
 }
 
 impl Latencies {
-    fn record(
-        &mut self,
-        death: &mut Option<Death>,
-        intended: Instant,
-        submitted: Instant,
-        now: Instant,
-    ) {
-        let histogram = match death {
-            None => &mut self.before,
-            Some(death) => {
-                if submitted > death.killed && death.first_new.is_none() {
-                    death.first_new = Some(now);
-                }
-                let recovered = death.first_new.is_some_and(|first| intended > first);
-                if recovered { &mut self.after } else { &mut self.delayed }
-            }
+    fn record(&mut self, Answer { due, submitted, answered }: Answer) {
+        if self.killed.is_some_and(|killed| submitted > killed) {
+            self.recovered.get_or_insert(answered);
+        }
+        let histogram = match (self.killed, self.recovered) {
+            (None, _) => &mut self.before,
+            (_, Some(recovered)) if due > recovered => &mut self.after,
+            _ => &mut self.delayed,
         };
-        histogram.saturating_record(now.duration_since(intended).as_nanos() as u64);
+        histogram.saturating_record(answered.duration_since(due).as_nanos() as u64);
     }
+}
+
+/// Returns the report, and a description of each fault.
+fn demo(args: &DemoArgs) -> Result<(DemoReport, Vec<String>)> {
+    let bar = progress::bar(args.orders, "demo");
+    let before = Histogram::new_with_bounds(1, LATENCY_MAX_NS, 3)?;
+    let (after, delayed) = (before.clone(), before.clone());
+    let mut times = Latencies { before, after, delayed, killed: None, recovered: None };
+    let DemoArgs { sessions, seed, rate, data, config, .. } = args.clone();
+    let preset = Preset { sessions: sessions.into(), seed, rate, ..Preset::single(data, config) };
+    let mut runner = Runner::start(preset)?;
+    let node = runner.primary()?;
+    gavel_io::cpu::shorten_slice();
+    let send_until = |runner: &mut Runner, times: &mut Latencies, count: u64| {
+        runner.load.sent_max = count as usize;
+        while runner.load.next_due().is_some() {
+            runner.step(&mut |answer| times.record(answer))?;
+            runner.cluster.ended()?.map_or(Ok(()), |what| Err(anyhow::anyhow!(what)))?;
+            bar.set_position(runner.load.sent as u64);
+        }
+        anyhow::Ok(())
+    };
+    bar.set_message("trading");
+    send_until(&mut runner, &mut times, args.orders / 2)?;
+    let killed = *times.killed.insert(Instant::now());
+    runner.cluster.kill(node)?;
+    let restarted = Instant::now();
+    runner.cluster.restart(node)?;
+    bar.set_message("trading after the kill");
+    send_until(&mut runner, &mut times, args.orders)?;
+    runner.cluster.node(node)?.wait_ready()?;
+    runner.fleet.settle(&mut |answer| times.record(answer))?;
+    runner.compare_books()?;
+    bar.set_message("replaying the log");
+    let Ending { findings, resent, books_different, mut book_digests, .. } = runner.finish()?;
+    bar.finish_and_clear();
+    let recovered = times.recovered.context("no new message was answered after the kill")?;
+    let counts = findings.counts;
+    let report = DemoReport {
+        answered: counts.answered,
+        accepted: counts.accepted,
+        trades: counts.trades,
+        reports: counts.reports,
+        rate,
+        before: show(&times.before),
+        after: show(&times.after),
+        delayed: show(&times.delayed),
+        outage_ms: (recovered - killed).as_secs_f64() * 1e3,
+        recovery_ms: (recovered - restarted).as_secs_f64() * 1e3,
+        resent,
+        lost: counts.missing + counts.gaps,
+        duplicated: counts.duplicates,
+        faults: counts.faults + findings.streams_bad + books_different.len() as u64,
+        book_digest: book_digests.remove(0),
+        expected_digest: digest::show(findings.expected_digest),
+        reports_digest: findings.reports_digest,
+    };
+    Ok((report, [books_different, findings.faults].concat()))
 }
 
 fn show(histogram: &Histogram<u64>) -> LatencyUs {

@@ -9,10 +9,10 @@
 //! Inputs -> outputs: a kind of failure and a number of trials -> what clients saw.
 //! Invariants: the load is open-loop; at the end the books equal the sum of the sessions' reports.
 //! Limits: memory for the messages of the run.
-//! Not here: one failure (drill/fault.rs), what is judged (load).
+//! Not here: one failure (drill/fault.rs), the load and its checks (runner.rs).
 
+mod crash;
 mod fault;
-mod flow;
 mod moves;
 mod report;
 mod steady;
@@ -21,15 +21,14 @@ mod watch;
 
 pub use fault::Kill;
 pub(crate) use fault::trial;
-pub(crate) use flow::{Flow, Times};
 pub use report::{DrillReport, Spread};
 pub use steady::SteadyArgs;
 
-use crate::cluster::{ClusterSetup, NODES, PrivateCluster};
+use crate::cluster::{ClusterSetup, NODES};
 use crate::hosts::{self, Hosts};
-use crate::load::Fleet;
 use crate::outcome::Outcome;
-use crate::{digest, progress};
+use crate::progress;
+use crate::runner::{Preset, Runner};
 use anyhow::Result;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -45,7 +44,7 @@ const DEFAULT_CONFIG: &str = "[snapshots]\nevery_records = 10_000\n";
 pub enum DrillVerb {
     /// Kill a single node at random moments under load, and check that every acknowledged order
     /// survives.
-    Crash(crate::storm::StormArgs),
+    Crash(crash::CrashArgs),
     /// Fail the primary of a loaded cluster repeatedly, and measure each outage.
     Failover(DrillArgs),
     /// Overcommit the CPUs of a cluster under load, and count false failovers.
@@ -54,7 +53,7 @@ pub enum DrillVerb {
     Storm(storm::StormArgs),
     /// Move a symbol between two loaded clusters, and compare with a book that never moved.
     Move(moves::MoveDrillArgs),
-    /// Read the book of a storm's node.
+    /// Read the book of one node, for `drill storm`.
     #[command(hide = true)]
     Reader { data: PathBuf },
     /// Keep a running venue under load while a command runs, and report what its clients saw.
@@ -108,26 +107,17 @@ struct ClusterArgs {
 
 impl ClusterArgs {
     /// Starts the nodes, with further lines of `[cluster]`, and establishes the sessions.
-    fn start(&self, hosts: Option<Hosts>, keys: &str) -> Result<(PrivateCluster, Flow)> {
-        let settings = digest::settings(self.config.as_deref())?;
+    fn start(&self, hosts: Option<Hosts>, keys: &str) -> Result<Runner> {
         let Self { nodes, ack, config, .. } = self.clone();
         let default = tempfile::NamedTempFile::new()?;
         std::fs::write(&default, DEFAULT_CONFIG)?;
         let config = config.or_else(|| Some(default.path().into()));
         let setup = ClusterSetup { nodes, ack, dir: None, config };
-        let cluster = PrivateCluster::start_with(
-            &gavel_lab::node::own_binary()?,
-            &setup,
-            hosts,
-            &(self.keys() + keys),
-        )?;
-        let mut fleet = Fleet::new(&settings.plan, cluster.addrs(), SESSIONS, 1)?;
-        fleet.may_roll_back = self.ack == "local";
-        fleet.establish()?;
-        Ok((cluster, Flow::new(fleet, self.rate)))
+        let (keys, rate) = (self.keys() + keys, self.rate);
+        Runner::start(Preset { hosts, keys, sessions: SESSIONS, rate, ..Preset::of(setup) })
     }
 
-    /// What of `[cluster]` is chosen here.
+    /// The lines of `[cluster]` that the flags set.
     fn keys(&self) -> String {
         let keys = [
             ("heartbeat_ms", self.heartbeat_ms),
@@ -146,7 +136,7 @@ impl ClusterArgs {
 pub fn run(verb: &DrillVerb) -> Result<Outcome> {
     let args = match verb {
         DrillVerb::Failover(args) => args,
-        DrillVerb::Crash(args) => return crate::storm::run(args),
+        DrillVerb::Crash(args) => return crash::run(args),
         DrillVerb::Steady(args) => return steady::run(args),
         DrillVerb::Storm(args) => return storm::run(args),
         DrillVerb::Reader { data } => return storm::readers::serve(data),
@@ -166,39 +156,35 @@ pub fn run(verb: &DrillVerb) -> Result<Outcome> {
 }
 
 fn failover(args: &DrillArgs) -> Result<DrillReport> {
-    let (mut cluster, mut flow) = if args.kill == Kill::Partition {
+    let mut runner = if args.kill == Kill::Partition {
         let keys = format!("local_ms_max = {}\n", fault::ALONE_MAX.as_millis());
         args.cluster.start(Some(Hosts::new(args.cluster.nodes)?), &keys)?
     } else {
         args.cluster.start(None, "")?
     };
-    let mut times = Times::default();
-    let bar = progress::bar(u64::from(args.trials), "drill");
+    let (mut trials, bar) = (Vec::new(), progress::bar(u64::from(args.trials), "drill"));
     for _ in 0..args.trials {
-        fault::calm(&cluster, &mut flow)?;
-        trial(args.kill, &mut cluster, &mut flow, &mut times)?;
+        fault::await_healthy(&mut runner)?;
+        trials.push(trial(args.kill, &mut runner)?);
         bar.inc(1);
     }
     bar.finish_and_clear();
-    let lost = flow.lost()?;
-    let counts = flow.fleet.counts();
-    let elected: Vec<Duration> = times
-        .outages
-        .iter()
-        .zip(&times.noticed)
-        .map(|(outage, noticed)| outage.saturating_sub(*noticed))
-        .collect();
+    let lost = runner.count_lost()?;
+    let (counts, timing) = (runner.fleet.counts(), runner.cluster.timing());
+    let spread = |of: fn(&fault::Trial) -> Option<Duration>| {
+        Spread::of(&trials.iter().filter_map(of).collect::<Vec<_>>())
+    };
     Ok(DrillReport {
         trials: args.trials,
-        outage_ms: Spread::of(&times.outages),
-        detect_ms: Spread::of(&times.noticed),
-        elect_ms: Spread::of(&elected),
+        outage_ms: spread(|it| Some(it.outage)),
+        detect_ms: spread(|it| Some(it.detected)),
+        elect_ms: spread(|it| Some(it.outage - it.detected)),
         lost,
         duplicated: counts.duplicates,
         rolled_back: counts.rolled_back,
         unnamed_rollbacks: counts.unnamed_rollbacks,
-        kill_to_refused_ms: Spread::of(&times.refused).p50,
-        timeout_ms: cluster.timing().election_ns / 1_000_000,
-        lease_ms: cluster.timing().lease_ns / 1_000_000,
+        kill_to_refused_ms: spread(|it| it.refused).p50,
+        timeout_ms: timing.election_ns / 1_000_000,
+        lease_ms: timing.lease_ns / 1_000_000,
     })
 }

@@ -12,7 +12,7 @@ pub mod demo;
 pub mod directory;
 pub mod drill;
 pub mod replay;
-mod storm;
+mod runner;
 pub mod up;
 
 use gavel_lab::{cluster, digest, hosts, load, outcome, pause, progress, session};

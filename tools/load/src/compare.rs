@@ -9,7 +9,7 @@ use crate::report::{Page, Table};
 use crate::results::{self, Percentiles, Summary};
 use crate::{Verdict, chart};
 use anyhow::{Result, ensure};
-use gavel_lab::load::Random;
+use gavel_types::Random;
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::path::PathBuf;
@@ -152,7 +152,7 @@ fn bootstrap(percentile: &'static str, ratios: Vec<f64>) -> Option<Ratio> {
         return None;
     }
     let mut random = Random::new(1);
-    let resample = |_| median((0..count).map(|_| ratios[random.below(count) as usize]).collect());
+    let resample = |_| median((0..count).map(|_| ratios[random.modulo(count) as usize]).collect());
     let mut medians: Vec<f64> = (0..RESAMPLES).map(resample).collect();
     medians.sort_by(f64::total_cmp);
     let (low, high) = (medians[RESAMPLES / 40], medians[RESAMPLES - 1 - RESAMPLES / 40]);

@@ -10,7 +10,7 @@ use crate::schedule::{Schedule, nanos};
 use crate::validity::HostClass;
 use anyhow::{Context, Result};
 use gavel_io::doorbell::Sleeper;
-use gavel_lab::load::Fleet;
+use gavel_lab::load::{self, Fleet, OpenLoop, Sessions, Step};
 use rustix::process::{Pid, Signal, kill_process};
 use std::io::IsTerminal;
 use std::num::NonZero;
@@ -21,8 +21,6 @@ use std::time::{Duration, Instant};
 
 /// How long after the schedule's end messages are still sent and answers waited for.
 const DRAIN: Duration = Duration::from_secs(10);
-/// Most messages that are sent before answers are read again.
-const BATCH_MAX: usize = 256;
 /// Longest sleep of the sender, and the sleep of the control thread.
 const TICK_NS: u64 = 1_000_000;
 /// Shortest sleep of the sender: on a shared host it leaves the CPU to the nodes.
@@ -131,33 +129,27 @@ impl Run<'_> {
         let give_up = nanos(*seconds) + DRAIN.as_nanos() as u64;
         let sends_until = if closed.is_some() { nanos(*seconds) } else { give_up };
         let (mut sockets, mut sleeper, mut expected) = (Vec::new(), Sleeper::new(&[])?, 0);
+        let mut open = OpenLoop::new(load::Schedule::Times(due_ns), self.start);
+        open.in_flight_max = *closed;
         loop {
             let now = self.now();
             if now > expected + TICK_NS {
                 into.pauses.push(expected..now);
             }
-            let left = if now < sends_until { &due_ns[into.sent..] } else { &[] };
-            if now > give_up || left.is_empty() && fleet.waiting() == 0 {
+            if now >= sends_until {
+                open.sent_max = open.sent;
+            }
+            if now > give_up || open.next_due().is_none() && fleet.waiting() == 0 {
+                into.sent = open.sent;
                 return Ok(());
             }
-            let mut is_full = false;
-            for due in left.iter().take(BATCH_MAX).take_while(|due| **due <= now) {
-                let intended = Duration::from_nanos(if closed.is_some() { now } else { *due });
-                is_full = closed.is_some_and(|most| fleet.waiting() >= most)
-                    || !fleet.submit(self.start + intended)?;
-                if is_full {
-                    break;
-                }
-                into.sent += 1;
-            }
-            fleet.flush();
-            let events = fleet.poll(&mut |message, at| {
-                let (intended, sent) = (self.at(message.intended), self.at(message.submitted));
-                into.samples.push(Sample { intended, sent, answered: self.at(at) });
+            let moment = self.start + Duration::from_nanos(now);
+            let Step { events, next } = open.step(moment, fleet, &mut |answer| {
+                let (intended, sent) = (self.at(answer.due), self.at(answer.submitted));
+                into.samples.push(Sample { intended, sent, answered: self.at(answer.answered) });
             })?;
             self.answered.store(into.samples.len(), Ordering::Relaxed);
-            let next = due_ns.get(into.sent).filter(|_| !is_full);
-            expected = next.copied().unwrap_or(u64::MAX).clamp(now, now + TICK_NS);
+            expected = next.map_or(u64::MAX, |due| self.at(due)).clamp(now, now + TICK_NS);
             let wait_ns = expected.saturating_sub(self.now());
             if host == HostClass::Shared && events == 0 && wait_ns > 0 {
                 if !fleet.sockets().eq(sockets.iter().copied()) {

@@ -9,7 +9,7 @@ use crate::validity::{self, Check};
 use crate::venue::{Counters, Venue};
 use crate::{Verdict, hlog, report, stalls};
 use anyhow::{Context, Result, ensure};
-use gavel_lab::load::{Fleet, Shape};
+use gavel_lab::load::{Fleet, Sessions, Shape};
 use std::fs;
 use std::path::PathBuf;
 use std::time::SystemTime;

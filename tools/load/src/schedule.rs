@@ -2,7 +2,8 @@
 
 use crate::args::{Scenario, name_of};
 use anyhow::{Context, Result, ensure};
-use gavel_lab::load::{Random, recorded_times};
+use gavel_lab::load::recorded_times;
+use gavel_types::Random;
 use std::path::Path;
 
 /// Most messages of one run. Each stays in memory until the run has been checked.

@@ -74,7 +74,7 @@ impl FromStr for Shape {
 #[must_use]
 pub fn generate(shape: Shape, seed: u64, operations: usize) -> Workload {
     let mut making = Making {
-        random: Random(seed),
+        random: Random::new(seed),
         book: TextBook::default(),
         live: Live::default(),
         ops: Vec::with_capacity(operations + LIVE),
@@ -291,20 +291,16 @@ impl Live {
     }
 }
 
-/// SplitMix64.
-pub(super) struct Random(u64);
+/// The draws of the workloads. Their files depend on the exact arithmetic here.
+pub(super) struct Random(gavel_types::Random);
 
 impl Random {
-    fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        z ^ (z >> 31)
+    pub(super) const fn new(seed: u64) -> Self {
+        Self(gavel_types::Random::new(seed))
     }
 
     pub(super) fn below(&mut self, bound: u32) -> u32 {
-        (((self.next() >> 32) * u64::from(bound)) >> 32) as u32
+        (((self.0.word() >> 32) * u64::from(bound)) >> 32) as u32
     }
 
     fn sign(&mut self) -> i64 {

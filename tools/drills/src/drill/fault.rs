@@ -1,21 +1,21 @@
 //! One failure of the primary under load, and its return.
 //!
-//! | how | what its clients and the other nodes see | how it comes back |
+//! | failure | what clients and other nodes see | how the primary returns |
 //! |---|---|---|
 //! | crash | connections break, its port refuses | started again |
 //! | host | nothing at all | started again |
-//! | pause | nothing at all | it goes on after [`AWAY`] |
-//! | partition | nothing at all | its links are mended, after [`AWAY`] at least |
-//! | transfer | it says who leads | it follows |
+//! | pause | nothing at all | resumed after [`AWAY`] |
+//! | partition | nothing at all | reconnected after [`AWAY`] at least |
+//! | transfer | a redirect to the new primary | as a follower |
 //!
 //! Limits: [`OUTAGE_MAX`], [`CALM_MAX`].
-//! Not here: network namespaces (hosts.rs), processes (cluster/private.rs).
+//! Not here: network namespaces and processes (gavel-lab).
 
-use super::flow::{Flow, Times};
 use crate::cluster::PrivateCluster;
 use crate::cluster::status_of;
 use crate::hosts::Net;
 use crate::pause::pause;
+use crate::runner::Runner;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_lab::Signal;
 use gavel_node::control::{Answer, Request, ask};
@@ -29,13 +29,13 @@ const OUTAGE_MAX: Duration = Duration::from_secs(30);
 /// How long orders flow without a failure before the next one, at least and at most.
 const CALM: Duration = Duration::from_millis(250);
 const CALM_MAX: Duration = Duration::from_secs(60);
-/// Between two looks at whether all nodes follow.
-const LOOK: Duration = Duration::from_millis(20);
-/// How long a paused node stands still, and another one is cut off at least.
+/// The interval at which the nodes are asked for their status.
+const POLL: Duration = Duration::from_millis(20);
+/// How long a paused node stays stopped, and the least time of a partition.
 const AWAY: Duration = Duration::from_millis(1_000);
-/// Under `local` a node is cut off from the others first, and may go on alone for so long
-/// (`cluster.local_ms_max`): what it acknowledges then nobody else has. Longer than a disk takes on
-/// a busy machine, shorter than a lease.
+/// Under the rule `local`, the primary is first cut off from its peers only, and may go on alone
+/// for this long (`cluster.local_ms_max`). That provokes a rollback. The time is longer than a disk
+/// write on a busy machine, and shorter than a lease.
 pub(super) const ALONE_MAX: Duration = Duration::from_millis(100);
 
 /// How the primary fails.
@@ -53,28 +53,33 @@ pub enum Kill {
     Transfer,
 }
 
-/// One failure, until orders are answered again and all nodes run.
-pub(crate) fn trial(
-    kill: Kill,
-    cluster: &mut PrivateCluster,
-    flow: &mut Flow,
-    times: &mut Times,
-) -> Result<()> {
-    let primary = flow.fleet.address().context("the sessions are connected")?;
+/// The times of one failure, counted from its start.
+pub(crate) struct Trial {
+    /// Until the first answer to an order that was due after the failure.
+    pub(crate) outage: Duration,
+    /// Until a client noticed the failure.
+    pub(super) detected: Duration,
+    /// Until the killed node's port refused a connection; None if no process was killed.
+    pub(super) refused: Option<Duration>,
+}
+
+/// Makes the primary fail, and trades until orders are answered again and all nodes run.
+pub(crate) fn trial(kill: Kill, runner: &mut Runner) -> Result<Trial> {
+    let primary = runner.primary()?;
     if kill == Kill::Transfer {
-        return transfer(primary, cluster, flow, times);
+        return transfer(primary, runner);
     }
-    let asked = flow.fleet.asked_elsewhere();
-    let (failed, refused) = fail(kill, primary, cluster, flow)?;
+    let asked = runner.fleet.asked_elsewhere();
+    let (failed, refused) = fail(kill, primary, runner)?;
     let (mut noticed, mut is_paused) = (None, kill == Kill::Pause);
     let answered = loop {
-        let first = flow.turn(failed)?;
-        let has_noticed = !flow.fleet.is_established() || flow.fleet.asked_elsewhere() > asked;
+        let first = runner.answer_after(failed)?;
+        let has_noticed = !runner.fleet.is_established() || runner.fleet.asked_elsewhere() > asked;
         if noticed.is_none() && has_noticed {
             noticed = Some(failed.elapsed());
         }
         if is_paused && failed.elapsed() > AWAY {
-            cluster.signal(primary, Signal::CONT)?;
+            runner.cluster.signal(primary, Signal::CONT)?;
             is_paused = false;
         }
         if let Some(at) = first {
@@ -83,44 +88,43 @@ pub(crate) fn trial(
         ensure!(failed.elapsed() < OUTAGE_MAX, "no order was answered for {OUTAGE_MAX:?}");
     };
     let outage = answered.duration_since(failed);
-    times.outages.push(outage);
-    times.noticed.push(noticed.unwrap_or(outage).min(outage));
+    let detected = noticed.unwrap_or(outage).min(outage);
+    let refused = refused.and_then(|thread| thread.join().ok().flatten());
     if is_paused || kill == Kill::Partition {
-        flow.go_on_for(AWAY.saturating_sub(failed.elapsed()))?;
+        runner.trade_for(AWAY.saturating_sub(failed.elapsed()))?;
     }
     match kill {
-        Kill::Pause if is_paused => cluster.signal(primary, Signal::CONT)?,
-        Kill::Partition => cluster.reconnect(primary)?,
+        Kill::Pause if is_paused => runner.cluster.signal(primary, Signal::CONT)?,
+        Kill::Partition => runner.cluster.reconnect(primary)?,
         Kill::Crash | Kill::Host => {
-            times.refused.extend(refused.and_then(|thread| thread.join().ok().flatten()));
             if kill == Kill::Host {
-                cluster.send_kill(primary)?;
+                runner.cluster.send_kill(primary)?;
             }
-            cluster.restart(primary)?;
-            while !cluster.is_ready(primary)? {
-                flow.turn(failed)?;
+            runner.cluster.restart(primary)?;
+            while !runner.cluster.is_ready(primary)? {
+                runner.answer_after(failed)?;
             }
         }
         Kill::Pause | Kill::Transfer => {}
     }
-    Ok(())
+    Ok(Trial { outage, detected, refused })
 }
 
 /// Lets orders flow for [`CALM`], and on until every session trades and every node follows.
-pub(super) fn calm(cluster: &PrivateCluster, flow: &mut Flow) -> Result<()> {
+pub(super) fn await_healthy(runner: &mut Runner) -> Result<()> {
     let began = Instant::now();
-    flow.go_on_for(CALM)?;
-    while !flow.fleet.is_established() || !is_whole(cluster) {
-        flow.go_on_for(LOOK)?;
+    runner.trade_for(CALM)?;
+    while !runner.fleet.is_established() || !is_whole(&runner.cluster) {
+        runner.trade_for(POLL)?;
         ensure!(began.elapsed() < CALM_MAX, "a node does not follow after {CALM_MAX:?}");
     }
-    // No order was sent while the nodes were asked: that is not part of the next outage.
-    flow.go_on_for(LOOK)
+    // Sends the orders that fell due during the status requests, before the next outage is timed.
+    runner.trade_for(POLL)
 }
 
-/// True if every node follows the one that leads, and has on its disk what that had committed.
+/// True if every node is in the primary's term, and has all committed records on its disk.
 pub(super) fn is_whole(cluster: &PrivateCluster) -> bool {
-    let status = |addr: &SocketAddr| cluster.data(*addr).and_then(status_of);
+    let status = |addr: &SocketAddr| cluster.status(*addr);
     let addrs = cluster.addrs();
     let Some(leader) = addrs.iter().filter_map(status).find(|node| node.serves) else {
         return false;
@@ -130,28 +134,27 @@ pub(super) fn is_whole(cluster: &PrivateCluster) -> bool {
     })
 }
 
-/// Lets the primary fail, and says when. Where its process ends, a thread says when its port
-/// refused.
+/// Injects the failure, and returns its time. For a crash it also returns a thread that measures
+/// how soon the port refuses connections.
 fn fail(
     kill: Kill,
     primary: SocketAddr,
-    cluster: &mut PrivateCluster,
-    flow: &mut Flow,
+    runner: &mut Runner,
 ) -> Result<(Instant, Option<JoinHandle<Option<Duration>>>)> {
-    if kill == Kill::Partition && flow.fleet.may_roll_back {
-        cluster.cut(primary, &[Net::Peers])?;
+    if kill == Kill::Partition && runner.fleet.may_roll_back {
+        runner.cluster.cut(primary, &[Net::Peers])?;
         let alone = Instant::now();
-        while flow.turn(alone)?.is_none() && alone.elapsed() < ALONE_MAX {}
+        while runner.answer_after(alone)?.is_none() && alone.elapsed() < ALONE_MAX {}
     }
     let failed = Instant::now();
     match kill {
         Kill::Crash => {
-            cluster.send_kill(primary)?;
+            runner.cluster.send_kill(primary)?;
             let refused = std::thread::spawn(move || until_refused(primary, failed));
             return Ok((failed, Some(refused)));
         }
-        Kill::Host | Kill::Pause => cluster.suspend(primary)?,
-        Kill::Partition => cluster.cut(primary, &Net::ALL)?,
+        Kill::Host | Kill::Pause => runner.cluster.suspend(primary)?,
+        Kill::Partition => runner.cluster.cut(primary, &Net::ALL)?,
         Kill::Transfer => {}
     }
     Ok((failed, None))
@@ -159,27 +162,20 @@ fn fail(
 
 /// A planned handover under load. Its outage is the longest time without any answer until orders
 /// that were due after it are answered.
-fn transfer(
-    primary: SocketAddr,
-    cluster: &PrivateCluster,
-    flow: &mut Flow,
-    times: &mut Times,
-) -> Result<()> {
-    let data = cluster.data(primary).context("a node has a directory")?.to_owned();
-    flow.listen();
+fn transfer(primary: SocketAddr, runner: &mut Runner) -> Result<Trial> {
+    let data = runner.cluster.data(primary).context("a node has a directory")?.to_owned();
+    runner.longest_gap = Duration::ZERO;
     let handover = std::thread::spawn(move || hand_over(&data));
     let asked = Instant::now();
     while !handover.is_finished() {
-        flow.turn(asked)?;
+        runner.answer_after(asked)?;
     }
     handover.join().map_err(|_| anyhow!("the handover ended"))??;
     let over = Instant::now();
-    while flow.turn(over)?.is_none() || !flow.fleet.is_established() {
+    while runner.answer_after(over)?.is_none() || !runner.fleet.is_established() {
         ensure!(over.elapsed() < OUTAGE_MAX, "no order was answered for {OUTAGE_MAX:?}");
     }
-    times.outages.push(flow.gap);
-    times.noticed.push(Duration::ZERO);
-    Ok(())
+    Ok(Trial { outage: runner.longest_gap, detected: Duration::ZERO, refused: None })
 }
 
 /// Asks the primary with this data directory to hand over, and waits until it follows another node.
@@ -195,7 +191,7 @@ fn hand_over(data: &Path) -> Result<()> {
     Ok(())
 }
 
-/// When a port refuses connections, counted from `since`.
+/// The time from `since` until a port refuses connections.
 fn until_refused(addr: SocketAddr, since: Instant) -> Option<Duration> {
     while since.elapsed() < OUTAGE_MAX {
         match TcpStream::connect_timeout(&addr, Duration::from_millis(50)) {

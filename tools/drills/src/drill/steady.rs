@@ -5,18 +5,18 @@
 //! Limits: memory for the messages of the run.
 //! Not here: real failures (fault.rs).
 
-use super::{ClusterArgs, Flow, fault};
+use super::{ClusterArgs, fault};
 use crate::cluster::PrivateCluster;
-use crate::cluster::status_of;
 use crate::outcome::Outcome;
 use crate::progress;
+use crate::runner::Runner;
 use anyhow::{Context, Result};
 use serde::Serialize;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
-/// What `gavel drill steady` is told.
+/// Arguments of `gavel drill steady`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct SteadyArgs {
     #[command(flatten)]
@@ -48,31 +48,31 @@ struct SteadyReport {
 pub(super) fn run(args: &SteadyArgs) -> Result<Outcome> {
     let cpus = thread::available_parallelism().map_or(1, usize::from) as u64;
     let busy_threads = args.busy.unwrap_or(2 * cpus);
-    let (cluster, mut flow) = args.cluster.start(None, "")?;
-    fault::calm(&cluster, &mut flow)?;
-    let first = term(&cluster)?;
-    flow.listen();
+    let mut runner = args.cluster.start(None, "")?;
+    fault::await_healthy(&mut runner)?;
+    let first = term(&runner.cluster)?;
+    runner.longest_gap = Duration::ZERO;
     let is_over = AtomicBool::new(false);
     thread::scope(|scope| {
         let spin = || while !std::hint::black_box(&is_over).load(Ordering::Relaxed) {};
         let start = |_| thread::Builder::new().spawn_scoped(scope, spin).map(drop);
         let started = (0..busy_threads).try_for_each(start).context("starting a busy thread");
-        let traded = started.and_then(|()| trade(&cluster, &mut flow, args.seconds));
+        let traded = started.and_then(|()| trade(&mut runner, args.seconds));
         is_over.store(true, Ordering::Relaxed);
         traded
     })?;
-    let lost = flow.lost()?;
-    let counts = flow.fleet.counts();
+    let lost = runner.count_lost()?;
+    let counts = runner.fleet.counts();
     let report = SteadyReport {
         seconds: args.seconds,
         busy_threads,
-        false_failovers: term(&cluster)? - first,
+        false_failovers: term(&runner.cluster)? - first,
         answered: counts.answered,
-        longest_silence_ms: flow.gap.as_secs_f64() * 1e3,
+        longest_silence_ms: runner.longest_gap.as_secs_f64() * 1e3,
         lost,
         duplicated: counts.duplicates,
-        timeout_ms: cluster.timing().election_ns / 1_000_000,
-        lease_ms: cluster.timing().lease_ns / 1_000_000,
+        timeout_ms: runner.cluster.timing().election_ns / 1_000_000,
+        lease_ms: runner.cluster.timing().lease_ns / 1_000_000,
     };
     if args.json {
         println!("{}", serde_json::to_string(&report)?);
@@ -82,12 +82,12 @@ pub(super) fn run(args: &SteadyArgs) -> Result<Outcome> {
     Ok(Outcome::agrees_if(report.false_failovers + lost + report.duplicated == 0))
 }
 
-fn trade(cluster: &PrivateCluster, flow: &mut Flow, seconds: u64) -> Result<()> {
+fn trade(runner: &mut Runner, seconds: u64) -> Result<()> {
     let bar = progress::bar(seconds, "drill");
-    let mut known = term(cluster)?;
+    let mut known = term(&runner.cluster)?;
     for second in 1..=seconds {
-        flow.go_on_for(Duration::from_secs(1))?;
-        let now = term(cluster).unwrap_or(known);
+        runner.trade_for(Duration::from_secs(1))?;
+        let now = term(&runner.cluster).unwrap_or(known);
         if now > known {
             bar.suspend(|| {
                 eprintln!("gavel: an election in second {second}: term {}", gavel_types::Term(now))
@@ -102,7 +102,7 @@ fn trade(cluster: &PrivateCluster, flow: &mut Flow, seconds: u64) -> Result<()> 
 
 /// The newest term that a node knows.
 fn term(cluster: &PrivateCluster) -> Result<u64> {
-    let statuses = cluster.addrs().into_iter().filter_map(|addr| status_of(cluster.data(addr)?));
+    let statuses = cluster.addrs().into_iter().filter_map(|addr| cluster.status(addr));
     statuses.map(|status| status.term).max().context("no node answers")
 }
 

@@ -7,7 +7,7 @@
 //! Limits: memory for the messages of the run; times are accurate to [`POLL_INTERVAL`].
 
 use super::SESSIONS;
-use crate::load::{Fleet, Sent};
+use crate::load::{Answer, Fleet, OpenLoop, Schedule};
 use crate::outcome::Outcome;
 use crate::pause::pause;
 use crate::session;
@@ -114,12 +114,10 @@ fn longest_wait(
     mut child: Option<&mut Child>,
 ) -> Result<Duration> {
     let mut longest = Duration::ZERO;
-    let mut answered = |sent: &Sent, at: Instant| longest = longest.max(at - sent.intended);
-    let submit = |fleet: &mut Fleet, due| match args.orders {
-        true => fleet.submit(due),
-        false => fleet.submit_query(SymbolId(args.symbol), due),
-    };
-    let (mut due, mut last_running) = (Instant::now(), Instant::now());
+    let mut answered = |it: Answer| longest = longest.max(it.answered - it.due);
+    fleet.only_queries = (!args.orders).then_some(SymbolId(args.symbol));
+    let mut last_running = Instant::now();
+    let mut load = OpenLoop::new(Schedule::Rate(args.rate.into()), last_running);
     loop {
         if let Some(child) = &mut child
             && child.try_wait()?.is_none()
@@ -128,12 +126,8 @@ fn longest_wait(
         } else if last_running.elapsed() > TAIL {
             break;
         }
-        while due <= Instant::now() && submit(fleet, due)? {
-            due += Duration::from_secs(1) / args.rate;
-        }
-        fleet.flush();
+        load.step(Instant::now(), fleet, &mut answered)?;
         pause(POLL_INTERVAL);
-        fleet.poll(&mut answered)?;
     }
     fleet.settle(&mut answered)?;
     Ok(longest)

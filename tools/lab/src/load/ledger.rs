@@ -35,13 +35,13 @@ pub(crate) struct Live {
 
 /// A message that is not answered yet.
 #[derive(Clone, Copy, Debug)]
-pub struct Sent {
+pub(crate) struct Sent {
     pub(crate) seq: SeqNo,
     pub(crate) message: Application,
     /// The scheduled send time.
-    pub intended: Instant,
+    pub(crate) intended: Instant,
     /// The time at which the session took the message.
-    pub submitted: Instant,
+    pub(crate) submitted: Instant,
 }
 
 /// A message and the index at which the engine applied it.

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 impl Fleet {
     /// Submits a top-of-book query that was due at `intended`; false if no session has room.
-    pub fn submit_query(&mut self, symbol: SymbolId, intended: Instant) -> Result<bool> {
+    pub(super) fn submit_query(&mut self, symbol: SymbolId, intended: Instant) -> Result<bool> {
         let Some(desk) = self.desks.iter_mut().find(|desk| desk.client.room() > 0) else {
             return Ok(false);
         };
@@ -18,16 +18,14 @@ impl Fleet {
     /// True if the venue answers a query for `symbol` with a book.
     pub fn has_book(&mut self, symbol: SymbolId) -> Result<bool> {
         self.submit_query(symbol, Instant::now())?;
-        self.settle(&mut |_, _| {})?;
+        self.settle(&mut |_| {})?;
         Ok(self.desks.iter().any(|desk| desk.ledger.book.is_some()))
     }
 
     /// Finishes the sessions permanently, so that the venue frees their slots.
     pub fn leave(mut self) -> Result<()> {
         self.desks.iter_mut().for_each(|desk| desk.client.finish());
-        self.until(&mut |_, _| {}, |fleet| {
-            fleet.desks.iter().all(|desk| desk.client.is_finished())
-        })?;
+        self.until(&mut |_| {}, |fleet| fleet.desks.iter().all(|desk| desk.client.is_finished()))?;
         self.desks.into_iter().for_each(|desk| desk.client.close());
         Ok(())
     }
@@ -36,11 +34,11 @@ impl Fleet {
     pub fn cancel_all(&mut self) -> Result<()> {
         for at in 0..self.desks.len() {
             for (name, live) in self.desks[at].ledger.live().clone() {
-                self.until(&mut |_, _| {}, |fleet| fleet.desks[at].client.room() > 0)?;
+                self.until(&mut |_| {}, |fleet| fleet.desks[at].client.room() > 0)?;
                 let cancel = self.desks[at].trader.cancel(name, &live);
                 self.desks[at].submit(cancel, Instant::now())?;
             }
         }
-        self.settle(&mut |_, _| {})
+        self.settle(&mut |_| {})
     }
 }

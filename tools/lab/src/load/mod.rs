@@ -8,12 +8,12 @@
 mod ledger;
 mod live;
 mod model;
-mod random;
+mod open_loop;
 mod recorded;
 mod trader;
 
-pub use ledger::{Counts, Sent};
-pub use random::Random;
+pub use ledger::Counts;
+pub use open_loop::{Answer, OpenLoop, Schedule, Sessions, Step};
 pub use recorded::recorded_times;
 pub use trader::Mix;
 
@@ -24,9 +24,10 @@ use anyhow::{Context, Result, ensure};
 use gavel_book::reference::ReferenceBook;
 use gavel_client::{Client, ClientConfig, Event};
 use gavel_contract::{OrderMachine, Plan};
+use gavel_types::Random;
 use gavel_types::limits::MD_DEPTH_MAX;
 use gavel_types::{Price, Qty, SessionUuid, Side, SymbolId};
-use ledger::{Book, Ledger};
+use ledger::{Book, Ledger, Sent};
 use sha2::Digest;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -59,6 +60,8 @@ pub struct Fleet {
     pub resent: u64,
     /// True if the acknowledgement rule allows rollbacks. Otherwise a rollback ends the run.
     pub may_roll_back: bool,
+    /// If set, the sessions send queries for this symbol instead of orders.
+    pub only_queries: Option<SymbolId>,
 }
 
 /// What the sessions of a [`Fleet`] send.
@@ -134,63 +137,11 @@ impl Fleet {
             desks.push(Desk {
                 uuid,
                 client: Client::connect(config).context("cannot create a client")?,
-                trader: Trader::new(seeds.next(), mix),
+                trader: Trader::new(seeds.word(), mix),
                 ledger: Ledger::new(lots.iter().copied().collect()),
             });
         }
-        Ok(Self { desks, market, turn: 0, resent: 0, may_roll_back: false })
-    }
-
-    /// Polls every session, and returns the number of events. `answered` gets each answered message
-    /// with the arrival time of its answer.
-    pub fn poll(&mut self, answered: &mut impl FnMut(&Sent, Instant)) -> Result<usize> {
-        let mut events = 0;
-        for Desk { client, ledger, .. } in &mut self.desks {
-            let (resent, mut is_rolled_back) = (&mut self.resent, false);
-            events += client
-                .poll(&mut |event| match event {
-                    Event::Report(report) => {
-                        if let Some(sent) = ledger.on_report(&report) {
-                            answered(&sent, Instant::now());
-                        }
-                    }
-                    Event::HistoryLost { from, until } => ledger.on_lost(from, until),
-                    Event::Established(how) => *resent += how.resent,
-                    Event::RolledBack { surviving, lost, .. } => {
-                        ledger.roll_back(surviving.number, lost);
-                        is_rolled_back = true;
-                    }
-                    _ => {}
-                })
-                .map_err(judge)?;
-            if is_rolled_back {
-                ensure!(self.may_roll_back, Broken::RolledBack);
-                client.confirm_rollback();
-            }
-        }
-        Ok(events)
-    }
-
-    /// Submits the next message, due at `intended`, on a session that has room; false if none has.
-    pub fn submit(&mut self, intended: Instant) -> Result<bool> {
-        for _ in 0..self.desks.len() {
-            self.turn = (self.turn + 1) % self.desks.len();
-            let desk = &mut self.desks[self.turn];
-            if desk.client.room() == 0 {
-                continue;
-            }
-            let message = desk.trader.next(&mut self.market, &desk.ledger);
-            desk.submit(message, intended)?;
-            return Ok(true);
-        }
-        Ok(false)
-    }
-
-    /// Sends what was submitted.
-    pub fn flush(&mut self) {
-        for desk in &mut self.desks {
-            desk.client.flush();
-        }
+        Ok(Self { desks, market, turn: 0, resent: 0, may_roll_back: false, only_queries: None })
     }
 
     /// Where the first session is connected.
@@ -224,7 +175,7 @@ impl Fleet {
     /// # Errors
     /// If the node does not answer.
     pub fn verify(mut self, plan: &Plan, by_reference: bool) -> Result<Vec<String>> {
-        self.settle(&mut |_, _| {})?;
+        self.settle(&mut |_| {})?;
         let (_, mut different) = self.compare_books()?;
         let findings = match by_reference {
             true => self.finish_with(plan, ReferenceBook::new(&plan.book)),
@@ -234,15 +185,10 @@ impl Fleet {
         Ok(different)
     }
 
-    /// The number of unanswered messages.
-    pub fn waiting(&self) -> usize {
-        self.desks.iter().map(|desk| desk.ledger.waiting()).sum()
-    }
-
     /// Polls until `done`.
     fn until(
         &mut self,
-        answered: &mut impl FnMut(&Sent, Instant),
+        answered: &mut impl FnMut(Answer),
         mut done: impl FnMut(&Self) -> bool,
     ) -> Result<()> {
         let start = Instant::now();
@@ -257,11 +203,11 @@ impl Fleet {
 
     /// Waits until every session is established.
     pub fn establish(&mut self) -> Result<()> {
-        self.until(&mut |_, _| {}, Self::is_established)
+        self.until(&mut |_| {}, Self::is_established)
     }
 
     /// Waits until everything is answered.
-    pub fn settle(&mut self, answered: &mut impl FnMut(&Sent, Instant)) -> Result<()> {
+    pub fn settle(&mut self, answered: &mut impl FnMut(Answer)) -> Result<()> {
         self.until(answered, |fleet| fleet.is_established() && fleet.waiting() == 0)?;
         // One more query per session: its answer follows all trades of earlier messages.
         for at in 0..self.desks.len() {
@@ -283,7 +229,7 @@ impl Fleet {
             desk.ledger.book = None;
             let question = desk.trader.query_of(*symbol, MD_DEPTH_MAX as u8);
             desk.submit(question, Instant::now())?;
-            self.until(&mut |_, _| {}, |fleet| fleet.desks[0].ledger.book.is_some())?;
+            self.until(&mut |_| {}, |fleet| fleet.desks[0].ledger.book.is_some())?;
             let (got, want) = (self.desks[0].ledger.book.take(), self.added_up(*symbol));
             if got.as_ref() != Some(&want) {
                 different
@@ -354,6 +300,64 @@ impl Fleet {
         let reports_digest = session::hex(&all.finalize());
         let expected_digest = expected.book_digest;
         Findings { counts, faults, streams_bad, expected_digest, reports_digest }
+    }
+}
+
+impl Sessions for Fleet {
+    fn poll(&mut self, answered: &mut impl FnMut(Answer)) -> Result<usize> {
+        let mut events = 0;
+        for Desk { client, ledger, .. } in &mut self.desks {
+            let (resent, mut is_rolled_back) = (&mut self.resent, false);
+            events += client
+                .poll(&mut |event| match event {
+                    Event::Report(report) => {
+                        if let Some(sent) = ledger.on_report(&report) {
+                            let (due, submitted) = (sent.intended, sent.submitted);
+                            answered(Answer { due, submitted, answered: Instant::now() });
+                        }
+                    }
+                    Event::HistoryLost { from, until } => ledger.on_lost(from, until),
+                    Event::Established(how) => *resent += how.resent,
+                    Event::RolledBack { surviving, lost, .. } => {
+                        ledger.roll_back(surviving.number, lost);
+                        is_rolled_back = true;
+                    }
+                    _ => {}
+                })
+                .map_err(judge)?;
+            if is_rolled_back {
+                ensure!(self.may_roll_back, Broken::RolledBack);
+                client.confirm_rollback();
+            }
+        }
+        Ok(events)
+    }
+
+    fn submit(&mut self, intended: Instant) -> Result<bool> {
+        if let Some(symbol) = self.only_queries {
+            return self.submit_query(symbol, intended);
+        }
+        for _ in 0..self.desks.len() {
+            self.turn = (self.turn + 1) % self.desks.len();
+            let desk = &mut self.desks[self.turn];
+            if desk.client.room() == 0 {
+                continue;
+            }
+            let message = desk.trader.next(&mut self.market, &desk.ledger);
+            desk.submit(message, intended)?;
+            return Ok(true);
+        }
+        Ok(false)
+    }
+
+    fn flush(&mut self) {
+        for desk in &mut self.desks {
+            desk.client.flush();
+        }
+    }
+
+    fn waiting(&self) -> usize {
+        self.desks.iter().map(|desk| desk.ledger.waiting()).sum()
     }
 }
 

@@ -7,9 +7,9 @@
 //! Not here: sending messages, checking reports.
 
 use super::ledger::{Ledger, Live};
-use super::random::Random;
 use gavel_client::{Application, Limit};
 use gavel_contract::SymbolSpec;
+use gavel_types::Random;
 use gavel_types::{
     CancelOrder, ClOrdId, MarketDataQuery, MdReqId, OrderId, Price, Qty, ReplaceOrder, Side,
     SymbolId, TimeInForce,
@@ -89,7 +89,7 @@ impl Market {
         let drawn = random.fraction() * self.weights[self.weights.len() - 1];
         let at = self.weights.partition_point(|sum| *sum < drawn);
         let instrument = &mut self.instruments[at];
-        match random.below(8) {
+        match random.modulo(8) {
             0 if instrument.mid < MID + MID_RANGE => instrument.mid += 1,
             1 if instrument.mid > MID - MID_RANGE => instrument.mid -= 1,
             _ => {}
@@ -120,7 +120,7 @@ impl Trader {
     /// The session's next message.
     pub(crate) fn next(&mut self, market: &mut Market, ledger: &Ledger) -> Application {
         let crowded = ledger.live().len() > LIVE_MAX;
-        let dice = self.random.below(100);
+        let dice = self.random.modulo(100);
         let [cancels, replaces, takes] = self.mix.ends();
         let target = if crowded || dice < replaces { self.pick_live(ledger) } else { None };
         match target {
@@ -138,7 +138,7 @@ impl Trader {
             if count == 0 {
                 return None;
             }
-            let at = self.random.below(count) as usize;
+            let at = self.random.modulo(count) as usize;
             let name = self.names[at];
             match ledger.live().get(&name) {
                 Some(live) => return Some((name, *live)),
@@ -154,8 +154,8 @@ impl Trader {
 
     fn add(&mut self, market: &mut Market, time_in_force: TimeInForce) -> Application {
         let Instrument { symbol, lot, mid } = market.pick(&mut self.random);
-        let side = if self.random.percent(50) { Side::Buy } else { Side::Sell };
-        let away = self.random.below(DEPTH) as i64;
+        let side = if self.random.modulo(100) < 50 { Side::Buy } else { Side::Sell };
+        let away = self.random.modulo(DEPTH) as i64;
         // Immediate orders reach across the mid price, the others stay on their side of it.
         let away = if time_in_force == TimeInForce::Ioc { -away / 3 } else { 1 + away };
         let price = match side {
@@ -166,7 +166,7 @@ impl Trader {
         if time_in_force != TimeInForce::Ioc {
             self.names.push(name);
         }
-        let qty = Qty((1 + self.random.below(20)) * lot);
+        let qty = Qty((1 + self.random.modulo(20)) * lot);
         let (cl_ord_id, price) = (ClOrdId(name), Price(price * STEP));
         Limit { cl_ord_id, symbol, side, price, qty, time_in_force }.into()
     }
@@ -187,11 +187,11 @@ impl Trader {
         let name = self.name();
         self.names.push(name);
         let (mut price, mut qty) = (live.price, live.qty);
-        if self.random.percent(50) {
+        if self.random.modulo(100) < 50 {
             let lots = qty.0 / live.lot;
             qty = Qty(1.max(lots - lots / 3) * live.lot);
         } else {
-            price.0 += if self.random.percent(50) { STEP } else { -STEP };
+            price.0 += if self.random.modulo(100) < 50 { STEP } else { -STEP };
         }
         Application::Replace(ReplaceOrder {
             cl_ord_id: ClOrdId(name),

@@ -16,15 +16,37 @@ use std::str::FromStr;
 pub(in crate::cases) enum Command {
     New(NewCase),
     /// A market order that fills completely within a total cost, or not at all.
-    Budget { id: u64, side: CaseSide, qty: i64, budget: i64, account: u32 },
+    Budget {
+        id: u64,
+        side: CaseSide,
+        qty: i64,
+        budget: i64,
+        account: u32,
+    },
     /// Cancels an order.
-    Cancel { id: u64, account: Option<u32> },
+    Cancel {
+        id: u64,
+        account: Option<u32>,
+    },
     /// Lowers an order's open quantity.
-    Reduce { id: u64, by: i64, account: Option<u32> },
+    Reduce {
+        id: u64,
+        by: i64,
+        account: Option<u32>,
+    },
     /// Changes an order's price, and keeps its open quantity.
-    Move { id: u64, price: i64, account: Option<u32> },
+    Move {
+        id: u64,
+        price: i64,
+        account: Option<u32>,
+    },
     /// Changes an order's price and open quantity.
-    Replace { id: u64, qty: i64, price: i64, account: Option<u32> },
+    Replace {
+        id: u64,
+        qty: i64,
+        price: i64,
+        account: Option<u32>,
+    },
     /// Advances the clock to this time (ns).
     Time(u64),
     /// A FIX replace: the quantity is the total including fills. A stop order without a limit has

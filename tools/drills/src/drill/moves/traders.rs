@@ -1,7 +1,6 @@
 //! The clients of `gavel drill move`, and what each sent and received.
 
 use super::{SYMBOL, TIMEOUT};
-use crate::load::Random;
 use crate::pause::pause;
 use crate::session::new_uuid;
 use anyhow::{Result, ensure};
@@ -9,6 +8,7 @@ use gavel_client::{
     Application, ClientConfig, Event, MassCancel, Order, Reduce, SequencedBody, is_answer,
 };
 use gavel_directory_client::{Config, router::Router};
+use gavel_types::Random;
 use gavel_types::{
     ClOrdId, Nanos, OrderId, Price, Qty, Report, SessionSlot, Side, Stamp, TimeInForce,
 };
@@ -107,12 +107,12 @@ impl Trader {
     }
 
     fn next_request(&mut self, random: &mut Random) -> Application {
-        let (name, symbol, qty) = (self.next_name(), SYMBOL, Qty(1 + random.below(50)));
+        let (name, symbol, qty) = (self.next_name(), SYMBOL, Qty(1 + random.modulo(50)));
         // Reducing the newest order detects reordering, since a reduce that overtakes its order
         // fails. Reducing by more than the quantity cancels the oldest order.
         let reduced = match self.orders.len() {
             ORDERS_MAX.. => self.orders.pop_front().zip(Some(Qty(1_000))),
-            _ => self.orders.back().copied().zip(random.percent(20).then_some(qty)),
+            _ => self.orders.back().copied().zip(random.one_in(5).then_some(qty)),
         };
         if let Some(((orig_cl_ord_id, side), by)) = reduced {
             return Reduce {
@@ -125,14 +125,14 @@ impl Trader {
             }
             .into();
         }
-        let (side, sign) = if random.percent(50) { (Side::Buy, 1) } else { (Side::Sell, -1) };
+        let (side, sign) = if random.modulo(100) < 50 { (Side::Buy, 1) } else { (Side::Sell, -1) };
         let cents = |better: i64| Price((10_000 + sign * better) * 10_000_000);
-        let price = cents(3 - random.below(15) as i64);
+        let price = cents(3 - random.modulo(15) as i64);
         let limit = Order::limit(name, symbol, side, qty, price);
         self.orders.push_back((name, side));
-        Application::from(match random.below(10) {
+        Application::from(match random.modulo(10) {
             0 => limit.display_qty(Qty(5)),
-            1 => Order::stop_limit(name, symbol, side, qty, cents(random.below(15) as i64), price),
+            1 => Order::stop_limit(name, symbol, side, qty, cents(random.modulo(15) as i64), price),
             2 => limit.expire_time(Nanos(1 << 62)),
             3 => limit.time_in_force(TimeInForce::Ioc),
             4 => limit.post_only(),

@@ -5,10 +5,10 @@
 
 use super::history::{Action, Outcome, Report, Request, Session};
 use super::{StormArgs, Timeline};
-use crate::load::Random;
 use crate::pause::pause;
 use anyhow::{Result, ensure};
 use gavel_client::{Application, Client, ClientConfig, Event, Order, SequencedBody};
+use gavel_types::Random;
 use gavel_types::{CancelOrder, ClOrdId, OrderId, Price, Qty, Side, SymbolId, TimeInForce};
 use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
@@ -44,7 +44,7 @@ pub(super) fn trade(
     while !time.is_over.load(Relaxed) {
         while due <= Instant::now() {
             due += Duration::from_secs(1) / args.rate;
-            let trader = &mut traders[random.below(SESSIONS as u64) as usize];
+            let trader = &mut traders[random.modulo(SESSIONS as u64) as usize];
             if trader.client.room() > 0 {
                 trader.send(trader.next_action(&mut random), time)?;
             }
@@ -75,8 +75,8 @@ impl Trader {
         if sent >= LIFETIME && sent % 2 == 1 {
             return Action::Cancel { order: self.session.requests[sent - LIFETIME].id };
         }
-        let (price, qty) = (98 + random.below(5), 1 + random.below(99));
-        Action::Order { is_buy: random.percent(50), price, qty }
+        let (price, qty) = (98 + random.modulo(5), 1 + random.modulo(99));
+        Action::Order { is_buy: random.modulo(100) < 50, price, qty }
     }
 
     fn send(&mut self, action: Action, time: &Timeline) -> Result<()> {

@@ -6,15 +6,14 @@
 
 use super::{Timeline, disks};
 use crate::cluster::PrivateCluster;
-use crate::cluster::status_of;
 use crate::drill::fault::is_whole;
 use crate::hosts::Net;
-use crate::load::Random;
 use crate::pause::pause;
 use anyhow::{Context, Result, bail, ensure};
 use clap::ValueEnum;
 use gavel_lab::Signal;
 use gavel_node::control::Status;
+use gavel_types::Random;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -99,7 +98,7 @@ impl Storm {
             if deck.is_empty() {
                 deck = kinds.to_vec();
             }
-            let fault = deck.swap_remove(self.random.below(deck.len() as u64) as usize);
+            let fault = deck.swap_remove(self.random.modulo(deck.len() as u64) as usize);
             let may_overlap = matches!(
                 fault,
                 Fault::Kill
@@ -109,7 +108,7 @@ impl Storm {
                     | Fault::Partial
                     | Fault::OneWay
             );
-            if is_first_pass || !may_overlap || self.random.percent(50) {
+            if is_first_pass || !may_overlap || self.random.modulo(100) < 50 {
                 self.recover()?;
             }
             let hit = self.choose(fault, is_first_pass)?;
@@ -122,8 +121,8 @@ impl Storm {
     fn choose(&mut self, fault: Fault, wants_primary: bool) -> Result<Hit> {
         let addrs = self.cluster.addrs();
         let primary = addrs.iter().position(|addr| self.status(*addr).is_some_and(|it| it.serves));
-        let any = self.random.below(addrs.len() as u64) as usize;
-        let at = primary.filter(|_| wants_primary || self.random.percent(50)).unwrap_or(any);
+        let any = self.random.modulo(addrs.len() as u64) as usize;
+        let at = primary.filter(|_| wants_primary || self.random.modulo(100) < 50).unwrap_or(any);
         let name = fault.to_possible_value().context("a fault has a name")?.get_name().to_owned();
         let data = self.cluster.data(addrs[at]).context("a node has a directory")?.to_owned();
         let (is_primary, tally) =
@@ -180,7 +179,7 @@ impl Storm {
         let rules = match hit.fault {
             Fault::Partial => vec![(own, from(other)), (other, from(own))],
             Fault::Lossy => vec![(own, "numgen random mod 10 0".into())],
-            _ if self.random.percent(50) => vec![(own, String::new())],
+            _ if self.random.modulo(100) < 50 => vec![(own, String::new())],
             _ => nodes.map(|node| (node, from(own))).collect(),
         };
         for (node, rule) in &rules {
@@ -214,7 +213,7 @@ impl Storm {
             Fault::Lossy | Fault::Starved | Fault::StalledDisk | Fault::FullDisk
         );
         let (began, lasts) =
-            (Instant::now(), Duration::from_millis(200 + self.random.below(2_000)));
+            (Instant::now(), Duration::from_millis(200 + self.random.modulo(2_000)));
         let mut leads = hit.is_primary;
         while began.elapsed() < if leads && is_grey { GREY_MAX } else { lasts } {
             if hit.fault == Fault::Starved {
@@ -243,7 +242,7 @@ impl Storm {
     }
 
     fn status(&self, addr: SocketAddr) -> Option<Status> {
-        status_of(self.cluster.data(addr)?)
+        self.cluster.status(addr)
     }
 
     fn check_running(&mut self) -> Result<()> {

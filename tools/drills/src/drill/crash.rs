@@ -1,37 +1,36 @@
-//! `gavel storm`: kill -9 at random moments, under load, again and again, while the log rotates and
+//! `gavel lab drill crash`: kills one node at random moments under load, while its log rotates and
 //! snapshots are written.
 //!
-//! Inputs -> outputs: a number of kills and a seed -> whether everything that was acknowledged
-//! stands.
-//! Invariants checked: after each restart every session settles, no acknowledged order is missing
-//! and none came twice (the books equal what the sessions' reports add up to), the report streams
-//! have no gap; at the end the reports and the book digest of the node's own log equal those of an
-//! uninterrupted run of the same messages.
-//! Limits: memory for the messages of the run; segments and snapshots are counted from what lies in
-//! the directory after each kill, so those that come and go in between are not.
-//! Not here: what a crash of the host loses; SIGKILL leaves the system's caches alone.
+//! Inputs -> outputs: a number of kills and a seed -> whether every acknowledged order survived.
+//! Invariants checked: after each restart every message is answered once, the report streams have
+//! no gap, and the books equal the sessions' live orders. At the end the reports and the book in
+//! the node's log equal those of an uninterrupted run of the same messages.
+//! Limits: segments and snapshots are counted from the directory after each kill, so those that are
+//! created and removed between two kills are missed.
+//! Not here: a crash of the host; SIGKILL leaves the page cache intact.
 
-use crate::load::{Findings, Fleet, REST, Random};
+use crate::load::{REST, Sessions};
 use crate::outcome::Outcome;
 use crate::pause::pause;
+use crate::runner::{Ending, Preset, Runner};
 use crate::{digest, progress};
 use anyhow::{Context, Result};
-use gavel_config::Settings;
-use gavel_lab::node::{PrivateNode, Setup};
+use gavel_types::Random;
 use serde::Serialize;
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 /// Most messages submitted between two polls.
 const BATCH_MAX: u64 = 64;
 
-/// How long the node may take until it gives up the log's head.
-const HEAD_WITHIN: Duration = Duration::from_secs(120);
+/// Longest wait until the first log segment is recycled.
+const RECYCLE_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Arguments of `gavel storm`.
+/// Arguments of `gavel lab drill crash`.
 #[derive(Clone, Debug, clap::Args)]
-pub struct StormArgs {
+pub struct CrashArgs {
     /// Times that the node is killed.
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..))]
     pub kills: u64,
@@ -63,79 +62,60 @@ pub struct StormArgs {
     pub json: bool,
 }
 
-/// The result of a storm.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-struct StormReport {
-    /// Times that the node was killed.
-    pub kills: u64,
-    /// Of these, while it was recovering.
-    pub kills_in_recovery: u64,
+#[derive(Serialize)]
+struct CrashReport {
+    kills: u64,
+    /// Kills that hit the node while it was recovering from the previous one.
+    kills_in_recovery: u64,
     /// Segment rotations.
-    pub rotations: u64,
-    /// Snapshots that were found.
-    pub snapshots: u64,
-    /// Recoveries that began with a snapshot: the log's head was gone.
-    pub recoveries_from_snapshot: u64,
-    /// The seed.
-    pub seed: u64,
-    /// Messages that were answered.
-    pub answered: u64,
-    /// Orders that were accepted.
-    pub accepted: u64,
-    /// Trades.
-    pub trades: u64,
-    /// Reports received.
-    pub reports: u64,
-    /// Messages that were sent again after a kill.
-    pub resent: u64,
+    rotations: u64,
+    snapshots: u64,
+    /// Recoveries that needed a snapshot, because the first segment had been recycled.
+    recoveries_from_snapshot: u64,
+    seed: u64,
+    answered: u64,
+    accepted: u64,
+    trades: u64,
+    reports: u64,
+    resent: u64,
     /// Acknowledged orders that the engine did not know.
-    pub missing: u64,
-    /// Reports or answers that came twice.
-    pub duplicated: u64,
+    missing: u64,
+    duplicated: u64,
     /// Gaps in the report streams.
-    pub gaps: u64,
-    /// Anything else that contradicts what was received before.
-    pub faults: u64,
-    /// Books compared with what the sessions' reports add up to.
-    pub books_compared: u64,
-    /// Of these, different.
-    pub books_different: u64,
+    gaps: u64,
+    /// Reports that contradict earlier ones.
+    faults: u64,
+    books_compared: u64,
+    /// Books that differed from the sessions' live orders.
+    books_different: u64,
     /// Sessions whose reports are not those of an uninterrupted run.
-    pub streams_different: u64,
-    /// The node's own log, replayed.
-    pub book_digest: String,
-    /// The uninterrupted run.
-    pub expected_digest: String,
-    /// From a kill until all sessions had settled (ms): the median.
-    pub settled_ms_p50: f64,
-    /// The longest.
-    pub settled_ms_max: f64,
-    /// Duration (s).
-    pub elapsed_s: f64,
+    streams_different: u64,
+    /// The digest of the book in the node's log.
+    book_digest: String,
+    /// The digest of the book after an uninterrupted run of the same messages.
+    expected_digest: String,
+    /// The median time from a kill until every message was answered.
+    settled_ms_p50: f64,
+    settled_ms_max: f64,
+    elapsed_s: f64,
 }
 
-impl StormReport {
-    /// True if everything that was acknowledged stands, once.
-    #[must_use]
+impl CrashReport {
+    /// True if everything that was acknowledged exists exactly once.
     fn agrees(&self) -> bool {
         let bad = self.missing + self.duplicated + self.gaps + self.faults;
         bad + self.books_different + self.streams_different == 0
             && self.book_digest == self.expected_digest
     }
 
-    /// True if it went over rotations and snapshots.
-    #[must_use]
+    /// True if the run saw a rotation, a snapshot, and a recovery from a snapshot.
     fn is_over_snapshots(&self) -> bool {
         self.rotations > 0 && self.snapshots > 0 && self.recoveries_from_snapshot > 0
     }
 }
 
-/// Runs the verb.
-///
-/// # Errors
-/// If node or sessions failed, so that there is nothing to judge.
-pub(crate) fn run(args: &StormArgs) -> Result<Outcome> {
-    let (report, faults) = storm(args)?;
+pub(crate) fn run(args: &CrashArgs) -> Result<Outcome> {
+    let (report, faults) = drill(args)?;
     if args.json {
         println!("{}", serde_json::to_string(&report)?);
     } else {
@@ -151,8 +131,8 @@ pub(crate) fn run(args: &StormArgs) -> Result<Outcome> {
     Ok(Outcome::agrees_if(report.agrees() && met))
 }
 
-fn print_table(report: &StormReport) {
-    let StormReport { kills, kills_in_recovery, accepted, trades, .. } = report;
+fn print_table(report: &CrashReport) {
+    let CrashReport { kills, kills_in_recovery, accepted, trades, .. } = report;
     println!("kills      {kills}, {kills_in_recovery} of them while it was recovering");
     let (rotations, snapshots) = (report.rotations, report.snapshots);
     let recoveries = report.recoveries_from_snapshot;
@@ -185,7 +165,7 @@ struct Traces {
 }
 
 impl Traces {
-    /// Looks, and adds to what was seen before.
+    /// Lists the directory, and adds to what was seen before.
     fn look(&mut self, data: &Path) -> Result<()> {
         let mut segments = BTreeSet::new();
         for entry in std::fs::read_dir(data).context("the node's directory cannot be listed")? {
@@ -199,7 +179,7 @@ impl Traces {
         Ok(())
     }
 
-    /// One segment is being written, and one is ready behind it.
+    /// The last two segments are not rotations: one is being written, and one is prepared.
     fn rotations(&self) -> u64 {
         self.last_segment.saturating_sub(2)
     }
@@ -211,8 +191,8 @@ fn number(name: &str, prefix: &str, suffix: &str) -> Option<u64> {
     u64::from_str_radix(digits, 16).ok()
 }
 
-/// A configuration under which much happens between two kills.
-fn busy_configuration(args: &StormArgs) -> Result<(Option<PathBuf>, Option<tempfile::TempDir>)> {
+/// The user's configuration, or one with small segments and frequent snapshots.
+fn busy_configuration(args: &CrashArgs) -> Result<(Option<PathBuf>, Option<tempfile::TempDir>)> {
     if args.config.is_some() {
         return Ok((args.config.clone(), None));
     }
@@ -224,154 +204,132 @@ fn busy_configuration(args: &StormArgs) -> Result<(Option<PathBuf>, Option<tempf
     Ok((Some(path), Some(scratch)))
 }
 
-struct Storm {
-    node: PrivateNode,
-    fleet: Fleet,
+struct Crashes {
+    runner: Runner,
+    node: SocketAddr,
+    data: PathBuf,
     random: Random,
     kills: u64,
     kills_in_recovery: u64,
     recoveries_from_snapshot: u64,
     traces: Traces,
-    books_compared: u64,
-    different: Vec<String>,
     settled_ms: Vec<f64>,
 }
 
-/// Runs a storm on the node that `start` gives.
-///
-/// # Errors
-/// As for `gavel storm`.
-fn storm(args: &StormArgs) -> Result<(StormReport, Vec<String>)> {
+/// Returns the report, and a description of each fault.
+fn drill(args: &CrashArgs) -> Result<(CrashReport, Vec<String>)> {
     let (config, _scratch) = busy_configuration(args)?;
-    let settings = digest::settings(config.as_deref())?;
-    let began = Instant::now();
-    let node = PrivateNode::start(&Setup { data: args.data.clone(), config, ..Setup::default() })?;
-    let sessions = usize::from(args.sessions);
-    let fleet = Fleet::new(&settings.plan, vec![node.addr()], sessions, args.seed)?;
-    let mut storm = Storm {
-        node,
-        fleet,
+    let (began, single) = (Instant::now(), Preset::single(args.data.clone(), config));
+    let runner =
+        Runner::start(Preset { sessions: args.sessions.into(), seed: args.seed, ..single })?;
+    let mut crashes = Crashes {
+        node: runner.primary()?,
+        data: runner.cluster.dir().to_owned(),
+        runner,
         random: Random::new(!args.seed),
         kills: 0,
         kills_in_recovery: 0,
         recoveries_from_snapshot: 0,
         traces: Traces::default(),
-        books_compared: 0,
-        different: Vec::new(),
         settled_ms: Vec::new(),
     };
     let bar = progress::bar(args.kills, "storm");
-    storm.fleet.establish()?;
     if args.over_snapshots {
-        storm.until_the_head_is_given_up(args.spell_ms)?;
+        crashes.trade_until_recycled(args.spell_ms)?;
     }
-    while storm.kills < args.kills {
-        storm.spell(args.spell_ms)?;
-        storm.lull(args.spell_ms)?;
-        storm.strike(args.kills)?;
-        storm.look()?;
-        bar.set_position(storm.kills);
+    while crashes.kills < args.kills {
+        crashes.burst(args.spell_ms)?;
+        crashes.idle(args.spell_ms)?;
+        crashes.crash(args.kills)?;
+        crashes.runner.compare_books()?;
+        bar.set_position(crashes.kills);
     }
     bar.finish_and_clear();
-    storm.finish(args, &settings, began)
+    crashes.finish(args, began)
 }
 
-impl Storm {
-    /// Load for a random while.
-    fn spell(&mut self, spell_ms: u64) -> Result<()> {
-        let until = Instant::now() + Duration::from_micros(self.random.below(spell_ms * 1_000));
+impl Crashes {
+    /// Sends orders as fast as the node takes them, for a random time.
+    fn burst(&mut self, spell_ms: u64) -> Result<()> {
+        let until = Instant::now() + Duration::from_micros(self.random.modulo(spell_ms * 1_000));
         loop {
-            for _ in 0..self.random.below(BATCH_MAX) {
-                if !self.fleet.submit(Instant::now())? {
+            for _ in 0..self.random.modulo(BATCH_MAX) {
+                if !self.runner.fleet.submit(Instant::now())? {
                     break;
                 }
             }
             if Instant::now() >= until {
                 return Ok(());
             }
-            if self.fleet.poll(&mut |_, _| {})? == 0 {
+            if self.runner.fleet.poll(&mut |_| {})? == 0 {
                 pause(REST);
             }
         }
     }
 
-    /// Load and lulls, until the log's head is gone: every start from here on needs a snapshot.
-    fn until_the_head_is_given_up(&mut self, spell_ms: u64) -> Result<()> {
+    /// Trades until the first segment is recycled, after which every start needs a snapshot.
+    fn trade_until_recycled(&mut self, spell_ms: u64) -> Result<()> {
         let began = Instant::now();
         while self.traces.first_segment <= 1 {
             anyhow::ensure!(
-                began.elapsed() < HEAD_WITHIN,
-                "no log segment was recycled within {HEAD_WITHIN:?}: are snapshots enabled?"
+                began.elapsed() < RECYCLE_TIMEOUT,
+                "no log segment was recycled within {RECYCLE_TIMEOUT:?}: are snapshots enabled?"
             );
-            self.spell(spell_ms)?;
-            self.lull(spell_ms)?;
-            self.traces.look(self.node.data())?;
+            self.burst(spell_ms)?;
+            self.idle(spell_ms)?;
+            self.traces.look(&self.data)?;
         }
         Ok(())
     }
 
-    /// Half of the time nobody submits anything for a while, so that whoever writes snapshots, and
-    /// has the CPU last, comes to it.
-    fn lull(&mut self, spell_ms: u64) -> Result<()> {
-        if self.random.percent(50) {
+    /// In half of the cases, sends nothing for a random time, so that the low-priority thread that
+    /// writes snapshots gets the CPU.
+    fn idle(&mut self, spell_ms: u64) -> Result<()> {
+        if self.random.modulo(100) < 50 {
             return Ok(());
         }
-        let until = Instant::now() + Duration::from_micros(self.random.below(2_000 * spell_ms));
+        let until = Instant::now() + Duration::from_micros(self.random.modulo(2_000 * spell_ms));
         while Instant::now() < until {
-            if self.fleet.poll(&mut |_, _| {})? == 0 {
+            if self.runner.fleet.poll(&mut |_| {})? == 0 {
                 pause(REST);
             }
         }
         Ok(())
     }
 
-    /// Kills, perhaps again while the node recovers, and waits until all that was sent is answered.
-    fn strike(&mut self, kills_max: u64) -> Result<()> {
-        // In half of the cases what was submitted last is on its way.
-        if self.random.percent(50) {
-            self.fleet.flush();
+    /// Kills the node, sometimes again during recovery, and waits until every message is answered.
+    fn crash(&mut self, kills_max: u64) -> Result<()> {
+        // In half of the cases the last messages are in flight at the kill.
+        if self.random.modulo(100) < 50 {
+            self.runner.fleet.flush();
         }
-        let struck = Instant::now();
-        self.node.kill()?;
-        self.traces.look(self.node.data())?;
+        let killed = Instant::now();
+        self.runner.cluster.kill(self.node)?;
+        self.traces.look(&self.data)?;
         self.kills += 1;
-        self.node.restart()?;
-        while self.kills < kills_max && self.random.percent(25) {
-            pause(Duration::from_micros(self.random.below(60_000)));
-            self.node.kill()?;
+        self.runner.cluster.restart(self.node)?;
+        while self.kills < kills_max && self.random.modulo(100) < 25 {
+            pause(Duration::from_micros(self.random.modulo(60_000)));
+            self.runner.cluster.kill(self.node)?;
             self.kills += 1;
             self.kills_in_recovery += 1;
-            self.node.restart()?;
+            self.runner.cluster.restart(self.node)?;
         }
-        self.node.wait_ready()?;
+        self.runner.cluster.node(self.node)?.wait_ready()?;
         self.recoveries_from_snapshot += u64::from(self.traces.first_segment > 1);
-        self.fleet.settle(&mut |_, _| {})?;
-        self.settled_ms.push(struck.elapsed().as_secs_f64() * 1e3);
+        self.runner.fleet.settle(&mut |_| {})?;
+        self.settled_ms.push(killed.elapsed().as_secs_f64() * 1e3);
         Ok(())
     }
 
-    fn look(&mut self) -> Result<()> {
-        let (compared, different) = self.fleet.compare_books()?;
-        self.books_compared += compared;
-        self.different.extend(different);
-        Ok(())
-    }
-
-    fn finish(
-        mut self,
-        args: &StormArgs,
-        settings: &Settings,
-        began: Instant,
-    ) -> Result<(StormReport, Vec<String>)> {
-        self.fleet.settle(&mut |_, _| {})?;
-        let resent = self.fleet.resent;
-        let Findings { counts, faults, streams_bad, expected_digest, .. } =
-            self.fleet.finish(&settings.plan);
-        self.node.stop()?;
-        self.traces.look(self.node.data())?;
-        let log = digest::digest(self.node.data(), settings)?;
+    fn finish(mut self, args: &CrashArgs, began: Instant) -> Result<(CrashReport, Vec<String>)> {
+        self.runner.fleet.settle(&mut |_| {})?;
+        let Ending { cluster, findings, resent, books_compared, books_different, mut book_digests } =
+            self.runner.finish()?;
+        self.traces.look(cluster.dir())?;
+        let counts = findings.counts;
         self.settled_ms.sort_by(f64::total_cmp);
-        let report = StormReport {
+        let report = CrashReport {
             kills: self.kills,
             kills_in_recovery: self.kills_in_recovery,
             rotations: self.traces.rotations(),
@@ -387,17 +345,16 @@ impl Storm {
             duplicated: counts.duplicates,
             gaps: counts.gaps,
             faults: counts.faults,
-            books_compared: self.books_compared,
-            books_different: self.different.len() as u64,
-            streams_different: streams_bad,
-            book_digest: log.book_digest,
-            expected_digest: digest::show(expected_digest),
+            books_compared,
+            books_different: books_different.len() as u64,
+            streams_different: findings.streams_bad,
+            book_digest: book_digests.remove(0),
+            expected_digest: digest::show(findings.expected_digest),
             settled_ms_p50: self.settled_ms.get(self.settled_ms.len() / 2).copied().unwrap_or(0.0),
             settled_ms_max: self.settled_ms.last().copied().unwrap_or(0.0),
             elapsed_s: began.elapsed().as_secs_f64(),
         };
-        self.different.extend(faults);
-        Ok((report, self.different))
+        Ok((report, [books_different, findings.faults].concat()))
     }
 }
 
@@ -406,7 +363,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_directory_tells_rotations_and_snapshots() {
+    fn rotations_and_snapshots_are_counted_from_file_names() {
         let dir = tempfile::tempdir().unwrap();
         let mut traces = Traces::default();
         traces.look(dir.path()).unwrap();

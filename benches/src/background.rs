@@ -1,0 +1,59 @@
+//! Compares order latency with and without some background work, in alternating turns.
+
+use crate::figures::{Times, median};
+use crate::orders::Flow;
+use anyhow::{Context, Result};
+use std::time::{Duration, Instant};
+
+/// Length of the warm-up and of the first quiet turn. Later ones last as long as the work did.
+const FIRST_TURN: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_micros(50);
+
+/// The latencies of all turns.
+#[derive(Debug, Default)]
+pub struct Comparison {
+    pub quiet: Times,
+    pub busy: Times,
+    /// For each round, p99 with the work divided by p99 without, in ascending order.
+    pub p99_ratios: Vec<f64>,
+    pub p99_ratio_median: f64,
+    /// The median duration of the work.
+    pub work_s: f64,
+}
+
+/// Sends `rate` messages a second, for `rounds` pairs of a quiet turn and a turn in which `work`
+/// runs on another thread. `work` returns how long it took.
+pub fn compare(
+    flow: &mut Flow,
+    rate: u32,
+    rounds: usize,
+    work: impl Fn() -> Result<Duration> + Sync,
+) -> Result<Comparison> {
+    let mut measure = |go_on: &dyn Fn() -> bool| {
+        let mut times = Times::new();
+        flow.at_rate((rate.into(), POLL_INTERVAL), go_on, |ns| times.record(ns)).map(|()| times)
+    };
+    let until = |end: Instant| move || Instant::now() < end;
+    measure(&until(Instant::now() + FIRST_TURN))?;
+    let (mut found, mut lengths, mut turn) = (Comparison::default(), Vec::new(), FIRST_TURN);
+    for round in 1..=rounds {
+        let without = measure(&until(Instant::now() + turn))?;
+        let with = std::thread::scope(|scope| {
+            let worker = scope.spawn(&work);
+            let times = measure(&|| !worker.is_finished());
+            turn = worker.join().ok().context("the background work panicked")??;
+            times
+        })?;
+        let (without_us, with_us) = (without.us(99.0), with.us(99.0));
+        eprintln!(
+            "round {round}/{rounds}: {turn:.2?}, p99 without {without_us:.1} us, \
+             with {with_us:.1} us"
+        );
+        lengths.push(turn.as_secs_f64());
+        found.p99_ratios.push(with_us / without_us);
+        found.quiet.add(&without);
+        found.busy.add(&with);
+    }
+    (found.p99_ratio_median, found.work_s) = (median(&mut found.p99_ratios), median(&mut lengths));
+    Ok(found)
+}
