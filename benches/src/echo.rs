@@ -21,8 +21,8 @@ const MESSAGE_BYTES: usize = 64;
 const POLL_NS: u64 = 2_000_000;
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Serves until standard input ends. Each answer begins with the time spent so far in rounds that
-/// had a message (ns).
+/// Serves until standard input ends. Each answer begins with the server's total time (ns) in
+/// polling rounds that found a message.
 ///
 /// # Errors
 /// If the transport cannot be set up.
@@ -72,12 +72,12 @@ pub struct Echo {
     server: Child,
     connections: Vec<TcpStream>,
     next: usize,
-    /// By the server's last answer.
+    /// The server's total busy time, from its last answer.
     pub server_busy_ns: u64,
 }
 
 impl Echo {
-    /// Runs this program as the server, behind the command `entrance`.
+    /// Runs this program as the server, with the command prefix `entrance`.
     ///
     /// # Errors
     /// If it does not serve.

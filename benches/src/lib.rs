@@ -1,11 +1,9 @@
-//! What measurements share: the floor of the machine, a node to measure, and how figures are
-//! printed.
+//! What the benchmarks share: baselines of disk and network, a private node, and a client.
 //!
-//! Inputs -> outputs: a host -> figures, each taken beside what it is compared with.
-//! Invariants: nothing is reported that was not measured in the run that prints it; what is
-//! compared is interleaved.
-//! Limits: functional figures on shared two-core machines, never product latency.
-//! Not here: gates; the harness that drives open loops.
+//! Inputs -> outputs: a host -> figures, each measured in turns with what it is compared with.
+//! Invariants: every figure is measured in the run that prints it.
+//! Limits: on a shared machine only the ratios mean something.
+//! Not here: latency measurements that check their own validity (gavel-load).
 #![forbid(unsafe_code)]
 
 pub mod background;
@@ -19,7 +17,7 @@ pub mod stages;
 
 pub use gavel_matching::{figures, matching, workload};
 
-/// gaveld's allocator, which puts large arrays on huge pages: nodes and books that are measured run
-/// in these binaries.
+/// The benchmarks run nodes and books, so they use gaveld's allocator, which puts large arrays on
+/// huge pages.
 #[global_allocator]
 static ALLOCATOR: gavel_io::hot_alloc::HotGuard = gavel_io::hot_alloc::HotGuard;

@@ -16,7 +16,7 @@ const REST: u8 = 0;
 const SPIN: u8 = 1;
 const END: u8 = 2;
 
-/// Both ends of a connection on loopback, which send at once.
+/// Both ends of a loopback connection, with TCP_NODELAY.
 pub(crate) fn pair() -> Result<(TcpStream, TcpStream)> {
     let listener = TcpListener::bind("127.0.0.1:0")?;
     let near = TcpStream::connect(listener.local_addr()?)?;
@@ -87,7 +87,7 @@ impl Drop for Echo {
     fn drop(&mut self) {
         self.set(END);
         if let Some(thread) = self.thread.take() {
-            // A panic there has been printed; the figures it would spoil end with this process.
+            // A panic of the thread has been printed already.
             let _ = thread.join();
         }
     }

@@ -24,9 +24,9 @@ pub struct Flow {
     scheduled: VecDeque<(Instant, Instant)>,
     next: u64,
     answered: u64,
-    /// Orders rest on so many levels and stay; None: every order is cancelled again.
+    /// If set, orders stay in the book, spread over this many levels. Otherwise each is cancelled.
     resting_levels: Option<i64>,
-    /// It sleeps until there is something to read, and leaves its CPU to the nodes.
+    /// If true, the client blocks until there is something to read, instead of spinning.
     sleeps: bool,
 }
 
@@ -39,7 +39,7 @@ impl Flow {
         Self::open_any(&[address], number, in_flight_max)
     }
 
-    /// The same with whichever node of a cluster leads.
+    /// As [`Flow::open`], with the primary of a cluster.
     ///
     /// # Errors
     /// If none accepts it.
@@ -58,9 +58,8 @@ impl Flow {
         Ok(Self { client, scheduled, next: 0, answered: 0, resting_levels, sleeps: false })
     }
 
-    /// Connects as a client that has forgotten everything, and reads the session's reports from the
-    /// first on, at least so many. It waits for the system between two looks, as a client that is
-    /// not in a hurry does. Returns how many came.
+    /// Connects without a checkpoint, and reads at least `reports` reports of the session from its
+    /// first. It blocks between polls. Returns the number of reports.
     ///
     /// # Errors
     /// If the connection breaks, a report is missing, or they do not come.
@@ -120,8 +119,7 @@ impl Flow {
         Ok(())
     }
 
-    /// From here on it sleeps until there is something to read. On few CPUs a client that does not
-    /// keeps the nodes waiting.
+    /// Makes the client block instead of spinning, which on few CPUs would delay the nodes.
     pub fn sleep_from_now_on(&mut self) {
         self.sleeps = true;
     }
@@ -133,18 +131,18 @@ impl Flow {
         Ok(())
     }
 
-    /// The node that it is connected to.
+    /// The order address of the connected node.
     #[must_use]
     pub fn address(&self) -> Option<SocketAddr> {
         self.client.address()
     }
 
-    /// From here on every message is an order that rests, on as many levels.
+    /// Makes every further message an order that stays in the book, spread over `levels` levels.
     pub fn rest_from_now_on(&mut self, levels: i64) {
         self.resting_levels = Some(levels);
     }
 
-    /// From here on orders are cancelled again.
+    /// Returns to alternating orders and cancels.
     pub fn cancel_from_now_on(&mut self) {
         self.resting_levels = None;
         // The next message is an order, and the one after it its cancel.

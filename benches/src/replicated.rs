@@ -7,7 +7,7 @@
 //!                       +-- answers once it has written, and one of the others has
 //! ```
 //!
-//! Each is a thread that sleeps until there is something to read.
+//! Each of the three is a thread that blocks until there is something to read.
 
 use crate::disk::Disk;
 use crate::network::{MESSAGE_BYTES, pair};
@@ -19,10 +19,10 @@ use std::path::Path;
 use std::thread::JoinHandle;
 use std::time::Instant;
 
-/// Nodes beside the first.
+/// The number of followers.
 const OTHERS: usize = 2;
 
-/// The client's end of it.
+/// The bare program, and the client's connection to it.
 #[derive(Debug)]
 pub struct Bare {
     stream: Option<TcpStream>,
@@ -44,7 +44,7 @@ fn hear(stream: &mut TcpStream, message: &mut [u8; MESSAGE_BYTES]) -> Result<boo
 }
 
 impl Bare {
-    /// Starts it with its files in `directory`.
+    /// Starts the three threads, with their files in `directory`.
     ///
     /// # Errors
     /// If the system gives no sockets, or the filesystem cannot write the files.
@@ -83,10 +83,10 @@ impl Bare {
         Ok(())
     }
 
-    /// Ends it.
+    /// Closes the connection and joins the threads.
     ///
     /// # Errors
-    /// What went wrong at one of its threads.
+    /// If one of the threads failed.
     pub fn stop(mut self) -> Result<()> {
         self.stream = None;
         for thread in self.threads.drain(..) {

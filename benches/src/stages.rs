@@ -2,14 +2,14 @@
 //! time.
 //!
 //! A node started with `--trace FILE` writes a line `agent,start_ns,end_ns` for every duty cycle
-//! that did something. With one order under way, its walk is: gateway, sequencer, journal (submit),
-//! executor, then journal (durable) and egress (send).
+//! that did something. With one order in flight, the cycles are: gateway, sequencer, journal
+//! (submit), executor, journal (durable) and egress (send).
 
 use crate::figures::Times;
 use anyhow::{Context, Result};
 use std::path::Path;
 
-/// The stages, in the order of the walk.
+/// The names of an order's stages, in order.
 pub const STAGES: [&str; 6] = [
     "read and decode (gateway)",
     "sequence",
@@ -19,13 +19,13 @@ pub const STAGES: [&str; 6] = [
     "encode and send (egress)",
 ];
 
-/// The walk of one order, as agents in their order.
+/// The agent of each stage.
 const WALK: [&str; 6] = ["gateway", "sequencer", "journal", "executor", "journal", "egress"];
 
-/// Times of each stage, over all whole walks in a trace; and of the whole.
+/// Returns the times of each stage and of all stages together, over every order in a trace.
 ///
 /// # Errors
-/// If the file cannot be read, is no trace, or holds no whole walk.
+/// If the file cannot be read, is not a trace, or holds no complete order.
 pub fn read(path: &Path) -> Result<(Vec<Times>, Times)> {
     let text = std::fs::read_to_string(path).with_context(|| path.display().to_string())?;
     let cycles: Vec<(&str, u64, u64)> = text

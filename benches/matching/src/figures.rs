@@ -1,9 +1,9 @@
-//! Percentiles, as they are printed.
+//! Latency histograms, and their rows in tables and JSON.
 
 use hdrhistogram::Histogram;
 use serde_json::{Value, json};
 
-/// Times of one thing (ns).
+/// A histogram of durations (ns).
 #[derive(Clone, Debug)]
 pub struct Times(Histogram<u64>);
 
@@ -14,21 +14,17 @@ impl Default for Times {
 }
 
 impl Times {
-    /// None yet. Three digits, up to a minute.
-    ///
-    /// # Panics
-    /// Never: the bounds are valid.
+    /// An empty histogram with three significant digits, up to a minute.
     #[must_use]
     pub fn new() -> Self {
         Self(Histogram::new_with_bounds(1, 60_000_000_000, 3).expect("the bounds are valid"))
     }
 
-    /// Adds one.
     pub fn record(&mut self, ns: u64) {
         self.0.saturating_record(ns);
     }
 
-    /// Adds all of another's.
+    /// Adds all samples of another histogram.
     pub fn add(&mut self, other: &Self) {
         self.0 += &other.0;
     }
@@ -44,7 +40,7 @@ impl Times {
         self.0.value_at_percentile(percentile) as f64 / 1_000.0
     }
 
-    /// For a person.
+    /// A table row, in microseconds.
     #[must_use]
     pub fn row(&self, what: &str) -> String {
         let us = |percentile| self.us(percentile);
@@ -64,7 +60,7 @@ impl Times {
         format!("{:<44} {:>9} {:>9} {:>9} {:>9}  (count)", "us", "p50", "p99", "p99.9", "max")
     }
 
-    /// For a program (us).
+    /// The percentiles as JSON, in microseconds.
     #[must_use]
     pub fn json(&self) -> Value {
         json!({
@@ -74,7 +70,7 @@ impl Times {
     }
 }
 
-/// The middle one (the upper of two); 0 of none. Sorts them.
+/// Sorts the values and returns their median (the upper of two), or 0 if there are none.
 #[must_use]
 pub fn median(of: &mut [f64]) -> f64 {
     of.sort_by(f64::total_cmp);

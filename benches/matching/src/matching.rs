@@ -1,11 +1,10 @@
-//! Pure matching, timed: the machine on the thread that measures, through the calls that the
-//! executor makes, and nothing else.
+//! Times the order book alone, on the measuring thread, through the calls that the executor makes.
 //!
-//! Inputs -> outputs: a prepared workload -> thread-CPU time, and what came out of it.
+//! Inputs -> outputs: a prepared workload -> thread CPU time, trades, and the final book.
 //! Invariants: operations are converted to records before timing starts, and output is read outside
 //! the timed part. The caller compares the results of the runs.
 //! Limits: one symbol, one session.
-//! Not here: sessions, numbering of reports, wire, journal; gates.
+//! Not here: sessions, report numbers, wire, journal; the limits that CI enforces.
 
 mod records;
 mod sinks;
@@ -25,45 +24,41 @@ use records::Maker;
 use rustix::time::{ClockId, clock_gettime};
 use std::time::Instant;
 
-/// The one symbol.
 const SYMBOL: SymbolId = SymbolId(1);
-/// The one session.
 const SESSION: SessionSlot = SessionSlot(0);
-/// Operations that are records before the clock starts.
+/// Operations that are converted to records before each timed interval.
 pub const BLOCK: usize = 1_024;
 
-/// Whether the machine is shown records before they are applied.
+/// Whether the book may prefetch for records before they are applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Expecting {
-    /// As the executor does; whether it looks is the machine's to say.
+    /// Offer records for prefetching, as the executor does.
     Always,
-    /// Never: for comparison.
+    /// Never prefetch.
     Never,
 }
 
-/// How a run is made.
+/// The options of a run.
 #[derive(Clone, Copy, Debug)]
 pub struct How {
-    /// Orders are named by the handle that the machine gave them, not by the client's name.
+    /// Refer to orders by their OrderID instead of their ClOrdID.
     pub by_handle: bool,
-    /// Whether the machine is shown what comes.
     pub expecting: Expecting,
-    /// So many records are shown at a time.
+    /// Records per prefetch call.
     pub ahead: usize,
-    /// All limits of risk and self-trade prevention are on, and refuse nothing.
+    /// Enable every risk limit and self-trade prevention, with values that reject nothing.
     pub checks: bool,
 }
 
 /// The result of a workload, which must be equal for every implementation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ending {
-    /// The trades.
     pub tally: Tally,
     /// The best bid, 0 if there is none.
     pub bid: i64,
     /// The best ask, 0 if there is none.
     pub ask: i64,
-    /// Orders that are live.
+    /// The number of live orders.
     pub live: u64,
 }
 
@@ -77,18 +72,17 @@ impl std::fmt::Display for Ending {
     }
 }
 
-/// One run.
+/// The result of one run.
 #[derive(Clone, Copy, Debug)]
 pub struct Run {
     /// Thread-CPU time of the timed operations, all together (ns).
     pub cpu_ns: u64,
-    /// What came out.
     pub ending: Ending,
-    /// Reports that were made, of the prefill too.
+    /// The number of reports, including those of the prefill.
     pub reports: u64,
 }
 
-/// The sizes of a machine for this workload, with all checks on if it says so.
+/// A book plan for this workload. `checks` enables self-trade prevention and account tables.
 #[must_use]
 pub fn plan(prepared: &Prepared, orders_max: u32, checks: bool) -> BookPlan {
     let stp = if checks { StpInstruction::CancelResting } else { StpInstruction::Allow };
@@ -115,7 +109,7 @@ pub fn plan(prepared: &Prepared, orders_max: u32, checks: bool) -> BookPlan {
 /// Runs a workload once, timed.
 ///
 /// # Errors
-/// If the machine's answers make no sense.
+/// If the book's reports are inconsistent.
 pub fn run<S: Sink>(prepared: &Prepared, plan: &BookPlan, how: How, sink: S) -> Result<Run> {
     let mut running = Running::new(plan, how, prepared.uid_max(), sink);
     let (prefill, timed) = prepared.steps.split_at(prepared.prefill);
@@ -127,7 +121,7 @@ pub fn run<S: Sink>(prepared: &Prepared, plan: &BookPlan, how: How, sink: S) -> 
 /// Runs a workload once without the clock, which rustix cannot read under valgrind 3.19.
 ///
 /// # Errors
-/// If the machine's answers make no sense.
+/// If the book's reports are inconsistent.
 pub fn run_untimed(prepared: &Prepared, plan: &BookPlan, how: How, sink: impl Sink) -> Result<Run> {
     let mut running = Running { clock: || 0, ..Running::new(plan, how, prepared.uid_max(), sink) };
     running.whole(&prepared.steps);
@@ -137,7 +131,7 @@ pub fn run_untimed(prepared: &Prepared, plan: &BookPlan, how: How, sink: impl Si
 /// Runs a workload once, each operation timed by itself (wall time).
 ///
 /// # Errors
-/// If the machine's answers make no sense.
+/// If the book's reports are inconsistent.
 pub fn run_single(prepared: &Prepared, plan: &BookPlan, how: How) -> Result<(Times, Run)> {
     let mut running = Running::new(plan, how, prepared.uid_max(), Count::default());
     let (prefill, timed) = prepared.steps.split_at(prepared.prefill);
@@ -162,20 +156,20 @@ pub fn log_of(prepared: &Prepared) -> Vec<LogRecord> {
     prepared.steps.iter().map(|step| maker.record(step)).collect()
 }
 
-/// Lets the machine name every order: fills in the handles of `prepared`.
+/// Runs the workload untimed, and stores each order's OrderID in the steps that refer to it.
 pub fn learn_handles(prepared: &mut Prepared, plan: &BookPlan) {
     let (by_handle, checks) = (false, false);
     let how = How { by_handle, expecting: Expecting::Never, ahead: BLOCK, checks };
     let mut running = Running::new(plan, how, 0, sinks::Handles::new(prepared.ids()));
     for step in &mut prepared.steps {
-        // An order that is gone keeps its handle: it is stale then, and has to be refused.
+        // An order that has ended keeps its OrderID, which the book must then reject as stale.
         step.order_id = running.sink.handle(step.id);
         let record = running.maker.record(step);
         running.machine.apply_whole(&record, &mut running.sink);
     }
 }
 
-/// What a reading of the clock of [`run`] costs, and one of [`run_single`] (ns).
+/// The cost of one reading of the thread CPU clock, and of the wall clock (ns).
 #[must_use]
 pub fn clock_costs() -> (f64, f64) {
     const READINGS: u32 = 20_000;
@@ -207,14 +201,14 @@ struct Running<S> {
     records: Vec<LogRecord>,
 }
 
-/// How far a block is.
+/// The progress within a block of records.
 #[derive(Default)]
 struct Place {
-    /// Records that were begun.
+    /// Records whose execution has begun.
     begun: usize,
-    /// Records that the machine was shown.
+    /// Records that were offered for prefetching.
     shown: usize,
-    /// The last of those is not applied whole.
+    /// True if the last record that was begun is not finished.
     is_paused: bool,
 }
 
@@ -235,7 +229,7 @@ impl<S: Sink> Running<S> {
         running
     }
 
-    /// Applies all of them; the thread-CPU time that it took.
+    /// Applies the steps, and returns the thread CPU time (ns).
     fn whole(&mut self, steps: &[Step]) -> u64 {
         let mut cpu_ns = 0;
         for block in steps.chunks(BLOCK) {
@@ -350,7 +344,7 @@ mod tests {
         let ops = vec![
             op(OpKind::Gtc, 1, 10, 100),
             op(OpKind::Cancel, 1, 0, 0),
-            // It takes the slot of the first, under another generation.
+            // The second order reuses the first one's slot, with a new generation.
             op(OpKind::Gtc, 2, 10, 101),
             op(OpKind::Cancel, 1, 0, 0),
             op(OpKind::Move, 1, 0, 99),

@@ -1,12 +1,9 @@
-//! Recorded operations for comparing matching cores: the file format that several cores read, and
-//! the textbook book that says what must come out.
+//! Workloads for comparing order books: their file format, and the tally that proves a run right.
 //!
 //! Inputs -> outputs: a file <-> operations; operations -> trades, counted and hashed.
-//! Invariants: two cores that traded the same have the same [`Tally`], in whatever order they
-//! said so.
-//! Limits: a workload is in memory whole (24 bytes an operation); ids are below [`IDS_MAX`].
-//! Not here: the machine that is measured (matching.rs).
-//! Source: the format "PEERWL01": a header of 16 bytes, then 24 bytes an operation, little endian.
+//! Invariants: two books that made the same trades have the same [`Tally`], in any order.
+//! Limits: a workload is held in memory (24 bytes an operation); ids are below [`IDS_MAX`].
+//! Not here: timing Gavel's book (matching.rs). docs/performance.md describes the file format.
 
 mod generate;
 mod large;
@@ -24,7 +21,7 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, TryFromBytes};
 /// "PEERWL01".
 const MAGIC: u64 = 0x3130_4C57_5245_4550;
 
-/// Ids are dense in this format: a table of them is small.
+/// The limit of order ids. They are dense, so that a book may index a table by them.
 pub const IDS_MAX: u64 = 1 << 28;
 
 /// What an operation does.
@@ -35,17 +32,17 @@ pub enum OpKind {
     Gtc = 0,
     /// A limit order that never rests.
     Ioc = 1,
-    /// The order is gone.
+    /// Cancels the order.
     Cancel = 2,
-    /// The order has another price, and loses its place whatever the price was.
+    /// Changes the order's price. It loses its priority even if the price is the same.
     Move = 3,
-    /// Less of the order is left; it keeps its place.
+    /// Lowers the order's open quantity. It keeps its priority.
     Reduce = 4,
-    /// The order has another price and so much left, and loses its place.
+    /// Changes the order's price and open quantity. It loses its priority.
     Modify = 5,
 }
 
-/// Which side of the book an order is for. Operations that name an order need not say it.
+/// The side of a new order. Other operations ignore this field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable, KnownLayout)]
 #[repr(u8)]
 pub enum OpSide {
@@ -66,19 +63,17 @@ impl OpSide {
     }
 }
 
-/// One operation, as it lies in a file.
+/// One operation, in the layout of the file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable, KnownLayout)]
 #[repr(C)]
 pub struct Op {
-    /// What is done.
     pub kind: OpKind,
-    /// For which side.
     pub side: OpSide,
-    /// Whose order it is.
+    /// The order's owner.
     pub uid: u16,
-    /// Quantity of an order, what a modify leaves, or by how much is reduced.
+    /// The quantity of a new order, the open quantity after a modify, or the amount of a reduce.
     pub qty: u32,
-    /// The order.
+    /// The order's id.
     pub id: u64,
     pub price: i64,
 }
@@ -98,9 +93,8 @@ const _: () = assert!(size_of::<Header>() == 16);
 /// The operations of a file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Workload {
-    /// So many of them only fill the book, and are not timed.
+    /// The number of leading operations that only fill the book, and are not timed.
     pub prefill: usize,
-    /// All of them.
     pub ops: Vec<Op>,
 }
 
@@ -108,7 +102,7 @@ impl Workload {
     /// Reads a file.
     ///
     /// # Errors
-    /// If it cannot be read, or is no workload.
+    /// If it cannot be read, or is not a valid workload.
     pub fn load(path: &Path) -> Result<Self> {
         let file = File::open(path).with_context(|| path.display().to_string())?;
         let mut from = BufReader::with_capacity(1 << 20, file);
@@ -154,14 +148,14 @@ impl Workload {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
     pub trades: u64,
-    /// The sum of their quantities.
+    /// The sum of the trades' quantities.
     pub volume: u64,
-    /// Over maker, taker, price and quantity of each.
+    /// A sum of hashes of each trade's maker, taker, price and quantity.
     pub hash: u64,
 }
 
 impl Tally {
-    /// Counts one.
+    /// Counts one trade.
     #[inline]
     pub fn trade(&mut self, maker: u64, taker: u64, price: i64, qty: u64) {
         const MAKER: u64 = 0x9E37_79B9_7F4A_7C15;

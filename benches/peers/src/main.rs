@@ -3,9 +3,9 @@
 //! Inputs -> outputs: none -> a table: nanoseconds for a round of one entry, and for an entry in
 //! batches of 256.
 //! Invariants: three nodes, one process, one thread, no disk, no network; the three take turns run
-//! by run, so that whatever else the machine does falls on all of them.
-//! Limits: entries carry nothing. What each side is spared is spared to its advantage: no logger,
-//! no serialisation, storage in memory that is ready at once.
+//! by run, so that noise affects all of them alike.
+//! Limits: entries are empty. Every library runs without logging and serialisation, on storage in
+//! memory.
 //! Not here: whole nodes, durability, latency under load (the workspace's benches).
 #![forbid(unsafe_code)]
 
@@ -23,17 +23,17 @@ const BATCH: u64 = 256;
 
 /// Three nodes of some library.
 pub(crate) trait Trio {
-    /// Its name, with its version.
+    /// The library's name and version.
     fn name(&self) -> &'static str;
 
-    /// So many rounds, one after the other, each of so many entries: proposed, on all three nodes,
-    /// committed.
+    /// Runs `rounds` rounds in sequence. Each proposes `entries` entries and waits for their
+    /// commit.
     fn rounds(&mut self, rounds: u64, entries: u64);
 
-    /// Between runs: whatever keeps its cluster alive and its memory bounded.
+    /// Called between runs, to send heartbeats and compact the log.
     fn rest(&mut self);
 
-    /// Rounds of one entry in a run.
+    /// The number of single-entry rounds in one run.
     fn rounds_a_run(&self) -> u64;
 }
 

@@ -1,4 +1,4 @@
-//! Gavel's core: the trio that its own measurements and its test of allocations use.
+//! Gavel's Raft core: the three in-memory nodes that its own benchmark uses.
 
 use crate::Trio;
 
@@ -22,7 +22,7 @@ impl Trio for Ours {
     }
 
     fn rest(&mut self) {
-        // A heartbeat, so that the leader's lease goes on.
+        // A heartbeat renews the leader's lease.
         self.0.beat(15_000_000);
     }
 

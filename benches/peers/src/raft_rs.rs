@@ -1,6 +1,6 @@
-//! Crate `raft`: three raw nodes over its storage in memory, which a loop turns.
+//! Crate `raft`: three raw nodes on its in-memory storage, driven by one loop.
 //!
-//! Invariants: entries of a batch are proposed by one message, which is the cheapest way it has.
+//! Invariants: a batch is proposed in one message, which is the crate's cheapest way.
 
 use crate::Trio;
 use raft::eraftpb::{ConfState, Entry, Message, MessageType};
@@ -8,12 +8,12 @@ use raft::storage::MemStorage;
 use raft::{Config, RawNode, StateRole};
 use slog::{Discard, Logger, o};
 
-/// Entries that the storage keeps when it is made smaller.
+/// Entries that the storage keeps at a compaction.
 const KEPT: u64 = 64;
 
 pub(crate) struct Cluster {
     nodes: Vec<RawNode<MemStorage>>,
-    /// Messages on their way, and room for those that come of them.
+    /// Messages in flight.
     wire: Vec<Message>,
     applied: Vec<u64>,
 }
@@ -65,7 +65,7 @@ impl Cluster {
         }
     }
 
-    /// Does what a node asks for, in the order that its documents give.
+    /// Handles a node's `Ready`, in the order that the crate documents.
     fn take_ready(&mut self, place: usize) {
         let node = &mut self.nodes[place];
         let mut ready = node.ready();

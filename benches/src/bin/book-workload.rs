@@ -17,7 +17,7 @@ struct Args {
     /// `w1` (mostly changes of price), `sparse` (levels far apart, and a middle that swings), `w2`
     /// (10,000 live orders) or `w3` (a million).
     name: Shape,
-    /// Where it goes.
+    /// The file to write.
     out: PathBuf,
     /// Another seed makes another workload of the same shape.
     #[arg(long)]

@@ -1,9 +1,9 @@
-//! `book`: what an operation costs in the matching core alone, and what a workload comes to.
+//! `book`: the cost of an operation in the order book alone, and a workload's trades.
 //!
-//! One pinned thread applies a workload to a machine through the calls that the executor makes, in
-//! blocks of records that were made before the clock started, and adds up its thread-CPU time:
-//! first with a bare trade counter behind it, then with full reports written into a ring. Exit
-//! status 1 if two runs, or a run and the textbook, do not agree.
+//! One pinned thread applies a workload through the calls that the executor makes, in blocks of
+//! records that were prepared before the clock started. It measures thread CPU time twice: with a
+//! trade counter as sink, and with full reports written into a ring. Exit status 1 if two runs, or
+//! a run and the textbook book, disagree.
 #![forbid(unsafe_code)]
 
 use anyhow::{Context, Result, ensure};
@@ -25,7 +25,7 @@ use std::process::ExitCode;
 struct Args {
     /// A workload (`book-workload` writes some).
     workload: PathBuf,
-    /// Orders are named by the handle that the machine gave them, learned in an untimed run.
+    /// Refer to orders by their OrderID, learned in an untimed run.
     #[arg(long)]
     handles: bool,
     /// How often the workload is run with each sink.
@@ -34,14 +34,14 @@ struct Args {
     /// One line of JSON on standard output.
     #[arg(long)]
     json: bool,
-    /// Whether the machine is shown records before they are applied, as the executor does.
+    /// Whether the book may prefetch for records before they are applied, as under the executor.
     #[arg(long, value_enum, default_value_t = Expecting::Always)]
     expect: Expecting,
-    /// Every limit of risk is set, for the session and each account, and self-trade prevention is
-    /// on; nothing is refused, so that what comes out is the same.
+    /// Enable every risk limit, for the session and each account, and self-trade prevention.
+    /// Nothing is rejected, so the trades stay the same.
     #[arg(long)]
     checks: bool,
-    /// So many records are shown at a time.
+    /// Records per prefetch call.
     #[arg(long, default_value_t = 32)]
     ahead: usize,
     /// Slots of the ring that reports go to, a power of two.
@@ -76,7 +76,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// What one call found.
+/// The measurements of all runs.
 struct Found {
     cpu: usize,
     orders_max: u32,
@@ -85,11 +85,11 @@ struct Found {
     counted: Vec<Run>,
     reported: Vec<Run>,
     single: Option<Times>,
-    /// Of a reading of the thread's CPU clock, and of the wall clock (ns).
+    /// The cost of one reading of the thread CPU clock, and of the wall clock.
     clock_ns: (f64, f64),
 }
 
-/// Prints what it found; a disagreement, if there is one, in words.
+/// Measures and prints. Returns a description of a disagreement, if there is one.
 fn measure(args: &Args) -> Result<Option<String>> {
     ensure!(args.repeat > 0, "--repeat 0 measures nothing");
     ensure!(args.ahead > 0, "--ahead 0 shows nothing; --expect never is meant for that");
@@ -135,7 +135,7 @@ fn pin(args: &Args) -> Result<usize> {
     Ok(chosen)
 }
 
-/// Runs the workload; the two sinks take turns, so that what disturbs the host disturbs both.
+/// Runs the workload. The two sinks take turns, so that noise affects both alike.
 fn runs(
     args: &Args,
     prepared: &Prepared,
@@ -181,7 +181,7 @@ fn disagreement(textbook: Ending, endings: &[(String, Ending)]) -> Option<String
     })
 }
 
-/// Per operation: the middle and the best of the runs, and each (ns).
+/// The time per operation (ns): the median, the best, and that of each run.
 fn per_operation(runs: &[Run], timed: usize) -> (f64, f64, Vec<f64>) {
     let each: Vec<f64> = runs.iter().map(|run| run.cpu_ns as f64 / timed as f64).collect();
     let best = each.iter().copied().fold(f64::INFINITY, f64::min);
@@ -210,7 +210,7 @@ fn as_json(args: &Args, found: &Found) -> Value {
     })
 }
 
-/// What of the figures is the clock's own: an interval holds about one reading, and a block is one.
+/// The clock's share of the time per operation: about one reading for each block.
 fn clock_in_each(found: &Found) -> f64 {
     found.clock_ns.0 / BLOCK as f64
 }

@@ -1,5 +1,5 @@
-//! `catch-up`: what others' orders take while a session that was away fetches a million reports,
-//! beside what they take without, in turns in one run.
+//! `catch-up`: the latency of other sessions' orders with and without a reconnected session that
+//! fetches a million missed reports.
 #![forbid(unsafe_code)]
 
 use anyhow::Result;
@@ -24,10 +24,10 @@ struct Args {
     /// Reports that the session missed.
     #[arg(long, default_value_t = 1_000_000)]
     reports: u64,
-    /// Messages a second of the others.
+    /// Messages a second of the measured session.
     #[arg(long, default_value_t = 100_000)]
     rate: u32,
-    /// How often both take turns.
+    /// Pairs of turns, without and with a catch-up.
     #[arg(long, default_value_t = 10)]
     rounds: usize,
     /// One line of JSON on standard output.
@@ -35,10 +35,10 @@ struct Args {
     json: bool,
 }
 
-/// Room for all that is asked for again.
+/// A report store that is large enough for the whole retransmission.
 const CONFIG: &str = "[reports]\nstore_mib = 2048\n";
 const WINDOW: usize = 16_384;
-/// The session that was away.
+/// The number of the session that catches up.
 const AWAY: u8 = 1;
 
 fn main() -> ExitCode {
@@ -81,7 +81,7 @@ fn measure(args: &Args) -> Result<()> {
     Ok(())
 }
 
-/// Establishes the session as a client without memory, and reads all of its reports.
+/// Establishes the session from its first report, and times how long all reports take to arrive.
 fn fetch(address: SocketAddr, reports: u64) -> Result<Duration> {
     let began = Instant::now();
     let got = Flow::fetch_history(address, AWAY, reports)?;

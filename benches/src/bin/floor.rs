@@ -1,8 +1,9 @@
 //! `floor`: what a durable order costs, beside the least that it could cost on this machine, in one
 //! interleaved run.
 //!
-//! The floor is the fastest durable 4 KiB write plus a TCP round trip on loopback. Then: orders one
-//! at a time, a single client; where their time goes; and orders pipelined.
+//! The floor is the fastest durable 4 KiB write plus a TCP round trip on loopback. It is compared
+//! with one client's orders, sent one at a time. A traced node then splits that time by stage, and
+//! a pipelined run gives the throughput.
 #![forbid(unsafe_code)]
 
 use anyhow::Result;
@@ -29,16 +30,16 @@ struct Args {
     /// How often write, round trip and order take turns.
     #[arg(long, default_value_t = 20)]
     rounds: usize,
-    /// Samples of each in a round.
+    /// Samples of each kind in a round.
     #[arg(long, default_value_t = 200)]
     samples: usize,
     /// Messages of the pipelined run; 0 leaves it out.
     #[arg(long, default_value_t = 2_000_000)]
     pipelined: u64,
-    /// Most of them in flight.
+    /// Most pipelined messages in flight.
     #[arg(long, default_value_t = 4_096)]
     window: usize,
-    /// Fail (status 1) if an order's p50 is more than so many times the floor's.
+    /// Fail (status 1) if an order's p50 is more than this multiple of the floor's.
     #[arg(long)]
     within: Option<f64>,
     /// Fail (status 1) if fewer messages a second are acknowledged.
@@ -56,11 +57,10 @@ fn main() -> ExitCode {
     node::main("floor", || measure(&Args::parse()))
 }
 
-/// What one run found.
 struct Found {
     write: Times,
     round_trip: Times,
-    /// A round trip with the write in its middle.
+    /// A round trip to a bare server that makes the durable write before it answers.
     bare: Times,
     order: Times,
     stages: Vec<Times>,
@@ -79,8 +79,7 @@ fn measure(args: &Args) -> Result<bool> {
     let mut disk = Disk::new(place)?;
     let mut echo = Echo::new()?;
     let (mut bare, mut bare_server) = (Times::new(), Echo::writing_to(Some(Disk::new(place)?))?);
-    // The traced node is for the stages only: what is compared with the floor is a node as it
-    // ships.
+    // Tracing costs time, so the node that is compared with the floor runs without it.
     let mut plain = start(&place.join("plain"), &args.node)?;
     let mut flow = Flow::open(plain.addr(), 1, args.window)?;
     flow.one_at_a_time(args.samples, |_| {})?;

@@ -1,9 +1,8 @@
-//! `many_symbols`: what a venue of very many symbols takes, in memory and in time.
+//! `many_symbols`: the memory and time that a book with very many symbols takes.
 //!
-//! So many orders are entered, spread over all symbols as a seed has it: around a price of each
-//! symbol's own, most of them near it, some far. Then as many are cancelled and entered anew. Says
-//! what the book took, what of it was touched, and what an operation cost. Memory that is reserved
-//! and never touched costs nothing but addresses.
+//! Orders are entered at random over all symbols, most of them near their symbol's mid price. Then
+//! a quarter as many are cancelled and replaced by new ones. The output gives reserved memory,
+//! resident memory, and the time per operation.
 #![forbid(unsafe_code)]
 
 use anyhow::{Context, Result, ensure};
@@ -18,7 +17,7 @@ use gavel_types::{
 };
 use std::time::Instant;
 
-/// Records that are shown at a time.
+/// Records per prefetch call.
 const BLOCK: usize = 32;
 
 /// Measures a venue of very many symbols.
@@ -31,12 +30,12 @@ struct Args {
     /// Live orders.
     #[arg(long, default_value_t = 4_000_000)]
     orders: u32,
-    /// Pages of 64 prices that there may be.
+    /// The limit of price pages (64 prices each).
     #[arg(long, default_value_t = 1_500_000)]
     pages: u32,
 }
 
-/// Takes no more notice of reports than that none refuses.
+/// An outbox that counts accepted orders, and panics at a reject.
 struct Accepted(u64);
 
 impl Outbox for Accepted {
@@ -71,11 +70,11 @@ fn plan(args: &Args) -> BookPlan {
     }
 }
 
-/// An order of a symbol: bids below its price, asks above.
+/// A random order that does not trade: bids are below the symbol's mid price, asks above.
 fn order(name: u64, symbols: u32, random: &mut Random) -> NewOrder {
     let symbol = 1 + random.below(symbols.into()) as u32;
     let middle = 10_000 + i64::from(symbol) * 7 % 500_000;
-    // One in ten stands far away.
+    // One order in ten is far from the mid price.
     let reach = if random.below(10) == 0 { 5_000 } else { 100 };
     let away = 1 + random.below(reach) as i64;
     let (side, ticks) =
@@ -128,7 +127,7 @@ struct Venue {
 }
 
 impl Venue {
-    /// Applies records in blocks, each shown first, as an executor does that has them waiting.
+    /// Applies records in prefetched blocks, as a busy executor does.
     fn apply(&mut self, command: Command) {
         self.index += 1;
         let (index, time) = (Index(self.index), Nanos(self.index));

@@ -1,7 +1,7 @@
-//! `modes`: which way of making blocks durable serves orders best on this machine, end to end.
+//! `modes`: compares the values of `journal.mode` end to end, on this machine.
 //!
-//! A fresh node for each mode, in turn, several times over: orders one at a time, then pipelined.
-//! What `journal.mode = "auto"` stands for was chosen with this.
+//! In each round a fresh node for each mode takes orders one at a time, and then pipelined. The
+//! meaning of `journal.mode = "auto"` was chosen with this.
 #![forbid(unsafe_code)]
 
 use anyhow::{Context, Result};
@@ -29,7 +29,7 @@ struct Args {
     /// Pipelined messages in a turn.
     #[arg(long, default_value_t = 300_000)]
     pipelined: u64,
-    /// Most of them in flight.
+    /// Most pipelined messages in flight.
     #[arg(long, default_value_t = 4_096)]
     window: usize,
     /// Lines for the [journal] section of every node, e.g. --journal 'blocks_in_flight_max = 1'.

@@ -24,7 +24,7 @@ const TURN_MAX: Duration = Duration::from_secs(300);
 #[derive(Debug, Parser)]
 #[command(name = "peer_link")]
 struct Args {
-    /// How often they take turns.
+    /// How often bare TCP and the peer stream take turns.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: u32,
     /// Records in a turn.

@@ -1,23 +1,23 @@
-//! What the core costs by itself: three nodes on one thread, in memory.
+//! `raft`: the cost of the Raft core alone, with three nodes on one thread, in memory.
 //!
-//! Inputs -> outputs: none -> nanoseconds a round, and a record in batches.
-//! Limits: no payload, no disk, no network: what is measured is the protocol's own work.
-//! Not here: other libraries beside it.
+//! Inputs -> outputs: none -> nanoseconds per round, and per record in batches.
+//! Limits: no payload, no disk, no network.
+//! Not here: other libraries (benches/peers).
 #![forbid(unsafe_code)]
 
 use gavel_raft::memory::Trio;
 use std::time::Instant;
 
-/// Rounds of one run, and runs.
+/// Rounds in one run.
 const ROUNDS: u64 = 100_000;
 const RUNS: usize = 15;
 
-/// Median and least nanoseconds a round of so many entries.
+/// The median and the least time of a round of `entries` entries (ns).
 fn measure(entries: u64) -> (f64, f64) {
     let mut trio = Trio::new();
     let mut runs: Vec<f64> = (0..RUNS)
         .map(|_| {
-            // Heartbeats between runs, so that the leader's term goes on.
+            // A heartbeat between runs keeps the leader in office.
             trio.beat(15_000_000);
             let began = Instant::now();
             for _ in 0..ROUNDS {

@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
-/// How long the CPUs are watched for idleness before a turn, and how often at most.
+/// The length of one sample of CPU idleness before a turn.
 const REST_LOOK: Duration = Duration::from_millis(60);
 const REST_LOOKS_MAX: usize = 50;
 
@@ -37,16 +37,16 @@ struct Args {
     /// Where files go; a real filesystem with O_DIRECT. Default: ./target.
     #[arg(long)]
     data: Option<PathBuf>,
-    /// How often they take turns.
+    /// How often the measured systems take turns.
     #[arg(long, default_value_t = 20)]
     rounds: usize,
-    /// Orders of each in a round, one at a time.
+    /// Orders for each system in a round, one at a time.
     #[arg(long, default_value_t = 100)]
     samples: usize,
-    /// Messages of each in a round, pipelined.
+    /// Pipelined messages for each system in a round.
     #[arg(long, default_value_t = 100_000)]
     pipelined: u64,
-    /// Most of them in flight.
+    /// Most pipelined messages in flight.
     #[arg(long, default_value_t = 4_096)]
     window: usize,
     /// Match on a thread of its own, as under the topology "pinned", and count that thread only.
@@ -61,11 +61,11 @@ fn main() -> ExitCode {
     node::main("replicated", || measure(&Args::parse()).map(|()| true))
 }
 
-/// Nodes under measurement, and a session with whichever leads.
+/// A measured node or cluster, and a session with its primary.
 struct Venue {
     what: &'static str,
     flow: Flow,
-    /// The process that leads.
+    /// The primary's process id.
     process: u32,
     one_at_a_time: Times,
     per_s: Vec<f64>,

@@ -1,10 +1,8 @@
-//! `restart`: how soon a node serves again that has so many orders in its log and a snapshot behind
-//! it, how fast it replays, and what a further GiB of memory costs a start.
+//! `restart`: how soon a node with a long log serves again, how fast it replays, and what each
+//! further GiB of memory adds to a start.
 //!
-//! The log is written once, by a node that takes orders as fast as it can. Then nodes are started
-//! on it again and again: as it is (snapshot and tail), without its snapshots (replay of all of it,
-//! if the log is whole), and with more memory. What a node says of its stages is printed as it says
-//! it.
+//! The log is written once. Then nodes are started on it repeatedly: with its snapshot, with more
+//! memory, and without the snapshot. The node's own report of its start stages is printed too.
 #![forbid(unsafe_code)]
 
 use anyhow::{Context, Result};
@@ -31,7 +29,7 @@ struct Args {
     /// Commands before the snapshot.
     #[arg(long, default_value_t = 9_000_000)]
     snapshot_at: u64,
-    /// Orders among them that stay live.
+    /// Orders that stay live.
     #[arg(long, default_value_t = 500_000)]
     live: u64,
     /// Restarts of each kind.
@@ -77,27 +75,27 @@ fn measure(args: &Args) -> Result<bool> {
     print(args, with_snapshot, more, whole)
 }
 
-/// Restarts of one kind (s), and what the last node said of its stages.
+/// The durations of one kind of restart, and the last node's output.
 struct Found {
     seconds: Vec<f64>,
-    /// Of these, the stage that replays the log (ms).
+    /// The duration of each restart's replay stage.
     log_ms: Vec<f64>,
     said: String,
 }
 
-/// Millions a second.
+/// Millions of commands a second.
 fn rate(commands: u64, ms: f64) -> f64 {
     commands as f64 / ms / 1e3
 }
 
-/// What a node says of the stage that replays the log (ms).
+/// Reads the duration of the replay stage from a node's output.
 fn log_ms(said: &str) -> Result<f64> {
     let before = said.split(" the log behind it").next();
     let number = before.and_then(|text| text.rsplit(' ').next());
     number.and_then(|digits| digits.parse().ok()).context("a node says how long its stages took")
 }
 
-/// A log with a snapshot in it.
+/// Writes a log with a snapshot in it.
 fn write_log(args: &Args, place: &Path) -> Result<()> {
     let mut node = node::start(place, CONFIG)?;
     let mut flow = Flow::open(node.addr(), 1, WINDOW)?;

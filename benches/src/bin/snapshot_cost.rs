@@ -1,5 +1,4 @@
-//! `snapshot-cost`: what an order's latency is while a snapshot is written, beside what it is
-//! without, in turns in one run.
+//! `snapshot-cost`: order latency with and without a snapshot being written, in alternating turns.
 //!
 //! One session rests a million orders; another sends orders and their cancels at a fixed rate (open
 //! loop). In every round that flow is measured for a while without a snapshot, then from the
@@ -29,7 +28,7 @@ struct Args {
     /// Messages a second of the flow that is measured.
     #[arg(long, default_value_t = 20_000)]
     rate: u32,
-    /// How often both take turns.
+    /// Pairs of turns, without and with a snapshot.
     #[arg(long, default_value_t = 10)]
     rounds: usize,
     /// One line of JSON on standard output.

@@ -95,7 +95,7 @@ fn leader_status(data: &Path) -> Result<Status> {
     }
 }
 
-/// Sends at a fixed rate while `work` runs. Returns the rate that was answered too.
+/// Sends at a fixed rate while `work` runs. Returns the answered rate and the result of `work`.
 fn beside<T: Send>(
     flow: &mut Flow,
     rate: f64,

@@ -17,7 +17,8 @@ use std::process::ExitCode;
 
 const TRANSPORTS: [&str; 3] = ["epoll", "io_uring", "xdp"];
 const CASES: [&str; 3] = ["echo, 1 connection", "echo, 1,000 connections", "order to report"];
-/// Samples of a case in a round. As many go before them, while the last server falls asleep.
+/// Samples of a case in a round. As many unmeasured ones come first, while the previous server
+/// stops polling.
 const SAMPLES: usize = 1_000;
 
 /// Compares the transports of the order port. It needs root and two CPUs.

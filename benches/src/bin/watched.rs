@@ -26,7 +26,7 @@ struct Args {
     /// Where files go. Default: a temporary folder in ./target.
     #[arg(long)]
     data: Option<PathBuf>,
-    /// How often the three take turns.
+    /// How often the three nodes take turns.
     #[arg(long, default_value_t = 12, value_parser = clap::value_parser!(u8).range(9..))]
     rounds: u8,
     /// Length of one turn.
@@ -111,7 +111,8 @@ fn turn(args: &Args, mode: &str) -> Result<Turn> {
     Ok(Turn { orders_per_s: orders as f64 / seconds, cpu_ms_per_s: cpu_ns as f64 / 1e6 / seconds })
 }
 
-/// The first request is not timed: it also checks the tuning, as one does every five minutes.
+/// Makes one untimed request, because the first also runs the tuning check (as one does every five
+/// minutes).
 fn connect(node: &PrivateNode) -> Result<Client> {
     let url = fs::read_to_string(node.data().join(gavel_admin::URL_FILE))?;
     let client = Client::new(&url, &Credentials::default()).map_err(|error| anyhow!(error))?;

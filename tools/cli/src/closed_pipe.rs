@@ -2,15 +2,15 @@
 //!
 //! Inputs -> outputs: a failed print -> the end of the process, quietly.
 //! Invariants: every other panic is reported as usual.
-//! Limits: a verb's children are not ended; a signal would not end them either.
-//! Not here: verbs that write beside `println!` (journal/cat.rs looks at its errors itself).
+//! Limits: child processes are not ended, as SIGPIPE would not end them either.
+//! Not here: verbs that write without `println!` (journal/cat.rs handles its own errors).
 
 use std::panic::{PanicHookInfo, set_hook, take_hook};
 
-/// What a shell says of a process that a closed pipe ended: 128, and the number of SIGPIPE.
+/// The shell's exit status for a process that SIGPIPE ended.
 const STATUS: i32 = 128 + 13;
 
-/// From now on a closed pipe ends this process without a word.
+/// Makes a closed standard output end this process silently.
 pub(crate) fn ends_quietly() {
     let usual = take_hook();
     set_hook(Box::new(move |panic| {
@@ -21,7 +21,7 @@ pub(crate) fn ends_quietly() {
     }));
 }
 
-/// `println!` panics where it cannot print, and says so in these words.
+/// Recognises the panic message of `println!` on a closed pipe.
 fn is_closed_pipe(panic: &PanicHookInfo<'_>) -> bool {
     let said = panic.payload_as_str().unwrap_or_default();
     said.starts_with("failed printing to stdout") && said.contains("Broken pipe")

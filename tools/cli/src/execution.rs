@@ -1,4 +1,4 @@
-//! What a report says happened to an order, for people: shared by `gavel trace` and `gavel trade`.
+//! Describes an execution report in words, for `gavel data trace` and `gavel trade`.
 
 use crate::ladder::decimal;
 use gavel_client::SequencedBody;
@@ -21,7 +21,7 @@ pub(crate) struct Execution {
 }
 
 impl Execution {
-    /// Of a report as clients receive it; None if it is about no single order.
+    /// Converts a report as clients receive it; None if it is not about a single order.
     pub(crate) fn of(body: &SequencedBody<'_>) -> Option<Self> {
         let step = |kind, order: OrderState| {
             let OrderState { order_id, cl_ord_id, .. } = order;
@@ -54,7 +54,7 @@ impl Execution {
         })
     }
 
-    /// Of a report as the machine makes it.
+    /// Converts a report as the state machine produces it.
     pub(crate) fn of_report(report: &Report) -> Option<Self> {
         Self::of(&match report.parse().ok()? {
             ReportBody::New(body) => SequencedBody::New(*body),

@@ -50,8 +50,8 @@ pub(crate) fn completions(args: &CompletionsArgs) -> Result<Outcome> {
     let mut command = args.program.command();
     let (name, mut script) = (command.get_name().to_owned(), Vec::new());
     clap_complete::generate(args.shell, &mut command, name, &mut script);
-    // The generated bash splits file names at spaces and inserts them unquoted. Without a reply
-    // bash completes them itself, and quotes them.
+    // The generated bash script splits file names at spaces and inserts them unquoted. With that
+    // code removed, bash completes file names itself, and quotes them.
     print!("{}", String::from_utf8(script)?.replace(r#"$(compgen -f "${cur}")"#, ""));
     Ok(Outcome::Agrees)
 }

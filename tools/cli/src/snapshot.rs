@@ -1,10 +1,9 @@
-//! `gavel snapshot`: what the snapshots of a node hold, and whether a start could use them.
+//! `gavel data snapshot`: what a node's snapshots hold, and whether recovery could use them.
 //!
-//! Inputs -> outputs: a data directory, or a copy of one, or one snapshot -> what their headers
-//! say; to verify, with the configuration that they were taken under: every checksum, the state and
-//! its digest, and the log behind.
-//! Invariants: nothing is locked, and nothing is changed.
-//! Limits: memory of one machine, as configured.
+//! Inputs -> outputs: a data directory or one snapshot -> the headers and checksums. `verify` also
+//! restores the state, compares its digest, and reads the log after it.
+//! Invariants: nothing is locked or changed.
+//! Limits: memory for one state machine, as configured.
 //! Not here: repair.
 
 use crate::journal::show;
@@ -52,21 +51,17 @@ pub(crate) enum SnapshotVerb {
 /// One snapshot.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(crate) struct Inspected {
-    /// Its file.
     pub file: String,
-    /// Record after which it was taken.
+    /// The index of the last record that the snapshot includes.
     pub index: u64,
     /// Term of that record.
     pub term: u64,
     /// Time of that record (UTC, ns).
     pub time_ns: u64,
-    /// Live orders.
     pub live_orders: u64,
-    /// Sessions.
     pub sessions: u32,
-    /// Bytes of the file.
     pub file_bytes: u64,
-    /// Bytes of the state.
+    /// The uncompressed size.
     pub state_bytes: u64,
     /// Compression ratio, in hundredths.
     pub ratio_percent: u64,
@@ -74,19 +69,19 @@ pub(crate) struct Inspected {
     pub book_digest: String,
     /// Digest of all state (16 hex digits).
     pub node_digest: String,
-    /// First segment of the log that a start from it needs.
+    /// The first log segment that recovery from this snapshot needs.
     pub needs_segment: u64,
     /// Offset in that segment.
     pub needs_offset_bytes: u64,
-    /// Last file of stored reports that goes with it.
+    /// The last file of stored reports that belongs to the snapshot.
     pub reports_file: u64,
     /// Whether the restored state has the recorded digest; None if not checked.
     pub state_good: Option<bool>,
-    /// Whether the log after it is complete; None if not checked.
+    /// Whether the log after the snapshot is complete; None if not checked.
     pub log_good: Option<bool>,
     /// Last record of that log.
     pub log_last_index: Option<u64>,
-    /// What is wrong, in words.
+    /// A description of each failed check.
     pub wrong: Vec<String>,
 }
 
@@ -102,7 +97,7 @@ pub(crate) struct Snapshots {
 /// Runs the verb.
 ///
 /// # Errors
-/// If there is nothing to look at.
+/// If there is no snapshot.
 pub(crate) fn run(verb: &SnapshotVerb) -> Result<Outcome> {
     let found = match verb {
         SnapshotVerb::Inspect { path, .. } => look(path, None)?,
@@ -120,10 +115,10 @@ pub(crate) fn run(verb: &SnapshotVerb) -> Result<Outcome> {
     Ok(Outcome::agrees_if(found.good))
 }
 
-/// Looks at the snapshots in `path`; with settings, all the way.
+/// Inspects the snapshots in `path`, and with `settings` also restores them.
 ///
 /// # Errors
-/// If there is none.
+/// If there is no snapshot.
 pub(crate) fn look(path: &Path, settings: Option<&Settings>) -> Result<Snapshots> {
     let is_directory =
         std::fs::metadata(path).with_context(|| path.display().to_string())?.is_dir();
@@ -194,7 +189,7 @@ impl Inspected {
     }
 }
 
-/// Does what a start would do.
+/// Restores the snapshot and reads the log after it, as recovery would.
 fn verify(
     one: &mut Inspected,
     directory: &Path,

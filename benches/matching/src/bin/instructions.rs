@@ -83,7 +83,7 @@ fn build() -> Result<String> {
     Ok(format!("{}, {}, {}", compiler.trim(), std::env::consts::ARCH, profile.display()))
 }
 
-/// Instructions an operation, and system calls in all.
+/// Returns the instructions per operation, and the total number of system calls.
 fn count(case: &str) -> Result<(f64, u64)> {
     let (profile, mut command) = (tempfile::NamedTempFile::new()?, Command::new("valgrind"));
     command.args(["--tool=callgrind", "--collect-systime=yes", "--toggle-collect=*apply_block*"]);

@@ -1,6 +1,6 @@
-//! Steps as records of a log.
+//! Converts a workload's steps to log records.
 //!
-//! Inputs -> outputs: steps -> records with stamps that rise.
+//! Inputs -> outputs: steps -> records with rising indexes and times.
 //! Not here: how records are made from messages (gateway, sequencer).
 
 use super::{SESSION, SYMBOL, Step};
@@ -12,7 +12,7 @@ use gavel_types::{
 };
 
 pub(super) struct Maker {
-    /// The last record's.
+    /// The index of the last record.
     index: u64,
     by_handle: bool,
     /// Each order has an account that only buys or only sells, and records are far enough apart to
@@ -20,11 +20,11 @@ pub(super) struct Maker {
     checks: bool,
 }
 
-/// Between two records where orders are checked (ns): longer than [`DUPLICATE_MS`].
+/// The time between two records when checks are on: longer than [`DUPLICATE_MS`].
 const APART_NS: u64 = 2_000_000;
-/// The same order again within so long is refused.
+/// The window of the duplicate-order check.
 const DUPLICATE_MS: u32 = 1;
-/// A limit that is asked about and never met.
+/// A risk limit that is checked but never reached.
 const PLENTY: u32 = 1 << 30;
 
 impl Maker {
@@ -32,7 +32,7 @@ impl Maker {
         Self { index: 0, by_handle, checks }
     }
 
-    /// All limits that there are, for the session and for each account that has a uid up to this.
+    /// The records that set every risk limit, for the session and for each account up to `uid_max`.
     pub(super) fn limits(&mut self, uid_max: u16) -> Vec<LogRecord> {
         let parties = (1..=accounts(uid_max)).map(|account| (RiskScope::Account, account));
         let session = (RiskScope::Session, SESSION.0);
@@ -60,7 +60,7 @@ impl Maker {
         std::iter::once(session).chain(parties).map(limit).collect()
     }
 
-    /// The symbol trades from here on.
+    /// The record that opens the symbol for continuous trading.
     pub(super) fn opening(&mut self) -> LogRecord {
         self.stamped(Command::set_phase(
             SESSION,
@@ -174,7 +174,7 @@ impl Maker {
     }
 }
 
-/// Accounts that there are, counted from 1.
+/// The number of accounts; they are numbered from 1.
 pub(super) fn accounts(uid_max: u16) -> u32 {
     account(uid_max, Side::Sell).0
 }

@@ -1,9 +1,9 @@
-//! Where a machine that is measured puts its reports.
+//! The outboxes that receive the reports of a measured book.
 //!
 //! Inputs -> outputs: reports -> a tally of trades.
-//! Invariants: the two orders of a trade are reported one after the other, the aggressor first;
-//! whatever finds it otherwise says so in the end.
-//! Not here: whether the tally is the right one.
+//! Invariants: a trade has two consecutive reports, the aggressor's first; [`Sink::is_sound`] is
+//! false if one is missing.
+//! Not here: comparing the tally with the expected one.
 
 use crate::workload::Tally;
 use gavel_contract::Outbox;
@@ -12,34 +12,33 @@ use std::hint::black_box;
 use std::mem::offset_of;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// An outbox that can say what was traded.
+/// An outbox that counts trades.
 pub trait Sink: Outbox {
     /// Publishes the written reports to the reader. Timed, once a block.
     fn publish(&mut self) {}
 
-    /// Makes room. Not timed.
+    /// Consumes the published reports, to make room. Not timed.
     fn drain(&mut self) {}
 
-    /// What was traded.
     fn tally(&self) -> Tally;
 
-    /// How many reports there were, 0 if they were not counted.
+    /// The number of reports, or 0 if this sink does not count them.
     fn reports(&self) -> u64;
 
     /// False if a trade was reported only for one of its two orders.
     fn is_sound(&self) -> bool;
 }
 
-/// The bare counter: looks at trades and throws all reports away.
+/// A sink that counts trades and discards all reports.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Count {
     tally: Tally,
-    /// The order that was the aggressor of a trade whose other report is still to come.
+    /// The ClOrdID of a trade's aggressor, until the maker's report arrives.
     aggressor: u64,
     is_half: bool,
 }
 
-/// A number of a report's body, unchecked: the machine's own bytes a moment after it wrote them.
+/// Reads a field of a report's body without validation, since the book has just written it.
 #[inline]
 fn number(report: &Report, offset: usize) -> u64 {
     let mut bytes = [0; 8];
@@ -93,8 +92,8 @@ impl Sink for Count {
     }
 }
 
-/// Full reports in slots that are used again and again, as in a ring to another thread. What was
-/// written is counted while the clock stands.
+/// A sink that stores whole reports in a ring, as the executor does for another thread. They are
+/// counted outside the timed part.
 #[derive(Debug)]
 pub struct Ring {
     slots: Box<[Report]>,
@@ -105,10 +104,8 @@ pub struct Ring {
 }
 
 impl Ring {
-    /// So many slots, a power of two.
-    ///
     /// # Panics
-    /// If it is none.
+    /// If `slots` is not a power of two.
     #[must_use]
     pub fn new(slots: usize) -> Self {
         assert!(slots.is_power_of_two(), "a ring has a power of two of slots");
@@ -166,7 +163,7 @@ impl Sink for Ring {
     }
 }
 
-/// Learns the machine's name for each order.
+/// A sink that records the OrderID of each order.
 pub(super) struct Handles {
     by_id: Vec<OrderId>,
 }

@@ -1,10 +1,10 @@
-//! What the operations of a workload ask of a machine: found out once, untimed.
+//! Prepares a workload for the order book, once and untimed.
 //!
-//! Inputs -> outputs: operations -> steps, and what must come out of them.
-//! Invariants: a step that names an order says its side, and a replace the total quantity that FIX
-//! wants (what has filled by then is included): the textbook book knows both.
+//! Inputs -> outputs: operations -> steps, and their expected result.
+//! Invariants: a step carries its order's side, and a replace carries the total quantity including
+//! fills, as FIX requires. Both come from the textbook book.
 //! Limits: 40 bytes a step.
-//! Not here: handles, which only the machine knows.
+//! Not here: OrderIDs, which only the measured book knows.
 
 use super::Ending;
 use crate::workload::{Op, OpKind, OpSide, TextBook, Workload};
@@ -14,36 +14,33 @@ use gavel_types::OrderId;
 /// One operation, with all that a record needs.
 #[derive(Clone, Copy, Debug)]
 pub struct Step {
-    /// What is done.
     pub kind: OpKind,
-    /// The order's side.
     pub side: OpSide,
-    /// Whose order it is.
+    /// The order's owner.
     pub uid: u16,
-    /// The order.
+    /// The order's ClOrdID.
     pub id: u64,
     pub price: i64,
-    /// Its total quantity; of a reduce, by how much.
+    /// The order's total quantity, or for a reduce the amount to remove.
     pub qty: u64,
-    /// The machine's name for it; 0 if that is not known, or it was never entered.
+    /// The book's OrderID; 0 if it is not known, or the order was never entered.
     pub order_id: OrderId,
 }
 
 /// A workload, ready to be run.
 #[derive(Debug)]
 pub struct Prepared {
-    /// So many steps only fill the book.
+    /// The number of leading steps that only fill the book.
     pub prefill: usize,
-    /// All of them.
     pub steps: Vec<Step>,
-    /// What must come out, by the textbook.
+    /// The expected result, from the textbook book.
     pub ending: Ending,
     /// Most orders that are live at one time.
     pub live_max: usize,
 }
 
 impl Prepared {
-    /// Finds out what each operation asks for.
+    /// Converts the operations by running them on the textbook book.
     ///
     /// # Errors
     /// If there is nothing to time.
@@ -84,7 +81,7 @@ impl Prepared {
         self.steps.iter().map(|step| step.uid).max().unwrap_or(0)
     }
 
-    /// Order slots of a machine that has room for this: a power of two, as a person would choose.
+    /// The number of order slots for this workload, rounded up to a power of two.
     #[must_use]
     pub fn orders_max(&self) -> u32 {
         // One more: an aggressor takes a slot even if it does not rest.

@@ -1,29 +1,27 @@
-//! Workloads of our own, from a seed: integers only, so the same bytes on every machine.
+//! Generates workloads from a seed, with integers only, so that the bytes are the same everywhere.
 //!
 //! Inputs -> outputs: a shape and a seed -> operations.
 //! Invariants: what is cancelled, moved or reduced is live at that point of the workload.
-//! Limits: `w1` and `sparse` have about [`LIVE`] orders, which are in the cache: their shape is
-//! what costs.
+//! Limits: `w1` and `sparse` have about [`LIVE`] orders, which fit in the CPU's cache.
 //! Not here: W2 and W3 (large.rs).
 
 use super::{Op, OpKind, OpSide, TextBook, Workload, large};
 use anyhow::{Result, bail};
 use std::str::FromStr;
 
-/// Live orders that a workload keeps to.
+/// The number of live orders that `w1` and `sparse` maintain.
 const LIVE: usize = 970;
-/// Where the middle of the book is at first.
+/// The initial mid price.
 const MIDDLE: i64 = 100_000;
 
-/// Kinds of books.
+/// The kinds of workload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shape {
     /// Mostly changes of price: about 970 orders on about 800 levels; of a hundred operations 72
     /// moves, 12 orders, 7 cancels, 7 reduces, 2 IOCs. The mix of exchange-core's own benchmark.
     Moves,
-    /// Levels tens to hundreds of ticks apart, and a middle that swings by a quarter of its price
-    /// up and down again within every 20,000 operations: what looks for the next level by walking
-    /// from tick to tick walks far.
+    /// Levels tens to hundreds of ticks apart, and a mid price that swings by a quarter up and down
+    /// within every 20,000 operations. This punishes a book that scans tick by tick.
     Sparse,
     /// 10,000 live orders close to a middle that wanders; half of the operations are new orders.
     W2,
@@ -32,7 +30,7 @@ pub enum Shape {
 }
 
 impl Shape {
-    /// Its name on the command line.
+    /// The workloads' names on the command line.
     pub const NAMES: &[&str] = &["w1", "sparse", "w2", "w3"];
 
     /// The default number of operations.
@@ -114,7 +112,7 @@ fn moves(making: &mut Making, _number: usize) {
         OpKind::Move => {
             let id = making.any_live();
             let Some(order) = making.book.find(id).copied() else { return };
-            // Most go a little way, as quotes that follow a market do.
+            // Most moves are small, like quotes that follow a market.
             let price = if making.random.below(4) == 0 {
                 making.passive(order.side, WIDTH)
             } else {
@@ -202,7 +200,7 @@ impl Making {
         self.live.ids[self.random.below(self.live.ids.len() as u32) as usize]
     }
 
-    /// Orders and cancels so that the book stays as large as it is.
+    /// Swaps orders and cancels when needed, to keep about [`LIVE`] orders in the book.
     fn balanced(&self, kind: OpKind) -> OpKind {
         let live = self.live.ids.len();
         match kind {
@@ -212,7 +210,8 @@ impl Making {
         }
     }
 
-    /// The same for `live` orders, more or less, where only orders and cancels change places.
+    /// Swaps orders and cancels when needed, to keep `live` orders in the book, give or take
+    /// `margin`.
     pub(super) fn kept_to(&self, kind: OpKind, live: usize, margin: usize) -> OpKind {
         match kind {
             OpKind::Gtc if self.live.ids.len() > live + margin => OpKind::Cancel,
@@ -249,7 +248,7 @@ impl Making {
         if side == OpSide::Buy { self.middle - away } else { self.middle + away }
     }
 
-    /// The price, or the nearest to it that is on this side of the middle and not too far.
+    /// Clamps a price to this side of the mid price, within `width` of it.
     fn on_its_side(&self, side: OpSide, price: i64, width: i64) -> i64 {
         match side {
             OpSide::Buy => price.clamp(self.middle - width, self.middle - 1),
@@ -262,7 +261,7 @@ impl Making {
 #[derive(Default)]
 struct Live {
     ids: Vec<u64>,
-    /// Where each id is; ids are dense.
+    /// The position of each id in `ids`.
     places: Vec<u32>,
 }
 

@@ -1,10 +1,9 @@
-//! W2 and W3: the workloads by which matching cores are compared, to the byte as the other cores'
-//! tools read them.
+//! Generates W2 and W3, the workloads on which order books are compared.
 //!
 //! Inputs -> outputs: a size and a seed -> operations.
 //! Invariants: random numbers are drawn in one fixed order, so that a seed gives the same file
 //! everywhere.
-//! Limits: the live orders named at [`W2_LIVE`] and [`W3_LIVE`], a little more or less.
+//! Limits: about [`W2_LIVE`] and [`W3_LIVE`] live orders.
 //! Not here: how operations are applied (generate.rs).
 
 use super::generate::Making;
@@ -12,7 +11,7 @@ use super::{Op, OpKind, OpSide};
 
 /// Live orders of W2: a book that fits in a core's cache.
 pub(super) const W2_LIVE: usize = 10_000;
-/// Live orders of W3: a book that does not.
+/// Live orders of W3: a book that does not fit in the cache.
 pub(super) const W3_LIVE: usize = 1_000_000;
 
 /// How far from the middle W2's orders lie, as a standard deviation (ticks).
@@ -35,7 +34,7 @@ fn near(making: &mut Making, side: OpSide) -> i64 {
     away(making, side, ticks)
 }
 
-/// An order: its owner, quantity and price are drawn in this order.
+/// Enters an order. Its owner, quantity and price are drawn in this order.
 fn enter(
     making: &mut Making,
     kind: OpKind,
@@ -137,7 +136,7 @@ mod tests {
     use super::super::{Shape, TextBook, generate};
     use super::*;
 
-    // The hash of the same operations as another implementation of the workload makes them.
+    // The expected hash comes from an independent generator of the same workload.
     #[test]
     fn w2_is_to_the_byte_what_other_cores_are_measured_with() {
         let made = generate(Shape::W2, Shape::W2.seed(), 20_000);

@@ -1,15 +1,14 @@
-//! The textbook book: ordered maps, and nothing that is fast. It says what a core must do.
+//! The textbook book: a slow, simple order book on ordered maps, which defines the expected trades.
 //!
-//! Inputs -> outputs: operations -> trades, and what is live.
-//! Invariants: of each side, the first key is the best price, and of that the order that came
-//! first.
+//! Inputs -> outputs: operations -> trades, and the live orders.
+//! Invariants: the first key of each side is the oldest order at the best price.
 //! Limits: a few hundred nanoseconds an operation.
 //! Not here: reports, sessions, any rule but price and time.
 
 use super::{Op, OpKind, OpSide, Tally};
 use std::collections::{BTreeMap, HashMap};
 
-/// Best first: the price, negated for bids, and the order's place among those of its price.
+/// An order's priority: its price, negated for bids, and its arrival number.
 type Key = (i64, u64);
 
 /// One live order.
@@ -17,7 +16,7 @@ type Key = (i64, u64);
 pub struct Resting {
     pub side: OpSide,
     pub price: i64,
-    /// What is left.
+    /// The open quantity.
     pub open: u64,
     pub filled: u64,
     key: Key,
@@ -82,13 +81,12 @@ impl TextBook {
         self.live.len()
     }
 
-    /// True if none is.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.live.is_empty()
     }
 
-    /// How many prices have an order, of both sides.
+    /// The number of price levels on both sides.
     #[must_use]
     pub fn levels(&self) -> usize {
         let count = |orders: &BTreeMap<Key, u64>| {
@@ -126,7 +124,7 @@ impl TextBook {
         }
     }
 
-    /// Trades what it can; the rest joins the end of the queue at its price.
+    /// Matches an order, and queues its remainder at its price.
     fn enter(&mut self, id: u64, side: OpSide, price: i64, qty: u64, filled: u64) {
         let open = self.trade(id, side, price, qty);
         if open == 0 {
@@ -140,7 +138,7 @@ impl TextBook {
         self.live.insert(id, Resting { side, price, open, filled, key });
     }
 
-    /// Returns what is left.
+    /// Matches an order, and returns its unfilled quantity.
     fn trade(&mut self, taker: u64, side: OpSide, limit: i64, mut qty: u64) -> u64 {
         while qty > 0 {
             let Some((_, &maker)) = self.orders(side.opposite()).first_key_value() else { break };
@@ -199,7 +197,7 @@ mod tests {
             op(Gtc, Sell, 1, 10, 101),
             op(Gtc, Sell, 2, 10, 101),
             op(Gtc, Sell, 3, 10, 100),
-            // The same price: its place is lost all the same.
+            // A move to the same price still loses priority.
             op(Move, Sell, 1, 0, 101),
             op(Ioc, Buy, 4, 15, 101),
         ] {

@@ -1,7 +1,6 @@
 //! Crate `openraft`: three nodes as tasks of one thread, which call each other.
 //!
-//! Invariants: a round of many is handed over without waiting, and then waited for as a whole,
-//! which is how it batches.
+//! Invariants: a round's entries are all proposed before any is awaited, which lets it batch them.
 //! Not here: what its nodes store (store.rs); how they call each other (calls.rs).
 
 mod calls;

@@ -22,7 +22,7 @@ type Stored<T> = Result<T, StorageError<u64>>;
 struct Kept {
     vote: Option<Vote<u64>>,
     purged: Option<LogId<u64>>,
-    /// Of the first entry, if there is one.
+    /// The index of the first entry, if there is one.
     first: u64,
     entries: VecDeque<Entry<Types>>,
 }

@@ -5,7 +5,8 @@
 //! ```
 //!
 //! Invariants: the source's log decides a move, and [`Mover::settle`] only acts on that decision.
-//! So any process may settle any move at any time; the lock only spares a running one.
+//! So any process may settle any move at any time; the lock only keeps it from aborting a running
+//! one.
 //! Limits: [`ATTEMPTS_MAX`].
 
 mod primary;
@@ -28,9 +29,9 @@ use serde_json::json;
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
-/// A move that a mass cancel, a failover or another mover spoilt is tried so often.
+/// Most attempts of a move that a mass cancel, a failover or another mover interrupts.
 const ATTEMPTS_MAX: u32 = 5;
-/// The lock of a mover that died is free after so long.
+/// The time after which the lock of a dead mover expires.
 const LOCK_TTL: Duration = Duration::from_secs(1);
 
 #[derive(Debug, clap::Args)]
@@ -39,7 +40,7 @@ pub(super) struct MoveArgs {
     symbol: u32,
     /// The cluster that is to trade it.
     cluster: String,
-    /// The source takes the move back by itself if the copy is not complete after so long.
+    /// The source takes the move back by itself if the copy is not complete within this time.
     #[arg(long, default_value_t = 10_000, value_name = "MS",
           value_parser = clap::value_parser!(u32).range(100..=3_600_000))]
     freeze_ms_max: u32,
@@ -143,7 +144,7 @@ impl Mover {
             pause(Duration::from_millis(20));
         };
         let ((_working, ended), config) = (channel::<()>(), self.config.clone());
-        // A lock that is lost, or left to expire, costs time only.
+        // Losing the lock is safe: at worst the move is taken back and tried again.
         std::thread::spawn(move || {
             let mut directory = Directory::new(config);
             while ended.recv_timeout(LOCK_TTL / 4) == Err(RecvTimeoutError::Timeout) {
@@ -252,7 +253,8 @@ impl Mover {
             let thaw = request(record, MoveAction::Thaw);
             let has_moved = is_released
                 || match self.send(&record.from, &thaw) {
-                    // It cannot have frozen a symbol that it does not know or has no entry for.
+                    // The source cannot have frozen a symbol that it does not know or has no entry
+                    // for.
                     Err(error)
                         if error.downcast_ref::<Problem>().is_some_and(|it| {
                             matches!(&*it.code, "unknown_symbol" | "no_room")

@@ -76,7 +76,7 @@ pub(crate) struct RegisterArgs {
     /// Where its nodes take orders.
     #[arg(value_name = "HOST:PORT,...")]
     orders: String,
-    /// A node is listed so long after it last accepted a connection.
+    /// How long a node stays listed after it last accepted a connection.
     #[arg(long, default_value_t = 6_000, value_name = "MS",
           value_parser = clap::value_parser!(u32).range(100..))]
     ttl_ms: u32,

@@ -4,7 +4,7 @@
 //! Invariants: records are printed once, in order, from complete blocks, up to where recovery would
 //! stop. If recovery would refuse the log, every readable record is printed and gaps are reported
 //! on standard error.
-//! Not here: whether what is there is right (verify).
+//! Not here: checking the log (verify.rs).
 
 use super::survey::{Survey, is_behind};
 use super::{CatArgs, words};
@@ -38,7 +38,7 @@ pub(super) fn run(args: &CatArgs) -> Result<Outcome> {
                 continue;
             }
             let index = record.stamp.index.0;
-            // A segment that is used again holds older ones.
+            // A recycled segment still holds records of its earlier use.
             match next {
                 Some(next) if index < next => continue,
                 Some(next) if index > next => {
@@ -61,7 +61,7 @@ pub(super) fn run(args: &CatArgs) -> Result<Outcome> {
     Ok(Outcome::Agrees)
 }
 
-/// Prints what is asked for.
+/// Prints the records that match the range and the session.
 struct Printer<'a> {
     args: &'a CatArgs,
     out: BufWriter<StdoutLock<'static>>,

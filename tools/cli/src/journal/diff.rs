@@ -23,7 +23,7 @@ const RECORDS_AHEAD_MAX: usize = 4_096;
 pub(crate) struct DiffArgs {
     /// A data directory, or a copy.
     a: PathBuf,
-    /// Another one.
+    /// The data directory to compare it with.
     b: PathBuf,
     /// Print one line of JSON.
     #[arg(long)]
@@ -31,7 +31,7 @@ pub(crate) struct DiffArgs {
 }
 
 struct Comparison {
-    /// The first record of each log, and the last.
+    /// The index of each log's first record; `lasts` has the last.
     firsts: [Index; 2],
     lasts: [Index; 2],
     difference: Option<[LogRecord; 2]>,

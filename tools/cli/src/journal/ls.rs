@@ -3,7 +3,7 @@
 //! Inputs -> outputs: a directory -> a line for each segment.
 //! Invariants: a segment's contents come from reading it, its state from recovery's decision. Exit
 //! status 0 whatever is found.
-//! Not here: whether what is there is right (verify).
+//! Not here: checking the log (verify.rs).
 
 use super::survey::{Survey, Way};
 use super::{Which, words};
@@ -30,7 +30,7 @@ struct Held {
     last_time_ns: Option<u64>,
 }
 
-/// A segment.
+/// The output line of one segment.
 #[derive(Debug, Serialize)]
 struct Line {
     segment: u64,
@@ -95,7 +95,7 @@ fn hold(survey: &Survey) -> Result<BTreeMap<SegmentNo, Held>> {
     Ok(all)
 }
 
-/// What a segment is for.
+/// A segment's state: log, spare, freed, short or unknown.
 fn state(survey: &Survey, ways: &[Way], info: &SegmentInfo) -> &'static str {
     if info.bytes != survey.segment_bytes {
         return "short";

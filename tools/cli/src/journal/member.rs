@@ -5,12 +5,12 @@ use gavel_journal::format::BlockKind;
 use gavel_journal::inspect::{self, BlockSeen};
 use gavel_types::Index;
 
-/// Where a log goes on from another place: there, and the first record that follows.
+/// The position of each truncation block, and the first record index that it cuts off.
 #[derive(Debug, Default)]
 pub(super) struct Truncations(Vec<((SegmentNo, u64), Index)>);
 
 impl Truncations {
-    /// Looks at every block.
+    /// Reads every block, and collects the truncations.
     ///
     /// # Errors
     /// If a segment cannot be read.

@@ -1,11 +1,11 @@
 //! `gavel journal`: inspects the log of a stopped node or a copy, even if it is damaged.
 //!
-//! Inputs -> outputs: a directory -> its segments, records, figures, and what a start would decide.
-//! Invariants: nothing is locked, and nothing is changed, but by `digest`, which locks as a node
-//! does. What is read is judged by gavel-journal's recovery and by nothing else.
-//! Limits: memory follows the number of segments and of damaged blocks, not of records; `digest`
-//! has one machine, as configured.
-//! Not here: repair; what is in a snapshot.
+//! Inputs -> outputs: a directory -> its segments, records, counts, and what recovery would decide.
+//! Invariants: nothing is locked or changed, except that `digest` takes the lock as a node does.
+//! Only gavel-journal's recovery code decides what is valid.
+//! Limits: memory grows with segments and damaged blocks, not with records; `digest` holds one
+//! state machine.
+//! Not here: repair; the contents of snapshots.
 
 mod cat;
 mod diff;

@@ -1,6 +1,7 @@
 //! `gavel journal orphans`: the requests that a replaced primary cut off its log.
 //!
-//! Inputs -> outputs: a data directory -> each client request in `orphans/`, its session, its fate.
+//! Inputs -> outputs: a data directory -> each client request in `orphans/`, and whether it is
+//! lost.
 //! Invariants: a node archives only what it may have acknowledged. Whether a report reached the
 //! client is not recorded; a request that the present log holds is not lost.
 //! Limits: the memory of one machine. The log is compared as far back as it is kept.
@@ -17,13 +18,13 @@ use std::collections::BTreeMap;
 
 struct Orphan {
     record: LogRecord,
-    /// Its session's UUID and key id.
+    /// The UUID and key id of the request's session.
     owner: Option<(String, u64)>,
-    /// Where the present log holds the same request.
+    /// The index at which the present log holds the same request.
     logged_at: Option<Index>,
 }
 
-/// Runs the verb. It disagrees if an archive cannot be read.
+/// Runs the verb. The exit status is 1 if an archive cannot be read.
 pub(super) fn run(source: &Source) -> Result<Outcome> {
     let (log, settings) = source.open()?;
     let (mut orphans, mut is_whole) = (BTreeMap::new(), true);
@@ -60,7 +61,7 @@ pub(super) fn run(source: &Source) -> Result<Outcome> {
 fn requests(log: &StoredLog, settings: &Settings, records: &[LogRecord]) -> Vec<Orphan> {
     let Some(first) = records.first() else { return Vec::new() };
     let before = Index(first.stamp.index.0.saturating_sub(1));
-    // Slots are used again, so the owners are those just before the archive.
+    // Session slots are reused, so the owners come from the state just before the archived records.
     let replayed = log.starts().ok().and_then(|mut starts| {
         let start: LogPoint = starts.find(|start| start.last.index <= before)?;
         log.replay(settings, (&start, Some(before)), &mut |_, _| ()).ok()

@@ -89,7 +89,7 @@ fn replay(log: &StoredLog, settings: &Settings, until: Option<Index>) -> Result<
     Ok(replayed)
 }
 
-/// A name comes before an id: some exchanges' symbols are numbers.
+/// Looks a symbol up by name first and then by id, because some exchanges' names are numbers.
 fn symbol(settings: &Settings, text: &str) -> Result<SymbolId> {
     let named = settings.plan.book.symbols.iter().find(|spec| spec.name == text);
     let id = named.map(|spec| spec.symbol).or_else(|| text.parse().ok().map(SymbolId));

@@ -1,8 +1,8 @@
 //! `gavel journal stats`: records by kind, blocks by size, bytes, rates.
 //!
-//! Inputs -> outputs: a directory -> counts of what a start would serve, and of what is before it.
+//! Inputs -> outputs: a directory -> counts of all records up to the log's end.
 //! Invariants: a record is counted once.
-//! Not here: latencies; nothing of them is in a log.
+//! Not here: latencies, which a log does not record.
 
 use super::survey::{Survey, is_behind};
 use super::{Which, words};
@@ -16,7 +16,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const SECTOR_BYTES: u64 = 512;
 
-/// What is counted.
 #[derive(Debug, Default, Serialize)]
 struct Counts {
     records: u64,
@@ -24,16 +23,16 @@ struct Counts {
     last_index: u64,
     first_time_ns: u64,
     last_time_ns: u64,
-    /// In the order of their names.
+    /// The number of records of each kind.
     kinds: BTreeMap<String, u64>,
     sessions: usize,
     blocks: u64,
     seals: u64,
     damaged_blocks: u64,
-    /// Bytes of a block -> blocks.
+    /// The number of blocks of each size.
     block_bytes: BTreeMap<u64, u64>,
     records_per_block_max: u64,
-    /// Bytes of records, with their heads.
+    /// Bytes of records, including their headers.
     payload_bytes: u64,
     /// Bytes of blocks.
     written_bytes: u64,
@@ -43,7 +42,7 @@ struct Counts {
     busiest_second: u64,
 }
 
-/// What is kept while counting.
+/// The counts so far, and the sets behind them.
 #[derive(Default)]
 struct Gathered {
     counts: Counts,

@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: a directory -> a [`Survey`].
 //! Invariants: nothing is locked or changed; what is missing or damaged is a value, not an error.
-//! Limits: one line of memory for a segment or a snapshot.
+//! Limits: a few words of memory for each segment and snapshot.
 //! Not here: what is in the blocks.
 
 use super::Which;
@@ -22,16 +22,16 @@ use gavel_pipeline::snapshot;
 use gavel_types::Index;
 use std::path::PathBuf;
 
-/// A snapshot, as far as it was read: its header, or all of it.
+/// A snapshot whose header was read.
 pub(super) struct SnapshotSeen {
     pub(super) index: Index,
-    /// Where the log goes on, or why that is not known.
+    /// The log position after the snapshot, or why the snapshot cannot be read.
     pub(super) point: Result<LogPoint, String>,
 }
 
-/// One way that a start could go, and what became of it.
+/// One possible recovery, and its result.
 pub(super) struct Way {
-    /// The snapshot that it begins with; None for the log's beginning.
+    /// The snapshot that the recovery starts from; None for the log's beginning.
     pub(super) snapshot: Option<Index>,
     pub(super) from: LogPoint,
     pub(super) end: Result<Recovered, Refusal>,
@@ -43,21 +43,21 @@ impl Way {
     }
 }
 
-/// A directory.
+/// The files of a data directory.
 pub(super) struct Survey {
     pub(super) dir: PathBuf,
     pub(super) segment_bytes: u64,
     pub(super) segments: Vec<SegmentInfo>,
     /// Newest first.
     pub(super) snapshots: Vec<SnapshotSeen>,
-    /// What its vote says of the log of a cluster's member.
+    /// On a cluster member, the durable mark from its vote file.
     vote: Option<DurableMark>,
-    /// Where that goes on from another place.
+    /// On a cluster member, where its log was truncated.
     pub(super) truncations: Truncations,
 }
 
 impl Survey {
-    /// Looks at the directory.
+    /// Lists the directory, and reads the snapshots' headers.
     ///
     /// # Errors
     /// If it cannot be listed, or holds no segments.
@@ -94,7 +94,7 @@ impl Survey {
         Ok(Self { dir, segment_bytes, segments, snapshots, vote, truncations })
     }
 
-    /// Reads the snapshots whose headers are good to their ends.
+    /// Verifies the checksums of every snapshot whose header is valid.
     ///
     /// # Errors
     /// If there is no memory to unpack them.
@@ -115,8 +115,8 @@ impl Survey {
         SegmentReader::new(&self.dir)
     }
 
-    /// The ways that a start could go: from each snapshot that is good as far as it was read,
-    /// newest first, or, without any, from the log's beginning.
+    /// Runs recovery from each readable snapshot, newest first, or from the log's beginning if
+    /// there is none.
     pub(super) fn ways(&self) -> Vec<Way> {
         let good = self.snapshots.iter().filter_map(|seen| {
             let point = seen.point.as_ref().ok()?;
@@ -138,7 +138,7 @@ impl Survey {
         scanned.collect()
     }
 
-    /// Reads every block, and shows how far it is.
+    /// Passes every block to `show`, with a progress bar.
     ///
     /// # Errors
     /// If a segment cannot be read.
@@ -160,8 +160,8 @@ impl Survey {
         Ok(read?)
     }
 
-    /// First segments of the row that ends with the last one: where a gap is behind it, what is
-    /// before was freed.
+    /// The first of the consecutive segments that end with the last one. Segments before a gap in
+    /// the numbers were freed.
     pub(super) fn row_begins(&self) -> SegmentNo {
         let mut first = self.segments[self.segments.len() - 1].segment;
         for info in self.segments.iter().rev().skip(1) {
@@ -174,7 +174,7 @@ impl Survey {
     }
 }
 
-/// The last place of the log that a way found: behind it is nothing of the log.
+/// True if a block lies at or after the end that recovery found.
 pub(super) fn is_behind(seen: &BlockSeen, end: &Recovered) -> bool {
     (seen.segment, seen.offset_bytes) >= (end.end.segment, end.end.offset_bytes)
 }

@@ -29,8 +29,7 @@ pub(crate) struct TraceArgs {
     order_id: u64,
     #[command(flatten)]
     pub(crate) source: Source,
-    /// The number is a ClOrdID (tag 11): follow every order from when it had that id, rejected
-    /// ones too.
+    /// The number is a ClOrdID (tag 11): follow every order that had this id, rejected ones too.
     #[arg(long)]
     cl_ord_id: bool,
     /// Only orders of this session, by its number in the log.

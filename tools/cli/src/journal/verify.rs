@@ -1,12 +1,11 @@
 //! `gavel journal verify`: recovery's decision, and the state of every block.
 //!
-//! Inputs -> outputs: a directory -> the decision of recovery from each snapshot that is kept, in
-//! the words that an operator would be told; what is damaged, with its place.
-//! Invariants: exit status 0 only if every snapshot that is kept leads to one end, and no block
+//! Inputs -> outputs: a directory -> the result of recovery from each snapshot, and the position of
+//! each damaged block.
+//! Invariants: exit status 0 only if every snapshot leads to the same end of the log, and no block
 //! that one of them needs is damaged.
-//! Limits: [`DAMAGED_MAX`] damaged blocks are named, all are counted.
-//! Not here: the states that snapshots make (`gavel snapshot verify`) and that the log leads to
-//! (digest).
+//! Limits: [`DAMAGED_MAX`] damaged blocks are listed, all are counted.
+//! Not here: restoring snapshots (`gavel data snapshot verify`), replaying the log (digest.rs).
 
 use super::Which;
 use super::survey::{Survey, Way, is_behind};
@@ -20,7 +19,7 @@ use serde_json::json;
 /// Most damaged blocks that are named.
 const DAMAGED_MAX: usize = 100;
 
-/// A block that is not whole.
+/// A damaged block.
 #[derive(Debug, Serialize)]
 struct Damaged {
     segment: u64,
@@ -30,16 +29,16 @@ struct Damaged {
     what: String,
 }
 
-/// Blocks, by what they are.
+/// The number of blocks in each state.
 #[derive(Debug, Default, Serialize)]
 struct Blocks {
-    /// Of the log, and whole.
+    /// Intact blocks of the log.
     whole: u64,
-    /// Of the log, with sectors of another block.
+    /// Blocks of the log that contain sectors of another block.
     torn: u64,
-    /// Of the log, with a bad checksum.
+    /// Blocks of the log with a bad checksum.
     rotten: u64,
-    /// Before all that is needed, or behind the end: of an earlier use of the segment, or cut.
+    /// Blocks before the oldest snapshot or after the log's end, which recovery does not need.
     old: u64,
 }
 

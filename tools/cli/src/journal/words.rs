@@ -1,8 +1,7 @@
-//! Records as a person reads them, and as JSON.
+//! Formats log records as text and as JSON.
 //!
 //! Inputs -> outputs: a record -> its fields by name; a time -> its text.
 //! Invariants: every meaningful field is shown; an invalid body is marked as such.
-//! Not here: which records are shown.
 
 use gavel_contract::CopyRule;
 use gavel_types::{Body, LogRecord, Nanos, Price, SessionSlot};
@@ -69,7 +68,7 @@ fn means_nothing(value: &Value) -> bool {
     value.is_null() || *value == json!(0) || *value == json!("")
 }
 
-/// A kind's name, and the fields of its body.
+/// The name of a record's kind, and the fields of its body.
 fn said(body: &Body<'_>) -> (&'static str, Value) {
     let name = |value: &dyn core::fmt::Debug| format!("{value:?}");
     match body {
@@ -267,7 +266,7 @@ fn operator(command: &gavel_types::OperatorCommand) -> Value {
     fields
 }
 
-/// A price where 0 says that there is none.
+/// As [`price`], for a field in which 0 means no price.
 fn given(value: Price) -> Value {
     if value == Price(0) { Value::Null } else { price(value) }
 }
@@ -289,8 +288,8 @@ pub(crate) fn time(at: Nanos) -> String {
     format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{nanos:09}Z")
 }
 
-/// The date so many days after 1970-01-01, in years that begin in March, so that a leap day is the
-/// last of its year.
+/// The date `days` after 1970-01-01. The calculation uses years that begin in March, so that a leap
+/// day is the last day of its year.
 fn date(days: u64) -> (u64, u64, u64) {
     let days = days + 719_468;
     let (era, of_era) = (days / 146_097, days % 146_097);

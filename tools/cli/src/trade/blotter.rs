@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 
 /// ClOrdIDs of cancels and replaces lie above this, so that orders count 1, 2, 3.
 const REQUESTS_FROM: u64 = 1_000_000_000;
-/// MDReqID of every request for a book: it tells their rejects from those of orders.
+/// The MDReqID of every book query, which distinguishes their rejects from those of orders.
 pub(super) const BOOK_REQUEST: u64 = u64::MAX - 1;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub(super) enum Tone {
 
 /// A line for the trader.
 pub(super) struct Notice {
-    /// Of its report.
+    /// The time of the report behind this notice.
     pub(super) time: Option<Nanos>,
     pub(super) tone: Tone,
     pub(super) text: String,
@@ -42,9 +42,9 @@ pub(super) struct Blotter {
     /// Live orders, by number.
     pub(super) orders: BTreeMap<u64, OrderState>,
     numbers: BTreeMap<OrderId, u64>,
-    /// By ClOrdID, of what this process sent: reports do not carry it.
+    /// The time in force of each order that this process sent, since reports do not carry it.
     times_in_force: BTreeMap<ClOrdId, TimeInForce>,
-    /// Bought less sold.
+    /// The net position in each symbol.
     pub(super) positions: BTreeMap<SymbolId, i128>,
     last_order: u64,
     last_request: u64,

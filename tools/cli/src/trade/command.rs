@@ -1,4 +1,4 @@
-//! What a trader types.
+//! Parses the commands that a trader types.
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_config::parse_decimal;
@@ -37,7 +37,7 @@ pub(super) struct Terms {
     pub(super) is_post_only: bool,
 }
 
-/// None for an empty line or a comment.
+/// Parses one line. Returns None for an empty line or a comment.
 pub(super) fn parse(line: &str) -> Result<Option<Command>> {
     ensure!(line.len() <= LINE_BYTES_MAX, "a line has at most {LINE_BYTES_MAX} bytes");
     let line = line.to_lowercase().replace('@', " ");
@@ -69,7 +69,7 @@ fn number(word: &str) -> Result<u64> {
     number.with_context(|| format!("{word:?} is no order number, such as 1 or #1"))
 }
 
-/// A missing price is never a market order, and an ambiguous comma is never guessed at.
+/// Parses quantity, price and options. A missing price or an ambiguous comma is an error.
 fn terms(words: &[&str]) -> Result<Terms> {
     let [qty, price, options @ ..] = words else {
         bail!("give a quantity and a price: 10 @ 99.50, or 10 @ market");

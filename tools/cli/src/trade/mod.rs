@@ -71,7 +71,7 @@ fn uuid(text: &str) -> Result<SessionUuid, &'static str> {
     number.map(|number| SessionUuid(number.to_be_bytes())).ok_or("a UUID has 32 hex digits")
 }
 
-/// A session and what it knows.
+/// The session, and the state of its orders.
 struct Desk<'a> {
     args: &'a TradeArgs,
     uuid: SessionUuid,
@@ -96,7 +96,7 @@ impl<'a> Desk<'a> {
         let uuid = args.session.unwrap_or_else(session::new_uuid);
         let config = ClientConfig {
             key: args.key.as_deref().map(session::read_key).transpose()?,
-            // 3: whether the connection is lost or closed.
+            // Type 3 cancels both when the connection is lost and when it is closed.
             cod_type: if args.cancel_on_disconnect { 3 } else { 0 },
             ..ClientConfig::new(addrs[0], uuid)
         };
@@ -138,7 +138,7 @@ impl<'a> Desk<'a> {
         self.ask_for_book()
     }
 
-    /// Takes reports until everything is answered; false if the time is over first.
+    /// Reads reports until every message is answered; false if `within` passes first.
     fn poll(&mut self, within: Duration) -> Result<bool> {
         let is_idle = |client: &Client| client.is_established() && client.in_flight() == 0;
         let polled =
@@ -169,7 +169,7 @@ impl<'a> Desk<'a> {
             let live = if is_sure { live.to_string() } else { "unknown".into() };
             eprintln!("Live orders: {live}. To return to them, add --session {}", self.uuid);
         } else if self.args.session.is_none() {
-            // This only frees the session's place sooner.
+            // Finishing frees the session's slot sooner; a failure does not matter.
             self.client.finish();
             let _ = self.client.poll_until(LEAVE_WITHIN, &mut |_| {}, Client::is_finished);
         }

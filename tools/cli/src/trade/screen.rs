@@ -162,7 +162,7 @@ impl Screen {
 
 type Line = StyledContent<String>;
 
-/// One picture, written at once so that it does not flicker, and where its next line goes.
+/// One screenful, written at once so that it does not flicker, and the position of its next line.
 struct Frame {
     bytes: Vec<u8>,
     column: u16,
@@ -171,7 +171,7 @@ struct Frame {
 }
 
 impl Frame {
-    /// A line that is too long ends in a mark: half a number must not look whole.
+    /// Draws a line. A cut line ends in an ellipsis, so that a cut number does not look complete.
     fn line(&mut self, line: &Line) -> io::Result<()> {
         let (text, width) = (printable(line.content()), usize::from(self.width));
         let fitted = match text.trim_end().chars().count() > width {
@@ -194,7 +194,8 @@ impl Frame {
     }
 }
 
-/// The spread stays in the middle; own quantity stands beside its level.
+/// The book panel: the spread stays in the middle, and the trader's own quantity is shown beside
+/// its level.
 fn book_lines(blotter: &Blotter, depth: usize) -> Vec<Line> {
     let [bids, asks] = match &blotter.book {
         Ok(sides) => sides.each_ref().map(|side| &side[..side.len().min(depth)]),

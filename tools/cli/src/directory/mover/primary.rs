@@ -15,7 +15,8 @@ pub(super) struct Primaries {
     pub(super) directory: Directory,
     pub(super) credentials: Credentials,
     pub(super) timeout: Duration,
-    /// Of each cluster, the admin URLs that have not failed; the first answered last.
+    /// For each cluster, the admin URLs that have not failed. The first is the one that answered
+    /// last.
     pub(super) urls: BTreeMap<String, VecDeque<String>>,
 }
 
@@ -40,7 +41,7 @@ impl Primaries {
             })?;
             let mut client =
                 Client::new(url, &self.credentials).map_err(|it| anyhow!("{url}: {it}"))?;
-            // A silent node leaves time for the others.
+            // Half of the timeout, so that a silent node leaves time for the others.
             client.timeout = self.timeout / 2;
             let failure = match client.send(&request, &[], &body).map(|response| response.json()) {
                 Ok(Ok(answer)) => {

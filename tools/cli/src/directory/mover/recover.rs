@@ -17,9 +17,9 @@ use std::collections::BTreeMap;
 use std::thread::ScopedJoinHandle;
 use std::time::Duration;
 
-/// Between two reads of the records.
+/// The interval at which the move records are read.
 const POLL: Duration = Duration::from_millis(100);
-/// After a failure.
+/// The pause after a failure.
 const RETRY: Duration = Duration::from_secs(1);
 /// Most moves that are settled at once, each by a thread. Others wait.
 const SETTLING_MAX: usize = 64;
