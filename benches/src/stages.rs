@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_whole_walks_count() {
+    fn only_orders_with_all_stages_in_the_trace_are_counted() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let walk = "gateway,0,2000\nsequencer,2000,3000\njournal,3000,7000\nexecutor,7000,8000\n\
                     journal,60000,61000\negress,61000,65000\n";

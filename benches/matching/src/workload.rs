@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_workload_is_refused_in_words() {
+    fn an_invalid_workload_file_is_refused_with_the_reason() {
         let wrote = Workload { prefill: 0, ops: vec![op(OpKind::Gtc, 1)] };
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("w.bin");

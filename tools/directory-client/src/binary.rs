@@ -24,7 +24,7 @@ pub(crate) struct BinaryLink {
     poll: Poll,
     events: Events,
     output: Vec<u8>,
-    /// Its first `filled` bytes are received and not decoded.
+    /// The input buffer. Its first `filled` bytes are received and not yet decoded.
     input: Vec<u8>,
     filled: usize,
     /// The last read may have left bytes in the socket.
@@ -63,7 +63,7 @@ fn transfer<T>(
     })
 }
 
-/// None if the call is to be repeated later.
+/// Maps an error that only means "try again later" to None.
 fn attempt<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
         Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => {

@@ -1,6 +1,6 @@
 //! The cache of hot keys.
 //!
-//! Invariants: an entry is used only while the directory holds back writes to its key; it is
+//! Invariants: an entry is used only while the directory delays writes to its key (a hold); it is
 //! removed before its hold is released. Each connection holds keys under a name of its own, so a
 //! late release cannot end a later hold.
 
@@ -11,10 +11,11 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant, SystemTime};
 
 const KEYS_MAX: usize = 1_024;
-/// While it has only hits, the client looks for invalidations at this interval.
+/// While every read is a cache hit, the client polls for invalidations at this interval.
 const LISTEN_EVERY: Duration = Duration::from_micros(200);
 
-/// The monotonic clock stands still in a suspended host, and the other can be set back.
+/// Both clocks are checked: the monotonic one stops in a suspended host, and the wall clock can be
+/// set back.
 type Clocks = (Instant, SystemTime);
 
 struct Cached {
@@ -31,7 +32,7 @@ impl Cached {
 pub(crate) struct Cache {
     holder: u64,
     entries: BTreeMap<Bytes, Cached>,
-    /// Before the hold that is under way was sent.
+    /// The time just before the pending hold request was sent.
     asked_at: Clocks,
     listened_at: Instant,
     pub(crate) saw_hot_key: bool,

@@ -10,7 +10,8 @@ impl Directory {
         call!(self, Range(request))
     }
 
-    /// Those of the keys that exist, at one revision: up to 4,096, or 128 with [`Api::Etcd`].
+    /// Reads several keys at one revision, and returns those that exist. Takes up to 4,096 keys, or
+    /// 128 with [`Api::Etcd`].
     pub fn batch(&mut self, keys: &[impl AsRef<[u8]>]) -> Result<Vec<KeyValue>> {
         if self.config.api == Api::Binary {
             let keys = keys.iter().map(Bytes::new).collect();

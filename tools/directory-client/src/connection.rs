@@ -1,4 +1,4 @@
-//! Requests under way, and the change to another node when one fails.
+//! Tracks pending requests, and moves them to another node when one fails.
 
 use crate::binary::BinaryLink;
 use crate::cache::Cache;
@@ -16,17 +16,17 @@ use std::time::{Duration, Instant};
 
 /// A write is repeated only while the directory is sure to remember its session.
 pub(crate) const TIMEOUT_MAX: Duration = Duration::from_millis(SESSION_IDLE_MS / 2);
-/// Longest wait without a look at the deadlines.
+/// Longest wait between two checks of the deadlines.
 pub(crate) const WAIT_MAX: Duration = Duration::from_millis(50);
 /// Shortest silence before a probe.
-const PATIENCE_MIN: Duration = Duration::from_millis(10);
+const PROBE_DELAY_MIN: Duration = Duration::from_millis(10);
 
 /// One connection to one node.
 pub(crate) trait Link: Send {
     /// Queues a request.
     fn send(&mut self, request: &Request);
 
-    /// Writes, and reads for at most so long. True if anything arrived.
+    /// Writes queued requests, and reads for at most `wait`. True if anything arrived.
     fn exchange(&mut self, wait: Duration, into: &mut Vec<Response>) -> io::Result<bool>;
 }
 
@@ -42,7 +42,7 @@ pub(crate) fn open_link(config: &Config, stream: TcpStream) -> io::Result<Box<dy
 struct Pending {
     request: Request,
     deadline: Instant,
-    /// False of the client's own requests, whose results the application does not see.
+    /// False for the client's internal requests, whose results the application does not see.
     is_awaited: bool,
 }
 
@@ -52,10 +52,10 @@ pub struct Directory {
     pub(crate) link: Option<Box<dyn Link>>,
     pub(crate) watches: Watches,
     pub(crate) cache: Cache,
-    /// Since when the node owes an answer, or when it last gave one.
+    /// The time of the node's last answer, or of the request that ended an idle period.
     pub(crate) heard_at: Instant,
     endpoint: usize,
-    /// Since the last reply to a request.
+    /// Connection failures since the last reply.
     failures: usize,
     probes: Option<Round>,
     /// How long the present silence had lasted when its last probes ended.
@@ -166,7 +166,7 @@ impl Directory {
         let wait = wait.min(match self.probes {
             Some(_) => probe::POLL,
             None if self.is_idle() => wait,
-            None => self.patience(),
+            None => self.probe_delay(),
         });
         let Some(link) = &mut self.link else { return self.connect() };
         let mut responses = std::mem::take(&mut self.responses);
@@ -192,17 +192,17 @@ impl Directory {
 
     /// The silence before a probe. It doubles with each failure, so that a request that stalls
     /// every node in turn is answered in the end.
-    fn patience(&self) -> Duration {
-        (self.config.silence / 64).max(PATIENCE_MIN).saturating_mul(1 << self.failures.min(6))
+    fn probe_delay(&self) -> Duration {
+        (self.config.silence / 64).max(PROBE_DELAY_MIN).saturating_mul(1 << self.failures.min(6))
     }
 
     /// An endpoint that serves while the present one is silent.
     fn probe(&mut self) -> Option<usize> {
-        let (silent_for, patience) = (self.heard_at.elapsed(), self.patience());
-        if self.config.endpoints.len() < 2 || silent_for < patience.max(self.probed_after * 2) {
+        let (silent_for, probe_delay) = (self.heard_at.elapsed(), self.probe_delay());
+        if self.config.endpoints.len() < 2 || silent_for < probe_delay.max(self.probed_after * 2) {
             return None;
         }
-        let begin = || Round::begin(&self.config, self.endpoint, patience);
+        let begin = || Round::begin(&self.config, self.endpoint, probe_delay);
         let verdict = self.probes.get_or_insert_with(begin).poll(&self.config)?;
         (self.probes, self.probed_after) = (None, silent_for);
         let Verdict::Change(endpoint) = verdict else { return None };
@@ -214,7 +214,7 @@ impl Directory {
         let address = self.config.endpoints.get(self.endpoint);
         let address = address.ok_or_else(|| io::Error::other("no endpoint is configured"))?;
         // A host without power refuses no connection.
-        let limit = self.patience().saturating_mul(4).min(self.config.silence);
+        let limit = self.probe_delay().saturating_mul(4).min(self.config.silence);
         let stream = TcpStream::connect_timeout(address, limit)?;
         let link = self.link.insert(open_link(&self.config, stream)?);
         self.watches.resume(link.as_mut());

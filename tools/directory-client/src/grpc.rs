@@ -18,7 +18,7 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 const WINDOW_BYTES: u32 = 8 << 20;
-/// Before each message: a flag, and its length (32 bits, big endian).
+/// The length of gRPC's message prefix: a flag, and the length (32 bits, big endian).
 const PREFIX_BYTES: usize = 5;
 
 type Results = UnboundedSender<io::Result<Response>>;
@@ -99,7 +99,7 @@ async fn handshake(
 
 struct Calls {
     sender: SendRequest<Bytes>,
-    /// By tag.
+    /// The URI of each call's method, by the call's tag.
     methods: Vec<(u32, Uri)>,
     token: Option<HeaderValue>,
     /// The one stream of all watches.

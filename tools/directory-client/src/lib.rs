@@ -54,7 +54,7 @@ use std::time::Duration;
 /// The protocol that a client speaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Api {
-    /// Gavel's own.
+    /// Gavel's own binary protocol.
     Binary,
     /// etcd's gRPC API, to etcd or to Gavel. etcd rounds leases up to seconds; a write whose
     /// connection breaks fails, because it cannot be repeated safely; nothing is cached.
@@ -64,13 +64,13 @@ pub enum Api {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Config {
-    /// Tried in turn.
+    /// The nodes' addresses, tried in turn.
     pub endpoints: Vec<SocketAddr>,
     pub api: Api,
-    /// A request fails after this; at most five minutes count.
+    /// A request fails after this time, which is capped at five minutes.
     pub timeout: Duration,
-    /// A node that answers nothing for so long is left for the next. After a 64th of it the client
-    /// probes, and leaves a silent node as soon as another one serves.
+    /// The client changes to the next node after this long without an answer. After a 64th of this
+    /// time it probes, and changes as soon as another node serves.
     pub silence: Duration,
     /// How long [`Directory::get`] may cache a hot key; zero for never. Hits are linearizable: a
     /// write to the key waits for this client's next call, or for this time.
@@ -98,14 +98,15 @@ impl Config {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ClientError {
-    /// This attempt was not applied. With [`Error::ReplyNotKept`] an earlier one was; with
-    /// [`Error::TooManyRequests`] or [`Error::NoSpace`], one at a node that failed may have been.
+    /// The directory refused this attempt. With [`Error::ReplyNotKept`] an earlier attempt was
+    /// applied; with [`Error::TooManyRequests`] or [`Error::NoSpace`], one at a failed node may
+    /// have been.
     #[error(transparent)]
     Refused(#[from] Error),
     /// No node answered in time. A write may have been applied.
     #[error("no answer from the directory: {0}")]
     Unavailable(String),
-    /// The request or what is stored does not make sense.
+    /// The request or a stored value is invalid.
     #[error("{0}")]
     Invalid(String),
 }

@@ -20,7 +20,7 @@ pub struct Move {
     pub to: String,
     /// Names the move in the logs of both clusters.
     pub number: u32,
-    /// Of its record.
+    /// The revision of the move's record.
     #[serde(skip)]
     pub revision: i64,
 }

@@ -1,7 +1,7 @@
 //! Tells a silent node from a slow request, by linearizable reads on further connections.
 //!
 //! ```text
-//! no answer --patience--> read at this node --patience--> read at the others
+//! no answer --delay--> read at this node --delay--> read at the others
 //!     this node answers: stay          another answers, and this one not soon after: change
 //! ```
 //!
@@ -45,14 +45,14 @@ pub(crate) fn is_repeatable(request: &Request, api: Api) -> bool {
 
 pub(crate) enum Verdict {
     Stay,
-    /// To the endpoint at this place.
+    /// Change to the endpoint with this index.
     Change(usize),
 }
 
-/// The probes of one silence.
+/// The probes for one period without an answer.
 pub(crate) struct Round {
     endpoint: usize,
-    patience: Duration,
+    probe_delay: Duration,
     own: Probe,
     stage: Stage,
     since: Instant,
@@ -65,21 +65,22 @@ enum Stage {
 }
 
 impl Round {
-    pub(crate) fn begin(config: &Config, endpoint: usize, patience: Duration) -> Self {
+    pub(crate) fn begin(config: &Config, endpoint: usize, probe_delay: Duration) -> Self {
         let own = Probe::begin(config, endpoint);
-        Self { endpoint, patience, own, stage: Stage::Own, since: Instant::now() }
+        Self { endpoint, probe_delay, own, stage: Stage::Own, since: Instant::now() }
     }
 
     /// Does not block. `None` until there is a verdict.
     pub(crate) fn poll(&mut self, config: &Config) -> Option<Verdict> {
-        // Read before the sockets, so that a pause of this process does not count against the node.
+        // The clock is read before the sockets, so that a pause of this process does not count
+        // against the node.
         let waited = self.since.elapsed();
         // A refusal is a sign of life too.
         if self.own.poll(config).is_some() {
             return Some(Verdict::Stay);
         }
         self.stage = match &mut self.stage {
-            Stage::Own if waited >= self.patience => {
+            Stage::Own if waited >= self.probe_delay => {
                 let others = (0..config.endpoints.len()).filter(|at| *at != self.endpoint);
                 Stage::Others(others.map(|at| (at, Probe::begin(config, at))).collect())
             }
@@ -94,7 +95,9 @@ impl Round {
                 Stage::Found(at)
             }
             // After an election, all nodes answer at about the same time.
-            Stage::Found(at) if waited >= self.patience / 4 => return Some(Verdict::Change(*at)),
+            Stage::Found(at) if waited >= self.probe_delay / 4 => {
+                return Some(Verdict::Change(*at));
+            }
             Stage::Own | Stage::Found(_) => return None,
         };
         self.since = Instant::now();
@@ -113,7 +116,7 @@ impl Probe {
         TcpStream::connect(config.endpoints[endpoint]).map_or(Self::Failed, Self::Connecting)
     }
 
-    /// Whether the node has served the read; `None` while that is open.
+    /// Whether the node has served the read; `None` while the read is pending.
     fn poll(&mut self, config: &Config) -> Option<bool> {
         self.advance(config).unwrap_or(Some(false))
     }
@@ -159,10 +162,10 @@ mod tests {
         let config = Config::new(nodes.each_ref().map(|it| it.local_addr().unwrap()));
         let mut round = Round::begin(&config, 0, Duration::ZERO);
         assert!(round.poll(&config).is_none());
-        round.patience = Duration::from_secs(240);
+        round.probe_delay = Duration::from_secs(240);
         let _other = answer(&nodes[1]);
         while !matches!(round.stage, Stage::Found(1)) {
-            assert!(round.poll(&config).is_none() && round.since.elapsed() < round.patience);
+            assert!(round.poll(&config).is_none() && round.since.elapsed() < round.probe_delay);
         }
         assert!(round.poll(&config).is_none());
         let _own = answer(&nodes[0]);

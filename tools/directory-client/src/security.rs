@@ -21,7 +21,7 @@ impl Tls {
     /// Trusts the authorities in `ca_pem`. `identity` is a client certificate and its key, in PEM.
     ///
     /// # Errors
-    /// If a text does not hold what it should.
+    /// If a PEM text holds no valid certificate or key.
     pub fn new(ca_pem: &str, identity: Option<(&str, &str)>) -> Result<Self> {
         let identity =
             identity.map(|(chain, key)| Identity { chain_pem: chain.into(), key_pem: key.into() });
@@ -32,7 +32,7 @@ impl Tls {
     /// Expects this host name in an endpoint's certificate, in place of its IP address.
     ///
     /// # Errors
-    /// If it is no host name.
+    /// If `name` is not a valid host name.
     pub fn expect_name(&mut self, endpoint: SocketAddr, name: &str) -> Result<()> {
         let invalid = |_| ClientError::Invalid(format!("{name:?} is no host name"));
         self.names.insert(endpoint, ServerName::try_from(name.to_owned()).map_err(invalid)?);

@@ -1,4 +1,4 @@
-//! Watches that go on at another node where they left off.
+//! Watches, which resume at another node from the revision that they had reached.
 //!
 //! Limits: [`UNREAD_BYTES_MAX`].
 
@@ -8,14 +8,14 @@ use gavel_directory::etcd::{Empty, WatchCancel, WatchCreate, WatchRequest, Watch
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
-/// Past so many bytes of events that the application has not taken, watches are cancelled.
+/// Watches are cancelled when the events that the application has not taken exceed this size.
 const UNREAD_BYTES_MAX: usize = 256 << 20;
-/// The id in a report of progress.
+/// The watch id of a progress notification.
 const ALL_WATCHES: i64 = -1;
 
 #[derive(Default)]
 pub(crate) struct Watches {
-    /// Each with the revision from which it goes on.
+    /// The active watches by id, each with the revision from which it resumes.
     active: BTreeMap<i64, WatchCreate>,
     last_id: i64,
     unread: VecDeque<WatchResponse>,
@@ -83,10 +83,11 @@ impl Directory {
         self.watches.unread.pop_front().inspect(|it| self.watches.unread_bytes -= size_bytes(it))
     }
 
-    /// Without it, a watch of quiet keys would resume at a revision that is long compacted. etcd is
-    /// not asked: before 3.5.13 it reports progress ahead of events.
+    /// Requests a progress notification, without which a watch of quiet keys would resume at a
+    /// compacted revision. etcd is not asked: before 3.5.13 it reports progress ahead of events.
     fn ask_for_progress(&mut self) {
-        // A node that is cut off answers too, and must still be found silent in between.
+        // A node that is cut off also answers this, so the interval leaves time to detect its
+        // silence.
         let interval = self.config.silence.saturating_mul(3);
         let asked_at = &mut self.watches.progress_asked_at;
         if let Some(link) = self.link.as_mut().filter(|_| self.config.api == Api::Binary)

@@ -402,7 +402,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cluster_of_a_directory_keeps_its_addresses_and_its_size() {
+    fn a_cluster_in_one_folder_keeps_its_addresses_and_its_size() {
         let dir = tempfile::tempdir().unwrap();
         let first = addresses(dir.path(), 3).unwrap();
         let mut ports: Vec<_> = first.iter().flat_map(|(a, b)| [a.port(), b.port()]).collect();

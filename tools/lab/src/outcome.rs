@@ -98,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_broken_promise_is_no_excuse() {
+    fn a_violated_guarantee_is_status_1_and_an_unreachable_node_status_2() {
         let fatal = ClientError::Fatal(DisconnectReason::Protocol("a rule"));
         assert_eq!(Outcome::of(&judge(fatal).context("polling")), Outcome::Disagrees);
         assert_eq!(Outcome::of(&Broken::RolledBack.into()), Outcome::Disagrees);

@@ -36,7 +36,7 @@ pub(crate) enum Verb {
 /// What is measured, and under which flow.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Scenario {
-    /// One node, or a cluster of so many.
+    /// Number of nodes; 1 runs without a cluster.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=7))]
     pub(crate) nodes: u8,
     /// A cluster's acknowledgement rule: local, held, quorum or durable=D,held=H.
@@ -57,10 +57,10 @@ pub(crate) struct Scenario {
     /// How long a run is measured.
     #[arg(long, default_value_t = 10.0, value_parser = between(0.1, 3_600.0))]
     pub(crate) seconds: f64,
-    /// Seconds of load before that, which do not count.
+    /// Seconds of unmeasured load before the run.
     #[arg(long, default_value_t = 2.0, value_parser = between(0.0, 600.0))]
     pub(crate) warmup: f64,
-    /// When messages are due.
+    /// The pattern of arrivals.
     #[arg(long, value_enum, default_value = "fixed")]
     pub(crate) schedule: Arrivals,
     /// Sessions that take turns.
@@ -69,7 +69,7 @@ pub(crate) struct Scenario {
     /// The kinds of messages.
     #[arg(long, value_enum, default_value = "balanced")]
     pub(crate) mix: Mix,
-    /// Trade so many generated symbols in place of the configuration's.
+    /// Trade this many generated symbols in place of the configuration's.
     #[arg(long, value_parser = up_to(10_000))]
     pub(crate) symbols: Option<u64>,
     /// The n-th symbol gets flow in proportion to 1 / n^ZIPF.
@@ -98,21 +98,22 @@ pub(crate) enum Network {
     Loopback,
     /// Each node in a network namespace of its own, on kernel sockets.
     Veth,
-    /// The same with AF_XDP for orders and peers. It needs root.
+    /// As veth, with AF_XDP for orders and peers. It needs root.
     Xdp,
 }
 
 impl Network {
-    /// The first call for a network of namespaces runs the command line again in a new one.
+    /// Unless the network is loopback, the first call runs the command line again in a new
+    /// namespace.
     pub(crate) fn enter(self) -> anyhow::Result<()> {
         if self == Self::Loopback { Ok(()) } else { gavel_lab::hosts::move_in() }
     }
 }
 
-/// Faults that are planted in a run, to see what the report makes of them.
+/// Faults that are planted in a run, to test the report.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct Faults {
-    /// Stop the primary's process for so many milliseconds in each second.
+    /// Stop the primary's process for this many milliseconds in each second.
     #[arg(long, value_name = "MS", value_parser = up_to(450))]
     pub(crate) stall_ms: Option<u64>,
     /// Kill the primary of a cluster after this share of the run.
@@ -140,7 +141,7 @@ pub(crate) fn rule(text: &str) -> Result<String, String> {
     rule.map(|rule| rule.to_string()).map_err(|error| error.to_string())
 }
 
-/// A choice as it is typed.
+/// An enum value's name on the command line.
 pub(crate) fn name_of(choice: &impl clap::ValueEnum) -> String {
     choice.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
 }

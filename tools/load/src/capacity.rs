@@ -52,11 +52,11 @@ pub(crate) struct PlanArgs {
 struct Capacity {
     /// The run at twice the peak was valid, and link, memory and disk suffice.
     holds_twice_the_peak: bool,
-    /// What does not suffice.
+    /// The resources that do not suffice.
     shortfalls: Vec<String>,
     orders_max: u32,
     memory_gib: f64,
-    /// What arrives at twice the peak during the longest service time of that run.
+    /// The messages that arrive at twice the peak during the longest service time of that run.
     ring_slots: u64,
     log_gib_a_day: f64,
     log_gib_retained: f64,

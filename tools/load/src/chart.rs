@@ -22,7 +22,7 @@ const COLOURS: [RGBColor; 5] = [
     RGBColor(204, 121, 167),
     RGBColor(110, 110, 110),
 ];
-/// Cells of the heat map.
+/// Columns of the heat map.
 const COLUMNS: f64 = 120.0;
 const ROWS_A_DECADE: f64 = 10.0;
 /// Steps of the timeline.
@@ -42,7 +42,7 @@ impl<'a> Axis<'a> {
         Self { range, ticks: 8, label: Box::new(label) }
     }
 
-    /// Whole decades around these logarithms.
+    /// An axis of whole decades that covers these logarithms.
     fn decades(values: impl Iterator<Item = f64> + Clone, label: fn(&f64) -> String) -> Self {
         let least = values.clone().reduce(f64::min).unwrap_or(0.0).floor();
         let most = values.fold(least + 1.0, f64::max).ceil();
@@ -53,7 +53,7 @@ impl<'a> Axis<'a> {
         Self::decades(values, |log| time(Some(10_f64.powf(*log))))
     }
 
-    /// Row n lies at -n.
+    /// An axis of named rows; row n lies at -n.
     fn rows(names: Vec<&'a str>) -> Self {
         let (range, ticks) = (0.4 - names.len() as f64..0.6, names.len().max(1));
         let label = move |y: &f64| names.get(-y as usize).copied().unwrap_or("").to_owned();

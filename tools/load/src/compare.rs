@@ -60,7 +60,7 @@ struct Comparison {
     valid_pairs: usize,
     /// Empty if too few pairs were valid, or a run lost a message or gave a wrong report.
     ratios: Vec<Ratio>,
-    /// A's run and B's.
+    /// The summaries of A and B in each pair.
     pairs: Vec<[Summary; 2]>,
 }
 
@@ -111,7 +111,7 @@ impl Comparison {
             bootstrap(name, each.collect())
         };
         let mut ratios = Vec::new();
-        // Noise excuses a slow run, and never a wrong one.
+        // Noise can make a run slow but not wrong, so one wrong run voids the comparison.
         if pairs.iter().flatten().all(|run| run.correct) {
             let names = Percentiles::NAMES.into_iter().chain(["CPU"]);
             ratios.extend(names.enumerate().filter_map(ratio));
@@ -164,7 +164,8 @@ fn bootstrap(percentile: &'static str, ratios: Vec<f64>) -> Option<Ratio> {
     Some(Ratio { percentile, ratio: median(ratios), low, high, verdict })
 }
 
-/// Of an even number, the geometric mean of the middle two: A and B may change places.
+/// The median. For an even count it is the geometric mean of the middle two, so that swapping A and
+/// B gives the reciprocal.
 fn median(mut ratios: Vec<f64>) -> f64 {
     ratios.sort_by(f64::total_cmp);
     (ratios[(ratios.len() - 1) / 2] * ratios[ratios.len() / 2]).sqrt()
@@ -189,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_difference_beyond_the_noise_is_one() {
+    fn only_a_difference_beyond_the_noise_is_reported() {
         let noise = [0.8, 0.9, 0.95, 1.0, 1.02, 1.1, 1.15, 1.3];
         let verdict = |factor: f64| {
             bootstrap("p50", noise.map(|ratio| ratio * factor).into()).unwrap().verdict

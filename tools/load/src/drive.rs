@@ -25,7 +25,7 @@ const DRAIN: Duration = Duration::from_secs(10);
 const TICK_NS: u64 = 1_000_000;
 /// Shortest sleep of the sender: on a shared host it leaves the CPU to the nodes.
 const SLEEP_NS_MIN: u64 = 10_000;
-/// Between two lines of progress in a file or a pipe.
+/// The interval of progress lines when standard error is not a terminal.
 const PROGRESS_EVERY_S: u32 = 5;
 const CLEAR_LINE: &str = "\x1b[K";
 
@@ -54,7 +54,7 @@ impl Sample {
 #[derive(Debug, Default)]
 pub(crate) struct Recording {
     pub(crate) sent: usize,
-    /// In the order of their answers.
+    /// The answered messages, in the order of their answers.
     pub(crate) samples: Vec<Sample>,
     /// From when the control thread was due to when it ran, for each of its sleeps.
     pub(crate) control: Vec<Range<u64>>,
@@ -98,7 +98,7 @@ pub(crate) fn drive(
     let (sent, control, planted) = thread::scope(|scope| {
         let control = scope.spawn(|| run.control());
         let planted = scope.spawn(|| run.each_second(faults, primary));
-        // On a thread of its own, so that no node inherits the slice.
+        // The sender has its own thread, so that no node inherits its short time slice.
         let sender = scope.spawn(|| {
             gavel_io::cpu::shorten_slice();
             run.send(fleet, host, &mut recording)
@@ -161,7 +161,7 @@ impl Run<'_> {
         }
     }
 
-    /// False if the run is over before that time.
+    /// Sleeps until `time_ns`; false if the run ends before.
     fn sleep_until(&self, time_ns: u64) -> bool {
         while !self.is_over.load(Ordering::Relaxed) {
             let Some(left) = time_ns.checked_sub(self.now()) else { return true };
@@ -170,7 +170,7 @@ impl Run<'_> {
         false
     }
 
-    /// How late a thread wakes that has nothing to do with Gavel.
+    /// Measures the host's jitter: how late an otherwise idle thread wakes.
     fn control(&self) -> Vec<Range<u64>> {
         let ticks = (1..).map(|tick| tick * TICK_NS);
         ticks.map_while(|due| self.sleep_until(due).then(|| due..self.now())).collect()
@@ -189,7 +189,7 @@ impl Run<'_> {
         }
     }
 
-    /// Shows progress, and plants the faults. Returns when it killed the primary.
+    /// Shows progress, and plants the faults. Returns the time at which it killed the primary.
     fn each_second(&self, faults: &Faults, primary: Pid) -> Result<Option<u64>> {
         let (seconds, mut killed) = (self.schedule.seconds, None);
         let mut kill_at = faults.kill_at.map(|percent| nanos(seconds) / 100 * percent);

@@ -35,7 +35,7 @@ use std::ffi::OsString;
 use std::io::Write;
 use std::process::ExitCode;
 
-/// What a verb came to.
+/// The result of a verb.
 struct Verdict {
     is_good: bool,
     text: String,

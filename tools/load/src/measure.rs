@@ -14,7 +14,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::SystemTime;
 
-/// Messages in flight, all sessions together. Beyond it they wait, and that counts as slip.
+/// Most messages in flight over all sessions. Further ones wait, which counts as slip.
 const IN_FLIGHT_MAX: u64 = 1 << 17;
 /// The reference book reads every live order for each message, and each session has its own. Runs
 /// with more messages times sessions than this are checked by the fast book.
@@ -28,7 +28,7 @@ pub(crate) struct RunArgs {
     /// Take the arrival times from a table whose first column is a time in seconds.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["rate", "schedule"])]
     recorded: Option<PathBuf>,
-    /// Play the recorded times so much faster.
+    /// Play the recorded times faster by this factor.
     #[arg(long, default_value_t = 1.0, value_parser = between(0.01, 1e6), conflicts_with = "rate")]
     speed: f64,
     /// A closed loop with N messages in flight, at --rate at most. It hides queueing.
@@ -76,7 +76,7 @@ struct Observed {
     began: SystemTime,
     recording: Recording,
     counters: Option<Counters>,
-    /// Before and after.
+    /// CPU usage before and after the run.
     usage: [Usage; 2],
     /// None if answers are missing, so that the books cannot be compared.
     correctness: Option<Check>,
@@ -141,7 +141,7 @@ fn observe(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> Result<
     let in_flight_max = (IN_FLIGHT_MAX / scenario.sessions) as usize;
     let mut warmup = Schedule::new(Arrivals::Fixed, schedule.rate(), scenario.warmup, seed)?;
     warmup.name = "warm-up".into();
-    // It ends on time even where the node cannot keep up.
+    // The warm-up is a closed loop, so that it ends on time even if the node cannot keep up.
     warmup.closed = Some(schedule.closed.unwrap_or(in_flight_max.min(4_096)));
     let messages = warmup.due_ns.len() + schedule.due_ns.len();
     check_count(messages)?;

@@ -9,7 +9,7 @@ use crate::stalls::{Cause, Recurrence, STALL_NS_MIN};
 use anyhow::Result;
 use std::path::Path;
 
-/// The longest so many stalls of each cause are listed.
+/// How many of the longest stalls of each cause are listed.
 const STALLS_SHOWN: usize = 5;
 
 const CURVES: [&str; 4] = ["response time", "service time", "send slip", "jitter control"];

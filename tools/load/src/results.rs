@@ -1,4 +1,4 @@
-//! What a run came to: the contents of results.json, whose schema is made from these types.
+//! The contents of results.json. Its schema is generated from these types.
 
 use crate::args::Scenario;
 use crate::drive::{Recording, Sample};
@@ -61,7 +61,7 @@ pub(crate) struct Summary {
     /// Messages a second that were answered.
     pub(crate) achieved: f64,
     pub(crate) sent: usize,
-    /// Sent and never answered.
+    /// Messages that were sent and never answered.
     pub(crate) lost: usize,
     /// CPU time of all threads of the primary, polling included.
     pub(crate) cpu_us_per_message: Option<f64>,

@@ -31,7 +31,7 @@ pub(crate) enum Arrivals {
 #[derive(Clone, Debug)]
 pub(crate) struct Schedule {
     pub(crate) name: String,
-    /// From the start, ascending.
+    /// The send time of each message, from the start and ascending.
     pub(crate) due_ns: Vec<u64>,
     pub(crate) seconds: f64,
     /// The rate is the same in both halves.

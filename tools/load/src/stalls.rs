@@ -1,4 +1,5 @@
-//! Finds the times in which messages were due and none was answered, and who stood still.
+//! Finds the stalls, in which messages were due and none was answered, and attributes each to the
+//! node, the client or the host.
 
 use crate::drive::Recording;
 use schemars::JsonSchema;
@@ -7,7 +8,7 @@ use std::ops::Range;
 
 /// A silence counts as a stall from this length on.
 pub(crate) const STALL_NS_MIN: u64 = 5_000_000;
-/// The longest so many of each cause are kept.
+/// How many of the longest stalls of each cause are kept.
 const STALLS_MAX: usize = 1_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -40,7 +41,7 @@ pub(crate) struct Stall {
     pub(crate) cause: Cause,
 }
 
-/// The longest first.
+/// Returns the stalls of a run, the longest first.
 pub(crate) fn find(recording: &Recording) -> Vec<Stall> {
     let (mut stalls, mut last) = (Vec::new(), 0);
     for sample in &recording.samples {
@@ -76,8 +77,8 @@ pub(crate) struct Recurrence {
     pub(crate) median_ms: f64,
 }
 
-/// The grid with the most stalls of the node, if these fill two thirds of it. `stalls` are as
-/// [`find`] gives them.
+/// Finds the fixed interval that matches the most stalls of the node, if stalls occur at two thirds
+/// of its points. `stalls` come from [`find`].
 pub(crate) fn recurrence(stalls: &[Stall], seconds: f64) -> Option<Recurrence> {
     const PERIODS_S: [f64; 7] = [0.5, 1.0, 2.0, 5.0, 10.0, 30.0, 60.0];
     const SPREAD_S: f64 = 0.004;
@@ -95,7 +96,8 @@ pub(crate) fn recurrence(stalls: &[Stall], seconds: f64) -> Option<Recurrence> {
     };
     let grids = of_node().flat_map(|first| PERIODS_S.map(|every_s| (every_s, first)));
     let fullest = grids.filter_map(on_grid).max_by_key(|found| found.count)?;
-    // Among many stalls some fill a grid by chance, and a fifth of those of a CPU quota do.
+    // Require a quarter of all stalls: some match an interval by chance, and under a CPU quota a
+    // fifth do.
     (4 * fullest.count >= of_node().count()).then_some(fullest)
 }
 

@@ -5,7 +5,7 @@
 use rustix::process::Pid;
 use std::fs;
 
-/// A reading of the kernel's counters; None where it has none.
+/// A reading of the kernel's CPU counters. A field is None if the kernel lacks it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Usage {
     process_ns: Option<u64>,

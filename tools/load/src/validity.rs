@@ -18,9 +18,9 @@ pub(crate) struct Thresholds {
     achieved_percent_min: f64,
     slip_p99_us_max: f64,
     jitter_p99_us_max: f64,
-    /// Between the medians of the run's halves.
+    /// Largest drift between the medians of the run's two halves.
     drift_max: f64,
-    /// Samples above a percentile without which it is not printed.
+    /// A percentile is printed only with at least this many samples above it.
     pub(crate) beyond_min: u64,
 }
 

@@ -25,7 +25,7 @@ const SESSIONS_PER_POOL_MIB: u64 = 8;
 pub(crate) struct Venue {
     cleanup: Cleanup,
     nodes: PrivateCluster,
-    /// What the reference book matches under.
+    /// The settings of the reference book.
     pub(crate) settings: Settings,
     _dir: tempfile::TempDir,
 }
@@ -103,7 +103,7 @@ pub(crate) fn configuration(scenario: &Scenario) -> Result<Table> {
         // Errors name the user's own lines.
         Settings::parse(&name, &text)?;
         table = text.parse()?;
-        // It names the interfaces of a real host; --network chooses here.
+        // `[xdp]` names the interfaces of a real host; here --network chooses them.
         table.remove("xdp");
     }
     let limits = Settings::parse("--config", &table.to_string())?.plan;

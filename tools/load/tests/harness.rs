@@ -10,7 +10,7 @@ use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// Its name would be markup if the report did not escape it.
+/// This file name would be HTML markup if the report did not escape it.
 const CONFIG: &str = "<b>small.toml";
 
 struct Run {
@@ -209,7 +209,7 @@ fn progress_reaches_a_pipe_and_an_interrupt_leaves_no_log_and_no_node() {
     let mut lines = BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap);
     assert!(lines.any(|line| line.ends_with("answered (fixed)")));
     kill_process(Pid::from_child(&child), Signal::INT).unwrap();
-    // The node shares the pipe, so this ends when both have.
+    // The node shares the pipe, so the pipe closes only when both processes have exited.
     lines.for_each(drop);
     assert!(!child.wait().unwrap().success());
     assert_eq!(fs::read_dir(dir.path().join("out")).unwrap().count(), 0);

@@ -62,7 +62,7 @@ fn a_person_is_shown_a_table_of_faults_and_how_fast_it_was() {
 
 /// As for `gavel-sim --list | head -1`.
 #[test]
-fn where_nobody_reads_on_it_ends_quietly() {
+fn a_closed_pipe_ends_the_command_quietly() {
     for words in ["--list", "--profile cluster-calm --seeds 1 --until 1s --json"] {
         let (reader, writer) = std::io::pipe().unwrap();
         drop(reader);

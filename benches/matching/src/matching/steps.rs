@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_replace_asks_for_what_has_filled_too() {
+    fn the_quantity_of_a_replace_includes_the_fills() {
         let op = |kind, side, id, qty, price| Op { kind, side, uid: 1, qty, id, price };
         let ops = vec![
             op(OpKind::Gtc, OpSide::Sell, 1, 10, 100),

@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn what_steers_a_symbol_is_named_field_by_field() {
+    fn symbol_commands_are_printed_field_by_field() {
         let (slot, seq, symbol) = (SessionSlot(2), SeqNo(5), SymbolId(7));
         let define = DefineSymbol {
             request_id: 1,
@@ -375,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn what_steers_a_party_is_named_field_by_field() {
+    fn risk_kill_and_reduce_commands_are_printed_field_by_field() {
         let (slot, seq) = (SessionSlot(2), SeqNo(5));
         let risk = SetRisk {
             request_id: 4,

@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slip_is_never_an_order() {
+    fn a_mistyped_order_is_refused() {
         let slips =
             ["10", "10 @", "1,000 @ 9", "10 @ 9,500", "1 000 @ 9", "-1 @ 9", "1 @ 9 gtc ioc"];
         for slip in slips {

@@ -25,7 +25,7 @@ pub(crate) fn etcd(dir: &Path) -> (Running, Directory, std::net::SocketAddr) {
     (process, client, clients)
 }
 
-/// etcd cuts a list that has a sort target and no order before it sorts it.
+/// For a range with a sort target and no order, etcd applies the limit before it sorts.
 fn has_order(range: &RangeRequest) -> bool {
     range.sort_order != SortOrder::NONE || range.sort_target == SortTarget::KEY || range.limit == 0
 }

@@ -58,7 +58,7 @@ fn clients_get_descriptors_up_to_the_hard_limit_but_not_those_of_the_journal() {
     let mut surplus = [0; 300].map(|_| std::net::TcpStream::connect(at).unwrap());
     surplus[299].set_read_timeout(Some(TIMEOUT / 3)).unwrap();
     assert_eq!(std::io::Read::read(&mut surplus[299], &mut [0]).unwrap(), 0);
-    // They fill a segment of the journal.
+    // These values fill a segment of the journal.
     (0..4).for_each(|_| _ = served[0].put("k", vec![1; 1_000_000]).unwrap());
 }
 

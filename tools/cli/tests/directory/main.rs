@@ -61,7 +61,7 @@ fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
     }
 }
 
-/// The leader's place among the nodes.
+/// The leader's index among the nodes.
 fn leader(cluster: &PrivateDirectory) -> usize {
     leader_of(&mut client(&cluster.endpoints()))
 }

@@ -213,7 +213,7 @@ fn a_follower_settles_dead_movers_despite_stray_keys_and_a_cluster_that_is_down(
     }
     let running = r#"{"symbol": 3, "from": "east", "to": "west", "number": 1}"#;
     directory.put("/gavel/movers/3", "").and(directory.put("/gavel/moves/3", running)).unwrap();
-    // Before the release, and before the opening. The freeze does not time out.
+    // The movers die before the release and before the opening. The freeze does not time out.
     for (step, names, cluster, restated) in [(4, 11..21, "east", 0), (5, 21..31, "west", 20)] {
         let mover =
             venue.interrupt(&format!("move 1 west --stop-at {step} --freeze-ms-max 600000"));
@@ -258,7 +258,7 @@ fn a_mover_that_was_paused_past_its_freeze_reports_where_the_symbol_is() {
     enter(&mut router, 1..11, "east");
     venue.directory().delete(DeleteRequest::prefix("/gavel/movers/")).unwrap();
     succeed(&mut venue.symbols("move 1 west --freeze-ms-max 60000"));
-    // This closes its standard input, so it goes on.
+    // Waiting closes the mover's standard input, which lets it continue.
     assert!(paused.0.wait().unwrap().success());
     assert_eq!(enter(&mut router, 11..21, "west"), 10);
 }

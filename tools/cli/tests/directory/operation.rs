@@ -74,7 +74,7 @@ fn a_node_with_a_new_disk_serves_nothing_until_it_has_caught_up_once() {
     writer.put("k", "new").unwrap();
     assert!(results.next().unwrap().contains(r#""version":"3""#));
 
-    // From now on its copy is only old at worst, and is served without a majority.
+    // From now on the node's copy is at worst stale, and is served without a majority.
     until("the mark is gone", || (!cluster.nodes[2].data().join("joining").exists()).then_some(()));
     writer.put("k", "so that the disk knows the others to be committed").unwrap();
     client(&[at]).get("k").unwrap();

@@ -26,7 +26,7 @@ fn pipelined_appends_and_their_events_come_once_and_in_order_while_leaders_die()
             expected += &tail;
             writer.submit(Call::Put(PutRequest { append: true, ..PutRequest::new("log", tail) }));
         }
-        // It sends them, and takes at most the first few replies.
+        // This sends the appends, and takes at most the first few replies.
         writer.next_events(Duration::ZERO);
         watcher.get("log").unwrap();
         cluster.nodes[victim].kill().unwrap();

@@ -7,7 +7,7 @@ use gavel_lab::Signal;
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::time::Duration;
 
-/// Its requests time out before `silence` has passed, so only probes can save them.
+/// A client whose requests time out before `silence` has passed, so only probes can save them.
 fn prober(endpoints: &[SocketAddr], api: Api, timeout: Duration) -> Directory {
     let mut config = config(endpoints, api);
     (config.timeout, config.silence) = (timeout, timeout * 5 / 4);

@@ -23,7 +23,7 @@ fn buy(client: &mut Client, id: u64) {
     assert!(client.poll_until(WITHIN, &mut |_| {}, |client| client.in_flight() == 0).unwrap());
 }
 
-/// How many of its orders a returning client is told are lost.
+/// The number of a returning client's orders that it is told are lost.
 fn rolled_back(client: &mut Client) -> usize {
     let mut count = None;
     wait("the client hears of the rollback", || {
@@ -161,7 +161,7 @@ fn damage_is_refused_and_leaves_nothing_behind() {
     }
     venue.json(0, "restore backup --check");
 
-    // A block is missing in the middle of the log: that is no end to back up to.
+    // A block is missing in the middle of the log, so the backup must not just stop there.
     let path = venue.path("data/wal-0000000000000001.seg");
     let mut log = fs::read(&path).unwrap();
     log[4_096..8_192].fill(0);

@@ -1,5 +1,5 @@
-//! `gavel cases` on our own files, on the shared ones if they are there, and on what is no file of
-//! cases.
+//! `gavel lab cases` on Gavel's own case files, on the shared ones if present, and on invalid
+//! input.
 
 use crate::{gavel, gavel_json, place};
 use serde_json::{Value, json};
@@ -125,7 +125,7 @@ fn a_case_that_does_not_agree_says_where() {
 }
 
 #[test]
-fn what_cannot_be_read_could_not_run() {
+fn an_unreadable_case_file_gives_status_2() {
     let dir = place();
     std::fs::write(dir.path().join("bad.txt"), "case a\n> NEW 1 B 5@5\n> JUMP 1\n").unwrap();
     std::fs::write(dir.path().join("none.txt"), "# nothing\n").unwrap();
@@ -146,7 +146,7 @@ fn what_cannot_be_read_could_not_run() {
 }
 
 #[test]
-fn a_file_may_be_of_another_system() {
+fn a_case_file_may_have_another_encoding_and_line_ends() {
     let dir = place();
     let text = "\u{feff}case a\r\n> NEW 1 B 5@100 # five\r\n= 100:5/1 | -\r\n";
     std::fs::write(dir.path().join("other.txt"), text).unwrap();

@@ -6,7 +6,7 @@ use std::io::{BufRead, BufReader, Lines};
 use std::path::Path;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
-/// SAFETY 6: the primary stays dead, and what it acknowledged does not.
+/// SAFETY 6: the primary stays down, and what it acknowledged survives.
 #[test]
 fn a_day_goes_on_when_its_primary_dies() {
     let dir = place();
@@ -24,7 +24,7 @@ fn a_day_goes_on_when_its_primary_dies() {
     }
 }
 
-/// A cluster that `gavel cluster up` started, and what it says; ended when it is dropped.
+/// A running `gavel cluster up` and its output. Dropping it ends the process.
 struct Up(Child, Lines<BufReader<ChildStdout>>);
 
 impl Drop for Up {
@@ -42,7 +42,7 @@ fn up(dir: &Path) -> Up {
     let mut process = command.spawn().unwrap();
     let said = BufReader::new(process.stdout.take().unwrap()).lines();
     let mut up = Up(process, said);
-    // The last thing that it says before it waits for Ctrl-C.
+    // The last line that the command prints before it waits for Ctrl-C.
     assert!(up.1.by_ref().map_while(Result::ok).any(|line| line.contains("Kill one")), "it runs");
     up
 }
@@ -65,7 +65,7 @@ fn hands_over(dir: &Path) {
 }
 
 #[test]
-fn the_others_go_on_when_somebody_kills_a_node() {
+fn the_cluster_keeps_serving_when_a_node_is_killed() {
     let dir = place();
     write(dir.path(), ROUND, BOOK);
     let mut up = up(dir.path());

@@ -22,7 +22,7 @@ fn clients_of_a_host_that_falls_silent_find_the_next_primary() {
     assert_eq!(status, 0, "{report}");
     assert_eq!((&report["timeout_ms"], &report["lease_ms"]), (&80.into(), &60.into()));
     let max = |what: &str| report[what]["max"].as_f64().unwrap();
-    // Nothing breaks: without a question the keep-alive would end it, after 10 s.
+    // No connection breaks: without a probe, only the keep-alive would end the outage, after 10 s.
     assert!(max("outage_ms") < 5_000.0, "{report}");
     assert!(max("detect_ms") < max("outage_ms"), "it was noticed: {report}");
 }
@@ -47,7 +47,7 @@ fn what_a_primary_acknowledged_alone_is_rolled_back_by_name() {
 }
 
 #[test]
-fn what_keeps_nodes_from_being_cut_off_is_said() {
+fn a_partition_drill_names_the_missing_tool_or_permission() {
     let dir = place();
     let tools = dir.path().join("tools");
     std::fs::create_dir(&tools).unwrap();
@@ -60,7 +60,7 @@ fn what_keeps_nodes_from_being_cut_off_is_said() {
     };
     let said = refusal();
     assert!(said.contains("`ip` is missing: install iproute2"), "{said}");
-    // Tools that say their version, and may do nothing else.
+    // Fake tools that answer `-V` and fail otherwise.
     for tool in ["ip", "bridge", "unshare", "nsenter"] {
         let path = tools.join(tool);
         std::fs::write(&path, "#!/bin/sh\n[ \"$1\" = -V ]\n").unwrap();

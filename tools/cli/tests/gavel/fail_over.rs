@@ -1,4 +1,4 @@
-//! The client SDK at a cluster of real processes: sent to the primary, and on when that dies.
+//! The client SDK on a real cluster: it is redirected to the primary, and follows a failover.
 
 use crate::place;
 use gavel_client::{Client, ClientConfig, Event, Follow, Limit, SequencedBody};

@@ -12,18 +12,17 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-/// Longest wait for a node to do what it should.
+/// Longest wait for a node.
 const WITHIN: Duration = Duration::from_secs(60);
 
-/// Each is a block of its own: they fill two segments and more.
+/// Each order gets a log block of its own, so that they fill more than two segments.
 const ORDERS: u64 = 700;
 
-/// A small segment is full after some hundred orders that come one at a time, and given up once a
-/// snapshot goes on behind it.
+/// Small segments, which fill after some hundred orders and are recycled after a snapshot.
 const SMALL: &str = "[journal]\nsegment_mib = 1\n[snapshots]\nevery_records = 300\nkeep = 1\n\
     [book]\norders_max = 65536\nlevels_max = 1024\n";
 
-/// Orders that rest, one at a time, at whichever node leads.
+/// Enters resting orders one at a time at the primary.
 fn trade(addrs: Vec<SocketAddr>, session: [u8; 16], orders: u64) {
     let config = ClientConfig::new(addrs[0], SessionUuid(session));
     let mut client = Client::connect(ClientConfig { addrs, ..config }).unwrap();
@@ -89,7 +88,7 @@ fn a_node_whose_directory_is_gone_comes_back_with_the_same_book() {
     wait("it has a snapshot of the others", &mut || newest(dir.path(), &third).is_some());
     wait("it begins anew", &mut || cluster.is_ready(addrs[2]).unwrap());
 
-    // Ready is not caught up: the records behind the snapshot are still on their way.
+    // A ready node may still be receiving the records after the snapshot.
     let status = |node: &Path| match ask(node, Request::Status) {
         Ok(Answer::Status(status)) => Some(status),
         _ => None,
@@ -139,7 +138,7 @@ fn a_single_node_becomes_a_cluster_and_loses_nothing() {
         config: Some(small.clone()),
     };
     let binary = PathBuf::from(env!("CARGO_BIN_EXE_gavel"));
-    // It makes keys, addresses and configurations.
+    // Starting a cluster once creates the key, addresses and configurations.
     let mut cluster = PrivateCluster::start_as(&binary, &setup).unwrap();
     cluster.stop().unwrap();
     let data = [1, 2, 3].map(|id| nodes.join(format!("node-{id}")));

@@ -1,5 +1,5 @@
-//! `gavel journal` on logs of version 1 as they lie in the repository, on damaged copies of them,
-//! and on the log of a real node.
+//! `gavel data journal` on the stored logs of version 1, on damaged copies of them, and on the log
+//! of a real node.
 
 use crate::snapshot::run_until_snapshot;
 use crate::{gavel, gavel_json, place};
@@ -45,7 +45,7 @@ fn cat(dir: &Path, name: &str, more: &[&str]) -> Vec<Value> {
 }
 
 #[test]
-fn a_range_without_records_is_told() {
+fn an_empty_range_of_records_is_reported() {
     let dir = place();
     copy(dir.path(), "one_block");
     let ask = |more: &[&str]| gavel(dir.path(), &[&["journal", "cat", "one_block"], more].concat());
@@ -122,7 +122,7 @@ fn records_are_chosen_by_index_and_session() {
     assert!(text.contains("1970-01-01T00:00:00.000001000Z"), "{text}");
 }
 
-/// What is done to a log, what verify says of it, and which records can still be read.
+/// A kind of damage, what `verify` prints about it, and which records can still be read.
 struct Damage {
     what: &'static str,
     done: fn(&Path),
@@ -206,7 +206,7 @@ fn crc32c(bytes: &[u8]) -> u32 {
 }
 
 #[test]
-fn a_damaged_copy_is_called_so_and_what_can_be_read_of_it_is() {
+fn a_damaged_log_is_reported_and_its_readable_records_are_printed() {
     for Damage { what, done, said, readable } in DAMAGES {
         let dir = place();
         let place = copy(dir.path(), "segments");
@@ -246,7 +246,7 @@ fn segments_that_are_used_again_are_not_read_as_new() {
 }
 
 #[test]
-fn a_place_without_a_log_is_not_a_damaged_one() {
+fn a_directory_without_a_log_is_not_reported_as_damaged() {
     let dir = place();
     std::fs::create_dir(dir.path().join("bare")).unwrap();
     for verb in ["ls", "cat", "verify", "stats"] {
@@ -271,7 +271,7 @@ fn the_log_of_a_node_that_was_killed_reads_as_it_ran_from_every_snapshot() {
     let more = ["--config", "often.toml", "--data", "log"];
     let (status, report) = gavel_json(dir.path(), &[&storm[..], &more[..]].concat());
     assert_eq!(status, 0, "{report}");
-    // On a busy machine the nodes may have died before their first.
+    // On a busy machine every node may have been killed before its first snapshot.
     run_until_snapshot(dir.path(), "often.toml");
     let (status, verified) = gavel_json(dir.path(), &["journal", "verify", "log"]);
     assert_eq!(status, 0, "{verified}");
@@ -293,7 +293,7 @@ fn the_log_of_a_node_that_was_killed_reads_as_it_ran_from_every_snapshot() {
         gavel_json(dir.path(), &["journal", "digest", "log", "--config", "often.toml"]);
     assert_eq!(digest["last_index"].as_u64(), Some(last));
     assert_eq!(digest["book_digest"], report["book_digest"]);
-    // One snapshot whose header is damaged is one that a start cannot fall back to.
+    // Recovery cannot fall back to a snapshot whose header is damaged.
     let newest = starts[0]["snapshot"].as_u64().unwrap();
     let path = dir.path().join("log").join(format!("snap-{newest:016x}.gvs"));
     let mut bytes = std::fs::read(&path).unwrap();

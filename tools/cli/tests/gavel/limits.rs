@@ -42,7 +42,7 @@ fn a_larger_limit_waits_for_every_member_and_a_member_that_lacks_it_ends_with_it
     nodes.kill(addrs[2]).unwrap();
     std::fs::remove_dir_all(data(2)).unwrap();
     set(2, "131072", "65536");
-    // It may end before it is seen to listen.
+    // The node may exit before it is seen to listen.
     let _ = nodes.restart(addrs[2]);
     wait("the key is named", &mut || {
         let said = crate::gavel(dir, &["postmortem", "nodes/node-3"]).stdout;

@@ -40,7 +40,7 @@ fn gavel(dir: &Path, args: &[&str]) -> Output {
     command.current_dir(dir).args(args).output().unwrap()
 }
 
-/// Its exit status and its one line of JSON.
+/// Runs `gavel --json`, and returns its exit status and its one line of JSON.
 fn gavel_json(dir: &Path, args: &[&str]) -> (i32, Value) {
     let output = gavel(dir, &[args, &["--json"]].concat());
     let text = String::from_utf8(output.stdout).unwrap();

@@ -35,7 +35,7 @@ pub(crate) fn operate(dir: &Path, words: &str) -> Value {
     wait(words, &mut || Some(gavel_json(dir, &args)).filter(|(code, _)| *code == 0)).1
 }
 
-/// Runs it until it is refused for this reason.
+/// Runs `gavel cluster WORDS` until it is refused for this reason.
 pub(crate) fn refused(dir: &Path, words: &str, reason: &str) {
     let args: Vec<_> = ["cluster"].into_iter().chain(words.split(' ')).collect();
     wait(reason, &mut || {

@@ -40,7 +40,7 @@ fn any_node_shows_what_was_acknowledged_and_a_lone_one_only_if_stale_will_do() {
 
     let others: Vec<_> = nodes.nodes().filter(|node| node.0 != standby).collect();
     others.iter().for_each(|node| nodes.kill(node.1).unwrap());
-    // It may have won a lease between the two kills.
+    // The standby may have won an election and a lease between the two kills.
     let (code, refusal) =
         wait("it refuses", &mut || Some(read(standby, "book 1")).filter(|it| it.0 != 0));
     assert_eq!((code, &refusal["code"]), (1, &json!("not_current")));

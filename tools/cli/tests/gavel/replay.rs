@@ -45,7 +45,7 @@ pub(crate) fn replay(dir: &Path, more: &[&str]) -> (i32, Value) {
     gavel_json(dir, &[&base[..], &small[..], more].concat())
 }
 
-/// What ../tools/digest.py makes of a script.
+/// Computes the expected digest of a script's fills, independently of `gavel`.
 fn digest(script: &str) -> String {
     let mut hash = Sha256::new();
     for line in script.lines() {
@@ -118,7 +118,7 @@ fn every_disagreement_is_found() {
 }
 
 #[test]
-fn what_cannot_run_says_so() {
+fn a_replay_that_cannot_run_gives_status_2_and_the_reason() {
     let dir = place();
     write(dir.path(), ROUND, BOOK);
     let base = ["replay", "script.csv", "--book", "book.csv", "--levels", "2"];
@@ -144,7 +144,7 @@ fn what_cannot_run_says_so() {
 }
 
 #[test]
-fn the_recorded_day_begins_right() {
+fn the_start_of_the_recorded_day_matches_the_exchange() {
     let Some(data) = std::env::var_os("GAVEL_DATA") else {
         println!("SKIPPED: GAVEL_DATA names no folder with recorded days");
         return;

@@ -1,5 +1,5 @@
-//! Operators at a cluster of real processes: another rule of acknowledgement, a member that goes on
-//! alone, and the log of one that cut off its end.
+//! Operations on a real cluster: changing the acknowledgement rule, making a member a single node,
+//! and reading a truncated log.
 
 use crate::{gavel, gavel_json, place};
 use gavel_client::{Client, ClientConfig, Event, Follow, Limit};
@@ -16,10 +16,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// As the small configuration says.
+/// The segment size of small.toml.
 const SEGMENT_BYTES: u64 = 4 << 20;
 
-/// Longest wait for a node to do what it should.
+/// Longest wait for a node.
 pub(crate) const WITHIN: Duration = Duration::from_secs(60);
 
 pub(crate) fn binary() -> PathBuf {
@@ -57,7 +57,7 @@ pub(crate) fn submit(client: &mut Client, id: u64) {
     client.flush();
 }
 
-/// Orders that are answered one after the other, and which rules their reports name.
+/// Enters orders one at a time, and returns the acknowledgement rules that their reports name.
 pub(crate) fn trade(addrs: Vec<SocketAddr>, session: u8, orders: u64) -> Vec<AckRule> {
     let mut client = connect(addrs, session);
     let mut met = Vec::new();
@@ -102,7 +102,7 @@ pub(crate) fn leader(cluster: &PrivateCluster) -> SocketAddr {
     })
 }
 
-/// The rule and since when, once all members say the same.
+/// Waits until all members agree, and returns the rule and the index from which it holds.
 fn rule_of_all(cluster: &PrivateCluster) -> (String, u64) {
     wait("members agree on the rule", &mut || {
         let said = cluster.addrs().into_iter().filter_map(|addr| {
@@ -171,7 +171,7 @@ fn digest(dir: &Path, data: &Path) -> Value {
     report
 }
 
-/// SAFETY 16: it takes the cluster's name, typed.
+/// SAFETY 16: the operator must type the cluster's name.
 #[test]
 fn a_member_goes_on_alone_once_the_clusters_name_is_typed() {
     let dir = place();
@@ -216,8 +216,8 @@ fn a_member_goes_on_alone_once_the_clusters_name_is_typed() {
     assert_eq!(after["undecided"], 0, "{after}");
 }
 
-/// Lets the primary write orders that no other node ever has, and ends it. None if it noticed first
-/// that it is alone.
+/// Makes the primary write orders that reach no other node, and kills it. None if it stepped down
+/// first.
 fn write_alone(nodes: &mut PrivateCluster, session: u8) -> Option<SocketAddr> {
     let first = leader(nodes);
     let others: Vec<_> = nodes.addrs().into_iter().filter(|addr| *addr != first).collect();

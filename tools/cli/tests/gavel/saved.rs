@@ -1,4 +1,4 @@
-//! Days, books and cases as people save them, under venues as they are configured.
+//! Replays and cases from files in other encodings and formats, and under other configurations.
 
 use crate::replay::{BOOK, ROUND, replay, write};
 use crate::steer::Node;
@@ -8,7 +8,7 @@ use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// The day agrees, and nothing of it was left out.
+/// Asserts that a replay passed and covered the whole day.
 fn agrees(status: i32, report: &Value, what: &str) {
     assert_eq!(status, 0, "{what}: {report}");
     let counts = ["orders", "fills_ok", "book_ok"].map(|name| report[name].as_u64().unwrap());
@@ -37,7 +37,7 @@ fn piped(dir: &Path, args: &[&str], text: &[u8]) -> (i32, Value) {
 }
 
 #[test]
-fn what_comes_through_a_pipe_is_judged() {
+fn input_from_a_pipe_is_checked() {
     let dir = place();
     write(dir.path(), ROUND, BOOK);
     let end = ["--levels", "2", "--config", "small.toml"];
@@ -56,7 +56,7 @@ fn what_comes_through_a_pipe_is_judged() {
 }
 
 #[test]
-fn who_judged_nothing_does_not_say_that_it_agrees() {
+fn a_replay_that_checked_nothing_does_not_pass() {
     let dir = place();
     for (script, said) in [
         ("", "holds no orders"),
@@ -69,7 +69,7 @@ fn who_judged_nothing_does_not_say_that_it_agrees() {
         assert_eq!(status, 2, "{script:?}: {report}");
         assert!(report["error"].as_str().unwrap().contains(said), "{script:?}: {report}");
     }
-    // The fills are judged, whether or not there is a book to compare nothing with.
+    // The fills are checked even if the script has no B line for the book file.
     write(dir.path(), "N,1,S,1000100,50,a\nC,1,b\n", BOOK);
     let (status, report) = replay(dir.path(), &[]);
     assert_eq!((status, &report["orders"]), (0, &2.into()), "{report}");
@@ -102,7 +102,7 @@ fn a_spreadsheet_changes_nothing_of_a_day() {
 }
 
 #[test]
-fn a_day_wants_an_empty_book() {
+fn a_replay_refuses_a_book_that_has_orders() {
     let dir = place();
     let open = "N,1,S,1000100,50,a\nB,0\n";
     write(dir.path(), open, "1000100,50,-9999999999,0\n");
@@ -119,7 +119,7 @@ fn a_day_wants_an_empty_book() {
 }
 
 #[test]
-fn a_private_node_wants_a_directory_without_a_log() {
+fn a_private_node_refuses_a_directory_that_has_a_log() {
     let dir = place();
     write(dir.path(), ROUND, BOOK);
     let (status, report) = replay(dir.path(), &["--data", "kept"]);
@@ -129,7 +129,7 @@ fn a_private_node_wants_a_directory_without_a_log() {
     assert!(report["error"].as_str().unwrap().contains("holds a log already"), "{report}");
 }
 
-/// A venue: more sections, and more keys of its symbol.
+/// Writes a venue's configuration with further sections, and further keys of its symbol.
 fn venue(dir: &Path, sections: &str, symbol: &str) {
     let small = std::fs::read_to_string(dir.join("small.toml")).unwrap();
     let symbol =
@@ -138,7 +138,7 @@ fn venue(dir: &Path, sections: &str, symbol: &str) {
 }
 
 #[test]
-fn a_day_agrees_whatever_its_venue_does_about_members() {
+fn a_replay_ignores_the_venues_keys_throttles_and_self_trade_rule() {
     let wide = "tick = \"0.01\"\nprice_max = \"10000\"\nqty_max = 1000000\n";
     let dir = place();
     write(dir.path(), ROUND, BOOK);
@@ -161,7 +161,7 @@ fn a_day_agrees_whatever_its_venue_does_about_members() {
 }
 
 #[test]
-fn a_venue_that_does_not_fit_a_day_is_told_by_its_keys() {
+fn a_reject_in_a_replay_names_the_configuration_key() {
     let dir = place();
     write(dir.path(), ROUND, BOOK);
     let day = ["replay", "script.csv", "--book", "book.csv", "--levels", "2", "--config"];

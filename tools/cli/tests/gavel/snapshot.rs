@@ -35,7 +35,7 @@ fn snapshots(dir: &Path) -> Vec<PathBuf> {
 }
 
 #[test]
-fn what_a_node_left_is_shown_and_found_good() {
+fn a_killed_nodes_snapshots_are_listed_and_verify() {
     let dir = left_behind();
     let found = snapshots(dir.path());
     let (status, report) = gavel_json(dir.path(), &["snapshot", "inspect", "log"]);
@@ -62,7 +62,7 @@ fn what_a_node_left_is_shown_and_found_good() {
     let shown = String::from_utf8(gavel(dir.path(), &verify).stdout).unwrap();
     assert!(shown.contains("a start can use it"), "{shown}");
 
-    // One of them, by its path; and under other limits, which may be raised, and not lowered.
+    // One snapshot by its path, then under other limits, which may be raised but not lowered.
     let one = found.last().unwrap().to_str().unwrap();
     let (status, report) = gavel_json(dir.path(), &["snapshot", "inspect", one]);
     assert_eq!((status, report["snapshots"].as_array().unwrap().len()), (0, 1));
@@ -77,7 +77,7 @@ fn what_a_node_left_is_shown_and_found_good() {
 }
 
 #[test]
-fn what_is_damaged_is_named_and_nothing_is_changed() {
+fn snapshot_damage_is_reported_and_no_file_is_changed() {
     let dir = left_behind();
     let newest = snapshots(dir.path()).pop().unwrap();
     let good = std::fs::read(&newest).unwrap();
@@ -94,7 +94,7 @@ fn what_is_damaged_is_named_and_nothing_is_changed() {
     }
     assert!(std::fs::read(&newest).unwrap() == bad, "looking changes nothing");
 
-    // The log behind it is gone.
+    // The log after the snapshot is deleted.
     std::fs::write(&newest, &good).unwrap();
     for entry in std::fs::read_dir(dir.path().join("log")).unwrap() {
         let path = entry.unwrap().path();
@@ -111,7 +111,7 @@ fn what_is_damaged_is_named_and_nothing_is_changed() {
 }
 
 #[test]
-fn where_nothing_is_nothing_is_made() {
+fn a_path_without_snapshots_gives_status_2_and_creates_nothing() {
     let dir = place();
     for path in ["nothing", "small.toml", "."] {
         let output = gavel(dir.path(), &["snapshot", "inspect", path]);

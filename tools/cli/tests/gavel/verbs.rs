@@ -1,11 +1,11 @@
-//! The other verbs.
+//! Help, closed pipes, `gavel lab demo` and `gavel lab drill crash`.
 
 use crate::{gavel, gavel_json, place};
 use std::process::Command;
 
 /// As for `gavel cases --json | head -1`.
 #[test]
-fn where_nobody_reads_on_it_ends_quietly() {
+fn a_closed_pipe_ends_the_command_quietly() {
     for words in [&["cases", "--list"][..], &["cases", "--list", "--json"]] {
         let (reader, writer) = std::io::pipe().unwrap();
         drop(reader);
@@ -17,7 +17,7 @@ fn where_nobody_reads_on_it_ends_quietly() {
 }
 
 #[test]
-fn a_storm_leaves_everything_standing_and_a_log_that_says_so() {
+fn a_crash_drill_loses_nothing_and_its_log_has_the_reported_digest() {
     let dir = place();
     let args = ["storm", "--kills", "4", "--seed", "7", "--spell-ms", "150", "--sessions", "3"];
     let more = ["--config", "small.toml", "--data", "log"];
@@ -38,7 +38,7 @@ fn a_storm_leaves_everything_standing_and_a_log_that_says_so() {
 }
 
 #[test]
-fn a_demonstration_tells_its_story() {
+fn the_demo_loses_nothing_and_prints_its_verdict() {
     let dir = place();
     let args = ["demo", "--orders", "3000", "--rate", "3000", "--config", "small.toml"];
     let (status, report) = gavel_json(dir.path(), &args);
@@ -66,7 +66,7 @@ fn a_directory_without_a_log_is_left_alone() {
 }
 
 #[test]
-fn the_command_line_explains_itself() {
+fn the_help_fits_on_a_screen_with_at_most_twelve_verbs() {
     let dir = place();
     let output = gavel(dir.path(), &["--help"]);
     assert_eq!(output.status.code(), Some(0));

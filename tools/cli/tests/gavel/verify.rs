@@ -23,7 +23,8 @@ fn find_order(process: u32) -> std::io::Result<(std::fs::File, Vec<u64>)> {
         let mut bytes = vec![0; (end - begin) as usize];
         let read = memory.read_at(&mut bytes, begin).unwrap_or(0);
         for at in (0..read).step_by(64).filter(|at| bytes[*at] == NAME as u8) {
-            // Price, quantity and the quantity left follow the name; no log record looks so.
+            // In the book, price, quantity and open quantity follow the ClOrdID; no log record
+            // matches that.
             if bytes[at..at + 32] == [NAME, 1_000_000, 7, 7].map(u64::to_le_bytes).concat() {
                 found.push(begin + at as u64);
             }

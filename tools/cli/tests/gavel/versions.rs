@@ -1,4 +1,4 @@
-//! Data directories of every released version are read, and hold what they held.
+//! Data directories of every released version can be read, and give the recorded state.
 
 use crate::{gavel_json, place};
 use serde_json::Value;
@@ -27,7 +27,7 @@ fn unpack(version: &Path, into: &Path) {
 }
 
 #[test]
-fn directories_of_every_released_version_hold_what_they_held() {
+fn directories_of_every_released_version_give_the_recorded_state() {
     let mut versions = 0;
     for entry in fs::read_dir(testdata()).unwrap() {
         let version = entry.unwrap().path();

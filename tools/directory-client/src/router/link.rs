@@ -19,7 +19,7 @@ const BARRIER: MdReqId = MdReqId(routing::SYNC.0 + 1);
 #[derive(Clone, Copy)]
 pub(super) enum Sent {
     Request(Application),
-    /// Its answer follows every report that the cluster made before.
+    /// A request whose answer follows every report that the cluster made before.
     Barrier,
     Sync,
 }
@@ -27,7 +27,7 @@ pub(super) enum Sent {
 pub(super) struct Link {
     pub(super) cluster: String,
     pub(super) client: Client,
-    /// The cluster has no such session, and nothing waits for it: a new link may try again.
+    /// The cluster refused the session, and no request waits for it, so a new link may try again.
     pub(super) is_refused: bool,
     flow: Flow,
 }
@@ -53,7 +53,7 @@ impl Link {
         }
     }
 
-    /// False if it must wait.
+    /// Sends a request; false if it must wait.
     pub(super) fn send(&mut self, symbol: SymbolId, what: Sent) -> bool {
         let flow = &self.flow;
         if flow.is_synced {
@@ -84,7 +84,7 @@ impl Link {
         is_taken
     }
 
-    /// `at` is this link's place in the router.
+    /// Polls the session. `at` is this link's index in the router.
     pub(super) fn poll(
         &mut self,
         at: usize,

@@ -9,10 +9,11 @@ use std::net::SocketAddr;
 use std::sync::mpsc::{Receiver, sync_channel};
 use std::time::Duration;
 
-/// The map is also read this often without an event. The thread notices a dropped router then.
+/// The map is also read at this interval without an event, which lets the thread notice a dropped
+/// router.
 const REFRESH: Duration = Duration::from_secs(5);
 const RETRY: Duration = Duration::from_millis(100);
-/// Versions of the map that wait for the router.
+/// Most versions of the map that may be queued for the router.
 const VERSIONS_MAX: usize = 64;
 
 pub(super) struct Map {
@@ -20,7 +21,7 @@ pub(super) struct Map {
     pub(super) clusters: BTreeMap<String, Vec<SocketAddr>>,
 }
 
-/// The map of these symbols now, and its later versions.
+/// Returns the current map of these symbols, and a channel of its later versions.
 pub(super) fn follow(config: Config, wanted: Vec<SymbolId>) -> Result<(Map, Receiver<Map>)> {
     let first = read(&mut Directory::new(config.clone()), &wanted)?;
     let (sender, receiver) = sync_channel(VERSIONS_MAX);

@@ -10,24 +10,24 @@ use gavel_types::SymbolId;
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-/// A move that is taken back does not show in the map, so one request is tried this often.
+/// A move that is taken back does not change the map, so one request is retried at this interval.
 const RETRY: Duration = Duration::from_millis(20);
-/// Past so many held reports they are delivered, although the previous cluster has not answered.
+/// Beyond this many held reports they are delivered, even if the previous cluster has not answered.
 const HELD_MAX: usize = 1 << 20;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Barrier {
     None,
-    /// With the link that the map named when it was sent.
+    /// The request was sent; holds the link that the map named at that time.
     Sent(usize),
     Passed(usize),
 }
 
 pub(super) struct Route {
     symbol: SymbolId,
-    /// Where requests go.
+    /// The link that requests are sent on.
     pub(super) link: usize,
-    /// Where the map says that they should.
+    /// The link that the map names.
     mapped: usize,
     pub(super) queue: VecDeque<Application>,
     pub(super) in_flight: usize,
@@ -37,7 +37,7 @@ pub(super) struct Route {
     /// Set while the symbol is known to be moving.
     retry_at: Option<Instant>,
     barrier: Barrier,
-    /// Reports of other links.
+    /// Reports from other links, held back until this link's earlier ones have arrived.
     pub(super) held: Vec<(usize, Sequenced<'static>)>,
 }
 

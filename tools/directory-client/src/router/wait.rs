@@ -7,9 +7,9 @@ use mio::{Events, Interest, Poll, Token};
 use std::io::{self, ErrorKind};
 use std::time::{Duration, Instant};
 
-/// A new map, a reconnection and a keep-alive make no socket readable.
+/// Longest wait, since a new map, a reconnection and a keep-alive make no socket readable.
 const IDLE_WAIT_MAX: Duration = Duration::from_millis(10);
-/// The same while a request waits for one of them.
+/// Longest wait while a request depends on one of those events.
 const BUSY_WAIT_MAX: Duration = Duration::from_millis(1);
 
 impl Router {

@@ -11,9 +11,9 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 const MAP_KEY: &str = "/gavel/shards/map";
-/// In a group: its number.
+/// The key under which a group stores its own number.
 const GROUP_KEY: &str = "/gavel/shard/group";
-/// How often a change is tried against other controllers.
+/// Most attempts of a change that conflicts with other controllers.
 const ATTEMPTS_MAX: usize = 100;
 
 impl Directory {
@@ -28,7 +28,7 @@ impl Directory {
         Ok((serde_json::from_slice(&kv.value).map_err(invalid)?, kv.mod_revision))
     }
 
-    /// Replaces the map by `edit`'s, unless it has changed meanwhile: then it tries again.
+    /// Applies `edit` to the map, and tries again if the map has changed meanwhile.
     fn edit_map(&mut self, edit: impl Fn(&Self, ShardMap) -> Result<ShardMap>) -> Result<ShardMap> {
         for _ in 0..ATTEMPTS_MAX {
             let (map, revision) = self.read_map()?;

@@ -19,7 +19,7 @@ pub struct ShardMap {
     /// The endpoints of every known group, joined or not.
     pub groups: BTreeMap<GroupId, Vec<SocketAddr>>,
     pub joined: BTreeSet<GroupId>,
-    /// By shard.
+    /// The group that owns each shard.
     pub owners: BTreeMap<u64, GroupId>,
     /// The shards of an unfinished change, each with the group that it comes from.
     pub moving: BTreeMap<u64, Option<GroupId>>,

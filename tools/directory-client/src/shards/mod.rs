@@ -30,14 +30,14 @@ pub struct Sharded {
 }
 
 impl Sharded {
-    /// `root` keeps the map.
+    /// `root` is the directory that keeps the map of shards.
     #[must_use]
     pub fn new(root: Directory) -> Self {
         let (map, session) = (ShardMap::default(), crate::random_name());
         Self { root, map, groups: BTreeMap::new(), session, last_id: 0 }
     }
 
-    /// Of the result, the value and the version count. Its revisions change when the shard moves.
+    /// Reads a key. Use only the value and the version: the revisions change when the shard moves.
     pub fn get(&mut self, key: impl AsRef<[u8]>) -> Result<Option<KeyValue>> {
         match self.call(key.as_ref(), |key| Call::Range(RangeRequest::key(key)))? {
             Reply::Range(mut found) => {

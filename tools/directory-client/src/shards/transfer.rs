@@ -24,11 +24,11 @@ pub(super) struct Move {
 }
 
 type Step = (u8, &'static str);
-/// At the old group.
+/// The steps of the old group.
 const FROZEN: Step = (1, "frozen");
 const GONE: Step = (2, "gone");
 const KEPT: Step = (3, SERVING);
-/// At the new group.
+/// The steps of the new group.
 const INSTALLING: Step = (1, "installing");
 const REFUSED: Step = (1, "refused");
 const INSTALLED: Step = (2, SERVING);
@@ -68,7 +68,7 @@ impl Move {
         Op::Put(PutRequest::new(shard_state_key(self.shard), self.state(step)))
     }
 
-    /// Takes a group to this step, unless it is beyond it.
+    /// The transaction that advances a group to this step, unless it is beyond it.
     fn reach(self, step: Step) -> TxnRequest {
         let is_beyond = Compare { result: CompareResult::GREATER, ..self.is(step) };
         let unless_there =
@@ -88,7 +88,7 @@ impl Move {
         let Some(from) = from else {
             return record(to, self.reach(INSTALLED)).map(|_| true);
         };
-        // First, so that a shard is not frozen for a group that is down.
+        // The new group is asked first, so that a shard is not frozen for a group that is down.
         let is_decided = record(to, self.reach(INSTALLING))?;
         if !is_decided {
             record(from, self.reach(FROZEN))?;
@@ -142,7 +142,7 @@ fn after(kv: &KeyValue) -> Bytes {
     Bytes::new([&*kv.key, &[0]].concat())
 }
 
-/// What a shard's keys count against a quota.
+/// The bytes that a shard's keys count against a quota.
 pub(super) fn size_bytes(group: &mut Directory, shard: u64) -> Result<usize> {
     let (mut page, mut bytes) = (first_page(shard), 0);
     loop {

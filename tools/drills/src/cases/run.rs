@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn a_need_that_nobody_heard_of_skips_a_case_that_does_not_agree() {
+    fn a_failing_case_with_an_unknown_need_is_skipped() {
         let need = |need: &str| one(&format!("case a\nneed {need}\n> CANCEL 1\n< R 1 X"));
         assert!(matches!(need("ioc, warp"), Verdict::Skipped(need) if need == "warp"));
         assert!(matches!(need("ioc,nocheck"), Verdict::Failed { .. }));
@@ -290,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn ids_are_the_venues_and_owners_are_looked_at() {
+    fn ids_are_venue_wide_and_only_the_owner_may_cancel() {
         let text = "case a\n> NEW 1 B 5@100 acct=7\n> NEW 1 S 5@90 acct=2\n< R 1 DUPLICATE_ID\n\
             > CANCEL 1 acct=2\n< R 1 UNKNOWN_ORDER\n> CANCEL 9\n< R 9 UNKNOWN_ORDER\n\
             > CANCEL 1\n< X 1 5\n> NEW 1 S 5@90 acct=2\n> CANCEL 1 acct=2\n< X 1 5\n= - | -";
@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn what_means_nothing_to_a_case_is_left_out() {
+    fn attributes_that_a_case_ignores_are_dropped() {
         let text = "case a\n> TIME 5\n> NEW 1 B 5@100 IOC show=2 GTD:9\n< X 1 5\n\
             > NEW 2 B 5@100 FOK GTD:5\n< R 2 EXPIRED\n> NEW 3 B 5@MKT GTD:4 show=1\n< R 3 EXPIRED\n\
             > NEW 4 B 5@MKT GTD:6 show=1\n< R 4 NO_LIQUIDITY\n> NEW 5 B 5@MKT AON GTD:6\n\

@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_spread_is_of_what_was_measured() {
+    fn percentiles_are_taken_from_the_sorted_times() {
         let times: Vec<Duration> = (1..=100).rev().map(Duration::from_millis).collect();
         let spread = Spread { min: 1.0, p50: 50.0, p95: 95.0, p99: 99.0, max: 100.0 };
         assert_eq!(Spread::of(&times), spread);

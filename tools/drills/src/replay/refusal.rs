@@ -32,7 +32,7 @@ mod tests {
     use gavel_types::{BusinessRejectReason, OrderRejectReason};
 
     #[test]
-    fn whatever_a_venue_has_against_a_day_is_explained() {
+    fn every_reject_that_a_replay_can_get_has_advice() {
         // Reasons that cannot occur, since a recorded day has only plain limit orders.
         let never = [
             "TooLateToEnter",

@@ -391,7 +391,7 @@ mod tests {
     }
 
     #[test]
-    fn a_row_that_is_no_row_of_levels_is_refused() {
+    fn a_malformed_book_row_is_refused() {
         for (text, said) in [
             ("1,5,1,4,1", "column of row numbers"),
             ("5,x,4,1", "\"x\" is no number"),

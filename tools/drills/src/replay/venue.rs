@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_day_has_the_venues_rules_and_no_doorkeeper() {
+    fn a_replay_keeps_the_matching_rules_and_drops_keys_and_throttles() {
         let text = "[sessions]\nsessions_max = 9\nkeys = 'k'\nthrottle_per_s = 1\n\
             [orders]\nconnections_max = 1\n[conventions]\nrequeue_on_decrease = true\n\
             [book]\norders_max = 77\n[[symbol]]\nid = 5\nname = 'A'\ntick = '0.5'\nlot = 2\n\

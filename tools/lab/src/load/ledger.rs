@@ -480,7 +480,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_right_has_no_fault() {
+    fn a_correct_report_stream_has_no_fault() {
         let counts = after(&[new(1, 1), new(2, 2), trade(3, 1, 4, 6), trade(4, 1, 6, 0)]);
         assert_eq!((counts.faults, counts.answered, counts.reports), (0, 2, 4));
     }

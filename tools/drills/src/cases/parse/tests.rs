@@ -2,7 +2,7 @@ use super::*;
 use gavel_types::{KillAction, TradingPhase};
 
 #[test]
-fn a_case_is_read_with_all_that_belongs_to_it() {
+fn a_case_is_parsed_with_its_needs_seed_events_and_book() {
     let text = "\
 # a comment
 case first  more words
@@ -138,7 +138,7 @@ fn our_own_commands_are_understood() {
 }
 
 #[test]
-fn what_is_not_understood_is_refused_with_its_line() {
+fn a_syntax_error_is_reported_with_its_line() {
     for (text, line, said) in [
         ("> NEW 1 B 1@1", 1, "before the first case"),
         ("case", 1, "without a name"),
