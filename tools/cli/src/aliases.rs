@@ -4,7 +4,7 @@
 use std::ffi::OsString;
 
 /// Each former spelling, and the present one.
-const ALIASES: &[(&str, &str)] = &[
+pub(crate) const ALIASES: &[(&str, &str)] = &[
     ("symbols", "venue symbols"),
     ("book", "venue book"),
     ("order", "venue order"),

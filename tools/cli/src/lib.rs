@@ -22,6 +22,8 @@ mod lab;
 mod ladder;
 mod manual;
 mod postmortem;
+#[cfg(test)]
+mod reference;
 mod snapshot;
 mod steer;
 mod trade;

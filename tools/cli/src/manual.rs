@@ -29,14 +29,14 @@ pub(crate) struct ManArgs {
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
-enum Program {
+pub(crate) enum Program {
     Gavel,
     Gaveld,
     GavelTune,
 }
 
 impl Program {
-    fn command(self) -> clap::Command {
+    pub(crate) fn command(self) -> clap::Command {
         match self {
             Self::Gavel => Args::command(),
             Self::Gaveld => gavel_node::cli::command(),

@@ -176,7 +176,8 @@ fn bash_completes_verbs_and_is_left_to_quote_file_names_itself() {
         bash.current_dir(venue.path("")).args(["-c", script, "bash", "gavel"]).args(words);
         String::from_utf8(bash.output().unwrap().stdout).unwrap()
     };
-    assert_eq!(complete(&["journal", "dif"]), "diff\n");
+    assert_eq!(complete(&["data", "journal", "dif"]), "diff\n");
+    assert_eq!(complete(&["st"]), "status\n", "former spellings are not offered");
     assert_eq!(complete(&["trade", "--key", "x"]), "\n");
     assert!(!venue.path("ran").exists());
 }
@@ -185,9 +186,11 @@ fn bash_completes_verbs_and_is_left_to_quote_file_names_itself() {
 fn every_program_and_verb_has_a_manual_page() {
     let venue = Venue::new();
     assert!(gavel(&venue.path(""), &["man", "man1"]).status.success());
-    for (page, part) in
-        [("gaveld", r"log\-format"), ("gavel-journal-diff", "differ"), ("gavel-tune", "revert")]
-    {
+    for (page, part) in [
+        ("gaveld", r"log\-format"),
+        ("gavel-data-journal-diff", "differ"),
+        ("gavel-tune", "revert"),
+    ] {
         let text = fs::read_to_string(venue.path(&format!("man1/{page}.1"))).unwrap();
         assert!(text.contains(part), "{text}");
     }
