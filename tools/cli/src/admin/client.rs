@@ -12,7 +12,7 @@ use std::time::Duration;
 
 const DEFAULT_DIRECTORIES: [&str; 2] = ["gavel-data", "/var/lib/gavel"];
 const DEFAULT_ADDRESS: &str = "127.0.0.1:8080";
-/// Pause between two questions about a long operation.
+/// Interval for polling a long operation.
 const POLL: Duration = Duration::from_millis(100);
 
 pub(super) struct Node {
@@ -48,7 +48,7 @@ impl Node {
         Ok(Self { url, client })
     }
 
-    /// A refusal is an error of the type [`Problem`].
+    /// Sends one request. A refusal is an error of type [`Problem`].
     pub(super) fn call(
         &self,
         request: &str,
@@ -95,8 +95,8 @@ impl Node {
     }
 }
 
-/// The admin URL of the node that runs on a data directory. The port of a stopped node may be
-/// another node's by now.
+/// The admin URL of the node that runs on a data directory. Fails for a stopped node, whose port
+/// may belong to another node by now.
 fn url_of(data_dir: &Path) -> Result<String> {
     let url = gavel_text::read(&data_dir.join(URL_FILE))
         .context("no node with an admin API was found there")?;

@@ -9,7 +9,7 @@ use gavel_contract::{Address, CopyRule};
 use serde_json::json;
 use std::path::{Path, PathBuf};
 
-/// The flags that the control socket has no use for.
+/// The flags that apply only to the admin API.
 const API_ONLY: [&str; 5] = ["admin", "token_file", "ca", "cert", "idempotency_key"];
 
 #[derive(Debug, clap::Subcommand)]

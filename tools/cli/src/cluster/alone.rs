@@ -4,7 +4,7 @@
 //! node's directory.
 //! Invariants: typing the name confirms that every other node is stopped (SAFETY 16), so it has no
 //! default.
-//! Not here: what is kept of the decision (gavel-node, `alone`).
+//! Not here: recording the decision (gavel-node, `alone`).
 
 use crate::outcome::Outcome;
 use anyhow::{Context, Result, anyhow};
@@ -31,7 +31,7 @@ pub(crate) struct AloneArgs {
 /// Asks for the name, and takes the node out of its cluster.
 ///
 /// # Errors
-/// If the name is another one, or the node may not leave.
+/// If the name is wrong, or the node may not leave.
 pub(super) fn run(args: &AloneArgs) -> Result<Outcome> {
     let asked = question(&args.dir).map_err(|why| anyhow!(why))?;
     let typed = match &args.name {

@@ -1,6 +1,6 @@
 //! `gavel cluster status`, and finding the members that run on this host.
 //!
-//! Inputs -> outputs: data directories -> what their nodes answer.
+//! Inputs -> outputs: data directories -> the status of their nodes.
 //! Not here: the socket (gavel-node, `control`).
 
 use crate::outcome::Outcome;
@@ -21,7 +21,7 @@ pub(crate) struct StatusArgs {
     pub json: bool,
 }
 
-/// The data directories behind `dir`: itself, or those that a cluster of ours has there.
+/// The data directories for `dir`: itself, or those that `gavel cluster up` created in it.
 pub(super) fn members(dir: &Path) -> Result<Vec<PathBuf>> {
     if dir.join(SOCKET).exists() {
         return Ok(vec![dir.to_owned()]);
@@ -48,10 +48,7 @@ pub(super) fn members(dir: &Path) -> Result<Vec<PathBuf>> {
     Ok(found)
 }
 
-/// The one of these that leads, or the only one: it says who does.
-///
-/// # Errors
-/// If there are several, and none leads.
+/// The leader among `members`. A single member is returned as it is: its answer names the leader.
 pub(super) fn leader_of(members: &[PathBuf]) -> Result<&PathBuf> {
     let term = |dir| status_of(dir).filter(|status| status.role == "leader").map(|it| it.term);
     // A deposed leader may not know yet.
@@ -60,7 +57,7 @@ pub(super) fn leader_of(members: &[PathBuf]) -> Result<&PathBuf> {
     leader.context("no node there leads: an election may be under way")
 }
 
-/// How the node on this directory is; none if it does not run.
+/// The status of the node on this directory, or `None` if it is not running.
 pub(crate) fn status_of(dir: &Path) -> Option<Status> {
     match ask(dir, Request::Status) {
         Ok(Answer::Status(status)) => Some(status),
@@ -68,7 +65,7 @@ pub(crate) fn status_of(dir: &Path) -> Option<Status> {
     }
 }
 
-/// What the node on this directory finds wrong; nothing if its build cannot tell.
+/// The findings of the node on this directory; empty if its build does not report any.
 fn findings_of(dir: &Path) -> Vec<Finding> {
     match ask(dir, Request::Findings) {
         Ok(Answer::Findings(findings)) => findings,
@@ -76,10 +73,7 @@ fn findings_of(dir: &Path) -> Vec<Finding> {
     }
 }
 
-/// Prints how the members are.
-///
-/// # Errors
-/// If none answers.
+/// Prints the status of each member.
 pub(super) fn status(args: &StatusArgs) -> Result<Outcome> {
     let members = members(&args.dir)?;
     let found: Vec<Option<Status>> = members.iter().map(|dir| status_of(dir)).collect();

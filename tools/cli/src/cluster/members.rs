@@ -3,7 +3,7 @@
 //! Inputs -> outputs: the primary's data directory and a change -> the members afterwards.
 //! Invariants: a change counts as done when a node's status shows it. The cluster carries it out,
 //! so ending this command does not cancel it.
-//! Not here: what is refused, and why (gavel-replication).
+//! Not here: validating a change (gavel-replication).
 
 use super::changes::Socket;
 use crate::outcome::Outcome;
@@ -72,7 +72,7 @@ pub(crate) struct NewNode {
     /// Where clients reach it.
     #[arg(long, value_name = "HOST:PORT")]
     orders: Address,
-    /// What it is to do.
+    /// Its role.
     #[arg(long, value_enum, default_value = "voter")]
     role: Role,
 }
@@ -98,10 +98,7 @@ impl MemberVerb {
     }
 }
 
-/// Asks for the change and waits until it is complete.
-///
-/// # Errors
-/// If no node there leads, or the change is refused.
+/// Requests the change and waits until it is complete.
 pub(super) fn run(verb: &MemberVerb) -> Result<Outcome> {
     let (target, change) = verb.change();
     let Target { dir, wait, dry_run, reason, json, .. } = target;

@@ -263,7 +263,7 @@ fn stp_parser() -> impl TypedValueParser<Value = StpInstruction> {
 }
 
 impl Request {
-    /// True if limits or a switch of an account are asked for.
+    /// True if the request sets an account's limits or kill switch.
     #[must_use]
     pub(crate) fn limits_an_account(&self) -> bool {
         match self {
@@ -288,7 +288,7 @@ impl Request {
         }
     }
 
-    /// The message.
+    /// The request as a wire message.
     #[must_use]
     pub(crate) fn message(&self, request_id: u64) -> Application {
         let steer = Steer(request_id);
@@ -416,12 +416,12 @@ mod tests {
     }
 
     #[test]
-    fn the_command_line_is_sound() {
+    fn the_arguments_pass_claps_checks() {
         Line::command().debug_assert();
     }
 
     #[test]
-    fn every_request_says_what_was_written() {
+    fn every_request_carries_its_arguments() {
         let one = 1_000_000_000;
         let rules = SymbolRules {
             tick: Price(one / 100),
@@ -487,7 +487,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kill_switch_is_for_whom_was_written() {
+    fn every_kill_switch_has_the_given_scope() {
         let kill = |party, action| Steer(1).kill(party, action);
         let symbol = SymbolId(7);
         for (line, expected) in [
@@ -507,7 +507,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_asked_for_is_said() {
+    fn invalid_arguments_are_refused() {
         for (line, part) in [
             ("kill suspend", "required"),
             ("kill --venue --account 1 suspend", "cannot be used with"),

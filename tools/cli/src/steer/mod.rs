@@ -1,10 +1,10 @@
 //! `gavel steer`: sends one administrative request and prints the answer.
 //!
-//! Inputs -> outputs: a command line and a node -> what the node answered, and an exit status.
-//! Invariants: a session of its own, which is finished when the answer is there, so that the node
-//! forgets it soon; the request is sent once, and its answer is the node's and nothing else.
+//! Inputs -> outputs: a command line and a node -> the node's answer and an exit status.
+//! Invariants: the request is sent once, in a new session. The session is finished after the
+//! answer, so that the node frees its slot soon.
 //! Limits: `timeout_ms` for a session, and again for the answer.
-//! Not here: what a request means (the node says), requests in a row.
+//! Not here: interpreting a request (the node), sequences of requests.
 
 mod args;
 
@@ -18,35 +18,36 @@ use gavel_types::SteeringResult;
 use serde::Serialize;
 use std::time::Duration;
 
-/// How long the node may take to say that the session is over: nothing depends on it.
+/// How long to wait for the node to confirm the end of the session. The result does not depend on
+/// it.
 const FINISH_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// What limits of an account do not do.
+/// The note that an account's limits do not cover orders without an account.
 const ACCOUNT_NOTE: &str = "note: this applies to orders that name the account. Orders without one (Account 0) are \
      subject to their session's limits only: --session";
 
-/// What the node answered.
+/// The node's answer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct Answer {
-    /// What was asked for.
+    /// The kind of request.
     pub request: &'static str,
-    /// The request's name.
+    /// The request's id.
     pub request_id: u64,
-    /// Whether it was done.
+    /// Whether the request was applied.
     pub done: bool,
-    /// The node's word for how it went.
+    /// The node's result code.
     pub result: String,
-    /// Field that the node would not have (tag), 0 if none in particular.
+    /// The tag of the field that the node rejected, or 0.
     pub tag: u32,
-    /// Orders that ended by it.
+    /// The number of orders that the request ended.
     pub total_affected: u64,
-    /// Record of the log that holds it.
+    /// The log index of the request's record.
     pub index: u64,
     /// Term of that record.
     pub term: u64,
     /// Time of that record (UTC, ns).
     pub time_ns: u64,
-    /// Says that the request has erased what it left out.
+    /// A note that the request removed the values it left out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub note: Option<&'static str>,
 }
@@ -70,7 +71,7 @@ impl std::fmt::Display for Answer {
     }
 }
 
-/// What to do about a refusal.
+/// A hint for a refusal.
 fn explained(result: &str) -> &'static str {
     match result {
         "UnknownSymbol" => ": add it with define-symbol first",
@@ -92,7 +93,7 @@ fn explained(result: &str) -> &'static str {
 /// Runs the verb.
 ///
 /// # Errors
-/// If there was no answer: no node, no session, no time.
+/// If the node cannot be reached, refuses the session, or does not answer in time.
 pub(crate) fn run(args: &SteerArgs) -> Result<Outcome> {
     let answer = ask(args)?;
     if args.json {
@@ -112,7 +113,7 @@ fn ask(args: &SteerArgs) -> Result<Answer> {
     let mut client = connect(args)?;
     let answer = exchange(&mut client, args, &message)?;
     client.finish();
-    // The answer stands, whether the node still hears that nothing follows or not.
+    // The answer is valid even if the node never sees the end of the session.
     let _ = client.poll_until(FINISH_TIMEOUT, &mut |_| {}, Client::is_finished);
     client.close();
     Ok(answer)

@@ -28,7 +28,7 @@ impl Node {
 }
 
 #[test]
-fn a_request_is_done_or_refused_and_stands_in_the_log() {
+fn a_request_is_applied_or_refused_and_is_logged() {
     let dir = place();
     let node = Node::start(dir.path(), "small.toml");
     let (status, said) = node.steer(&dir, &["kill", "--symbol", "1", "halt-trading"]);
@@ -92,7 +92,7 @@ fn only_a_key_with_the_role_admin_steers() {
 }
 
 #[test]
-fn nobody_there_is_said_with_a_way_out() {
+fn an_unreachable_node_is_reported_with_a_hint() {
     let dir = place();
     // A closed port: its listener is dropped at once.
     let addr = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
