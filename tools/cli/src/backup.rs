@@ -1,4 +1,4 @@
-//! `gavel backup` and `gavel restore`.
+//! `gavel data backup` and `gavel data restore`.
 //!
 //! Inputs -> outputs: two directories -> a backup or a data directory, and what it holds.
 //! Not here: the copying and its checks (gavel-node).
@@ -11,7 +11,7 @@ use gavel_node::events::printable;
 use std::path::PathBuf;
 use std::time::Instant;
 
-/// Options of `gavel backup`.
+/// Options of `gavel data backup`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct BackupArgs {
     /// The node's data directory.
@@ -29,7 +29,7 @@ pub(crate) struct BackupArgs {
     pub(crate) json: bool,
 }
 
-/// Options of `gavel restore`.
+/// Options of `gavel data restore`.
 #[derive(Clone, Debug, clap::Args)]
 #[command(
     after_help = "For a whole cluster: stop every node, empty every data directory, restore \
@@ -49,7 +49,7 @@ pub(crate) struct RestoreArgs {
     pub(crate) json: bool,
 }
 
-/// Runs `gavel backup`.
+/// Runs `gavel data backup`.
 pub(crate) fn backup(args: &BackupArgs) -> Result<Outcome> {
     let manifest =
         report(&format!("backed up to {}", args.backup_dir.display()), args.json, || {
@@ -62,7 +62,7 @@ pub(crate) fn backup(args: &BackupArgs) -> Result<Outcome> {
     Ok(Outcome::agrees_if(is_accepted))
 }
 
-/// Runs `gavel restore`.
+/// Runs `gavel data restore`.
 pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
     let Some(data) = &args.data_dir else {
         let scratch = tempfile::tempdir().context("no temporary directory: set TMPDIR")?;

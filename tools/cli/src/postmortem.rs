@@ -1,4 +1,4 @@
-//! `gavel postmortem`: the last events of a node, from its flight recorder.
+//! `gavel node postmortem`: the last events of a node, from its flight recorder.
 //!
 //! Inputs -> outputs: a data directory -> its events, oldest first, and how each run ended.
 //! Invariants: nothing is locked or changed.
@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 use gavel_node::events::{Event, Kind, printable, recorder};
 use std::path::PathBuf;
 
-/// Options of `gavel postmortem`.
+/// Options of `gavel node postmortem`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct PostmortemArgs {
     /// The node's data directory.

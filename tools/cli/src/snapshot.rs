@@ -24,7 +24,7 @@ use gavel_types::Index;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 
-/// Arguments of `gavel snapshot`.
+/// Arguments of `gavel data snapshot`.
 #[derive(Clone, Debug, clap::Subcommand)]
 pub(crate) enum SnapshotVerb {
     /// Describe each snapshot and check its checksums.

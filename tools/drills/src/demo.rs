@@ -20,7 +20,7 @@ use std::time::Instant;
 /// The upper bound of the histograms: an hour.
 const LATENCY_MAX_NS: u64 = 3_600_000_000_000;
 
-/// Arguments of `gavel demo`.
+/// Arguments of `gavel lab demo`.
 #[derive(Clone, Debug, clap::Args)]
 #[command(args_conflicts_with_subcommands = true)]
 pub struct DemoArgs {

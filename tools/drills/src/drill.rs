@@ -1,4 +1,4 @@
-//! `gavel drill failover`: how long clients wait when a cluster loses its primary, and whether
+//! `gavel lab drill failover`: how long clients wait when a cluster loses its primary, and whether
 //! anything is lost.
 //!
 //! ```text
@@ -39,7 +39,7 @@ const SESSIONS: usize = 2;
 /// Without frequent snapshots, each trial would wait longer than the last for a node to restart.
 const DEFAULT_CONFIG: &str = "[snapshots]\nevery_records = 10_000\n";
 
-/// Subcommands of `gavel drill`.
+/// Subcommands of `gavel lab drill`.
 #[derive(Clone, Debug, clap::Subcommand)]
 pub enum DrillVerb {
     /// Kill a single node at random moments under load, and check that every acknowledged order
@@ -60,7 +60,7 @@ pub enum DrillVerb {
     Watch(watch::WatchArgs),
 }
 
-/// Arguments of `gavel drill failover`.
+/// Arguments of `gavel lab drill failover`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct DrillArgs {
     #[command(flatten)]

@@ -69,7 +69,7 @@ enum Command {
         #[arg(long)]
         check: bool,
     },
-    /// Show what Gavel does: hands over to `gavel demo`.
+    /// Show what Gavel does: hands over to `gavel lab demo`.
     Demo(Rest),
     /// What .ci/run runs: doctor, check, test, and short runs of the whole system.
     ///

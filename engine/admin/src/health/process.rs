@@ -17,14 +17,14 @@ pub(super) fn check(found: &mut Findings, status: &Status) {
         found.add(Warning, "stopping", "The node is shutting down.", "Wait for it to exit.");
     }
     if status.maintenance {
-        let action = "When the work is done, run `gavel drain --undo`.";
+        let action = "When the work is done, run `gavel cluster drain --undo`.";
         found.add(Warning, "maintenance", "This node is in maintenance.", action);
     }
     let left = status.host.certificate_expiry_time.map(|time| time - status.time);
     if let Some(left) = left.filter(|left| *left < CERTIFICATE_NOTICE_S) {
         let days = (left / 86_400.0).max(0.0);
         let summary = format!("The admin certificate has {days:.1} days left.");
-        let action = "Replace its files and run `gavel config reload`.";
+        let action = "Replace its files and run `gavel node config reload`.";
         found.add(Warning, "certificate_expiring", summary, action);
     }
 

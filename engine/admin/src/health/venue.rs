@@ -11,11 +11,12 @@ pub(super) fn check(found: &mut Findings, status: &Status) {
     let venue = &status.venue;
     if venue.stopped {
         let summary = "Order entry is stopped; cancels still work.";
-        found.add(Warning, "orders_stopped", summary, "To resume, run `gavel start-orders`.");
+        found.add(Warning, "orders_stopped", summary, "To resume, run `gavel venue start-orders`.");
     }
     if venue.sessions_stopped > 0 {
         let summary = format!("Sessions with order entry stopped: {}.", venue.sessions_stopped);
-        let action = "See `gavel sessions`; resume with `gavel start-orders --session ID`.";
+        let action =
+            "See `gavel venue sessions`; resume with `gavel venue start-orders --session ID`.";
         found.add(Warning, "sessions_stopped", summary, action);
     }
     if let Some(first) = venue.kill_switches.first() {
@@ -26,8 +27,8 @@ pub(super) fn check(found: &mut Findings, status: &Status) {
         }
         let summary = format!("A kill switch is active for {}.", names.join(", "));
         let target = if *first == (Scope::Venue {}) { "" } else { " ID" };
-        let action =
-            format!("To release it, run `gavel kill-switch off --{}{target}`.", first.kind());
+        let flag = if matches!(first, Scope::Member { .. }) { "account" } else { first.kind() };
+        let action = format!("To release it, run `gavel venue kill-switch off --{flag}{target}`.");
         found.add(Warning, "kill_switch", summary, &action);
     }
     if venue.orders * 10 > venue.orders_max * 9 {

@@ -165,7 +165,7 @@ impl Venue {
         let found = self.sessions.iter().find(|each| each.id == name || Some(each.slot) == slot);
         found.ok_or_else(|| {
             Problem::not_found(format!(
-                "There is no session {name:?}. `gavel sessions` lists them."
+                "There is no session {name:?}. `gavel venue sessions` lists them."
             ))
         })
     }
@@ -180,7 +180,9 @@ impl Venue {
         let by_name = self.symbols.iter().find(|each| is_name && each.name.as_ref() == Some(&name));
         let by_id = || self.symbols.iter().find(|each| Ok(each.id) == name.parse());
         by_name.or_else(by_id).ok_or_else(|| {
-            Problem::not_found(format!("There is no symbol {name:?}. `gavel symbols` lists them."))
+            Problem::not_found(format!(
+                "There is no symbol {name:?}. `gavel venue symbols` lists them."
+            ))
         })
     }
 

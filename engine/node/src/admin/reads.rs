@@ -51,7 +51,7 @@ impl Service {
         let unknown = || {
             Problem::not_found(format!(
                 "No session {session:?} has an order {cl_ord_id} that is live or among its last {} \
-                 that ended. `gavel journal trace` finds older ones.",
+                 that ended. `gavel data trace` finds older ones.",
                 gavel_book::ENDED_MAX
             ))
         };

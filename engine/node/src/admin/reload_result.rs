@@ -98,7 +98,7 @@ pub(crate) fn request(process: u32) -> u8 {
 fn ask(process: u32) -> Result<Vec<String>, String> {
     let file = file().ok_or(
         "--reload is for ExecReload= of a unit with RuntimeDirectory=. Elsewhere, send SIGHUP; \
-         a matching node also takes `gavel config reload`",
+         a matching node also takes `gavel node config reload`",
     )?;
     let before = read(&file);
     gavel_io::signals::hang_up(process)

@@ -47,7 +47,7 @@ impl Service {
         })?;
         if let Some(why) = backup::why_stale(&self.start.settings.data_dir) {
             let detail =
-                format!("{why} Back up another member, or use `gavel backup --allow-stale`.");
+                format!("{why} Back up another member, or use `gavel data backup --allow-stale`.");
             return Err(Problem::conflict("not_current", detail));
         }
         let path = parent.join(format!("backup-{:.0}", unix_seconds(SystemTime::now()) * 1e3));

@@ -108,7 +108,7 @@ impl Service {
         let Some(node) = sample.and_then(|sample| sample.status.old_build) else { return Ok(()) };
         let detail = format!(
             "Node {node} runs a build that cannot read this command, or has only just connected. \
-             Try again, or use `gavel steer` until it is upgraded."
+             Try again, or use `gavel venue steer` until it is upgraded."
         );
         Err(Problem::conflict("old_build", detail))
     }
@@ -195,7 +195,7 @@ fn describe(
     let is_stopped = found.is_stopped.ok_or_else(|| {
         Problem::invalid(
             "Order entry is stopped for the venue or a session. For a member or a symbol use a \
-             kill switch, or `gavel steer`.",
+             kill switch, or `gavel venue steer`.",
         )
     });
     Ok(match action {

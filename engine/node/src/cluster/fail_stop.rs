@@ -63,7 +63,8 @@ fn describe(fault: &ReplicatorFault) -> String {
         ),
         ReplicatorFault::UnreadableRecord(index) => format!(
             "record {index} of the cluster's log cannot be read by this build. Upgrade this node \
-             to the primary's version; if it has that, run `gavel journal verify` on the primary"
+             to the primary's version; if it has that, run `gavel data journal verify` on the \
+             primary"
         ),
         ReplicatorFault::Contradiction(node) => format!(
             "node {node} violates the consensus protocol: it would truncate committed records, \

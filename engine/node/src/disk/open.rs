@@ -42,7 +42,7 @@ fn obstacle(path: &Path) -> Option<String> {
     }
     if backup::is_backup(path) {
         return Some(format!(
-            "{} is a backup. Make a data directory of it with `gavel restore`",
+            "{} is a backup. Make a data directory of it with `gavel data restore`",
             path.display()
         ));
     }

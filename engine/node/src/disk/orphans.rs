@@ -8,7 +8,7 @@
 //! Invariants: an archive gets its final name only when it is complete and synced; it is never
 //! replayed.
 //! Limits: one archive at a time; [`RECORDS_MAX`] records each.
-//! Not here: which records (replication), showing them (`gavel journal orphans`).
+//! Not here: which records (replication), showing them (`gavel data journal orphans`).
 
 use gavel_contract::{StoreFault, StoreFaultKind, TailArchive};
 use gavel_types::LogRecord;

@@ -1,4 +1,5 @@
-//! What SIGHUP and `gavel config reload` read again: `[admin]`, the clients' keys, the cluster key.
+//! What SIGHUP and `gavel node config reload` read again: `[admin]`, the clients' keys, the cluster
+//! key.
 //!
 //! Invariants: an unusable file changes nothing. Once a reload has ended, the credentials that it
 //! withdrew grant no access.

@@ -1,4 +1,4 @@
-//! `gavel journal cat`: records, one a line.
+//! `gavel data journal cat`: records, one a line.
 //!
 //! Inputs -> outputs: a directory, a range -> lines, by index.
 //! Invariants: records are printed once, in order, from complete blocks, up to where recovery would

@@ -1,4 +1,4 @@
-//! `gavel journal diff`: the first record in which two logs differ.
+//! `gavel data journal diff`: the first record in which two logs differ.
 //!
 //! Inputs -> outputs: two directories -> the range compared, and the first difference.
 //! Invariants: records are compared, not blocks, which differ from node to node. A log that is only
@@ -18,7 +18,7 @@ use std::path::PathBuf;
 /// How far the reader of one log may be ahead of the other.
 const RECORDS_AHEAD_MAX: usize = 4_096;
 
-/// Options of `gavel journal diff`.
+/// Options of `gavel data journal diff`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct DiffArgs {
     /// A data directory, or a copy.

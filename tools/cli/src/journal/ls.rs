@@ -1,4 +1,4 @@
-//! `gavel journal ls`: the segments, and whether they are needed.
+//! `gavel data journal ls`: the segments, and whether they are needed.
 //!
 //! Inputs -> outputs: a directory -> a line for each segment.
 //! Invariants: a segment's contents come from reading it, its state from recovery's decision. Exit

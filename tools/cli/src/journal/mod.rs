@@ -1,4 +1,4 @@
-//! `gavel journal`: inspects the log of a stopped node or a copy, even if it is damaged.
+//! `gavel data journal`: inspects the log of a stopped node or a copy, even if it is damaged.
 //!
 //! Inputs -> outputs: a directory -> its segments, records, counts, and what recovery would decide.
 //! Invariants: nothing is locked or changed, except that `digest` takes the lock as a node does.
@@ -28,7 +28,7 @@ use gavel_node::stored::{self, StoredLog};
 use std::path::{Path, PathBuf};
 pub(crate) use words::time;
 
-/// Arguments of `gavel journal`.
+/// Arguments of `gavel data journal`.
 #[derive(Clone, Debug, clap::Subcommand)]
 pub(crate) enum JournalVerb {
     /// List the segments: what is in each, and whether it is needed.
@@ -60,7 +60,7 @@ pub(crate) struct Which {
     pub(crate) json: bool,
 }
 
-/// Arguments of `gavel journal cat`.
+/// Arguments of `gavel data journal cat`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct CatArgs {
     /// Which log; with --json there is one line for each record.
@@ -77,7 +77,7 @@ pub(crate) struct CatArgs {
     pub(crate) session: Option<u32>,
 }
 
-/// Arguments of `gavel journal digest`.
+/// Arguments of `gavel data journal digest`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct DigestArgs {
     /// The node's data directory.
@@ -90,7 +90,7 @@ pub(crate) struct DigestArgs {
     pub(crate) json: bool,
 }
 
-/// The directory that `gavel trace`, `gavel replay-log` or `gavel journal orphans` reads.
+/// The directory that `gavel data trace`, `gavel data state` or `gavel data journal orphans` reads.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Source {
     /// The data directory of a node, running or not [default: ./gavel-data, else /var/lib/gavel].

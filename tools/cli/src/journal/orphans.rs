@@ -1,4 +1,4 @@
-//! `gavel journal orphans`: the requests that a replaced primary cut off its log.
+//! `gavel data journal orphans`: the requests that a replaced primary cut off its log.
 //!
 //! Inputs -> outputs: a data directory -> each client request in `orphans/`, and whether it is
 //! lost.

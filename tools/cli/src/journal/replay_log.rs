@@ -1,4 +1,4 @@
-//! `gavel replay-log`: the state as it was after a record of the log.
+//! `gavel data state`: the state as it was after a record of the log.
 //!
 //! Inputs -> outputs: a data directory, an index, a symbol -> digests, and that symbol's book.
 //! Limits: records from the oldest snapshot on; the memory of one machine.
@@ -14,7 +14,7 @@ use gavel_node::stored::{Replayed, StoredLog};
 use gavel_types::{Index, MdLevel, Price, Qty, Side, SymbolId};
 use serde_json::{Value, json};
 
-/// Options of `gavel replay-log`.
+/// Options of `gavel data state`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct ReplayLogArgs {
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! `gavel journal stats`: records by kind, blocks by size, bytes, rates.
+//! `gavel data journal stats`: records by kind, blocks by size, bytes, rates.
 //!
 //! Inputs -> outputs: a directory -> counts of all records up to the log's end.
 //! Invariants: a record is counted once.

@@ -1,4 +1,4 @@
-//! `gavel trace`: the life of an order.
+//! `gavel data trace`: the life of an order.
 //!
 //! Inputs -> outputs: an OrderID or a ClOrdID, a data directory -> the order's reports, each with
 //! the record that caused it. Where the log is gone, the stored reports stand in, without records.
@@ -21,7 +21,7 @@ use std::collections::BTreeSet;
 /// Most steps that are shown.
 const STEPS_MAX: usize = 100_000;
 
-/// Options of `gavel trace`.
+/// Options of `gavel data trace`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct TraceArgs {
     /// The OrderID (tag 37) of the order's execution reports.

@@ -1,4 +1,4 @@
-//! `gavel journal verify`: recovery's decision, and the state of every block.
+//! `gavel data journal verify`: recovery's decision, and the state of every block.
 //!
 //! Inputs -> outputs: a directory -> the result of recovery from each snapshot, and the position of
 //! each damaged block.

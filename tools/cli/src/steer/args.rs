@@ -1,4 +1,4 @@
-//! The arguments of `gavel steer`, and their conversion to a request.
+//! The arguments of `gavel venue steer`, and their conversion to a request.
 //!
 //! Names of values are those of the configuration where it has them.
 
@@ -13,7 +13,7 @@ use gavel_types::{
 };
 use std::path::PathBuf;
 
-/// Arguments of `gavel steer`.
+/// Arguments of `gavel venue steer`.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = AFTER_HELP)]
 pub(crate) struct SteerArgs {
@@ -46,11 +46,11 @@ Prices and amounts are decimal numbers in the quote currency, quantities whole n
 symbol's smallest units. Whatever is left out of bands and risk is without a limit from then on: \
 each request takes the place of the one before.
 
-  gavel steer define-symbol --symbol 7 --tick 0.01 --price-max 10000
-  gavel steer phase --symbol 7 continuous
-  gavel steer bands --symbol 7 --low 90 --high 110 --dynamic 2 --action halt
-  gavel steer risk --account 11 --rate-per-s 100 --rate-burst 20
-  gavel steer kill --account 11 suspend";
+  gavel venue steer define-symbol --symbol 7 --tick 0.01 --price-max 10000
+  gavel venue steer phase --symbol 7 continuous
+  gavel venue steer bands --symbol 7 --low 90 --high 110 --dynamic 2 --action halt
+  gavel venue steer risk --account 11 --rate-per-s 100 --rate-burst 20
+  gavel venue steer kill --account 11 suspend";
 
 /// One request.
 #[derive(Clone, Debug, Subcommand)]

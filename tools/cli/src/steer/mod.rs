@@ -1,4 +1,4 @@
-//! `gavel steer`: sends one administrative request and prints the answer.
+//! `gavel venue steer`: sends one administrative request and prints the answer.
 //!
 //! Inputs -> outputs: a command line and a node -> the node's answer and an exit status.
 //! Invariants: the request is sent once, in a new session. The session is finished after the
@@ -75,7 +75,7 @@ impl std::fmt::Display for Answer {
 fn explained(result: &str) -> &'static str {
     match result {
         "UnknownSymbol" => ": add it with define-symbol first",
-        "UnknownSession" => ": gavel journal cat shows sessions by their numbers",
+        "UnknownSession" => ": gavel data journal cat shows sessions by their numbers",
         "ValueIncorrect" => ": a value is outside its range, or contradicts another one",
         "OrdersLive" => {
             ": tick, lot, scale and bounds change only while the symbol has no live order"
@@ -152,8 +152,8 @@ fn exchange(client: &mut Client, args: &SteerArgs, message: &Application) -> Res
         Some(answer) => Ok(answer),
         None if answered => bail!("the node says that the request never reached it; ask again"),
         None => bail!(
-            "no answer within {} ms. The request may have been applied: gavel journal cat shows \
-             whether it is in the log",
+            "no answer within {} ms. The request may have been applied: gavel data journal cat \
+             shows whether it is in the log",
             args.timeout_ms
         ),
     }

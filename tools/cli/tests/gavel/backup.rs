@@ -1,4 +1,4 @@
-//! `gavel backup` and `gavel restore`.
+//! `gavel data backup` and `gavel data restore`.
 
 use crate::gavel;
 use crate::venue::{GAVEL, Venue, WITHIN, fill_a_segment, trade, wait};

@@ -1,4 +1,5 @@
-//! `gavel drill`: a primary that falls silent, is cut off, or takes acknowledged orders with it.
+//! `gavel lab drill`: a primary that falls silent, is cut off, or takes acknowledged orders with
+//! it.
 
 use crate::{gavel_json, place};
 use std::fs::Permissions;

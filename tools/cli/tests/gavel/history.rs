@@ -1,4 +1,4 @@
-//! `gavel trace`, `replay-log` and `journal diff`, all without `--config`.
+//! `gavel data trace`, `state` and `journal diff`, all without `--config`.
 
 use crate::venue::{Venue, fill_a_segment, trade, trade_with, wait};
 use gavel_lab::Signal;

@@ -1,4 +1,4 @@
-//! `gavel replay`: the fields that outsiders read, and every kind of disagreement.
+//! `gavel lab replay`: the fields that outsiders read, and every kind of disagreement.
 
 use crate::{gavel, gavel_json, place};
 use serde_json::Value;

@@ -1,4 +1,4 @@
-//! `gavel snapshot` on what a real node left behind, and on damaged copies of it.
+//! `gavel data snapshot` on what a real node left behind, and on damaged copies of it.
 
 use crate::{gavel, gavel_json, place};
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! `gavel steer` against real nodes: accepted requests, refused requests, and no node.
+//! `gavel venue steer` against real nodes: accepted requests, refused requests, and no node.
 
 use crate::{gavel, gavel_json, place};
 use gavel_lab::node::{PrivateNode, Setup};

@@ -3,7 +3,7 @@
 use crate::{gavel, gavel_json, place};
 use std::process::Command;
 
-/// As for `gavel cases --json | head -1`.
+/// As for `gavel lab cases --json | head -1`.
 #[test]
 fn a_closed_pipe_ends_the_command_quietly() {
     for words in [&["cases", "--list"][..], &["cases", "--list", "--json"]] {

@@ -1,4 +1,4 @@
-//! `gavel drill watch` against a real node.
+//! `gavel lab drill watch` against a real node.
 
 use crate::steer::Node;
 use crate::{gavel, place};

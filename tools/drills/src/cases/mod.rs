@@ -22,7 +22,7 @@ use crate::outcome::Outcome;
 use anyhow::{Result, ensure};
 use std::path::PathBuf;
 
-/// Arguments of `gavel cases`.
+/// Arguments of `gavel lab cases`.
 #[derive(Clone, Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub struct CasesArgs {

@@ -15,7 +15,7 @@ const CALM: Duration = Duration::from_secs(2);
 /// Sessions that trade with each other.
 const SESSIONS: usize = 4;
 
-/// Arguments of `gavel demo cluster`.
+/// Arguments of `gavel lab demo cluster`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct ClusterDemoArgs {
     /// Orders per second.

@@ -1,5 +1,5 @@
-//! `gavel directory bench`: a closed loop, as in etcd's own benchmark. Each client has one request
-//! under way, and clients share connections.
+//! `gavel lab directory-bench`: a closed loop, as in etcd's own benchmark. Each client has one
+//! request under way, and clients share connections.
 
 use crate::outcome::Outcome;
 use anyhow::{Result, anyhow, ensure};

@@ -1,4 +1,4 @@
-//! `gavel directory scale`: many watchers, leases or keys, while a bystander writes and reads.
+//! `gavel lab directory-scale`: many watchers, leases or keys, while a bystander writes and reads.
 //! Its keys are under /scale/.
 
 use super::bench::pipeline;

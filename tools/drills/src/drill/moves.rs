@@ -1,4 +1,4 @@
-//! `gavel drill move`: moves a symbol back and forth between two clusters while clients trade.
+//! `gavel lab drill move`: moves a symbol back and forth between two clusters while clients trade.
 //!
 //! Inputs -> outputs: a number of moves -> whether every report equals that of a reference book.
 //! Invariants: directory, nodes and movers are real processes; clients use the SDK's router.

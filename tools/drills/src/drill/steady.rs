@@ -1,4 +1,4 @@
-//! `gavel drill steady`: does a cluster keep its primary while its CPUs are overcommitted?
+//! `gavel lab drill steady`: does a cluster keep its primary while its CPUs are overcommitted?
 //!
 //! Inputs -> outputs: a duration and a number of busy threads -> the elections that were held.
 //! Invariants: no node is harmed, so every change of term is a false failover.
@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
-/// Arguments of `gavel drill steady`.
+/// Arguments of `gavel lab drill steady`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct SteadyArgs {
     #[command(flatten)]

@@ -1,5 +1,5 @@
-//! `gavel drill storm`: random faults for a cluster of real processes, and a verdict on what its
-//! clients saw.
+//! `gavel lab drill storm`: random faults for a cluster of real processes, and a verdict on what
+//! its clients saw.
 //!
 //! ```text
 //! sessions trade (clients.rs)     \
@@ -35,7 +35,7 @@ const CONFIG: &str = "[journal]\nsegment_mib = 4\n[book]\norders_max = 65536\n\
                       [snapshots]\nevery_records = 2000\n";
 const CLUSTER_KEYS: &str = "verify_s = 2\nretain_mib = 8\n";
 
-/// Arguments of `gavel drill storm`.
+/// Arguments of `gavel lab drill storm`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct StormArgs {
     /// Number of nodes.

@@ -1,4 +1,4 @@
-//! `gavel drill watch`: what clients of a running venue see while a command works on it.
+//! `gavel lab drill watch`: what clients of a running venue see while a command works on it.
 //!
 //! Inputs -> outputs: addresses and a command -> the longest wait, lost and duplicated messages.
 //! Invariants: open loop, so a wait counts from the time a message was due. Without `--orders`
@@ -23,7 +23,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(1);
 /// How long messages go on after the command, whose effect may come after its exit.
 const TAIL: Duration = Duration::from_millis(500);
 
-/// Options of `gavel drill watch`.
+/// Options of `gavel lab drill watch`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct WatchArgs {
     /// The order addresses of all nodes, separated by commas.

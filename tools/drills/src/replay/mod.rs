@@ -1,4 +1,4 @@
-//! `gavel replay`: a recorded day through a real session.
+//! `gavel lab replay`: a recorded day through a real session.
 //!
 //! Inputs -> outputs: a script, a book file and a node -> a tally, a digest and an exit status.
 //! Invariants: only what was received is judged; the result does not depend on the pipeline.
@@ -36,7 +36,7 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 /// Lines between two updates of the progress bar.
 const BAR_EVERY: u64 = 4_096;
 
-/// Arguments of `gavel replay`.
+/// Arguments of `gavel lab replay`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct ReplayArgs {
     /// The order script: a file or a pipe, plain or compressed with gzip or zstd; - for standard

@@ -3,7 +3,7 @@
 //! Inputs -> outputs: an older and a newer package -> a table of scenarios with their times.
 //! Invariants: the cluster runs under `quorum`; the first failure ends the run; the hosts are taken
 //! down unless `--keep` is given.
-//! Not here: making hosts (hosts), judging orders (`gavel drill watch`).
+//! Not here: making hosts (hosts), judging orders (`gavel lab drill watch`).
 
 mod lab;
 mod lifecycle;

@@ -43,7 +43,7 @@ pub struct Manifest {
     /// build made the backup.
     #[serde(default)]
     pub history: u32,
-    /// Digest of all state at `index`: `node_digest` of `gavel journal digest`.
+    /// Digest of all state at `index`: `node_digest` of `gavel data journal digest`.
     pub digest: String,
     /// Digest of the live orders.
     pub book_digest: String,

@@ -4,7 +4,7 @@
 //! Invariants: nothing is locked or changed; the log is validated by the same scan as in recovery.
 //! Limits: a replay takes the memory of one machine. A running node may recycle segments under a
 //! slow reader, which then fails and can try again.
-//! Not here: damaged logs block by block (`gavel journal verify`).
+//! Not here: damaged logs block by block (`gavel data journal verify`).
 
 mod records;
 
@@ -81,7 +81,7 @@ impl StoredLog {
             .with_context(|| format!("{name} holds no log: name a node's data directory"))?;
         ensure!(
             segment_bytes > 0 && segment_bytes.is_multiple_of(4_096),
-            "the segments in {name} are cut short: see `gavel journal verify`"
+            "the segments in {name} are cut short: see `gavel data journal verify`"
         );
         let vote = votes::vouched(directory).map_err(|why| anyhow!(why))?;
         Ok(Self { directory: directory.into(), segment_bytes, vote })

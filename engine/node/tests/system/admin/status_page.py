@@ -30,7 +30,7 @@ def check_page(page):
 
     assert page.request.post(f"{URL}/admin/kill_switch", data={"scope": "symbol", "target": 1}).ok
     expect(page.locator("#findings")).to_contain_text(SYMBOL)
-    expect(page.locator("#findings")).to_contain_text("gavel kill-switch off")
+    expect(page.locator("#findings")).to_contain_text("gavel venue kill-switch off")
     expect(page.locator("#verdict")).to_have_text("Needs attention")
     assert page.locator("img").count() == 0, "the symbol's name became markup"
     assert page.evaluate("() => document.documentElement.scrollWidth <= innerWidth")

@@ -1,4 +1,4 @@
-//! The clients of `gavel drill move`, and what each sent and received.
+//! The clients of `gavel lab drill move`, and what each sent and received.
 
 use super::{SYMBOL, TIMEOUT};
 use crate::pause::pause;
