@@ -1,4 +1,4 @@
-//! Gavel's order book beside order books from crates.io, on the workloads W1 to W3.
+//! Gavel's order book beside published order books, on the workloads W1 to W3.
 //!
 //! Inputs -> outputs: a number of operations and of rounds -> a table of nanoseconds an operation;
 //! exit status 1 if a book's trades differ from those of the textbook book.

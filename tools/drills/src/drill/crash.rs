@@ -324,8 +324,9 @@ impl Crashes {
 
     fn finish(mut self, args: &CrashArgs, began: Instant) -> Result<(CrashReport, Vec<String>)> {
         self.runner.fleet.settle(&mut |_| {})?;
-        let Ending { cluster, findings, resent, books_compared, books_different, mut book_digests } =
-            self.runner.finish()?;
+        let ending = self.runner.finish()?;
+        let Ending { cluster, findings, resent, books_compared, books_different, .. } = ending;
+        let mut book_digests = ending.book_digests;
         self.traces.look(cluster.dir())?;
         let counts = findings.counts;
         self.settled_ms.sort_by(f64::total_cmp);
