@@ -90,8 +90,8 @@ struct State {
     /// was suspended.
     drift_ppm: [u64; NODES],
     suspended_ns: [u64; NODES],
-    /// How long both clocks of each node were stopped.
-    frozen_ns: [u64; NODES],
+    /// How far pauses and jumps have moved both clocks of each node.
+    offset_ns: [i64; NODES],
 }
 
 impl Net {
@@ -114,7 +114,7 @@ impl Net {
             is_running: [false; NODES],
             probes: [[0; NODES]; NODES],
             suspended_ns: [0; NODES],
-            frozen_ns: [0; NODES],
+            offset_ns: [0; NODES],
         };
         Rc::new(Self {
             now: Cell::new(1_000_000_000),
@@ -133,7 +133,7 @@ impl Net {
     pub fn clocks(&self, id: usize) -> LeaseClocks {
         let state = self.state.borrow();
         let boot = self.now.get() + self.now.get() * state.drift_ppm[id] / 1_000_000;
-        let boot = boot.saturating_sub(state.frozen_ns[id]);
+        let boot = boot.saturating_add_signed(state.offset_ns[id]);
         LeaseClocks { boot: Nanos(boot), raw: Nanos(boot.saturating_sub(state.suspended_ns[id])) }
     }
 
@@ -144,7 +144,12 @@ impl Net {
 
     /// Simulates a paused virtual machine: both of the node's clocks miss `ns`.
     pub fn freeze(&self, id: usize, ns: u64) {
-        self.state.borrow_mut().frozen_ns[id] += ns;
+        self.jump(id, -ns.cast_signed());
+    }
+
+    /// Moves both of the node's clocks forwards, or backwards if `ns` is negative.
+    pub fn jump(&self, id: usize, ns: i64) {
+        self.state.borrow_mut().offset_ns[id] += ns;
     }
 
     /// A process begins or ends: streams with all others come up, or break.

@@ -1,54 +1,32 @@
-//! A deterministic simulator: the whole node, made by the `assemble()` that production calls, on
-//! one thread, in virtual time, under one seed, with its disk, its network and its clients going
-//! wrong in every legal way.
+//! A deterministic simulator. It runs production's nodes on one thread in virtual time, with
+//! simulated disks, networks, clocks and clients, and injects faults that one seed decides.
 //!
-//! ```text
-//! seed -> World -+- Node: assemble(SimBook, SimStore, SimIngress, SimEgress)
-//!                +- MemoryDisk, Net, clients (the SDK's Initiator)
-//!                +- weather: crashes at any port call, slow and full disks, stalls, clock steps
-//!                +- Checkers, who believe the disk and the wire, never the node
-//! ```
+//! | module | what runs in it |
+//! |---|---|
+//! | [`node`] | one matching node |
+//! | [`venue`] | a cluster of matching nodes |
+//! | [`directory`] | a cluster of directory nodes |
+//! | [`script`] | the consensus core alone, in written scenarios and random traces |
+//! | [`shared`] | the clients, ports and checkers that several of these worlds use |
 //!
-//! Inputs -> outputs: seeds, a profile, perhaps a planted bug -> outcomes: the first rule that did
-//! not hold, with a timeline and the command that plays it again.
-//! Invariants: the same seed gives the same events, bit for bit; faults are legal, so every
-//! violation is a bug.
-//! Limits: one node; [`world::STEPS_MAX`] steps.
-//! Not here: threads, real time, real disks and sockets; rot of what was durable.
+//! Inputs -> outputs: a [`Trial`] (profile, seed, optional planted bug) -> an [`Outcome`].
+//! Invariants: the same trial gives the same events, bit for bit. Faults stay within the fault
+//! model unless a profile says otherwise, so every violation is a bug.
+//! Not here: threads, real time, real disks and sockets.
 //! Source: TigerBeetle's VOPR and FoundationDB's simulation for the idea.
 #![forbid(unsafe_code)]
 
-pub mod check;
+mod aliases;
+mod catalog;
 pub mod cli;
-pub mod client;
-pub mod cluster;
-pub mod countdown;
-pub mod crash;
 pub mod directory;
-pub mod faults;
-pub mod flow;
-pub mod forecast;
-pub mod habits;
-pub mod less;
-pub mod linear;
-pub mod machine;
-pub mod mutation;
-pub mod net;
 pub mod node;
-pub mod ports;
-pub mod profile;
 pub mod regressions;
-mod replay;
-pub mod run;
 pub mod script;
-pub mod timeline;
+pub mod shared;
+mod trial;
 pub mod venue;
-mod weather;
-pub mod world;
 
-pub use countdown::FailCall;
-pub use faults::{Fault, FaultCounts};
-pub use mutation::Mutation;
-pub use profile::{PROFILES, Profile};
-pub use run::{Case, Outcome, hunt, run};
-pub use world::World;
+pub use catalog::{Bug, Kind};
+pub use shared::outcome::Outcome;
+pub use trial::Trial;

@@ -5,7 +5,7 @@
 //! Limits: a seed reproduces its run only while the simulator draws the same numbers, so each fix
 //! also has a test of its own.
 
-use crate::cli::Kind;
+use crate::Kind;
 
 /// The file's path in the repository.
 pub const FILE: &str = "tools/sim/testdata/regressions.txt";
@@ -49,14 +49,14 @@ mod tests {
     fn a_line_that_is_printed_can_be_read() {
         let printed = line("cluster-calm", 17, "0123456789", "progress: what\nit said");
         let read_back = read(&format!("# a remark\n\n{printed}\n")).expect("it is read");
-        assert!(matches!(&read_back[..], [(kind, 17)] if kind.name() == "cluster-calm"));
+        assert!(matches!(&read_back[..], [(kind, 17)] if kind.name() == "venue-calm"));
         assert!(read("storm 17 2026-11-26").is_err(), "why is it there?");
         assert!(read("no-such-world 17 2026-11-26 why").is_err());
         assert!(read("storm x 2026-11-26 why").is_err());
     }
 
     #[test]
-    fn the_file_is_read() {
+    fn every_line_of_the_file_parses() {
         assert!(all().expect("every line is understood").len() >= 6);
     }
 }

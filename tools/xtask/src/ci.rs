@@ -55,7 +55,8 @@ const SYSTEM_RUNS: &[SystemRun] = &[
     always("instructions", "cargo run --quiet --release -p gavel-matching --bin instructions"),
     // Fresh seeds: the first is printed, and a failure prints how to replay it.
     always("sim-fresh", "cargo xtask sim --profile node-all --from fresh --minutes 0.5"),
-    always("sim-clusters", "cargo xtask sim --profile cluster-all --from fresh --minutes 0.5"),
+    always("sim-countdown", "cargo xtask sim --countdown --from 4 --seeds 1"),
+    always("sim-directory", "cargo xtask sim --profile directory-all --from fresh --minutes 0.25"),
     always("sim-venues", "cargo xtask sim --profile venue-all --from fresh --minutes 0.5"),
     with_data("day", day!("")),
     with_data("day-4096", day!("--pipeline 4096")),

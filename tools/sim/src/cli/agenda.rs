@@ -3,7 +3,7 @@
 //! Inputs -> outputs: profiles and a range of seeds, or a list -> the n-th run.
 //! Invariants: profiles take turns, so a sweep that runs out of time has covered them evenly.
 
-use super::kind::Kind;
+use crate::Kind;
 
 /// The runs of a sweep.
 pub(super) enum Agenda {
@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_kind_has_its_turn() {
+    fn profiles_take_turns() {
         let kinds = Kind::chosen("cluster-all").expect("a group");
         let count = kinds.len() as u64;
         let agenda = Agenda::Seeds { kinds, from: 5, most: 2 };

@@ -3,7 +3,7 @@
 //! Inputs -> outputs: a trial and a time limit -> its failure, if any.
 //! Invariants: a child that exceeds the limit is killed.
 
-use super::kind::Trial;
+use crate::Trial;
 use serde_json::Value;
 use std::io::Read;
 use std::process::{Child, Command, Stdio};

@@ -3,14 +3,16 @@
 //! Inputs -> outputs: a profile -> a table, or one line of JSON; true without a violation.
 
 use super::Cli;
+use super::failure::Failure;
 use super::sweep::progress;
-use crate::Profile;
-use crate::check::Sights;
-use crate::run::sweep;
+use crate::shared::check::Sights;
+use crate::shared::countdown::FailCall;
+use crate::{Kind, Trial};
+use gavel_contract::StoreFaultKind;
 use serde_json::json;
 use std::time::Instant;
 
-pub(super) fn run(cli: &Cli, profile: &'static Profile) -> bool {
+pub(super) fn run(cli: &Cli, kind: Kind) -> bool {
     let bar = progress(Some(0));
     let began = Instant::now();
     let (mut seeds, mut calls, mut runs, mut violations) = (0, 0, 0, 0);
@@ -20,26 +22,35 @@ pub(super) fn run(cli: &Cli, profile: &'static Profile) -> bool {
             break;
         }
         bar.set_message(format!("seed {seed}"));
-        let swept = sweep(seed, profile, &mut |call, of| {
-            bar.set_length(of);
-            bar.set_position(call);
-        });
+        let mut run = |fails| {
+            let trial = Trial { fails, ..Trial::new(kind, seed) };
+            let outcome = trial.run();
+            if outcome.violation.is_some() && violations == 0 {
+                bar.suspend(|| eprintln!("{}", Failure::new(trial, &outcome, 0).report()));
+            }
+            runs += 1;
+            violations += u64::from(outcome.violation.is_some());
+            sights.add(&outcome.sights);
+            outcome
+        };
+        let whole = run(None);
         seeds += 1;
-        calls += swept.calls;
-        runs += swept.runs;
-        failed.add(&swept.failed);
-        sights.add(&swept.sights);
-        if let (0, Some(first)) = (violations, swept.violations.first()) {
-            bar.suspend(|| eprintln!("{}", first.report()));
+        calls += whole.storage_calls.len();
+        bar.set_length(whole.storage_calls.len() as u64);
+        for (call, what) in (1..).zip(&whole.storage_calls).filter(|_| whole.violation.is_none()) {
+            for kind in [StoreFaultKind::Io, StoreFaultKind::Full] {
+                run(Some(FailCall { call, kind }));
+                failed.see(what);
+            }
+            bar.set_position(call);
         }
-        violations += swept.violations.len();
     }
     bar.finish_and_clear();
     if cli.json {
         let line = json!({
             "seeds": seeds,
             "from": cli.from,
-            "profile": profile.name,
+            "profile": kind.name(),
             "calls": calls,
             "runs": runs,
             "violations": violations,

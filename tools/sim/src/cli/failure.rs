@@ -6,11 +6,11 @@
 //! from the panic hook.
 //! Not here: the search for a smaller run (shrink.rs).
 
-use super::kind::{Ran, Trial};
 use super::shrink::{self, Shrunk};
-use super::{Cli, say, sweep};
-use crate::check::Violation;
-use crate::run::{ASSERTION, text};
+use super::{Cli, messages, sweep};
+use crate::shared::check::Violation;
+use crate::shared::outcome::{ASSERTION, panic_message};
+use crate::{Outcome, Trial};
 use serde_json::{Value, json};
 use std::panic::PanicHookInfo;
 use std::process::Command;
@@ -32,17 +32,17 @@ pub(super) struct Failure {
 
 impl Failure {
     /// Searches for a smaller failing trial for up to `shrink_seconds`.
-    pub(super) fn new(trial: Trial, ran: &Ran, shrink_seconds: u64) -> Self {
+    pub(super) fn new(trial: Trial, outcome: &Outcome, shrink_seconds: u64) -> Self {
         let nothing = || Violation::new(ASSERTION, "nothing was said");
-        let violation = ran.violation.clone().unwrap_or_else(nothing);
+        let violation = outcome.violation.clone().unwrap_or_else(nothing);
         let shrunk = (shrink_seconds > 0)
             .then(|| shrink::with_processes(&trial, &violation, shrink_seconds))
             .flatten();
         Self {
             violation,
-            elapsed_ns: ran.elapsed_ns,
-            faults: ran.befell.iter().map(|fault| (fault.number, fault.kind)).collect(),
-            timeline: ran.timeline.clone(),
+            elapsed_ns: outcome.elapsed_ns,
+            faults: outcome.injected.iter().map(|fault| (fault.number, fault.kind)).collect(),
+            timeline: outcome.timeline.clone(),
             commit: commit(),
             shrunk,
             trial,
@@ -120,27 +120,28 @@ fn is_closed_pipe(panic: &PanicHookInfo<'_>) -> bool {
 pub(super) fn hook(cli: &Cli) {
     let cli = cli.clone();
     std::panic::set_hook(Box::new(move |panic| {
-        let Some((trial, mut ran)) = Trial::running() else {
+        if !Trial::is_running() {
             if is_closed_pipe(panic) {
                 std::process::exit(CLOSED_PIPE);
             }
             eprintln!("{panic}");
             return;
-        };
+        }
         if cfg!(panic = "unwind") && !cli.no_unwind {
             return;
         }
+        let Some((trial, mut outcome)) = Trial::abort() else { return };
         let place = panic.location().map(|place| format!(" ({}:{})", place.file(), place.line()));
-        let what = text(panic.payload()) + &place.unwrap_or_default();
-        ran.violation = Some(Violation::new(ASSERTION, what));
+        let what = panic_message(panic.payload()) + &place.unwrap_or_default();
+        outcome.violation = Some(Violation::new(ASSERTION, what));
         // Hold the lock until exit, so that only one of two simultaneous failures is reported.
         let mut under_way = sweep::under_way();
         match under_way.as_mut() {
             Some(run) => {
-                run.take(&trial, &ran);
-                say::run(run);
+                run.take(&trial, &outcome);
+                messages::run(run);
             }
-            None => eprintln!("{}", Failure::new(trial, &ran, cli.shrink_seconds).report()),
+            None => eprintln!("{}", Failure::new(trial, &outcome, cli.shrink_seconds).report()),
         }
         std::process::exit(1);
     }));

@@ -3,8 +3,8 @@
 //! Inputs -> outputs: totals -> standard output.
 //! Invariants: `--json` prints exactly one line.
 
-use super::kind::{Bug, Kind};
 use super::sweep::{Run, Sum};
+use crate::{Bug, Kind};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,15 +14,16 @@ pub(super) fn list() {
     for (title, is_cluster) in [("one node", false), ("clusters", true)] {
         println!("profiles of {title}");
         for kind in Kind::all().into_iter().filter(|kind| kind.is_cluster() == is_cluster) {
-            println!("  {:<19} {}", kind.name(), kind.about());
+            println!("  {:<21} {}", kind.name(), kind.about());
         }
     }
-    println!("groups of profiles\n  all, node-all, cluster-all, venue-all");
-    let nodes: Vec<&str> = crate::Fault::ALL.iter().map(|fault| fault.name()).collect();
-    let clusters: Vec<&str> = crate::cluster::Fault::ALL.iter().map(|fault| fault.name()).collect();
-    println!("faults of one node\n  {}", nodes.join(", "));
-    println!("faults of clusters\n  {}", clusters.join(", "));
-    println!("faults of venues\n  {}", crate::venue::fault_names().collect::<Vec<_>>().join(", "));
+    println!("groups of profiles\n  all, node-all, cluster-all, venue-all, directory-all");
+    for (world, profile) in
+        [("one node", "storm"), ("venues", "venue-quorum"), ("directories", "directory")]
+    {
+        let faults = Kind::named(profile).map(Kind::fault_names).unwrap_or_default();
+        println!("faults of {world}\n  {}", faults.join(", "));
+    }
     println!("mutations, and the kind of world in which each shows; `all` plants each of them");
     for bug in Bug::all() {
         println!("  {:<30} {}", bug.name(), bug.kind().name());
@@ -61,12 +62,12 @@ pub(super) fn run(run: &Run) {
 
 fn table(run: &Run) {
     println!(
-        "{:<19} {:>6} {:>10} {:>10} {:>9} {:>11} {:>11}",
+        "{:<21} {:>6} {:>10} {:>10} {:>9} {:>11} {:>11}",
         "profile", "seeds", "violations", "commands", "faults", "events", "simulated s"
     );
     for (kind, sum) in run.sums.iter().filter(|(_, sum)| sum.seeds > 0) {
         println!(
-            "{:<19} {:>6} {:>10} {:>10} {:>9} {:>11} {:>11.0}",
+            "{:<21} {:>6} {:>10} {:>10} {:>9} {:>11} {:>11.0}",
             kind.name(),
             sum.seeds,
             sum.violations,

@@ -15,16 +15,14 @@ mod agenda;
 mod attempt;
 mod countdown;
 mod failure;
-mod kind;
+mod messages;
 mod planted;
-mod say;
 mod shrink;
 mod sweep;
 
-pub use kind::{Bug, Kind, Ran, Trial};
-
-use crate::countdown::FailCall;
-use crate::less::Less;
+use crate::shared::countdown::FailCall;
+use crate::shared::reduction::Reduction;
+use crate::{Bug, Kind};
 use agenda::Agenda;
 use clap::Parser;
 use std::ffi::OsString;
@@ -83,7 +81,7 @@ struct Cli {
     #[arg(long)]
     list: bool,
     #[command(flatten)]
-    less: Less,
+    reduction: Reduction,
 }
 
 fn fail_call(text: &str) -> Result<FailCall, String> {
@@ -124,7 +122,7 @@ pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
     let cli = Cli::parse_from(words);
     failure::hook(&cli);
     if cli.list {
-        say::list();
+        messages::list();
         return ExitCode::SUCCESS;
     }
     match run(&cli) {
@@ -150,14 +148,15 @@ fn run(cli: &Cli) -> Result<bool, String> {
         Some(name) => Some(Bug::named(name).ok_or(format!("no mutation is named {name}: --list"))?),
     };
     let kinds = chosen(cli, bug)?;
-    if let Some(kind) = cli.less.without.iter().find(|kind| !Kind::is_fault(&kinds, kind)) {
+    let is_fault = |name: &str| kinds.iter().any(|kind| kind.fault_names().contains(&name));
+    if let Some(kind) = cli.reduction.without.iter().find(|kind| !is_fault(kind)) {
         return Err(format!("{kind} is no fault of such a world: try --list"));
     }
     if cli.countdown {
-        let Kind::Node(profile) = kinds[0] else {
+        if kinds[0].is_cluster() {
             return Err("storage calls of clusters cannot be counted down".to_owned());
-        };
-        return Ok(countdown::run(cli, profile));
+        }
+        return Ok(countdown::run(cli, kinds[0]));
     }
     let agenda = match cli.regressions {
         true => Agenda::List(crate::regressions::all()?),
@@ -173,9 +172,14 @@ fn chosen(cli: &Cli, bug: Option<Bug>) -> Result<Vec<Kind>, String> {
         None => Kind::all()[0].name(),
     };
     let name = cli.profile.as_deref().unwrap_or(usual);
-    let kinds = Kind::chosen(name).ok_or(format!("no profile is named {name}: try --list"))?;
+    let mut kinds = Kind::chosen(name).ok_or(format!("no profile is named {name}: try --list"))?;
+    // The `cluster-` names of earlier releases now stand for profiles of several worlds.
+    if let Some(bug) = bug.filter(|_| name.starts_with("cluster-")) {
+        kinds.retain(|kind| bug.fits(*kind));
+        kinds.extend(kinds.is_empty().then(|| bug.kind()));
+    }
     if let Some(bug) = bug
-        && kinds.iter().any(|kind| kind.group() != bug.kind().group())
+        && !kinds.iter().all(|kind| bug.fits(*kind))
     {
         let (name, kind) = (bug.name(), bug.kind().name());
         return Err(format!("{name} is no bug of all such worlds: it shows in {kind}"));
@@ -196,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn the_command_line_is_sound() {
+    fn defaults_and_time_limits_are_parsed() {
         Cli::command().debug_assert();
         assert_eq!(parse("").most(), 100);
         assert_eq!(parse("--minutes 0.5").most(), u64::MAX);
@@ -206,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn a_planted_bug_says_which_world_it_shows_in() {
+    fn a_planted_bug_selects_a_profile_that_it_fits() {
         let name = |words: &str| {
             let cli = parse(words);
             let bug = cli.mutate.as_deref().map(|name| Bug::named(name).expect("a bug"));
@@ -215,7 +219,9 @@ mod tests {
         assert_eq!(name(""), Ok("storm"));
         assert_eq!(name("--countdown"), Ok("countdown"));
         assert_eq!(name("--mutate sdk-alters"), Ok("single"));
-        assert_eq!(name("--mutate vote-forgotten"), Ok("cluster-everything"));
+        assert_eq!(name("--mutate vote-forgotten"), Ok("venue-disks"));
+        assert_eq!(name("--mutate core-vote-twice --profile cluster-all"), Ok("venue-quorum"));
+        assert_eq!(name("--mutate state-drifts --profile cluster-everything"), Ok("storm"));
         assert!(name("--mutate vote-forgotten --profile storm").is_err());
         assert!(name("--mutate vote-forgotten --profile all").is_err());
         assert!(name("--profile none").is_err());

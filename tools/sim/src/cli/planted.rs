@@ -5,10 +5,10 @@
 
 use super::agenda::Agenda;
 use super::attempt::{self, Attempt};
-use super::kind::{Bug, Kind, Trial};
 use super::sweep::progress;
 use super::{Cli, SEEDS};
-use crate::run::ASSERTION;
+use crate::shared::outcome::ASSERTION;
+use crate::{Bug, Kind, Trial};
 use serde_json::{Value, json};
 use std::sync::Mutex;
 use std::sync::PoisonError;
@@ -38,7 +38,7 @@ pub(super) fn table(cli: &Cli) -> Result<bool, String> {
         let rows: Vec<Value> = rows.iter().map(json).collect();
         println!("{}", json!({ "missed": missed, "elapsed_s": elapsed_s, "mutations": rows }));
     } else {
-        say(&rows);
+        print(&rows);
         println!("{} planted, {missed} not found, {elapsed_s:.0} s", rows.len());
     }
     Ok(missed == 0)
@@ -74,8 +74,8 @@ fn hunt(cli: &Cli, bug: Bug) -> Option<(u64, Kind, Attempt)> {
     let agenda = Agenda::Seeds { kinds, from: cli.from, most };
     (0..most).find_map(|n| {
         let (kind, seed) = agenda.at(n)?;
-        let less = cli.less.clone();
-        let trial = Trial { seed, kind, bug: Some(bug), fails: None, less };
+        let reduction = cli.reduction.clone();
+        let trial = Trial { seed, kind, bug: Some(bug), fails: None, reduction };
         let found = attempt::run(&trial, LIMIT).filter(|found| found.checker != ASSERTION)?;
         let is_clean = attempt::run(&Trial { bug: None, ..trial }, LIMIT).is_none();
         is_clean.then_some((n + 1, kind, found))
@@ -91,7 +91,7 @@ fn json((bug, found): &Row) -> Value {
     })
 }
 
-fn say(rows: &[Row]) {
+fn print(rows: &[Row]) {
     println!("{:<30} {:<21} {:>5}  {:<12} said", "mutation", "profile", "seeds", "checker");
     for (bug, found) in rows {
         let name = bug.name();

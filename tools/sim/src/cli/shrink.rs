@@ -11,9 +11,9 @@
 //! Source: Zeller and Hildebrandt, Simplifying and isolating failure-inducing input (2002).
 
 use super::attempt::{self, Attempt};
-use super::kind::Trial;
-use crate::check::Violation;
-use crate::less::{Less, Numbers};
+use crate::Trial;
+use crate::shared::check::Violation;
+use crate::shared::reduction::{Numbers, Reduction};
 use std::time::{Duration, Instant};
 
 /// The most bisection steps for the end time, and for the number of commands.
@@ -62,13 +62,13 @@ fn shrink(
     let Shrinker { best, found, tries, .. } = shrinker;
     let seconds = began.elapsed().as_secs_f64();
     let faults = found.faults.len();
-    (best.less != trial.less).then_some(Shrunk { trial: best, tries, seconds, faults })
+    (best.reduction != trial.reduction).then_some(Shrunk { trial: best, tries, seconds, faults })
 }
 
 impl Shrinker<'_> {
     fn all(&mut self) {
         self.earlier();
-        let is_calm = self.try_less(|less| less.only = Some(Numbers::default()));
+        let is_calm = self.try_reduction(|reduction| reduction.only = Some(Numbers::default()));
         self.kinds();
         if !is_calm {
             self.numbers();
@@ -81,10 +81,10 @@ impl Shrinker<'_> {
     }
 
     /// Tries a further reduction, and keeps it if the same checker still fails.
-    fn try_less(&mut self, change: impl FnOnce(&mut Less)) -> bool {
+    fn try_reduction(&mut self, change: impl FnOnce(&mut Reduction)) -> bool {
         let mut trial = self.best.clone();
-        change(&mut trial.less);
-        if trial.less == self.best.less || Instant::now() >= self.deadline {
+        change(&mut trial.reduction);
+        if trial.reduction == self.best.reduction || Instant::now() >= self.deadline {
             return false;
         }
         self.tries += 1;
@@ -101,15 +101,16 @@ impl Shrinker<'_> {
     fn earlier(&mut self) {
         let mut least_ms = 0;
         let failed_ms = |found: &Attempt| found.elapsed_ns.div_ceil(1_000_000);
-        let until_ms = |less: &Less| less.until_ns.map_or(u64::MAX, |ns| ns / 1_000_000);
+        let until_ms =
+            |reduction: &Reduction| reduction.until_ns.map_or(u64::MAX, |ns| ns / 1_000_000);
         let at_ms = failed_ms(&self.found);
-        if at_ms < until_ms(&self.best.less) {
-            self.try_less(|less| less.until_ns = Some(at_ms * 1_000_000));
+        if at_ms < until_ms(&self.best.reduction) {
+            self.try_reduction(|reduction| reduction.until_ns = Some(at_ms * 1_000_000));
         }
         for _ in 0..HALVINGS {
-            let most_ms = until_ms(&self.best.less).min(failed_ms(&self.found));
+            let most_ms = until_ms(&self.best.reduction).min(failed_ms(&self.found));
             let middle_ms = least_ms + most_ms.saturating_sub(least_ms) / 2;
-            if !self.try_less(|less| less.until_ns = Some(middle_ms * 1_000_000)) {
+            if !self.try_reduction(|reduction| reduction.until_ns = Some(middle_ms * 1_000_000)) {
                 least_ms = middle_ms;
             }
         }
@@ -118,8 +119,8 @@ impl Shrinker<'_> {
     /// Tries to leave out each kind of fault.
     fn kinds(&mut self) {
         for kind in self.found.kinds.clone() {
-            if self.best.less.has(&kind) {
-                self.try_less(|less| less.without.push(kind));
+            if self.best.reduction.has(&kind) {
+                self.try_reduction(|reduction| reduction.without.push(kind));
             }
         }
     }
@@ -133,7 +134,7 @@ impl Shrinker<'_> {
                 let mut left = self.found.faults.clone();
                 let end = left.len().min(start + size);
                 left.drain(start..end);
-                if !self.try_less(|less| less.only = Some(Numbers(left))) {
+                if !self.try_reduction(|reduction| reduction.only = Some(Numbers(left))) {
                     start += size;
                 }
             }
@@ -144,12 +145,13 @@ impl Shrinker<'_> {
     /// Tries fewer nodes, clients and commands.
     fn smaller(&mut self) {
         if self.best.kind.is_cluster() {
-            self.try_less(|less| less.nodes = Some(3));
+            self.try_reduction(|reduction| reduction.nodes = Some(3));
         }
-        let _ = (1..=3).any(|clients| self.try_less(|less| less.clients = Some(clients)));
+        let _ = (1..=3)
+            .any(|clients| self.try_reduction(|reduction| reduction.clients = Some(clients)));
         for _ in 0..HALVINGS {
             let half = self.found.commands / 2;
-            if half == 0 || !self.try_less(|less| less.commands = Some(half)) {
+            if half == 0 || !self.try_reduction(|reduction| reduction.commands = Some(half)) {
                 break;
             }
         }
@@ -159,20 +161,20 @@ impl Shrinker<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::Kind;
+    use crate::Kind;
 
     /// A fake run of 40 faults that fails within 20 s if all faults in `needs` are injected.
     fn fails(trial: &Trial, needs: &[u64]) -> Option<Attempt> {
-        let less = &trial.less;
+        let reduction = &trial.reduction;
         let kind = |number: u64| if number.is_multiple_of(3) { "crash" } else { "wipe" };
-        let faults: Vec<u64> = (1..=40).filter(|n| less.has_fault(*n, kind(*n))).collect();
-        let is_long = less.until_ns.is_none_or(|ns| ns >= 12_000_000_000);
+        let faults: Vec<u64> = (1..=40).filter(|n| reduction.has_fault(*n, kind(*n))).collect();
+        let is_long = reduction.until_ns.is_none_or(|ns| ns >= 12_000_000_000);
         let is_there = needs.iter().all(|number| faults.contains(number));
-        let checker = if less.clients == Some(1) { "another" } else { "once" };
+        let checker = if reduction.clients == Some(1) { "another" } else { "once" };
         (is_long && is_there).then(|| Attempt {
             checker: checker.to_owned(),
-            elapsed_ns: 20_000_000_000.min(less.until_ns.unwrap_or(u64::MAX)),
-            commands: less.commands.unwrap_or(5_000).min(5_000),
+            elapsed_ns: 20_000_000_000.min(reduction.until_ns.unwrap_or(u64::MAX)),
+            commands: reduction.commands.unwrap_or(5_000).min(5_000),
             kinds: faults.iter().map(|number| kind(*number).to_owned()).collect(),
             faults,
             ..Attempt::default()
@@ -180,34 +182,34 @@ mod tests {
     }
 
     fn shrunk(needs: &[u64]) -> Shrunk {
-        let kind = Kind::named("cluster-everything").expect("a kind");
-        let trial = Trial { seed: 1, kind, bug: None, fails: None, less: Less::default() };
+        let kind = Kind::named("venue-five").expect("a kind");
+        let trial = Trial::new(kind, 1);
         let deadline = Instant::now() + Duration::from_secs(600);
         shrink(&trial, "once", deadline, &mut |trial| fails(trial, needs)).expect("a smaller one")
     }
 
     #[test]
-    fn what_does_not_matter_is_left_out_and_what_matters_stays() {
-        let less = shrunk(&[3, 17, 21]).trial.less;
-        assert_eq!(less.only, Some(Numbers(vec![3, 17, 21])));
-        let until_s = less.until_ns.expect("it ends earlier") / 1_000_000_000;
+    fn only_the_faults_that_cause_the_failure_remain() {
+        let reduction = shrunk(&[3, 17, 21]).trial.reduction;
+        assert_eq!(reduction.only, Some(Numbers(vec![3, 17, 21])));
+        let until_s = reduction.until_ns.expect("it ends earlier") / 1_000_000_000;
         assert!((12..14).contains(&until_s), "{until_s} s");
         // With one client another checker fails, which is a different failure.
-        assert_eq!((less.clients, less.nodes), (Some(2), Some(3)));
-        assert!(less.commands.is_some_and(|commands| commands < 100));
-        let less = shrunk(&[]).trial.less;
-        assert_eq!(less.only, Some(Numbers(Vec::new())));
-        let less = shrunk(&[3, 21]).trial.less;
+        assert_eq!((reduction.clients, reduction.nodes), (Some(2), Some(3)));
+        assert!(reduction.commands.is_some_and(|commands| commands < 100));
+        let reduction = shrunk(&[]).trial.reduction;
+        assert_eq!(reduction.only, Some(Numbers(Vec::new())));
+        let reduction = shrunk(&[3, 21]).trial.reduction;
         assert_eq!(
-            (less.only, &less.without[..]),
+            (reduction.only, &reduction.without[..]),
             (Some(Numbers(vec![3, 21])), &["wipe".into()][..])
         );
     }
 
     #[test]
-    fn what_is_out_of_time_or_does_not_fail_again_is_not_made_smaller() {
+    fn nothing_is_shrunk_after_the_deadline_or_without_a_repeat_failure() {
         let kind = Kind::all()[0];
-        let trial = Trial { seed: 1, kind, bug: None, fails: None, less: Less::default() };
+        let trial = Trial::new(kind, 1);
         let fail = |trial: &Trial| fails(trial, &[3]);
         assert!(shrink(&trial, "once", Instant::now(), &mut { fail }).is_none());
         let later = Instant::now() + Duration::from_secs(600);

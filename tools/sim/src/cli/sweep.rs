@@ -7,9 +7,9 @@
 
 use super::agenda::Agenda;
 use super::failure::Failure;
-use super::kind::{Bug, Kind, Ran, Trial};
-use super::{Cli, say};
-use crate::check::Sights;
+use super::{Cli, messages};
+use crate::shared::check::Sights;
+use crate::{Bug, Kind, Outcome, Trial};
 use indicatif::{ProgressBar, ProgressStyle};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -36,17 +36,17 @@ pub(super) struct Sum {
 }
 
 impl Sum {
-    pub(super) fn add(&mut self, seed: u64, ran: &Ran) {
+    pub(super) fn add(&mut self, seed: u64, outcome: &Outcome) {
         self.seeds += 1;
-        self.simulated += Duration::from_nanos(ran.elapsed_ns);
-        self.events += ran.events;
-        self.commands += ran.commands;
-        self.answers += ran.answers;
-        self.sights.add(&ran.sights);
-        self.recovered.extend(ran.recovered_ns);
-        self.hash = self.hash.rotate_left(7) ^ ran.hash;
-        ran.faults.iter().for_each(|(kind, n)| *self.faults.entry(kind).or_default() += n);
-        if ran.violation.is_some() {
+        self.simulated += Duration::from_nanos(outcome.elapsed_ns);
+        self.events += outcome.events;
+        self.commands += outcome.commands;
+        self.answers += outcome.answers;
+        self.sights.add(&outcome.sights);
+        self.recovered.extend(outcome.recovered_ns);
+        self.hash = self.hash.rotate_left(7) ^ outcome.hash;
+        outcome.faults.iter().for_each(|(kind, n)| *self.faults.entry(kind).or_default() += n);
+        if outcome.violation.is_some() {
             self.violations += 1;
             self.first.get_or_insert(seed);
         }
@@ -86,13 +86,13 @@ pub(super) fn under_way() -> MutexGuard<'static, Option<Run>> {
 
 impl Run {
     /// Adds a run's outcome, and reports it if it is the first failure.
-    pub(super) fn take(&mut self, trial: &Trial, ran: &Ran) {
+    pub(super) fn take(&mut self, trial: &Trial, outcome: &Outcome) {
         let of_kind = |(kind, _): &&mut (Kind, Sum)| kind.name() == trial.kind.name();
         if let Some((_, sum)) = self.sums.iter_mut().find(of_kind) {
-            sum.add(trial.seed, ran);
+            sum.add(trial.seed, outcome);
         }
-        if ran.violation.is_some() && self.failure.is_none() {
-            let failure = Failure::new(trial.clone(), ran, self.cli.shrink_seconds);
+        if outcome.violation.is_some() && self.failure.is_none() {
+            let failure = Failure::new(trial.clone(), outcome, self.cli.shrink_seconds);
             self.bar.suspend(|| eprintln!("{}", failure.report()));
             self.failure = Some(failure);
         }
@@ -115,18 +115,18 @@ pub(super) fn run(cli: &Cli, agenda: &Agenda, bug: Option<Bug>) -> bool {
     let run = Run { cli: cli.clone(), began, sums, failure: None, bar: bar.clone() };
     *under_way() = Some(run);
     let trial = |(kind, seed)| {
-        let (fails, less) = (cli.fail_call, cli.less.clone());
-        Trial { seed, kind, bug, fails, less }
+        let (fails, reduction) = (cli.fail_call, cli.reduction.clone());
+        Trial { seed, kind, bug, fails, reduction }
     };
     let (next, is_over) = (AtomicU64::new(0), AtomicBool::new(false));
-    let work = |results: &Sender<(u64, Trial, Ran)>| {
+    let work = |results: &Sender<(u64, Trial, Outcome)>| {
         while !is_over.load(Ordering::Relaxed)
             && cli.minutes.is_none_or(|limit| began.elapsed() < limit)
         {
             let n = next.fetch_add(1, Ordering::Relaxed);
             let Some(trial) = agenda.at(n).map(trial) else { return };
-            let ran = trial.run();
-            if results.send((n, trial, ran)).is_err() {
+            let outcome = trial.run();
+            if results.send((n, trial, outcome)).is_err() {
                 return;
             }
         }
@@ -138,11 +138,11 @@ pub(super) fn run(cli: &Cli, agenda: &Agenda, bug: Option<Bug>) -> bool {
             scope.spawn(move || work(&sender));
         }
         drop(sender);
-        take_in_order(&receiver, |trial, ran| {
+        take_in_order(&receiver, |trial, outcome| {
             // With a planted bug, the sweep stops at the first violation.
-            let is_enough = bug.is_some() && ran.violation.is_some();
+            let is_enough = bug.is_some() && outcome.violation.is_some();
             if let Some(run) = under_way().as_mut() {
-                run.take(trial, ran);
+                run.take(trial, outcome);
             }
             is_over.fetch_or(is_enough, Ordering::Relaxed);
             is_enough
@@ -150,21 +150,21 @@ pub(super) fn run(cli: &Cli, agenda: &Agenda, bug: Option<Bug>) -> bool {
     });
     bar.finish_and_clear();
     let Some(run) = under_way().take() else { return false };
-    say::run(&run);
+    messages::run(&run);
     run.violations() == 0
 }
 
 /// Passes the results to `take` in order of their numbers, until it returns true.
 fn take_in_order(
-    results: &Receiver<(u64, Trial, Ran)>,
-    mut take: impl FnMut(&Trial, &Ran) -> bool,
+    results: &Receiver<(u64, Trial, Outcome)>,
+    mut take: impl FnMut(&Trial, &Outcome) -> bool,
 ) {
     let (mut early, mut next) = (BTreeMap::new(), 0);
-    for (n, trial, ran) in results {
-        early.insert(n, (trial, ran));
-        while let Some((trial, ran)) = early.remove(&next) {
+    for (n, trial, outcome) in results {
+        early.insert(n, (trial, outcome));
+        while let Some((trial, outcome)) = early.remove(&next) {
             next += 1;
-            if take(&trial, &ran) {
+            if take(&trial, &outcome) {
                 return;
             }
         }
@@ -186,22 +186,22 @@ pub(super) fn progress(length: Option<u64>) -> ProgressBar {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::Violation;
+    use crate::shared::check::Violation;
 
     #[test]
     fn the_first_failure_is_the_first_of_the_agenda_whichever_ends_first() {
         let kind = Kind::all()[0];
         let (sender, receiver) = channel();
         for n in [2_u64, 0, 3, 1] {
-            let trial = Trial { seed: n, kind, bug: None, fails: None, less: Default::default() };
+            let trial = Trial::new(kind, n);
             let violation = (n > 0).then(|| Violation::new("x", "y"));
-            let ran = Ran { violation, ..Ran::default() };
-            sender.send((n, trial, ran)).expect("it is received");
+            let outcome = Outcome { violation, ..Outcome::default() };
+            sender.send((n, trial, outcome)).expect("it is received");
         }
         drop(sender);
         let mut sum = Sum::default();
-        take_in_order(&receiver, |trial, ran| {
-            sum.add(trial.seed, ran);
+        take_in_order(&receiver, |trial, outcome| {
+            sum.add(trial.seed, outcome);
             trial.seed == 2
         });
         assert_eq!((sum.seeds, sum.violations, sum.first), (3, 2, Some(1)));

@@ -8,7 +8,8 @@
 use super::MS;
 use super::clients::LEASE_MS;
 use super::host::Process;
-use crate::check::{Sights, Verdict, Violation};
+use super::registers::Registers;
+use crate::shared::check::{Sights, Verdict, Violation};
 use gavel_contract::ReplicatedLog;
 use gavel_directory::etcd::*;
 use gavel_directory::protocol::{Call, Reply};
@@ -41,6 +42,7 @@ pub(super) struct Held {
 #[derive(Default)]
 pub(super) struct History {
     pub(super) operations: Vec<Operation>,
+    pub(super) registers: Registers,
     pub(super) sights: Sights,
     /// The highest compaction that was asked for.
     pub(super) compacted: i64,
@@ -129,6 +131,7 @@ impl History {
     }
 
     pub(super) fn judge(&self) -> Verdict {
+        self.registers.judge()?;
         let mut twin = self.replay()?;
         // The reference store keeps no history of leases. Grant them all again, so that the puts
         // that used them can be replayed below.

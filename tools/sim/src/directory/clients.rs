@@ -1,10 +1,10 @@
 //! The directory's simulated clients, each with one call in flight. A client with a session retries
 //! its call at random nodes until it is answered.
 
-use super::MS;
 use super::check::{Held, Operation};
 use super::host::{Host, Link};
 use super::world::Turn;
+use super::{MS, linear};
 use gavel_directory::Error;
 use gavel_directory::etcd::{AtRevision, GrantRequest, LeaseId, PutRequest};
 use gavel_directory::protocol::{Call, HoldRequest, Reply, Request};
@@ -26,6 +26,8 @@ pub(super) enum Role {
     Cacher,
     /// Appends, loses many replies, and repeats so late that snapshots and restarts come between.
     Straggler,
+    /// Gets, puts and compare-and-swaps on a few keys.
+    Register,
 }
 
 pub(super) struct Client {
@@ -102,11 +104,11 @@ impl Client {
         let (id, call) = (at as u64 + 1, turn.history.operations[at].call.clone());
         let request = Request { id, call, session: self.session, first_unanswered: id, shard: 0 };
         process.submit(self.link.channel, request);
-        let patience_ms = match self.role {
+        let timeout_ms = match self.role {
             Role::Straggler if turn.is_storm => 8_000,
             _ => [30, 100, 300, 1_500][turn.random.index(4)],
         };
-        self.due = turn.time + turn.random.below(patience_ms * MS);
+        self.due = turn.time + turn.random.below(timeout_ms * MS);
         true
     }
 
@@ -127,6 +129,9 @@ impl Client {
                 }
                 call => call,
             },
+            (_, Role::Register) => {
+                turn.history.registers.begin(linear::Client(self.session), turn.time, turn.random)
+            }
             (_, Role::Sessionless) => {
                 Call::Put(PutRequest::new(self.calls.key(), unique.to_string()))
             }
@@ -144,6 +149,7 @@ impl Client {
 
     fn take(&mut self, at: usize, reply: &Reply, sent_at: u64, turn: &mut Turn<'_>) {
         let history = &mut *turn.history;
+        history.registers.end(linear::Client(self.session), turn.time, reply);
         let renew = |id| Some(Call::KeepAlive(LeaseId { id, keys: false }));
         self.next = match (&history.operations[at].call, reply) {
             (_, Reply::Grant(it)) => {

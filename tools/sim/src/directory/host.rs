@@ -1,11 +1,11 @@
 //! One host of a directory: its disk, and the process that runs on it.
 
 use super::NODES;
-use crate::check::{Verdict, Violation};
-use crate::countdown::Countdown;
-use crate::crash::CrashPoint;
-use crate::ports::{Rim, SimFiles};
-use crate::venue::ports::{Archive, Mortal, StartClock, VoteFile, Votes, term};
+use crate::shared::check::{Verdict, Violation};
+use crate::shared::countdown::Countdown;
+use crate::shared::crash::CrashPoint;
+use crate::shared::ports::{PortContext, SimFiles, StartClock};
+use crate::venue::ports::{Archive, Crashable, VoteFile, Votes, term};
 use crate::venue::world::Setting;
 use gavel_contract::{Agent, ClusterPlan, MemberPlan, Now};
 use gavel_directory::protocol::{Forward, Request, Response};
@@ -61,7 +61,7 @@ pub(super) struct Process {
     pub(super) crash: CrashPoint,
     pub(super) handles: Handles,
     pub(super) must_restart: gavel_pipeline::RestartRequest,
-    pub(super) replicator: Replicator<Mortal<Wire>, Votes, Archive>,
+    pub(super) replicator: Replicator<Crashable<Wire>, Votes, Archive>,
     agents: [Box<dyn Agent>; 4],
     roster: RosterEnds,
     control: ControlEnds,
@@ -91,7 +91,7 @@ impl Process {
 
 pub(super) struct Host {
     pub(super) process: Option<Process>,
-    pub(super) lives: u64,
+    pub(super) incarnation: u64,
     /// The times (ns) until which the process, its service and its disk are paused.
     pub(super) paused_until: u64,
     pub(super) busy_until: u64,
@@ -107,7 +107,7 @@ pub(super) struct Host {
 struct HostPorts;
 
 impl PortTypes for HostPorts {
-    type Store = Mortal<MemoryStore>;
+    type Store = Crashable<MemoryStore>;
     type Log = MemoryReader;
     type Files = SimFiles;
     type Codec = Plain;
@@ -124,7 +124,7 @@ impl Host {
     ) -> Self {
         Self {
             process: None,
-            lives: 0,
+            incarnation: 0,
             paused_until: 0,
             busy_until: 0,
             stalled_until: 0,
@@ -145,24 +145,25 @@ impl Host {
         crash: &CrashPoint,
     ) -> Result<Assembly<Directory, HostPorts>, StartRefusal> {
         let (countdown, checkers) = (Countdown::new(None), setting.checkers.clone());
-        let rim = Rim { crash: crash.clone(), countdown, checkers, mutation: None };
+        let context = PortContext { crash: crash.clone(), countdown, checkers, mutation: None };
         let (disk, plan, mutation) = (&self.disk, &setting.plan, self.mutation);
         let store = disk.store(plan.journal.blocks_in_flight_max + 1, plan.journal.block_bytes_max);
-        let (store, files) = (Mortal(store, crash.clone()), SimFiles::new(disk, rim.clone()));
+        let (store, files) =
+            (Crashable(store, crash.clone()), SimFiles::new(disk, context.clone()));
         let (log, ingress, egress) = (disk.reader(), NoOrders, NoOrders);
         let ports = Ports { store, log, files, codec: Plain, ingress, egress };
         let stored = &self.votes.borrow().stored;
         let vote = Vouched::of(stored.mark, &stored.body).filter(|_| stored.seq > 0);
-        let files = SimFiles::new(disk, rim);
+        let files = SimFiles::new(disk, context);
         let more = MemberPorts { supply: disk.reader(), files, codec: Plain };
         let mode = StartMode::Member { cluster, ports: more, vote };
         let make = Box::new(move || Directory::planted(mutation));
         let (log, clock) = (&mut disk.reader(), &StartClock(now));
-        assemble(plan, make, log, self.lives, clock, ports, mode)
+        assemble(plan, make, log, self.incarnation, clock, ports, mode)
     }
 
     pub(super) fn start(&mut self, setting: &Setting, now: Now) -> Verdict {
-        self.lives += 1;
+        self.incarnation += 1;
         let founder = |id| MemberPlan { node: NodeId(id), disk: 1, role: Default::default() };
         let members = (1..=NODES as u8).map(founder).collect();
         let cluster = ClusterPlan { node: NodeId(self.id), members, ..setting.cluster.clone() };
@@ -175,7 +176,8 @@ impl Host {
         }
         let vote = self.votes.borrow().stored.clone();
         let disk = parts.found.belong(&vote.body).unwrap_or(DiskId(100 + u32::from(self.id)));
-        let (body, incarnation) = (parts.found.vote(&vote.body), Incarnation(self.lives as u32));
+        let (body, incarnation) =
+            (parts.found.vote(&vote.body), Incarnation(self.incarnation as u32));
         let (seed, roster) = (self.random.word(), &self.roster);
         let life =
             ReplicatorInputs { vote: &body, vote_seq: vote.seq, disk, incarnation, seed, roster };
@@ -192,7 +194,8 @@ impl Host {
             Archive { stored: Rc::default(), writing: vec![], random: self.random.split() };
         let (id, net, lease) =
             (self.id.into(), Rc::clone(&setting.wires), parts.links.lease.reader());
-        let wire = Mortal(Wire { id, net, lease, stale: Rc::default(), kept_term }, crash.clone());
+        let wire =
+            Crashable(Wire { id, net, lease, stale: Rc::default(), kept_term }, crash.clone());
         let start = parts.found.start(&life);
         let mut replicator = Replicator::new(&cluster, &start, parts.links, wire, votes, archive);
         replicator.announce_commits();
@@ -269,11 +272,11 @@ pub(super) struct Link {
 impl Link {
     pub(super) fn open(hosts: &[Host], random: &mut Random) -> Self {
         let host = random.index(hosts.len());
-        Self { channel: Channel(random.word() | 1), host, life: hosts[host].lives }
+        Self { channel: Channel(random.word() | 1), host, life: hosts[host].incarnation }
     }
 
     pub(super) fn process(self, hosts: &mut [Host]) -> Option<&mut Process> {
         let host = &mut hosts[self.host];
-        host.process.as_mut().filter(|_| host.lives == self.life)
+        host.process.as_mut().filter(|_| host.incarnation == self.life)
     }
 }

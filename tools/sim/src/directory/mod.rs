@@ -1,30 +1,55 @@
-//! A directory of three members in one thread: production's log, replicator, machine and service,
-//! on simulated disks, wires and clocks.
+//! A directory of three members with production's log, replicator, machine and service, on
+//! simulated disks, networks and clocks.
 //!
-//! Inputs -> outputs: a seed, perhaps a planted bug -> the first rule that did not hold.
-//! Invariants: the same seed gives the same run.
+//! Inputs -> outputs: a seed, a profile, an optional planted bug -> the first broken invariant.
 //! Not here: HTTP, the SDK and shards, which tests of real processes cover.
 
 mod check;
 mod clients;
 mod host;
+pub mod linear;
+mod registers;
 mod watchers;
 mod world;
 
 pub(crate) use world::FAULTS;
 
-use crate::check::{Shared, Violation};
-use crate::cli::{Ran, Trial};
-use crate::run::{ASSERTION, text};
-use crate::venue::RUNNING;
+use crate::shared::outcome::{Outcome, Setup, violation_of};
+use clients::Role;
 use gavel_directory::Mutation;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// The profile's name, which is also its group's.
-pub const NAME: &str = "directory";
-pub(crate) const ABOUT: &str = "three directory nodes: crashes, pauses, partitions, slow watchers";
+/// The clients of a directory's run.
+#[derive(Debug)]
+pub struct Profile {
+    /// The name for `--profile`.
+    pub name: &'static str,
+    /// The description that `--list` prints.
+    pub about: &'static str,
+    roles: &'static [Role],
+}
 
-/// A bug, and its name on the command line.
+pub const PROFILES: &[Profile] = &[
+    Profile {
+        name: "directory",
+        about: "three directory nodes: crashes, pauses, partitions, slow watchers",
+        roles: &[
+            Role::Any,
+            Role::Sessionless,
+            Role::Any,
+            Role::Lessee,
+            Role::Cacher,
+            Role::Any,
+            Role::Straggler,
+        ],
+    },
+    Profile {
+        name: "directory-registers",
+        about: "the same faults; clients' gets, puts and swaps are searched for a valid order",
+        roles: &[Role::Register; 6],
+    },
+];
+
+/// A bug's name for `--mutate`, and the bug.
 pub type Bug = (&'static str, Mutation);
 
 pub const BUGS: &[Bug] = &[
@@ -40,61 +65,28 @@ pub const BUGS: &[Bug] = &[
     ("forwarded-twice", Mutation::ForwardedTwice),
     ("kept-replies-not-saved", Mutation::SessionsNotSaved),
     ("holds-ignored", Mutation::HoldsIgnored),
+    ("read-before-applied", Mutation::ReadsBeforeApplied),
 ];
 
 const MS: u64 = 1_000_000;
 const NODES: usize = 3;
 
-pub(crate) fn run(trial: &Trial, mutation: Option<Mutation>) -> Ran {
-    let checkers = Shared::default();
-    RUNNING.set(Some((trial.clone(), checkers.clone())));
-    let mut world = world::World::new(trial, mutation, checkers.clone());
-    let ended = catch_unwind(AssertUnwindSafe(|| world.run()));
-    RUNNING.set(None);
-    let ended = ended.unwrap_or_else(|panic| Err(Violation::new(ASSERTION, text(panic.as_ref()))));
-    let (checkers, befell) = (checkers.borrow(), world.forecast.list().to_vec());
-    let count = |name| befell.iter().filter(|fault| fault.kind == name).count() as u64;
-    Ran {
-        hash: checkers.timeline.hash(),
-        events: world.rounds,
-        elapsed_ns: world.elapsed_ns(),
-        commands: world.history.operations.len() as u64,
-        faults: FAULTS.iter().map(|name| (*name, count(*name))).collect(),
-        sights: world.history.sights.clone(),
-        timeline: if ended.is_err() { checkers.timeline.lines() } else { String::new() },
-        violation: ended.err(),
-        befell,
-        ..Ran::default()
-    }
+/// The profile in which the checkers find a bug.
+pub(crate) fn profile_of(mutation: Mutation) -> &'static Profile {
+    &PROFILES[usize::from(mutation == Mutation::ReadsBeforeApplied)]
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::cli::Kind;
-
-    fn ran(seed: u64, mutation: Option<Mutation>) -> Ran {
-        let less = Default::default();
-        run(&Trial { seed, kind: Kind::Directory, bug: None, fails: None, less }, mutation)
-    }
-
-    #[test]
-    fn histories_are_linearizable_and_watches_complete() {
-        let runs: Vec<_> = (1..=20).map(|seed| ran(seed, None)).collect();
-        runs.iter().zip(1..).for_each(|(it, seed)| assert_eq!(it.violation, None, "seed {seed}"));
-        for what in ["a snapshot is installed", "a call is repeated", "a watch is compacted"] {
-            assert!(runs.iter().any(|it| it.sights.0.contains_key(what)), "{what}");
-        }
-        assert_eq!(ran(1, None).hash, runs[0].hash);
-    }
-
-    #[test]
-    fn checkers_find_every_planted_bug() {
-        for (name, mutation) in BUGS {
-            let named = crate::cli::Bug::named(name);
-            assert!(matches!(named, Some(crate::cli::Bug::Directory(_))), "{name} is taken");
-            let mut found = (1..=300).filter_map(|seed| ran(seed, Some(*mutation)).violation);
-            assert!(found.any(|violation| violation.checker != ASSERTION), "{name}");
-        }
+pub(crate) fn run(setup: &Setup, profile: &Profile, mutation: Option<Mutation>) -> Outcome {
+    let mut world = world::World::new(setup, profile.roles, mutation);
+    let violation = violation_of(|| world.run());
+    let operations = &world.history.operations;
+    Outcome {
+        violation,
+        events: world.rounds,
+        elapsed_ns: world.elapsed_ns(),
+        commands: operations.len() as u64,
+        answers: operations.iter().filter(|it| it.result.is_some()).count() as u64,
+        sights: world.history.sights.clone(),
+        ..Outcome::default()
     }
 }

@@ -5,7 +5,7 @@ use super::MS;
 use super::check::History;
 use super::host::Link;
 use super::world::Turn;
-use crate::check::{Verdict, Violation};
+use crate::shared::check::{Verdict, Violation};
 use gavel_directory::etcd::{
     Empty, Event, EventType, Filter, WatchCreate, WatchRequest, WatchResponse,
 };

@@ -5,12 +5,12 @@ use super::clients::{Client, Role};
 use super::host::{Host, Process};
 use super::watchers::Watcher;
 use super::{MS, NODES};
-use crate::check::{Shared, Verdict, Violation};
-use crate::cli::Trial;
-use crate::forecast::Forecast;
-use crate::less::Less;
-use crate::timeline::Happened;
-use crate::venue::world::{DAWN, Setting, cluster_plan};
+use crate::shared::check::{Verdict, Violation};
+use crate::shared::fault_schedule::FaultSchedule;
+use crate::shared::outcome::Setup;
+use crate::shared::reduction::Reduction;
+use crate::shared::timeline::Happened;
+use crate::venue::world::{START_UTC_NS, Setting, cluster_plan};
 use gavel_contract::{Now, ReplicatedLog};
 use gavel_directory::Mutation;
 use gavel_journal::memory::Random as DiskRandom;
@@ -29,13 +29,13 @@ const WATCHERS: usize = 4;
 
 pub(super) struct World {
     pub(super) history: History,
-    pub(super) forecast: Forecast,
+    pub(super) schedule: FaultSchedule,
     pub(super) rounds: u64,
     setting: Setting,
     hosts: Vec<Host>,
     clients: Vec<Client>,
     watchers: Vec<Watcher>,
-    less: Less,
+    reduction: Reduction,
     random: Random,
     disk_random: DiskRandom,
     began: u64,
@@ -51,33 +51,26 @@ pub(super) struct Turn<'a> {
 }
 
 impl World {
-    pub(super) fn new(trial: &Trial, mutation: Option<Mutation>, checkers: Shared) -> Self {
-        let mut random = Random::new(trial.seed);
-        let mut plan = crate::Profile::named("calm").expect("a profile's name").plan(&mut random);
+    pub(super) fn new(setup: &Setup, roles: &[Role], mutation: Option<Mutation>) -> Self {
+        let checkers = setup.checkers.clone();
+        let mut random = Random::new(setup.seed);
+        let mut plan =
+            crate::node::Profile::named("calm").expect("a profile's name").plan(&mut random);
         plan.reports.bytes_max = 0;
         let (cluster, wires) =
             (cluster_plan(&crate::venue::PROFILES[0], 0), Net::new(random.word()));
         let orders_max = plan.book.orders_max;
-        let setting = Setting { plan, cluster, wires, checkers, mutation: None, orders_max };
+        let setting = Setting { plan, cluster, wires, checkers, planted: None, orders_max };
         let host = |id| Host::new(id, &setting, mutation, random.split());
         let hosts: Vec<_> = (1..=NODES as u8).map(host).collect();
-        let roles = [
-            Role::Any,
-            Role::Sessionless,
-            Role::Any,
-            Role::Lessee,
-            Role::Cacher,
-            Role::Any,
-            Role::Straggler,
-        ];
-        let roles = &roles[..Less::of(trial.less.clients, roles.len())];
+        let roles = &roles[..Reduction::of(setup.reduction.clients, roles.len())];
         Self {
             clients: roles.iter().map(|role| Client::new(*role, &hosts, &mut random)).collect(),
             watchers: (0..WATCHERS).map(|_| Watcher::default()).collect(),
             history: History::default(),
-            forecast: Forecast::new(trial.seed, &trial.less),
+            schedule: FaultSchedule::new(setup.seed, &setup.reduction),
             rounds: 0,
-            less: trial.less.clone(),
+            reduction: setup.reduction.clone(),
             disk_random: DiskRandom::new(random.word()),
             began: setting.wires.now.get(),
             setting,
@@ -88,12 +81,12 @@ impl World {
 
     pub(super) fn run(&mut self) -> Verdict {
         let mut fault_at = 1_500 * MS;
-        while self.elapsed_ns() < self.less.until_ns.unwrap_or(STORM_NS) {
+        while self.elapsed_ns() < self.reduction.until_ns.unwrap_or(STORM_NS) {
             if self.elapsed_ns() >= fault_at {
                 fault_at += self.inflict();
             }
             let count = self.history.operations.len() as u64;
-            self.round(self.less.commands.is_none_or(|most| count < most))?;
+            self.round(self.reduction.commands.is_none_or(|most| count < most))?;
         }
         self.come_to_rest()?;
         self.hosts.iter_mut().for_each(|host| host.crash(&self.setting));
@@ -139,7 +132,7 @@ impl World {
 
     /// Injects one fault, half of the time at the leader. Returns the time until the next.
     fn inflict(&mut self) -> u64 {
-        let (number, mut random) = self.forecast.next_fault();
+        let (number, mut random) = self.schedule.next_fault();
         let leads = |host: &mut Host| {
             host.process.as_mut().is_some_and(|it| it.service.log().leadership().leads)
         };
@@ -147,10 +140,10 @@ impl World {
         let at = self.hosts.iter_mut().position(leads).filter(|_| wants_leader).unwrap_or(any);
         let kind = FAULTS[random.weighted(&[5, 1, 3, 2, 3, 2, 1, 2])];
         let (until, pause_ns) = (self.time() + random.below(2_500 * MS), random.below(3_000 * MS));
-        if !self.less.has_fault(number, kind) {
+        if !self.reduction.has_fault(number, kind) {
             return pause_ns;
         }
-        self.forecast.befell(number, kind);
+        self.schedule.record(number, kind);
         self.note(format!("{kind} at node {}, revision {}", at + 1, self.history.revision()));
         let (host, wires) = (&mut self.hosts[at], &self.setting.wires);
         match kind {
@@ -192,7 +185,7 @@ impl World {
     fn host_turn(&mut self, at: usize) -> Result<bool, Violation> {
         let (time, host) = (self.time(), &mut self.hosts[at]);
         let mono = self.setting.wires.clocks(at + 1).boot.0 + at as u64 * 1_000_000 * MS;
-        let now = Now { mono: Nanos(mono), utc: Nanos(DAWN + time) };
+        let now = Now { mono: Nanos(mono), utc: Nanos(START_UTC_NS + time) };
         let work = host.turn(now, time);
         let Some(process) = &mut host.process else {
             host.start(&self.setting, now)?;

@@ -5,9 +5,9 @@
 //! Limits: the longest durations below.
 //! Not here: the rates and weights of faults (profile.rs).
 
-use crate::faults::Fault;
-use crate::timeline::Happened;
-use crate::world::World;
+use crate::node::faults::Fault;
+use crate::node::world::World;
+use crate::shared::timeline::Happened;
 use gavel_contract::{FileName, StoreFaultKind};
 use gavel_types::Nanos;
 
@@ -25,18 +25,17 @@ const CRASH_CALLS: u64 = 24;
 
 impl World {
     /// Draws and injects one of the profile's faults.
-    pub(crate) fn weather(&mut self) {
-        let (number, random) = self.forecast.next_fault();
+    pub(crate) fn inject_fault(&mut self) {
+        let (number, random) = self.schedule.next_fault();
         // Use the fault's own stream, so that leaving it out does not change the world's.
         let usual = std::mem::replace(&mut self.random, random);
         // Most gaps are short, so that faults overlap. The mean is the profile's.
-        let (steps, most) = (self.steps(), 4 * self.profile.fault_one_in_steps);
-        self.weather_at = steps + 1 + (self.random.below(most) >> self.random.below(4));
+        let (steps, most) = (self.steps, 4 * self.profile.fault_one_in_steps);
+        self.next_fault_at = steps + 1 + (self.random.below(most) >> self.random.below(4));
         let weights = self.profile.faults.iter().map(|(_, weight)| *weight).collect::<Vec<_>>();
         let (fault, _) = self.profile.faults[self.random.weighted(&weights)];
-        if self.less.has_fault(number, fault.name()) && self.befall(fault) {
-            self.faults.count(fault);
-            self.forecast.befell(number, fault.name());
+        if self.reduction.has_fault(number, fault.name()) && self.inject(fault) {
+            self.schedule.record(number, fault.name());
             let what = format!("fault {number}: {}", fault.name());
             self.checkers.borrow_mut().timeline.note(Happened::Fault { what });
         }
@@ -50,7 +49,7 @@ impl World {
     }
 
     /// Injects the fault; false if it has no target.
-    fn befall(&mut self, fault: Fault) -> bool {
+    fn inject(&mut self, fault: Fault) -> bool {
         let client = self.random.index(self.clients.len());
         match fault {
             Fault::CrashNode if self.node.is_some() => self.crash(),

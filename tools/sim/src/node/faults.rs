@@ -1,10 +1,6 @@
-//! What may go wrong, and how often it did.
+//! The kinds of faults of a single node. All are within the fault model.
 //!
-//! Inputs -> outputs: kinds -> names and counts.
-//! Invariants: all of these are legal: no promise of the node's excludes them.
-//! Not here: how they are done (world.rs).
-
-use std::collections::BTreeMap;
+//! Not here: their injection (fault_schedule.rs).
 
 /// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -13,7 +9,7 @@ pub enum Fault {
     CrashNode,
     /// The host fails right after some call of a port.
     CrashAtCall,
-    /// The node is told to stop, and starts again.
+    /// The node shuts down in order, and restarts.
     StopNode,
     /// A write fails: the process must end.
     WriteFails,
@@ -23,22 +19,21 @@ pub enum Fault {
     FullDisk,
     /// The network drops a connection.
     CutConnection,
-    /// A client dies; it comes back with a checkpoint, or with nothing.
+    /// A client crashes, and restarts with or without its checkpoint.
     ClientDies,
     /// A client neither reads nor writes for a while.
     ClientStalls,
     /// An agent gets no turn for a while.
     AgentSleeps,
-    /// UTC steps, forth or back.
+    /// UTC steps, forwards or backwards.
     ClockSteps,
-    /// A call to files beside the log fails.
+    /// A call to the store of snapshots and reports fails.
     FileCallFails,
-    /// A bit turns in the newest snapshot, while an older one is good.
+    /// A bit flips in the newest snapshot, while an older one is intact.
     SnapshotRots,
 }
 
 impl Fault {
-    /// All of them.
     pub const ALL: [Self; 13] = [
         Self::CrashNode,
         Self::CrashAtCall,
@@ -55,7 +50,7 @@ impl Fault {
         Self::SnapshotRots,
     ];
 
-    /// Its name in results.
+    /// The name in results and in `--without`.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -72,42 +67,6 @@ impl Fault {
             Self::ClockSteps => "clock_steps",
             Self::FileCallFails => "file_call_fails",
             Self::SnapshotRots => "snapshot_rots",
-        }
-    }
-}
-
-/// How often each happened.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct FaultCounts<F = Fault>(BTreeMap<F, u64>);
-
-impl<F> Default for FaultCounts<F> {
-    fn default() -> Self {
-        Self(BTreeMap::new())
-    }
-}
-
-impl<F: Ord + Copy> FaultCounts<F> {
-    /// It happened.
-    pub fn count(&mut self, fault: F) {
-        *self.0.entry(fault).or_default() += 1;
-    }
-
-    /// How often.
-    #[must_use]
-    pub fn of(&self, fault: F) -> u64 {
-        self.0.get(&fault).copied().unwrap_or(0)
-    }
-
-    /// All together.
-    #[must_use]
-    pub fn total(&self) -> u64 {
-        self.0.values().sum()
-    }
-
-    /// Adds another world's.
-    pub fn add(&mut self, other: &Self) {
-        for (fault, count) in &other.0 {
-            *self.0.entry(*fault).or_default() += count;
         }
     }
 }

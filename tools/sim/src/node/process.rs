@@ -5,16 +5,18 @@
 //! checked before another agent acts on it.
 //! Not here: when a process dies.
 
-use crate::check::{Oracle, Shared, Snapshots, Verdict, Violation};
-use crate::countdown::Countdown;
-use crate::crash::CrashPoint;
-use crate::machine::SimBook;
-use crate::mutation::Mutation;
-use crate::net::Net;
-use crate::ports::{Rim, SimEgress, SimFiles, SimIngress, SimReader, SimStore};
-use crate::timeline::Happened;
+use crate::shared::check::{Oracle, Shared, Snapshots, Verdict, Violation};
+use crate::shared::countdown::Countdown;
+use crate::shared::crash::CrashPoint;
+use crate::shared::machine::SimBook;
+use crate::shared::mutation::Mutation;
+use crate::shared::net::Net;
+use crate::shared::ports::{
+    PortContext, SimEgress, SimFiles, SimIngress, SimReader, SimStore, StartClock,
+};
+use crate::shared::timeline::Happened;
 use gavel_book::Book;
-use gavel_contract::{Agent, Clock, Now, Plan, SegmentNo};
+use gavel_contract::{Agent, Now, Plan, SegmentNo};
 use gavel_journal::memory::MemoryDisk;
 use gavel_pipeline::snapshot::Plain;
 use gavel_pipeline::{Assembly, Handles, PortTypes, Ports, ShadowNews, StartMode, assemble};
@@ -35,15 +37,6 @@ impl PortTypes for NodePorts {
     type Codec = Plain;
     type Ingress = SimIngress;
     type Egress = SimEgress;
-}
-
-/// Time stands still while a process starts.
-struct StartClock(Now);
-
-impl Clock for StartClock {
-    fn now(&self) -> Now {
-        self.0
-    }
 }
 
 /// A running process.
@@ -93,7 +86,7 @@ impl Node {
         checkers.borrow_mut().ledger.confirm(oracle)?;
         snapshots.on_start(disk)?;
         let crash = CrashPoint::default();
-        let rim = Rim {
+        let context = PortContext {
             crash: crash.clone(),
             checkers: checkers.clone(),
             countdown: countdown.clone(),
@@ -106,17 +99,17 @@ impl Node {
             disk,
             journal.blocks_in_flight_max + 1,
             journal.block_bytes_max,
-            rim.clone(),
+            context.clone(),
         );
         net.listen();
-        let mut log = SimReader::new(disk, &rim);
+        let mut log = SimReader::new(disk, &context);
         let ports = Ports {
             store,
-            log: SimReader::tailing(disk, &rim),
-            files: SimFiles::new(disk, rim.clone()),
+            log: SimReader::tailing(disk, &context),
+            files: SimFiles::new(disk, context.clone()),
             codec: Plain,
-            ingress: SimIngress::new(net, rim.clone()),
-            egress: SimEgress::new(net, rim),
+            ingress: SimIngress::new(net, context.clone()),
+            egress: SimEgress::new(net, context),
         };
         let of_book = plan.book.clone();
         let new_book = Box::new(move || SimBook::new(Book::new(&of_book), mutation));
@@ -315,7 +308,7 @@ impl Node {
     #[must_use]
     pub fn next_report(&self, client: usize) -> u64 {
         let sessions = self.assembly.executor.machine().sessions();
-        let uuid = crate::check::uuid(client);
+        let uuid = crate::shared::check::uuid(client);
         sessions.iter().find(|session| session.uuid == uuid).map_or(1, |s| s.next_number.0)
     }
 

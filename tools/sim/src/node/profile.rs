@@ -4,17 +4,15 @@
 //! Invariants: every fault is within the fault model, so every violation is a bug.
 //! Not here: scheduling (world.rs).
 
-use crate::faults::Fault;
-use crate::habits::Habits;
+use crate::node::faults::Fault;
+use crate::shared::flow::SYMBOLS;
+use crate::shared::habits::Habits;
 use gavel_contract::{
     AckRule, BookPlan, JournalPlan, Plan, ReportStorePlan, RetransmitPlan, RingPlan, SessionPlan,
     SnapshotPlan, SymbolSpec,
 };
 use gavel_types::Random;
 use gavel_types::{Price, Qty, StpInstruction, SymbolId};
-
-/// The number of symbols.
-pub const SYMBOLS: u32 = 3;
 
 /// The chunk size of the retransmission windows.
 const CHUNK_BYTES: usize = 8 << 10;

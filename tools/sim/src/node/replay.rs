@@ -3,7 +3,7 @@
 //! Inputs -> outputs: the applied requests, by sequence number -> a book digest.
 //! Not here: several clients, whose order only the log knows.
 
-use crate::check::{Once, uuid};
+use crate::shared::check::{Once, uuid};
 use gavel_book::reference::ReferenceBook;
 use gavel_contract::{Machine, Outbox, Plan};
 use gavel_types::{Index, LogRecord, Nanos, Report, SeqNo, SessionSlot, Stamp, Term};

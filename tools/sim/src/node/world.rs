@@ -10,18 +10,17 @@
 //! Limits: [`STEPS_MAX`], [`CALM_STEPS_MAX`], [`CALM_NS`].
 //! Not here: the invariants (shared/check), the faults (fault_schedule.rs).
 
-use crate::check::{CLIENTS_MAX, Oracle, Shared, Snapshots, Verdict, Violation};
-use crate::client::{ClientLimits, SimClient, Turn};
-use crate::countdown::Countdown;
-use crate::faults::FaultCounts;
-use crate::forecast::{Befell, Forecast};
-use crate::less::Less;
-use crate::mutation::Mutation;
-use crate::net::{Net, NetLimits};
-use crate::node::{AGENTS, Node, SHADOW, Start};
-use crate::profile::Profile;
-use crate::run::Case;
-use crate::timeline::Happened;
+use super::process::{AGENTS, Node, SHADOW, Start};
+use crate::node::profile::Profile;
+use crate::shared::check::{CLIENTS_MAX, Oracle, Shared, Snapshots, Verdict, Violation};
+use crate::shared::client::{ClientLimits, SimClient, Turn};
+use crate::shared::countdown::Countdown;
+use crate::shared::fault_schedule::FaultSchedule;
+use crate::shared::mutation::Mutation;
+use crate::shared::net::{Net, NetLimits};
+use crate::shared::outcome::Setup;
+use crate::shared::reduction::Reduction;
+use crate::shared::timeline::Happened;
 use gavel_client::initiator::Now as ClientNow;
 use gavel_contract::{Now, Plan};
 use gavel_journal::memory::{MemoryDisk, Random as DiskRandom};
@@ -39,7 +38,7 @@ const STEP_NS: u64 = 1_500;
 /// Steps without work after which time jumps.
 const IDLE_STEPS: u32 = 48;
 /// UTC when the world begins.
-const DAWN: u64 = 1_700_000_000_000_000_000;
+const START_UTC_NS: u64 = 1_700_000_000_000_000_000;
 /// Virtual time between two submissions of one of four clients in a busy stretch, at most (ns).
 const ACT_NS: u64 = 3_000_000;
 /// Longest busy stretch (ns).
@@ -49,7 +48,7 @@ const DOWN_NS: u64 = 400_000_000;
 /// The mean number of steps between two requests for a snapshot.
 const ASK_ONE_IN_STEPS: u64 = 60_000;
 /// Steps between two draws of the scheduling weights.
-const FAVOUR_STEPS: u64 = 4_096;
+const WEIGHT_STEPS: u64 = 4_096;
 
 /// The state of a single node's run.
 pub struct World {
@@ -64,11 +63,10 @@ pub struct World {
     pub(crate) node: Option<Node>,
     pub(crate) clients: Vec<SimClient>,
     pub(crate) checkers: Shared,
-    pub(crate) faults: FaultCounts,
-    pub(crate) forecast: Forecast,
-    pub(crate) less: Less,
+    pub(crate) schedule: FaultSchedule,
+    pub(crate) reduction: Reduction,
     /// The step of the next fault.
-    pub(crate) weather_at: u64,
+    pub(crate) next_fault_at: u64,
     pub(crate) asleep_until: [Nanos; AGENTS],
     pub(crate) start_at: Nanos,
     pub(crate) stop_at: Nanos,
@@ -81,17 +79,17 @@ pub struct World {
     mutation: Option<Mutation>,
     countdown: Countdown,
     incarnation: u64,
-    steps: u64,
+    pub(super) steps: u64,
     idle: u32,
     /// One bit for each agent that ran since the last work was done. An agent with a low weight may
     /// not run for [`IDLE_STEPS`] and still have work. Timer-driven work does not count.
     looked: u8,
-    favours: [u32; AGENTS],
+    weights: [u32; AGENTS],
     is_in_order: bool,
     turns_at: Nanos,
     is_busy: bool,
     is_storm: bool,
-    submitted: u64,
+    pub(super) submitted: u64,
 }
 
 pub(crate) const NEVER: Nanos = Nanos(u64::MAX);
@@ -99,8 +97,13 @@ pub(crate) const NEVER: Nanos = Nanos(u64::MAX);
 impl World {
     /// Creates the world, with no process started yet.
     #[must_use]
-    pub fn new(case: Case, countdown: Countdown, checkers: Shared) -> Self {
-        let Case { seed, profile, mutation, less, .. } = case;
+    pub fn new(
+        setup: &Setup,
+        profile: &'static Profile,
+        mutation: Option<Mutation>,
+        countdown: Countdown,
+    ) -> Self {
+        let Setup { seed, reduction, checkers } = setup.clone();
         assert!(profile.clients <= CLIENTS_MAX, "clients have sessions of their own");
         let mut random = Random::new(seed);
         let plan = profile.plan(&mut random);
@@ -115,7 +118,7 @@ impl World {
         };
         let client = |client| SimClient::new(client, client_limits, &mut random, mutation);
         let mut clients: Vec<SimClient> = (0..profile.clients).map(client).collect();
-        clients.truncate(Less::of(less.clients, profile.clients));
+        clients.truncate(Reduction::of(reduction.clients, profile.clients));
         let of_rules = mutation.and_then(Mutation::of_rules);
         let mut oracle = Oracle::new(&plan);
         of_rules.into_iter().for_each(|bug| oracle.plant(bug));
@@ -134,10 +137,9 @@ impl World {
             node: None,
             clients,
             checkers,
-            faults: FaultCounts::default(),
-            forecast: Forecast::new(seed, &less),
-            less,
-            weather_at: profile.fault_one_in_steps,
+            schedule: FaultSchedule::new(seed, &reduction),
+            reduction,
+            next_fault_at: profile.fault_one_in_steps,
             asleep_until: [Nanos(0); AGENTS],
             start_at: Nanos(0),
             stop_at: NEVER,
@@ -149,7 +151,7 @@ impl World {
             steps: 0,
             idle: 0,
             looked: 0,
-            favours: [1; AGENTS],
+            weights: [1; AGENTS],
             is_in_order: false,
             turns_at: Nanos(0),
             is_busy: false,
@@ -164,9 +166,9 @@ impl World {
     /// The first [`Violation`].
     pub fn run(&mut self) -> Verdict {
         let whole = self.profile.seconds * 1_000_000_000;
-        let end = self.less.until_ns.unwrap_or(whole);
+        let end = self.reduction.until_ns.unwrap_or(whole);
         let least =
-            self.less.until_ns.map_or(self.commands_max().min(self.profile.commands), |_| 0);
+            self.reduction.until_ns.map_or(self.commands_max().min(self.profile.commands), |_| 0);
         while self.steps < STEPS_MAX && (self.submitted < least || self.time.0 < end) {
             self.step()?;
         }
@@ -191,7 +193,7 @@ impl World {
         self.steps += 1;
         self.time.0 += self.random.below(STEP_NS);
         self.checkers.borrow_mut().timeline.at(self.steps, self.time);
-        self.turn_of_the_world()?;
+        self.run_due_events()?;
         let worked = match self.random.below(32) {
             0..=18 => self.agent_turn()?,
             19..=22 => self.disk_turn(),
@@ -214,42 +216,12 @@ impl World {
 
     /// Upper limit on submitted commands.
     fn commands_max(&self) -> u64 {
-        self.less.commands.unwrap_or(u64::MAX)
-    }
-
-    /// The virtual time since the start.
-    #[must_use]
-    pub fn elapsed(&self) -> Nanos {
-        self.time
-    }
-
-    /// What went wrong by design.
-    #[must_use]
-    pub fn faults(&self) -> &FaultCounts {
-        &self.faults
-    }
-
-    /// The numbered ones.
-    #[must_use]
-    pub fn befell(&self) -> &[Befell] {
-        self.forecast.list()
-    }
-
-    /// Messages that clients submitted.
-    #[must_use]
-    pub fn submitted(&self) -> u64 {
-        self.submitted
-    }
-
-    /// Steps so far.
-    #[must_use]
-    pub fn steps(&self) -> u64 {
-        self.steps
+        self.reduction.commands.unwrap_or(u64::MAX)
     }
 
     /// Handles what is due: process starts and stops, busy and quiet periods, faults and their
     /// ends.
-    fn turn_of_the_world(&mut self) -> Verdict {
+    fn run_due_events(&mut self) -> Verdict {
         if self.node.is_none() && self.time >= self.start_at {
             self.start()?;
         }
@@ -270,8 +242,8 @@ impl World {
             let most = if self.is_busy { BUSY_NS } else { self.profile.quiet_ns };
             self.turns_at = Nanos(self.time.0 + 1 + self.random.below(most));
         }
-        if self.steps.is_multiple_of(FAVOUR_STEPS) {
-            self.favours = core::array::from_fn(|_| 1 << (2 * self.random.below(3)));
+        if self.steps.is_multiple_of(WEIGHT_STEPS) {
+            self.weights = core::array::from_fn(|_| 1 << (2 * self.random.below(3)));
             self.is_in_order = self.random.one_in(3);
         }
         if self.random.one_in(ASK_ONE_IN_STEPS)
@@ -279,21 +251,21 @@ impl World {
         {
             node.ask_snapshot();
         }
-        if self.is_storm && !self.profile.faults.is_empty() && self.steps >= self.weather_at {
-            self.weather();
+        if self.is_storm && !self.profile.faults.is_empty() && self.steps >= self.next_fault_at {
+            self.inject_fault();
         }
         Ok(())
     }
 
     fn now(&self) -> Now {
-        let utc = DAWN.saturating_add_signed(self.skew_ns) + self.time.0;
+        let utc = START_UTC_NS.saturating_add_signed(self.skew_ns) + self.time.0;
         // Each process's monotone clock has a different origin.
         let mono = self.time.0 + self.incarnation * 1_000_000_000_000;
         Now { mono: Nanos(mono), utc: Nanos(utc) }
     }
 
     fn agent_turn(&mut self) -> Result<bool, Violation> {
-        let agent = self.random.weighted(&self.favours);
+        let agent = self.random.weighted(&self.weights);
         let now = self.now();
         let Some(node) = &mut self.node else { return Ok(false) };
         if self.time < self.asleep_until[agent] {
@@ -461,7 +433,8 @@ impl World {
             client.delivery().finish(self.oracle.reports(at))?;
         }
         if self.profile.clients == 1 {
-            let replay = crate::replay::book_digest(&self.plan, &checkers.ledger.session(0).once);
+            let replay =
+                crate::node::replay::book_digest(&self.plan, &checkers.ledger.session(0).once);
             if replay != self.oracle.book_digest() {
                 return Err(Violation::new(
                     "replay",

@@ -355,7 +355,7 @@ fn node_command(world: &mut World, name: &str, words: &mut Words<'_>) -> Answer 
         }
         "death" => {
             let other = words.node()?;
-            match world.dead_life(other) {
+            match world.dead_incarnation(other) {
                 Some(life) => world.step(id, Input::Death(other, life)),
                 None => unplayable(format!("there is no node {other}")),
             }

@@ -194,7 +194,7 @@ mod tests {
                        stabilize\nrun 20ms\n";
 
     #[test]
-    fn what_is_made_up_is_delivered_like_anything_else() {
+    fn a_forged_message_is_delivered() {
         let text = format!(
             "{LED}inject 3->2 append term=2 prev=3/1 log=2x2 commit=3\ndeliver 3->2\n\
              expect 2 term=2 leader=3 last=5 commit=3\n"
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_said_is_named() {
+    fn a_malformed_injection_is_reported() {
         for (message, word) in [
             ("3->2 append log=1", "prev= is missing"),
             ("3->2 shout", "no message is a shout"),

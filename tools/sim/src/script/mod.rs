@@ -14,6 +14,7 @@ mod names;
 mod network;
 mod show;
 mod time;
+pub(crate) mod traces;
 mod words;
 mod world;
 
@@ -219,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_story_that_is_wrong_disagrees_and_says_where() {
+    fn a_wrong_expectation_is_reported_with_its_line() {
         let right = "cluster 3\ncampaign 1\nstabilize\nexpect leader=1\n";
         assert_eq!(play(right, None), Ok(()));
         let wrong = right.replace("leader=1", "leader=2");
@@ -234,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn a_story_that_nobody_understands_cannot_be_played() {
+    fn a_malformed_script_is_reported_with_its_line() {
         for (text, line, word) in [
             ("dance 1\n", 1, "begins with a cluster"),
             ("campaign 1\n", 1, "begins with a cluster"),
@@ -259,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_repeated_is_played_so_often() {
+    fn repeat_blocks_are_unrolled() {
         let text = "cluster 3\nrepeat 2\nrun 2s until leader!=none\nrepeat 3\npropose leader\nend\n\
                     run 50ms\nend\nexpect committed=7\n";
         assert_eq!(play(text, None), Ok(()));
@@ -277,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_held_is_on_its_way_for_as_long_as_the_story_says() {
+    fn a_held_message_arrives_only_after_its_release() {
         let text = "cluster 3 pre-vote=off\ncampaign 1\nhold 1->2 vote\nexpect wire=1 aside=1\n\
                     stabilize\nexpect 2 term=0\nexpect leader=1\nwire 1->2 vote\n----\n\n\
                     release to=3\nexpect aside=1\nrelease\nwire 1->2 vote\n----\n\
@@ -291,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn time_runs_until_something_is_so_or_while_it_stays_so() {
+    fn run_until_and_run_holding_check_their_expectations() {
         let text = "cluster 3\nrun 2s until leader!=none\npropose leader\nrun 100ms\n\
                     expect committed>=2\nrun 500ms holding leader!=none term-over<=0\n\
                     isolate leader\n";
@@ -306,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn weather_is_the_same_for_the_same_seed() {
+    fn link_faults_are_the_same_for_the_same_seed() {
         let text = "cluster 3\nweather loss=20% dup=10% late=30ms seed=3\n\
                     run 3s until leader!=none\npropose leader 20\nrun 2s\ncount\nrun 100ms\n";
         let sent = |seed: &str| {
@@ -324,7 +325,7 @@ mod tests {
 
     // The planted bug is found although the script expects nothing: the checkers are always on.
     #[test]
-    fn what_must_hold_is_checked_after_each_command() {
+    fn invariants_are_checked_after_each_command() {
         let text = "cluster 3 pre-vote=off\npersist 1 slow\npersist 2 slow\npersist 3 slow\n\
                     campaign 1\npersist 1 hard\nstabilize\npersist 2 hard\nstabilize\n\
                     propose 1\nstabilize\n";

@@ -2,7 +2,7 @@
 
 use super::command::{Answer, DONE, Stop, unplayable};
 use super::words::{self, Words};
-use super::world::{Weather, World};
+use super::world::{LinkFaults, World};
 use gavel_raft::NodeSet;
 use gavel_types::NodeId;
 use gavel_types::Random;
@@ -29,7 +29,7 @@ pub(super) fn run(world: &mut World, name: &str, words: &mut Words<'_>) -> Answe
             }
             part(world, &parts);
         }
-        "weather" => weather(world, words)?,
+        "weather" => link_faults(world, words)?,
         _ => match words.next() {
             Some(word) => {
                 let healed = words::links(word)?;
@@ -73,25 +73,25 @@ fn part(world: &mut World, parts: &[NodeSet]) {
 }
 
 /// `weather loss=10% dup=5% late=20ms seed=7`, or `weather fair`.
-fn weather(world: &mut World, words: &mut Words<'_>) -> Result<(), Stop> {
+fn link_faults(world: &mut World, words: &mut Words<'_>) -> Result<(), Stop> {
     if words.flag("fair") {
-        world.weather = None;
+        world.link_faults = None;
         return Ok(());
     }
-    let mut weather = Weather::default();
+    let mut link_faults = LinkFaults::default();
     let options = words.options();
     if options.is_empty() {
         return unplayable("weather is fair, or has loss=10% dup=5% late=20ms seed=7");
     }
     for (key, value) in options {
         match key {
-            "loss" => weather.loss = words::percent(value)?,
-            "dup" => weather.dup = words::percent(value)?,
-            "late" => weather.late_ns = words::duration_ns(value)?,
-            "seed" => weather.random = Random::new(words::number(value)?),
+            "loss" => link_faults.loss = words::percent(value)?,
+            "dup" => link_faults.dup = words::percent(value)?,
+            "late" => link_faults.late_ns = words::duration_ns(value)?,
+            "seed" => link_faults.random = Random::new(words::number(value)?),
             _ => return unplayable(format!("weather has no {key}")),
         }
     }
-    world.weather = Some(weather);
+    world.link_faults = Some(link_faults);
     Ok(())
 }

@@ -206,7 +206,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_are_what_they_look_like() {
+    fn durations_rates_links_and_terms_are_parsed() {
         assert_eq!(duration_ns("15ms"), Ok(15_000_000));
         assert_eq!(duration_ns("2s"), Ok(2_000_000_000));
         assert!(duration_ns("15").is_err() && ppm("5").is_err() && node("0").is_err());

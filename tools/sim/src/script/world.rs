@@ -21,7 +21,7 @@ pub struct World {
     pub(super) reads: BTreeMap<String, (NodeId, u64)>,
     pub(super) backups: BTreeMap<NodeId, Disk>,
     /// Random loss, duplication and delay while time advances; None for a perfect network.
-    pub(super) weather: Option<Weather>,
+    pub(super) link_faults: Option<LinkFaults>,
     /// Messages that `hold` took off the wire.
     pub(super) aside: Vec<Envelope>,
     /// The default options of new nodes.
@@ -34,7 +34,7 @@ pub struct World {
 
 /// Random faults of the network.
 #[derive(Clone, Debug)]
-pub(super) struct Weather {
+pub(super) struct LinkFaults {
     /// The percentage of messages that are lost.
     pub(super) loss: u64,
     /// The percentage of messages that are duplicated.
@@ -44,7 +44,7 @@ pub(super) struct Weather {
     pub(super) random: Random,
 }
 
-impl Default for Weather {
+impl Default for LinkFaults {
     fn default() -> Self {
         Self { loss: 0, dup: 0, late_ns: 0, random: Random::new(1) }
     }
@@ -93,7 +93,7 @@ impl World {
             cluster,
             reads: BTreeMap::new(),
             backups: BTreeMap::new(),
-            weather: None,
+            link_faults: None,
             aside: Vec::new(),
             usual: Options::new(NodeId(1), 1),
             flying: Vec::new(),
@@ -181,10 +181,10 @@ impl World {
         while left > 0 && self.cluster.violation.is_none() {
             let step = left.min(RUN_STEP_NS);
             self.cluster.pass(step);
-            match self.weather.take() {
-                Some(mut weather) => {
-                    let ended = self.blow(&mut weather);
-                    self.weather = Some(weather);
+            match self.link_faults.take() {
+                Some(mut link_faults) => {
+                    let ended = self.disturb(&mut link_faults);
+                    self.link_faults = Some(link_faults);
                     ended?;
                 }
                 None => self.stabilize(Filter::default())?,
@@ -202,13 +202,13 @@ impl World {
     }
 
     /// Loses, duplicates and delays new messages, and delivers those that are due.
-    fn blow(&mut self, weather: &mut Weather) -> Result<(), Stop> {
+    fn disturb(&mut self, link_faults: &mut LinkFaults) -> Result<(), Stop> {
         for _ in 0..MESSAGES_MAX {
             for envelope in std::mem::take(&mut self.cluster.wire) {
-                let copies = 1 + u64::from(weather.random.below(100) < weather.dup);
+                let copies = 1 + u64::from(link_faults.random.below(100) < link_faults.dup);
                 for _ in 0..copies {
-                    if weather.random.below(100) >= weather.loss {
-                        let late_ns = weather.random.between(0, weather.late_ns);
+                    if link_faults.random.below(100) >= link_faults.loss {
+                        let late_ns = link_faults.random.between(0, link_faults.late_ns);
                         self.flying.push((self.cluster.now.0 + late_ns, envelope.clone()));
                     }
                 }
@@ -278,7 +278,7 @@ impl World {
     }
 
     /// The node's newest incarnation that has ended.
-    pub(super) fn dead_life(&self, id: NodeId) -> Option<Incarnation> {
+    pub(super) fn dead_incarnation(&self, id: NodeId) -> Option<Incarnation> {
         let newest = self.disk_of(id)?.incarnation;
         let runs = self.cluster.host(id).is_some();
         Some(if runs { Incarnation(newest.0 - 1) } else { newest })

@@ -6,12 +6,12 @@
 //! Limits: [`IN_FLIGHT_MAX`], [`READ_BYTES`].
 //! Not here: the session rules (gavel-client), the choice of orders (flow.rs).
 
-use crate::check::{Asked, CLIENTS_MAX, Checkers, Delivery, Shared, Verdict, Violation};
-use crate::flow::Flow;
-use crate::habits::Habits;
-use crate::mutation::Mutation;
-use crate::net::{Net, Socket};
-use crate::timeline::Happened;
+use crate::shared::check::{Asked, CLIENTS_MAX, Checkers, Delivery, Shared, Verdict, Violation};
+use crate::shared::flow::Flow;
+use crate::shared::habits::Habits;
+use crate::shared::mutation::Mutation;
+use crate::shared::net::{Net, Socket};
+use crate::shared::timeline::Happened;
 use gavel_client::initiator::{Initiator, Now};
 use gavel_client::{Application, Checkpoint, ClientConfig, DisconnectReason, Event};
 use gavel_types::Random;
@@ -103,7 +103,7 @@ impl SimClient {
             retransmit_max: random.between(10, 5_000),
             early_bytes: 1 << random.between(10, 17),
             answer_timeout_ms: random.between(300, 2_000) as u32,
-            ..ClientConfig::new(addr, crate::check::uuid(client))
+            ..ClientConfig::new(addr, crate::shared::check::uuid(client))
         };
         limits.habits.draw(&mut config, random);
         Self {
@@ -146,7 +146,7 @@ impl SimClient {
         if turn.submits && now.mono >= self.act_at {
             submitted = self.submit(turn);
             moved |= submitted > 0;
-            self.take_leave(turn);
+            self.maybe_leave(turn);
         }
         if submitted > 0
             && let Some(doom_ns) = self.doom_ns.take()
@@ -171,7 +171,7 @@ impl SimClient {
     }
 
     /// Finishes or closes the session at random, as the client's habits say.
-    fn take_leave(&mut self, turn: &mut Turn<'_>) {
+    fn maybe_leave(&mut self, turn: &mut Turn<'_>) {
         let habits = self.limits.habits;
         let Some(session) = &mut self.session else { return };
         if !session.is_established() {
@@ -263,8 +263,8 @@ impl SimClient {
             Event::Report(report) => {
                 self.flow.on_report(&report.body);
                 if self.mutation == Some(Mutation::SdkRenumbers)
-                    && let crate::check::Says::Answered(asked) =
-                        crate::check::answer_of(&report.body)
+                    && let crate::shared::check::Says::Answered(asked) =
+                        crate::shared::check::answer_of(&report.body)
                 {
                     self.unanswered.retain(|message| Asked::of(message) != asked);
                 }
@@ -425,7 +425,7 @@ impl SimClient {
     /// Starts a session with a new id.
     fn begin_anew(&mut self, turn: &mut Turn<'_>) {
         self.client += CLIENTS_MAX;
-        self.config.session = crate::check::uuid(self.client);
+        self.config.session = crate::shared::check::uuid(self.client);
         self.limits.habits.draw(&mut self.config, turn.random);
         self.is_finishing = false;
         (self.saved, self.flow) = (None, Flow::default());

@@ -41,7 +41,7 @@ impl FailCall {
 
 #[derive(Debug, Default)]
 struct State {
-    calls: u64,
+    calls: Vec<&'static str>,
     fails: Option<FailCall>,
     failed: Option<&'static str>,
 }
@@ -62,9 +62,9 @@ impl Countdown {
     /// The fault, if this is the call that fails.
     pub fn call(&self, what: &'static str) -> Result<(), StoreFault> {
         let state = &mut *self.0.borrow_mut();
-        state.calls += 1;
+        state.calls.push(what);
         match state.fails {
-            Some(FailCall { call, kind }) if call == state.calls => {
+            Some(FailCall { call, kind }) if call == state.calls.len() as u64 => {
                 state.failed = Some(what);
                 Err(StoreFault { kind, facts: format!("{what}: {kind:?} (call {call})") })
             }
@@ -72,10 +72,10 @@ impl Countdown {
         }
     }
 
-    /// Calls so far.
+    /// Returns and forgets the description of each call so far.
     #[must_use]
-    pub fn calls(&self) -> u64 {
-        self.0.borrow().calls
+    pub fn take_calls(&self) -> Vec<&'static str> {
+        std::mem::take(&mut self.0.borrow_mut().calls)
     }
 
     /// The description of the call that failed, if one has.
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_command_line_names_the_call_again() {
+    fn the_option_parses_to_the_same_call() {
         for kind in [StoreFaultKind::Io, StoreFaultKind::Full] {
             let fails = FailCall { call: 17, kind };
             let option = fails.option();
@@ -106,6 +106,6 @@ mod tests {
         assert!(countdown.call("a").is_ok() && countdown.failed().is_none());
         assert_eq!(countdown.clone().call("b").unwrap_err().kind, StoreFaultKind::Io);
         assert!(countdown.call("c").is_ok());
-        assert_eq!((countdown.calls(), countdown.failed()), (3, Some("b")));
+        assert_eq!((countdown.take_calls().len(), countdown.failed()), (3, Some("b")));
     }
 }

@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn so_many_calls_have_an_effect_and_no_more() {
+    fn calls_after_the_crash_point_have_no_effect() {
         let point = CrashPoint::default();
         assert!(point.call() && !point.is_dead());
         point.set(2);

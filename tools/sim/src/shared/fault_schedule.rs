@@ -5,45 +5,44 @@
 //! Inputs -> outputs: a seed -> numbered random streams; injected faults -> a list.
 //! Not here: the kinds of faults and their timing, which each world defines.
 
-use crate::less::Less;
+use crate::shared::reduction::Reduction;
 use gavel_types::Random;
 use std::cell::RefCell;
 
 /// Separates the faults' random streams from the world's.
-const WEATHER: u64 = 0xD6E8_FEB8_6659_FD93;
+const STREAM_SALT: u64 = 0xD6E8_FEB8_6659_FD93;
 
 thread_local! {
-    /// A copy of the injected faults of this thread's run, for the panic hook.
-    static BEFELL: RefCell<Vec<Befell>> = const { RefCell::new(Vec::new()) };
+    /// The injected faults of this thread's run. It is global so that the panic hook can read it.
+    static INJECTED: RefCell<Vec<InjectedFault>> = const { RefCell::new(Vec::new()) };
 }
 
-/// The faults injected so far on this thread, for the panic hook.
+/// Returns and forgets the faults injected on this thread.
 #[must_use]
-pub fn so_far() -> Vec<Befell> {
-    BEFELL.with(|befell| befell.try_borrow().map(|befell| befell.clone()).unwrap_or_default())
+pub fn take_injected() -> Vec<InjectedFault> {
+    INJECTED.with(|injected| injected.take())
 }
 
 /// A fault that was injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Befell {
+pub struct InjectedFault {
     pub number: u64,
     pub kind: &'static str,
 }
 
 /// The sequence of a run's faults.
 #[derive(Clone, Debug)]
-pub struct Forecast {
+pub struct FaultSchedule {
     seed: u64,
     number: u64,
-    befell: Vec<Befell>,
     asserts_at: Option<u64>,
 }
 
-impl Forecast {
+impl FaultSchedule {
     #[must_use]
-    pub fn new(seed: u64, less: &Less) -> Self {
-        BEFELL.with(|befell| befell.borrow_mut().clear());
-        Self { seed, number: 0, befell: Vec::new(), asserts_at: less.assert_at_fault }
+    pub fn new(seed: u64, reduction: &Reduction) -> Self {
+        INJECTED.with(|injected| injected.borrow_mut().clear());
+        Self { seed, number: 0, asserts_at: reduction.assert_at_fault }
     }
 
     /// Returns the next fault's number, from 1, and its random stream.
@@ -53,21 +52,19 @@ impl Forecast {
     pub fn next_fault(&mut self) -> (u64, Random) {
         self.number += 1;
         assert!(self.asserts_at != Some(self.number), "planted: this is not fault {}", self.number);
-        let stream = Random::new(self.seed ^ self.number.wrapping_mul(WEATHER)).split();
+        let stream = Random::new(self.seed ^ self.number.wrapping_mul(STREAM_SALT)).split();
         (self.number, stream)
     }
 
     /// Records that a fault was injected.
-    pub fn befell(&mut self, number: u64, kind: &'static str) {
-        let befell = Befell { number, kind };
-        self.befell.push(befell);
-        BEFELL.with(|so_far| so_far.borrow_mut().push(befell));
+    pub fn record(&mut self, number: u64, kind: &'static str) {
+        INJECTED.with_borrow_mut(|injected| injected.push(InjectedFault { number, kind }));
     }
 
-    /// The injected faults, in order.
+    /// The number of faults that were injected.
     #[must_use]
-    pub fn list(&self) -> &[Befell] {
-        &self.befell
+    pub fn count(&self) -> usize {
+        INJECTED.with_borrow(Vec::len)
     }
 }
 
@@ -76,11 +73,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fault_draws_the_same_whatever_others_drew() {
+    fn each_fault_has_an_independent_random_stream() {
         let draws = |seed, greedy: u64| {
-            let mut forecast = Forecast::new(seed, &Less::default());
+            let mut schedule = FaultSchedule::new(seed, &Reduction::default());
             let draw = |_| {
-                let (number, mut random) = forecast.next_fault();
+                let (number, mut random) = schedule.next_fault();
                 let first = random.word();
                 let _ = (0..greedy * number).map(|_| random.word()).max();
                 first

@@ -5,7 +5,6 @@
 //! Limits: only the last [`REMEMBERED`] orders are cancelled or replaced.
 //! Not here: sessions.
 
-use crate::profile::SYMBOLS;
 use gavel_client::{Application, Limit, MassCancel, SequencedBody, StatusOf};
 use gavel_types::Random;
 use gavel_types::{
@@ -13,6 +12,9 @@ use gavel_types::{
     Qty, ReplaceOrder, Side, SymbolId, TimeInForce,
 };
 use std::collections::VecDeque;
+
+/// The number of symbols that clients trade.
+pub const SYMBOLS: u32 = 3;
 
 /// Orders that a client remembers.
 pub const REMEMBERED: usize = 48;

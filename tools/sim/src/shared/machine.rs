@@ -3,7 +3,7 @@
 //! Inputs -> outputs: those of [`Book`], exactly, unless a mutation is planted.
 //! Not here: the rules of matching.
 
-use crate::mutation::Mutation;
+use crate::shared::mutation::Mutation;
 use gavel_book::Book;
 use gavel_contract::{
     AuditedOrder, BadState, Machine, OrderMachine, Outbox, StateSink, StateSource, StepResult,

@@ -70,10 +70,12 @@ pub enum Mutation {
     CancelsAlthoughBack,
     /// A start forgets the pending cancel-on-disconnect timers.
     TimersForgotten,
+    /// A snapshot or report file is not synced before it is renamed or relied on.
+    SnapshotNotSynced,
 }
 
 impl Mutation {
-    pub const ALL: [Self; 32] = [
+    pub const ALL: [Self; 33] = [
         Self::DurableAtSubmit,
         Self::DurableByAnyCompletion,
         Self::LyingDisk,
@@ -106,6 +108,7 @@ impl Mutation {
         Self::FetchOffByOne,
         Self::CancelsAlthoughBack,
         Self::TimersForgotten,
+        Self::SnapshotNotSynced,
     ];
 
     /// The name for `--mutate`.
@@ -144,6 +147,7 @@ impl Mutation {
             Self::FetchOffByOne => "fetch-off-by-one",
             Self::CancelsAlthoughBack => "cancels-although-back",
             Self::TimersForgotten => "timers-forgotten",
+            Self::SnapshotNotSynced => "snapshot-not-synced",
         }
     }
 
@@ -172,23 +176,5 @@ impl Mutation {
             Self::TimersForgotten => Some(gavel_pipeline::session::Mutation::TimersForgotten),
             _ => None,
         }
-    }
-
-    #[must_use]
-    pub fn named(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|mutation| mutation.name() == name)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_name_names_one() {
-        for mutation in Mutation::ALL {
-            assert_eq!(Mutation::named(mutation.name()), Some(mutation));
-        }
-        assert_eq!(Mutation::named("none"), None);
     }
 }

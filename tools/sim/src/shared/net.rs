@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_frees_every_connection_and_names_come_again() {
+    fn a_crash_frees_every_connection_and_ids_recur() {
         let net = net();
         let old = net.connect().unwrap();
         let first = opened(&net);

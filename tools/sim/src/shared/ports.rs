@@ -5,12 +5,12 @@
 //! Invariants: the checkers see a byte before any client can.
 //! Not here: the simulated disk (gavel-journal's `memory`) and network (net.rs).
 
-use crate::check::Shared;
-use crate::countdown::Countdown;
-use crate::crash::CrashPoint;
-use crate::mutation::Mutation;
-use crate::net::Net;
-use crate::timeline::Happened;
+use crate::shared::check::Shared;
+use crate::shared::countdown::Countdown;
+use crate::shared::crash::CrashPoint;
+use crate::shared::mutation::Mutation;
+use crate::shared::net::Net;
+use crate::shared::timeline::Happened;
 use gavel_contract::{
     BufferId, Deadline, Egress, FileInfo, FileName, FileStore, Ingress, IngressEvent, LogDone,
     LogReader, LogStore, LogWrite, Now, Received, SegmentInfo, SegmentNo, Sent, StoreFault,
@@ -20,9 +20,18 @@ use gavel_journal::format::{Probe, UNIT_BYTES, probe};
 use gavel_journal::memory::{MemoryDisk, MemoryFiles, MemoryReader, MemoryStore, heal};
 use gavel_types::ConnId;
 
+/// A clock that stands still, for recovery.
+pub(crate) struct StartClock(pub(crate) Now);
+
+impl gavel_contract::Clock for StartClock {
+    fn now(&self) -> Now {
+        self.0
+    }
+}
+
 /// What all ports of one process share.
 #[derive(Clone)]
-pub struct Rim {
+pub struct PortContext {
     pub crash: CrashPoint,
     pub countdown: Countdown,
     pub checkers: Shared,
@@ -33,7 +42,7 @@ pub struct Rim {
 pub struct SimStore {
     inner: MemoryStore,
     disk: MemoryDisk,
-    rim: Rim,
+    context: PortContext,
     completed: u64,
     /// The completion of a call that failed before it reached the disk.
     refused: Option<LogDone>,
@@ -41,11 +50,16 @@ pub struct SimStore {
 
 impl SimStore {
     #[must_use]
-    pub fn new(disk: &MemoryDisk, buffers: usize, buffer_bytes: usize, rim: Rim) -> Self {
-        disk.set_lying(rim.mutation == Some(Mutation::LyingDisk));
-        disk.set_names_lying(rim.mutation == Some(Mutation::DirectoryNotSynced));
+    pub fn new(
+        disk: &MemoryDisk,
+        buffers: usize,
+        buffer_bytes: usize,
+        context: PortContext,
+    ) -> Self {
+        disk.set_lying(context.mutation == Some(Mutation::LyingDisk));
+        disk.set_names_lying(context.mutation == Some(Mutation::DirectoryNotSynced));
         let inner = disk.store(buffers, buffer_bytes);
-        Self { inner, disk: disk.clone(), rim, completed: 0, refused: None }
+        Self { inner, disk: disk.clone(), context, completed: 0, refused: None }
     }
 }
 
@@ -67,13 +81,13 @@ impl LogStore for SimStore {
     }
 
     fn submit(&mut self, write: LogWrite) {
-        if !self.rim.crash.call() {
+        if !self.context.crash.call() {
             return;
         }
-        if self.rim.countdown.call("writing a block").is_err() {
+        if self.context.countdown.call("writing a block").is_err() {
             self.disk.fail_write(write);
         }
-        let checkers = &mut *self.rim.checkers.borrow_mut();
+        let checkers = &mut *self.context.checkers.borrow_mut();
         let bytes = &self.inner.buffer(write.buffer)[..write.len_bytes];
         if let Some((block_seq, last)) = checkers.durable.on_submit(write, bytes) {
             checkers.timeline.note(Happened::BlockIssued { block_seq, last: last.0 });
@@ -82,36 +96,36 @@ impl LogStore for SimStore {
     }
 
     fn prepare(&mut self, segment: SegmentNo, free_below: SegmentNo) {
-        if !self.rim.crash.call() {
+        if !self.context.crash.call() {
             return;
         }
-        let early = u64::from(self.rim.mutation == Some(Mutation::RecycledTooEarly));
+        let early = u64::from(self.context.mutation == Some(Mutation::RecycledTooEarly));
         let free_below = SegmentNo(free_below.0 + early);
-        match self.rim.countdown.call("preparing a segment") {
+        match self.context.countdown.call("preparing a segment") {
             Ok(()) => self.inner.prepare(segment, free_below),
             Err(why) => self.refused = Some(LogDone::PrepareFailed(segment, why)),
         }
     }
 
     fn poll(&mut self) -> Option<LogDone> {
-        if self.rim.crash.is_dead() {
+        if self.context.crash.is_dead() {
             return None;
         }
         let mut done = self.refused.take().or_else(|| self.inner.poll())?;
-        let alive = self.rim.crash.call();
+        let alive = self.context.crash.call();
         assert!(alive, "checked above");
         if let LogDone::WriteFailed(write, _) = &done
-            && self.rim.mutation == Some(Mutation::SyncRetried)
+            && self.context.mutation == Some(Mutation::SyncRetried)
         {
             done = LogDone::Written(*write);
         }
         if let LogDone::Written(write) = &done {
             self.completed += 1;
             let spoils = self.completed.is_multiple_of(SPOILED_ONE_IN);
-            if spoils && self.rim.mutation == Some(Mutation::CompletionLost) {
+            if spoils && self.context.mutation == Some(Mutation::CompletionLost) {
                 return None;
             }
-            self.rim.checkers.borrow_mut().on_written(write, &self.disk);
+            self.context.checkers.borrow_mut().on_written(write, &self.disk);
         }
         Some(done)
     }
@@ -121,22 +135,22 @@ impl LogStore for SimStore {
 pub struct SimFiles {
     inner: MemoryFiles,
     disk: MemoryDisk,
-    rim: Rim,
+    context: PortContext,
 }
 
 impl SimFiles {
     #[must_use]
-    pub fn new(disk: &MemoryDisk, rim: Rim) -> Self {
-        Self { inner: disk.files(), disk: disk.clone(), rim }
+    pub fn new(disk: &MemoryDisk, context: PortContext) -> Self {
+        Self { inner: disk.files(), disk: disk.clone(), context }
     }
 
     /// Counts a call. Returns an error if the process is dead, and arms an injected failure.
     fn call(&self, what: &'static str) -> Result<(), StoreFault> {
-        if !self.rim.crash.call() {
+        if !self.context.crash.call() {
             let facts = format!("{what}: the process is dead");
             return Err(StoreFault { kind: StoreFaultKind::Io, facts });
         }
-        if let Err(fault) = self.rim.countdown.call(what) {
+        if let Err(fault) = self.context.countdown.call(what) {
             self.disk.fail_file_call_after(0, fault.kind);
         }
         Ok(())
@@ -161,8 +175,11 @@ impl FileStore for SimFiles {
 
     fn sync(&mut self, name: FileName) -> Result<(), StoreFault> {
         self.call("syncing a file")?;
+        if self.context.mutation == Some(Mutation::SnapshotNotSynced) {
+            return Ok(());
+        }
         let synced = self.inner.sync(name);
-        if synced.is_err() && self.rim.mutation == Some(Mutation::FileSyncRetried) {
+        if synced.is_err() && self.context.mutation == Some(Mutation::FileSyncRetried) {
             return self.inner.sync(name);
         }
         synced
@@ -197,27 +214,27 @@ impl FileStore for SimFiles {
 /// The port on which the node reads from clients.
 pub struct SimIngress {
     net: Net,
-    rim: Rim,
+    context: PortContext,
 }
 
 impl SimIngress {
     #[must_use]
-    pub fn new(net: &Net, rim: Rim) -> Self {
-        Self { net: net.clone(), rim }
+    pub fn new(net: &Net, context: PortContext) -> Self {
+        Self { net: net.clone(), context }
     }
 }
 
 impl Ingress for SimIngress {
     fn poll(&mut self, _now: Now) -> Option<IngressEvent> {
-        if self.rim.crash.is_dead() { None } else { self.net.poll() }
+        if self.context.crash.is_dead() { None } else { self.net.poll() }
     }
 
     fn recv(&mut self, conn: ConnId, into: &mut [u8]) -> Received {
-        if self.rim.crash.call() { self.net.recv(conn, into) } else { Received::Empty }
+        if self.context.crash.call() { self.net.recv(conn, into) } else { Received::Empty }
     }
 
     fn release(&mut self, conn: ConnId) {
-        if self.rim.crash.call() {
+        if self.context.crash.call() {
             self.net.release(conn);
         }
     }
@@ -226,14 +243,14 @@ impl Ingress for SimIngress {
 /// The port on which the node writes to clients.
 pub struct SimEgress {
     net: Net,
-    rim: Rim,
+    context: PortContext,
     calls: u64,
 }
 
 impl SimEgress {
     #[must_use]
-    pub fn new(net: &Net, rim: Rim) -> Self {
-        Self { net: net.clone(), rim, calls: 0 }
+    pub fn new(net: &Net, context: PortContext) -> Self {
+        Self { net: net.clone(), context, calls: 0 }
     }
 }
 
@@ -243,15 +260,15 @@ const SPOILED_ONE_IN: u64 = 97;
 impl Egress for SimEgress {
     fn send(&mut self, conn: ConnId, bytes: &[u8], not_after: Deadline) -> Sent {
         assert!(not_after == Deadline::Never, "a single node needs no lease");
-        if !self.rim.crash.call() {
+        if !self.context.crash.call() {
             return Sent::Full;
         }
         let sent = self.net.send(conn, bytes);
         if let Sent::Bytes(taken) = sent {
-            self.rim.checkers.borrow_mut().on_send(conn, bytes, taken);
+            self.context.checkers.borrow_mut().on_send(conn, bytes, taken);
             self.calls += 1;
             let spoils = self.calls.is_multiple_of(SPOILED_ONE_IN);
-            match self.rim.mutation {
+            match self.context.mutation {
                 Some(Mutation::ShortWriteForgotten) => return Sent::Bytes(bytes.len()),
                 Some(Mutation::SentTwice) if spoils => return Sent::Full,
                 _ => {}
@@ -261,7 +278,7 @@ impl Egress for SimEgress {
     }
 
     fn finish(&mut self, conn: ConnId) {
-        if self.rim.crash.call() {
+        if self.context.crash.call() {
             self.net.finish(conn);
         }
     }
@@ -280,16 +297,16 @@ pub struct SimReader {
 impl SimReader {
     /// A reader for a log that is being written.
     #[must_use]
-    pub fn tailing(disk: &MemoryDisk, rim: &Rim) -> Self {
-        let (inner, countdown) = (disk.reader(), rim.countdown.clone());
+    pub fn tailing(disk: &MemoryDisk, context: &PortContext) -> Self {
+        let (inner, countdown) = (disk.reader(), context.countdown.clone());
         Self { inner, countdown, reading: "following the log", instead: None }
     }
 
     /// A reader for recovery.
     #[must_use]
-    pub fn new(disk: &MemoryDisk, rim: &Rim) -> Self {
+    pub fn new(disk: &MemoryDisk, context: &PortContext) -> Self {
         let mut inner = disk.reader();
-        let instead = match rim.mutation {
+        let instead = match context.mutation {
             Some(Mutation::RecoveryDropsLastBlock) => last_block(&mut inner).map(|mut last| {
                 last.2.fill(0);
                 last
@@ -300,7 +317,7 @@ impl SimReader {
             }),
             _ => None,
         };
-        Self { inner, countdown: rim.countdown.clone(), reading: "reading the log", instead }
+        Self { inner, countdown: context.countdown.clone(), reading: "reading the log", instead }
     }
 }
 

@@ -18,7 +18,7 @@ use std::fmt::Write;
 
 /// The parts of a run that are left out.
 #[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
-pub struct Less {
+pub struct Reduction {
     /// Kinds of faults to leave out, by their names in the results.
     #[arg(long, value_name = "KINDS", value_delimiter = ',')]
     pub without: Vec<String>,
@@ -84,7 +84,7 @@ fn time(text: &str) -> Result<u64, String> {
     if is_time { Ok((number * unit_ns).round() as u64) } else { Err(wrong()) }
 }
 
-impl Less {
+impl Reduction {
     /// True unless the fault with this number and kind is left out.
     #[must_use]
     pub fn has_fault(&self, number: u64, kind: &str) -> bool {
@@ -134,16 +134,18 @@ mod tests {
     #[derive(Parser)]
     struct Line {
         #[command(flatten)]
-        less: Less,
+        reduction: Reduction,
     }
 
-    fn read(options: &str) -> Less {
+    fn read(options: &str) -> Reduction {
         let words = std::iter::once("sim").chain(options.split_whitespace());
-        Line::try_parse_from(words).map(|line| line.less).unwrap_or_else(|fault| panic!("{fault}"))
+        Line::try_parse_from(words)
+            .map(|line| line.reduction)
+            .unwrap_or_else(|fault| panic!("{fault}"))
     }
 
     #[test]
-    fn a_command_line_says_again_what_it_said() {
+    fn options_survive_a_round_trip() {
         for options in [
             "",
             " --without crash,wipe",
@@ -159,12 +161,15 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_out_does_not_happen() {
-        assert!(Less::default().has_fault(4, "crash"));
-        let less = read("--without crash --faults-only 9,4");
-        assert!(less.has_fault(4, "wipe") && less.has_fault(9, "wipe"));
-        assert!(!less.has_fault(4, "crash") && !less.has_fault(5, "wipe"));
+    fn excluded_faults_are_not_injected() {
+        assert!(Reduction::default().has_fault(4, "crash"));
+        let reduction = read("--without crash --faults-only 9,4");
+        assert!(reduction.has_fault(4, "wipe") && reduction.has_fault(9, "wipe"));
+        assert!(!reduction.has_fault(4, "crash") && !reduction.has_fault(5, "wipe"));
         assert!(!read("--faults-only none").has_fault(0, "wipe"));
-        assert_eq!((Less::of(Some(2), 6), Less::of(Some(9), 6), Less::of(None, 6)), (2, 6, 6));
+        assert_eq!(
+            (Reduction::of(Some(2), 6), Reduction::of(Some(9), 6), Reduction::of(None, 6)),
+            (2, 6, 6)
+        );
     }
 }

@@ -19,7 +19,7 @@ pub struct Timeline {
     last: VecDeque<(u64, Nanos, Happened)>,
     /// The last major events (faults, starts, connections), kept apart so that others do not evict
     /// them.
-    turns: VecDeque<(u64, Nanos, Happened)>,
+    major: VecDeque<(u64, Nanos, Happened)>,
     step: u64,
     time: Nanos,
 }
@@ -30,14 +30,9 @@ pub enum Happened {
     /// An agent had work.
     Worked { agent: &'static str, work: u64 },
     /// The journal gave a block to the disk.
-    BlockIssued {
-        block_seq: u64,
-        last: u64,
-    },
+    BlockIssued { block_seq: u64, last: u64 },
     /// The disk holds the log durably up to this record.
-    Durable {
-        index: u64,
-    },
+    Durable { index: u64 },
     /// Bytes left the node.
     Sent { conn: u64, bytes: u64 },
     /// A report reached a client.
@@ -48,24 +43,13 @@ pub enum Happened {
         hash: u64,
     },
     /// A client handed a message to its session.
-    Submitted {
-        client: usize,
-        seq: u64,
-        asked: crate::check::Asked,
-    },
+    Submitted { client: usize, seq: u64, asked: crate::shared::check::Asked },
     /// A client connected, disconnected or restarted.
-    Client {
-        client: usize,
-        what: String,
-    },
+    Client { client: usize, what: String },
     /// The snapshot of this record was announced.
-    Snapshot {
-        index: u64,
-    },
+    Snapshot { index: u64 },
     /// The segments below this one may be recycled.
-    GivenUp {
-        below: u64,
-    },
+    GivenUp { below: u64 },
     /// The shadow reported an event.
     Shadow { what: String },
     /// An injected fault.
@@ -112,9 +96,9 @@ impl Happened {
 }
 
 impl Happened {
-    fn is_turn(&self) -> bool {
-        let is_of_somebody = matches!(self, Self::Client { .. } | Self::Shadow { .. });
-        is_of_somebody || matches!(self, Self::Fault { .. } | Self::Started { .. })
+    fn is_major(&self) -> bool {
+        let is_notice = matches!(self, Self::Client { .. } | Self::Shadow { .. });
+        is_notice || matches!(self, Self::Fault { .. } | Self::Started { .. })
     }
 }
 
@@ -156,7 +140,7 @@ impl Timeline {
         self.hash.update(&self.step.to_le_bytes());
         self.hash.update(&self.time.0.to_le_bytes());
         happened.hash(&mut self.hash);
-        let kept = if happened.is_turn() { &mut self.turns } else { &mut self.last };
+        let kept = if happened.is_major() { &mut self.major } else { &mut self.last };
         if kept.len() == EVENTS_KEPT {
             kept.pop_front();
         }
@@ -184,7 +168,7 @@ impl Timeline {
     /// The kept events, oldest first, one per line.
     #[must_use]
     pub fn lines(&self) -> String {
-        let mut all: Vec<&(u64, Nanos, Happened)> = self.turns.iter().chain(&self.last).collect();
+        let mut all: Vec<&(u64, Nanos, Happened)> = self.major.iter().chain(&self.last).collect();
         all.sort_by_key(|(step, time, _)| (*step, *time));
         let mut text = String::new();
         for (step, time, happened) in all {

@@ -18,12 +18,12 @@
 //! Inputs -> outputs: a member after its replicator's turn, the venue at rest -> verdicts.
 //! Not here: the checks of peers' frames (gavel-replication, `memory`).
 
+use super::fault_schedule::Class;
 use super::member::Process;
 use super::operator::place;
-use super::weather::Class;
-use super::world::{DAWN, MS, World};
-use crate::check::{Oracle, Verdict, Violation, uuid};
-use crate::client::SimClient;
+use super::world::{MS, START_UTC_NS, World};
+use crate::shared::check::{Oracle, Verdict, Violation, uuid};
+use crate::shared::client::SimClient;
 use gavel_contract::CopyRule;
 use gavel_raft::limits::NODES_MAX;
 use gavel_raft::{ClusterGeneration, LogId, NodeSet, Raft, Role};
@@ -124,7 +124,7 @@ fn id_at(raft: &Raft, index: Index) -> LogId {
 impl World {
     /// Checks a member after its replicator's turn.
     pub(super) fn check_member(&mut self, at: usize) -> Verdict {
-        let (utc, member) = (DAWN + self.time(), &mut self.members[at]);
+        let (utc, member) = (START_UTC_NS + self.time(), &mut self.members[at]);
         let Some(process) = &member.process else { return Ok(()) };
         if let Some(fault) = process.replicator.fault() {
             return fail("agreement", format!("node {} stops: {fault:?}", member.id));
@@ -142,6 +142,7 @@ impl World {
             };
         }
         member.durable = member.durable.max(id_at(raft, raft.durable().index));
+        member.must_keep = raft.commit().min(raft.durable().index);
         self.history.commit(at, process, utc)?;
         if raft.role() != Role::Leader {
             return Ok(());
@@ -155,6 +156,7 @@ impl World {
             let what = format!("node {} leads term {term}: {}", at + 1, raft.config());
             self.note(what);
             self.see("a new leader or new voters");
+            self.on_elected(at);
             if self.history.leaders.is_empty() {
                 self.disturb_founding();
             }
@@ -169,7 +171,10 @@ impl World {
             return Ok(());
         }
         if let Some(other) = (0..self.members.len()).find(|it| *it != at && self.holds_lease(*it)) {
-            return fail("leader", format!("nodes {} and {} hold a lease", at + 1, other + 1));
+            if !self.breaks_leases() {
+                return fail("leader", format!("nodes {} and {} hold a lease", at + 1, other + 1));
+            }
+            self.see("flagged one-lease");
         }
         self.check_sessions(at, released)?;
         if released > before.released { self.check_release(at, released) } else { Ok(()) }
@@ -181,7 +186,7 @@ impl World {
         let mut exposed = (safe.0 + 1..=released.0).filter_map(|it| replicator.record(Index(it)));
         match exposed.find(|record| record.command.kind == CommandKind::Negotiate.code()) {
             // After a restart this is no violation: a majority may have held the record before.
-            Some(record) if self.members.iter().all(|member| member.lives == 1) => fail(
+            Some(record) if self.members.iter().all(|member| member.incarnation == 1) => fail(
                 "sessions",
                 format!("record {} begins one and may be lost", record.stamp.index),
             ),
@@ -197,7 +202,7 @@ impl World {
             return Ok(());
         }
         self.begin_read(record);
-        if self.profile.faults.contains(&Class::Members) {
+        if self.profile.has(Class::Members) {
             return Ok(());
         }
         let rule = self.history.rule.unwrap_or(self.profile.rule);

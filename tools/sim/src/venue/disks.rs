@@ -6,10 +6,10 @@
 //! Not here: the check that nothing is lost (check.rs); backups (restore.rs).
 //! Source: SAFETY 3, 15.
 
+use super::fault_schedule::{Hit, Timed};
 use super::member::Image;
-use super::weather::{Hit, Timed};
 use super::world::{MS, World};
-use crate::check::{Verdict, Violation};
+use crate::shared::check::{Verdict, Violation};
 use gavel_contract::{FileName, LogReader};
 use gavel_journal::LogPoint;
 use gavel_journal::recovery::scan_member;
@@ -88,13 +88,13 @@ impl World {
             member.disk.flip_bit(info.segment, at.checked_rem(info.bytes)?, 0);
         }
         member.is_damaged = true;
-        let lives = member.lives;
+        let incarnation = member.incarnation;
         match hit.draw & 7 {
             0 | 2 if is_primary => self.reseed(hit.other),
             4 | 5 => _ = self.ask(hit.other, ControlRequest::Verify),
             _ => {}
         }
-        self.then(SCRUBBED_NS, Step::Scrubbed(hit.at, lives));
+        self.then(SCRUBBED_NS, Step::Scrubbed(hit.at, incarnation));
         Some(())
     }
 
@@ -140,7 +140,7 @@ impl World {
                     self.see("a confirmed write is lost");
                 }
             }
-            Step::Scrubbed(at, lives) if self.members[at].lives == lives => {
+            Step::Scrubbed(at, incarnation) if self.members[at].incarnation == incarnation => {
                 return self.check_files(at);
             }
             Step::Scrubbed(..) => {}

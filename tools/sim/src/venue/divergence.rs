@@ -4,10 +4,10 @@
 //! Invariants: a diverged machine is replaced within [`REPAIR_NS`]; there is no false alarm.
 //! Not here: whether the rebuilt state is right (check.rs).
 
-use super::weather::Hit;
+use super::fault_schedule::Hit;
 use super::world::{MS, World};
-use crate::check::{Verdict, Violation};
-use crate::machine::Divergence;
+use crate::shared::check::{Verdict, Violation};
+use crate::shared::machine::Divergence;
 use gavel_pipeline::ShadowNews;
 
 /// Long enough for two verifications, two restarts and one failed snapshot.
@@ -48,7 +48,7 @@ impl World {
         }
     }
 
-    pub(super) fn hear_findings(&mut self, at: usize) -> Verdict {
+    pub(super) fn check_findings(&mut self, at: usize) -> Verdict {
         let fail = |what| Err(Violation::new("divergence", format!("node {}: {what}", at + 1)));
         self.set_clocks_for_repair(at);
         let (time, member) = (self.time(), &mut self.members[at]);

@@ -7,9 +7,10 @@
 //! Limits: [`FAULT_NS`], [`GAP_NS`].
 //! Not here: which classes a profile has (profile.rs).
 
+use super::cascades::ISOLATION_NS;
 use super::member::{AGENTS, Process};
 use super::world::{MS, World};
-use crate::check::Verdict;
+use crate::shared::check::Verdict;
 use gavel_contract::{CopyRule, FileName, LogReader, StoreFaultKind};
 use gavel_replication::ControlRequest;
 use gavel_types::{Nanos, Term};
@@ -44,6 +45,16 @@ pub(super) enum Class {
     Hardware,
     /// The cluster is restored from a backup.
     Restore,
+    /// A new cluster is founded from the log of a member that lags.
+    Anew,
+    /// A standby's log is damaged in a way that recovery must notice.
+    Damage,
+    /// Several faults follow each other closely.
+    Cascade,
+    /// A host stops with all its clocks. This is beyond the fault model.
+    Freeze,
+    /// The clocks that measure leases jump. This is beyond the fault model.
+    ClockJump,
 }
 
 /// A scheduled event. The numbers are indexes into the list of members.
@@ -51,9 +62,10 @@ pub(super) enum Class {
 pub(super) enum Timed {
     Fault,
     Reconnect(usize, usize),
-    MendDisk(usize),
+    RepairDisk(usize),
     Resign(usize),
     End(usize),
+    Isolate(usize),
     EndMaintenance(usize),
     Replaced(usize, Term),
     Disk(super::disks::Step),
@@ -118,10 +130,7 @@ const FAULTS: &[Fault] = &[
     ("member_change", Class::Members, 50, World::change_members),
     ("raise_limit", Class::Settings, 12, World::raise_limit),
     ("change_lease", Class::Settings, 4, World::change_lease),
-    ("reset_all_links", Class::Settings, 4, |world, hit| {
-        let mut others = (0..world.members.len()).filter(|other| *other != hit.at);
-        others.try_for_each(|other| world.disconnect(Hit { other, ..hit }))
-    }),
+    ("reset_all_links", Class::Settings, 4, World::reset_links),
     ("old_image", Class::Hardware, 25, World::old_image),
     ("lost_write", Class::Hardware, 25, World::lose_write),
     ("live_rot", Class::Hardware, 15, World::rot_live),
@@ -129,6 +138,17 @@ const FAULTS: &[Fault] = &[
     ("machine_pause", Class::Hardware, 25, World::pause_machine),
     ("restore", Class::Restore, 60, World::back_up_or_restore),
     ("old_members_return", Class::Restore, 30, World::bring_old_members_back),
+    ("begin_anew", Class::Anew, 30, World::begin_anew),
+    ("misdirected", Class::Damage, 25, World::misdirect_write),
+    ("lost_tail", Class::Damage, 25, World::lose_tail),
+    ("flaps", Class::Cascade, 10, World::flap),
+    ("transfer_cut", Class::Cascade, 15, World::cut_transfer),
+    ("lost_change", Class::Cascade, 25, World::lose_change),
+    ("usurp", Class::Cascade, 15, World::usurp),
+    ("interregnum", Class::Cascade, 15, World::interregnum),
+    ("crash_unsynced", Class::Cascade, 10, World::crash_unsynced),
+    ("stop_host", Class::Freeze, 50, World::stop_host),
+    ("clock_jump", Class::ClockJump, 60, World::jump_clocks),
 ];
 
 /// The names of all faults of venues.
@@ -139,15 +159,17 @@ pub fn fault_names() -> impl Iterator<Item = &'static str> {
 impl World {
     pub(super) fn happen(&mut self, timed: Timed) -> Verdict {
         match timed {
+            Timed::Fault if self.profile.faults.is_empty() => {}
             Timed::Fault => self.fault(),
             Timed::Reconnect(one, other) => self.setting.wires.set_cut(one + 1, other + 1, false),
-            Timed::MendDisk(at) => {
+            Timed::RepairDisk(at) => {
                 self.set_stalled(at, false);
                 self.members[at].disk.set_full(0);
                 self.members[at].disk.set_files_full(false);
             }
             Timed::Resign(at) => _ = self.ask(at, ControlRequest::Resign),
             Timed::End(at) => self.end(at, 100 * MS),
+            Timed::Isolate(at) => self.partition(1 << at, self.time() + ISOLATION_NS),
             Timed::EndMaintenance(at) => _ = self.ask(at, ControlRequest::Maintenance(false)),
             Timed::Replaced(at, term) => return self.check_replaced(at, term),
             Timed::Disk(step) => return self.take_step(step),
@@ -157,11 +179,11 @@ impl World {
     }
 
     fn fault(&mut self) {
-        let ((number, mut random), time) = (self.forecast.next_fault(), self.time());
+        let ((number, mut random), time) = (self.schedule.next_fault(), self.time());
         // Most gaps are far below the bound, so that faults overlap.
         let gap_ns = random.below(GAP_NS) >> (2 * random.below(3));
         self.agenda.push((time + gap_ns, Timed::Fault));
-        let has = |class| self.profile.faults.contains(&class);
+        let has = |class| self.profile.has(class);
         let weights: Vec<_> = FAULTS.iter().map(|it| if has(it.1) { it.2 } else { 0 }).collect();
         let (name, _, _, inflict) = FAULTS[random.weighted(&weights)];
         let (hosts, ns) = (self.members.len(), 1 + (random.below(FAULT_NS) >> random.below(4)));
@@ -171,16 +193,16 @@ impl World {
         let client = random.index(self.clients.len());
         let hit = Hit { at, other, client, ns, until: time + ns, draw: random.word() };
         let may_come = has(Class::Correlated) || (time > self.faults_end && self.is_whole());
-        if may_come && self.less.has_fault(number, name) && inflict(self, hit).is_some() {
+        if may_come && self.reduction.has_fault(number, name) && inflict(self, hit).is_some() {
             self.faults_end = self.faults_end.max(hit.until + 500 * MS);
-            self.forecast.befell(number, name);
+            self.schedule.record(number, name);
             self.note(format!("fault {number}: {name}, node {}, {} ms", at + 1, ns / MS));
         }
     }
 
     /// Sometimes pauses a minority for longer than a new cluster waits for it.
     pub(super) fn disturb_founding(&mut self) {
-        if self.profile.faults.contains(&Class::Correlated) && self.random.one_in(8) {
+        if self.profile.has(Class::Correlated) && self.random.one_in(8) {
             let (until, voters) = (self.time() + 2 * FAULT_NS, self.profile.voters);
             for member in self.members.iter_mut().take(voters).skip(voters / 2 + 1) {
                 member.paused_until = member.paused_until.max(until);
@@ -236,13 +258,23 @@ impl World {
     }
 
     /// Silently partitions the members whose bits are set in `side` from the others.
-    fn split(&mut self, hit: Hit, side: u64) -> Option<()> {
+    pub(super) fn split(&mut self, hit: Hit, side: u64) -> Option<()> {
+        self.partition(side, hit.until);
+        Some(())
+    }
+
+    fn partition(&self, side: u64, until: u64) {
         for from in 0..self.members.len() {
             for to in (0..self.members.len()).filter(|to| (side >> from ^ side >> to) & 1 == 1) {
-                self.setting.wires.block(from + 1, to + 1, hit.until);
+                self.setting.wires.block(from + 1, to + 1, until);
             }
         }
-        Some(())
+    }
+
+    /// Closes all connections between a member and its peers.
+    pub(super) fn reset_links(&mut self, hit: Hit) -> Option<()> {
+        let mut others = (0..self.members.len()).filter(|other| *other != hit.at);
+        others.try_for_each(|other| self.disconnect(Hit { other, ..hit }))
     }
 
     fn one_way(&mut self, hit: Hit) -> Option<()> {
@@ -269,10 +301,10 @@ impl World {
         self.members[at].votes.borrow_mut().is_stalled = is_stalled;
     }
 
-    fn stall_disk(&mut self, hit: Hit) -> Option<()> {
+    pub(super) fn stall_disk(&mut self, hit: Hit) -> Option<()> {
         self.process(hit.at)?;
         self.set_stalled(hit.at, true);
-        self.agenda.push((hit.until, Timed::MendDisk(hit.at)));
+        self.agenda.push((hit.until, Timed::RepairDisk(hit.at)));
         Some(())
     }
 
@@ -280,7 +312,7 @@ impl World {
         self.process(hit.at)?;
         self.members[hit.at].disk.set_full(u32::MAX);
         self.members[hit.at].disk.set_files_full(true);
-        self.agenda.push((hit.until, Timed::MendDisk(hit.at)));
+        self.agenda.push((hit.until, Timed::RepairDisk(hit.at)));
         Some(())
     }
 
@@ -330,7 +362,7 @@ impl World {
     }
 
     /// Ends a member's process, if the cluster can spare its disk.
-    fn lose_disk(&mut self, hit: Hit) -> Option<()> {
+    pub(super) fn lose_disk(&mut self, hit: Hit) -> Option<()> {
         self.can_spare_a_disk().then(|| self.crash(hit))??;
         self.operator.is_healing = true;
         Some(())

@@ -1,9 +1,9 @@
 //! Tests corrupted frames from authenticated peers. The only guarantee then is that no node panics:
 //! it drops the frame, or exits with a message.
 
+use super::PROFILES;
 use super::world::{MS, World};
-use super::{PROFILES, Trial};
-use crate::cli::Kind;
+use crate::shared::outcome::Setup;
 
 /// The default number of seeds. `GAVEL_SEEDS` overrides it.
 const SEEDS: u64 = 20;
@@ -11,10 +11,8 @@ const SEEDS: u64 = 20;
 #[test]
 fn no_frame_of_a_peer_makes_a_member_panic() {
     let seeds = std::env::var("GAVEL_SEEDS").map_or(SEEDS, |seeds| seeds.parse().unwrap());
-    let (profile, kind) = (&PROFILES[0], Kind::chosen(PROFILES[0].name).unwrap()[0]);
     let panics = |seed: &u64| {
-        let trial = Trial { seed: *seed, kind, bug: None, fails: None, less: Default::default() };
-        let mut world = World::new(&trial, profile, None, Default::default());
+        let mut world = World::new(&Setup { seed: *seed, ..Setup::default() }, &PROFILES[0], None);
         world.is_checked = false;
         let run = std::panic::AssertUnwindSafe(|| {
             while world.elapsed_ns() < 10_000 * MS {

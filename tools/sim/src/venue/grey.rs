@@ -4,9 +4,9 @@
 //! Not here: that the wrong time stays out of the log (check.rs).
 //! Source: SAFETY 14, 21.
 
-use super::weather::{Hit, Timed};
+use super::fault_schedule::{Hit, Timed};
 use super::world::{MS, World};
-use crate::check::{Verdict, Violation};
+use crate::shared::check::{Verdict, Violation};
 use gavel_types::Term;
 
 const REPLACED_NS: u64 = 4_000 * MS;
@@ -28,7 +28,7 @@ impl World {
             1 => self.members[at].skew_ns = -JUMP_NS,
             _ => self.set_stalled(at, true),
         }
-        self.agenda.extend([(until, Timed::Replaced(at, term)), (until, Timed::MendDisk(at))]);
+        self.agenda.extend([(until, Timed::Replaced(at, term)), (until, Timed::RepairDisk(at))]);
         self.faults_end = until + RECOVERY_NS;
         Some(())
     }

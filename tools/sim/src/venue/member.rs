@@ -4,13 +4,14 @@
 //! Invariants: as in production, recovery is the only way to a state.
 //! Not here: scheduling (world.rs), the invariants (check.rs).
 
-use super::ports::{Archive, LeasedEgress, Mortal, StartClock, Vote, VoteFile, Votes, term};
+use super::bugs::Planted;
+use super::ports::{Archive, Crashable, LeasedEgress, Vote, VoteFile, Votes, term};
 use super::world::{MS, Setting};
-use crate::countdown::Countdown;
-use crate::crash::CrashPoint;
-use crate::machine::SimBook;
-use crate::net::Net;
-use crate::ports::{Rim, SimFiles, SimIngress};
+use crate::shared::countdown::Countdown;
+use crate::shared::crash::CrashPoint;
+use crate::shared::machine::SimBook;
+use crate::shared::net::Net;
+use crate::shared::ports::{PortContext, SimFiles, SimIngress, StartClock};
 use gavel_book::Book;
 use gavel_contract::{Agent, ClusterPlan, ClusterTiming, FileName, MemberPlan, Now};
 use gavel_journal::memory::{MemoryDisk, MemoryReader, MemoryStore};
@@ -22,6 +23,7 @@ use gavel_pipeline::{
 };
 use gavel_raft::{DiskId, Incarnation, LogId, NodeSet, Raft};
 use gavel_replication::memory::{Wire, roster_entry};
+use gavel_replication::state::{member_bytes, member_state};
 use gavel_replication::{ControlEnds, ControlRequest, ReadTicket, Replicator, Roster, RosterEnds};
 use gavel_types::Random;
 use gavel_types::{Index, LogRecord, Nanos, NodeId, RulesVersion, Term};
@@ -40,7 +42,7 @@ const SLOW_PART_NS: u64 = 4_000 * MS;
 pub(super) struct HostPorts;
 
 impl PortTypes for HostPorts {
-    type Store = Mortal<MemoryStore>;
+    type Store = Crashable<MemoryStore>;
     type Log = MemoryReader;
     type Files = SimFiles;
     type Codec = Plain;
@@ -53,7 +55,7 @@ type Node = Assembly<SimBook, HostPorts>;
 /// A running process.
 pub(super) struct Process {
     pub(super) node: Node,
-    pub(super) replicator: Replicator<Mortal<Wire>, Votes, Archive>,
+    pub(super) replicator: Replicator<Crashable<Wire>, Votes, Archive>,
     supplier: Supplier<MemoryReader, SimFiles, Plain>,
     pub(super) control: ControlEnds,
     roster: RosterEnds,
@@ -71,7 +73,7 @@ pub(super) struct Image {
     pub(super) disk: MemoryDisk,
     vote: Vote,
     roster: Roster,
-    lives: u64,
+    incarnation: u64,
     /// The image's log ends at `last` or earlier, and is committed at least up to `kept`.
     pub(super) last: Index,
     pub(super) kept: Index,
@@ -97,7 +99,12 @@ pub(super) struct Member {
     pub(super) is_damaged: bool,
     /// If a fault corrupted its state: the time (ns) by which it must be repaired.
     pub(super) repaired_by: Option<u64>,
+    /// The offset of its UTC clock from true time.
     pub(super) skew_ns: i64,
+    /// The sum of the jumps of its lease clocks.
+    pub(super) jumped_ns: i64,
+    /// The last record that was both committed and durable here, which a restart must keep.
+    pub(super) must_keep: Index,
     /// The newest matching rules of its build.
     pub(super) rules_max: RulesVersion,
     /// Its `book.orders_max` and its `cluster.lease_ms` (ns).
@@ -115,7 +122,7 @@ pub(super) struct Member {
     pub(super) paused_until: u64,
     /// When its next process starts (ns); never if None.
     pub(super) starts_at: Option<u64>,
-    pub(super) lives: u64,
+    pub(super) incarnation: u64,
     mono: Rc<Cell<Nanos>>,
     random: Random,
 }
@@ -137,6 +144,8 @@ impl Member {
             is_damaged: false,
             repaired_by: None,
             skew_ns: 0,
+            jumped_ns: 0,
+            must_keep: Index(0),
             rules_max: setting.cluster.rules_max,
             orders_max: setting.orders_max,
             lease_ns: setting.cluster.timing.lease_ns,
@@ -146,7 +155,7 @@ impl Member {
             lease_void_until: 0,
             paused_until: 0,
             starts_at: None,
-            lives: 0,
+            incarnation: 0,
             mono: Rc::default(),
             random,
         }
@@ -157,9 +166,10 @@ impl Member {
         assert!(self.process.is_none(), "a disk is changed while the host is down");
         self.disk = MemoryDisk::new(setting.plan.journal.segment_bytes);
         self.disk_id.0 += 100;
+        self.must_keep = Index(0);
         self.peers = peers.or(NodeSet::one(self.id));
         self.roster = self.peers.iter().map(|node| roster_entry(node.0)).collect();
-        (self.votes, self.is_damaged, self.lives) = (Rc::default(), false, 0);
+        (self.votes, self.is_damaged, self.incarnation) = (Rc::default(), false, 0);
         (self.former, self.snapshots_in_a_row, self.slow_until) = (None, None, 0);
     }
 
@@ -170,7 +180,7 @@ impl Member {
             disk: self.disk.least(),
             vote: self.votes.borrow().stored.clone(),
             roster: self.roster,
-            lives: self.lives,
+            incarnation: self.incarnation,
             last: raft.log().last().index,
             kept: raft.commit().min(raft.durable().index),
         })
@@ -179,14 +189,15 @@ impl Member {
     /// Reverts the host's disk to an image.
     pub(super) fn put_back(&mut self, image: &Image) {
         assert!(self.process.is_none(), "a disk is changed while the host is down");
-        (self.disk, self.roster, self.lives) = (image.disk.least(), image.roster, image.lives);
+        (self.disk, self.roster, self.incarnation) =
+            (image.disk.least(), image.roster, image.incarnation);
         self.votes = Rc::new(VoteFile { stored: image.vote.clone(), ..Default::default() }.into());
         self.is_damaged = true;
     }
 
     /// Fills an empty disk with a backup's log and snapshots, but not its vote file.
     pub(super) fn restore(&mut self, backup: &Image) {
-        (self.disk, self.lives) = (backup.disk.least(), backup.lives);
+        (self.disk, self.incarnation) = (backup.disk.least(), backup.incarnation);
         self.former = Vouched::of(Default::default(), &backup.vote.body);
     }
 
@@ -195,16 +206,9 @@ impl Member {
     /// # Errors
     /// If recovery refuses it.
     pub(super) fn start(&mut self, setting: &Setting, now: Now) -> Result<(), String> {
-        self.lives += 1;
-        let founder = |node| MemberPlan { node, disk: 1, role: Default::default() };
-        let members = self.peers.iter().map(founder).collect();
-        let cluster = ClusterPlan {
-            node: self.id,
-            members,
-            rules_max: self.rules_max,
-            timing: ClusterTiming { lease_ns: self.lease_ns, ..setting.cluster.timing },
-            ..setting.cluster.clone()
-        };
+        self.incarnation += 1;
+        self.plant_in_storage(setting.planted);
+        let cluster = self.cluster_plan(setting);
         let crash = CrashPoint::default();
         let mut node = self.assemble(setting, &cluster, now, &crash)?;
         let mut parts = node.member.take().expect("the node was assembled as a member");
@@ -216,7 +220,7 @@ impl Member {
             vote: &body,
             vote_seq: vote.seq,
             disk,
-            incarnation: Incarnation(self.lives as u32),
+            incarnation: Incarnation(self.incarnation as u32),
             seed: self.random.word(),
             roster: &self.roster,
         };
@@ -234,9 +238,12 @@ impl Member {
         let (id, net, lease) =
             (self.id.0.into(), Rc::clone(&setting.wires), parts.links.lease.reader());
         let wire = Wire { id, net, lease: lease.clone(), stale: Rc::default(), kept_term };
-        let (start, wire) = (parts.found.start(&life), Mortal(wire, crash.clone()));
+        let (mut start, wire) = (parts.found.start(&life), Crashable(wire, crash.clone()));
+        if setting.planted == Some(Planted::DamageCut) {
+            start.unsure = LogId::default();
+        }
         let mut replicator = Replicator::new(&cluster, &start, parts.links, wire, votes, archive);
-        if let Some(mutation) = setting.mutation {
+        if let Some(Planted::Replicator(mutation)) = setting.planted {
             replicator.plant(mutation);
         }
         self.process = Some(Process {
@@ -257,6 +264,37 @@ impl Member {
         Ok(())
     }
 
+    fn cluster_plan(&self, setting: &Setting) -> ClusterPlan {
+        let founder = |node| MemberPlan { node, disk: 1, role: Default::default() };
+        let mut cluster = ClusterPlan {
+            node: self.id,
+            members: self.peers.iter().map(founder).collect(),
+            rules_max: self.rules_max,
+            timing: ClusterTiming { lease_ns: self.lease_ns, ..setting.cluster.timing },
+            ..setting.cluster.clone()
+        };
+        if setting.planted == Some(Planted::BoundNotEnforced) {
+            cluster.bounds.records *= 10;
+            cluster.bounds.age_ns *= 10;
+        }
+        cluster
+    }
+
+    /// Applies a planted bug of the disk or the vote file, before a start.
+    fn plant_in_storage(&self, planted: Option<Planted>) {
+        self.disk.set_lying(planted == Some(Planted::LyingDisk));
+        let file = &mut *self.votes.borrow_mut();
+        file.unsynced = (planted == Some(Planted::VoteNotSynced)).then(|| file.stored.clone());
+        let Some((mut hard, exposed)) = member_state(&file.stored.body) else { return };
+        match planted {
+            Some(Planted::MarkIgnored) => file.stored.mark = Default::default(),
+            Some(Planted::VoteForgotten) => hard.vote = None,
+            Some(Planted::GenerationForgotten) => hard.generation = Default::default(),
+            _ => return,
+        }
+        file.stored.body.iter_mut().zip(member_bytes(&hard, exposed)).for_each(|(to, it)| *to = it);
+    }
+
     fn assemble(
         &self,
         setting: &Setting,
@@ -265,28 +303,28 @@ impl Member {
         crash: &CrashPoint,
     ) -> Result<Node, String> {
         let (countdown, checkers) = (Countdown::new(None), setting.checkers.clone());
-        let rim = Rim { crash: crash.clone(), countdown, checkers, mutation: None };
+        let context = PortContext { crash: crash.clone(), countdown, checkers, mutation: None };
         let mut plan = setting.plan.clone();
         plan.book.orders_max = self.orders_max;
         let (disk, plan, mono) = (&self.disk, &plan, Rc::clone(&self.mono));
         let store = disk.store(plan.journal.blocks_in_flight_max + 1, plan.journal.block_bytes_max);
         let ports = Ports {
-            store: Mortal(store, crash.clone()),
+            store: Crashable(store, crash.clone()),
             log: disk.reader(),
-            files: SimFiles::new(disk, rim.clone()),
+            files: SimFiles::new(disk, context.clone()),
             codec: Plain,
-            ingress: SimIngress::new(&self.net, rim.clone()),
+            ingress: SimIngress::new(&self.net, context.clone()),
             egress: LeasedEgress { net: self.net.clone(), mono, crash: crash.clone() },
         };
         let book = plan.book.clone();
         let make = Box::new(move || SimBook::new(Book::new(&book), None));
         let stored = &self.votes.borrow().stored;
         let vote = Vouched::of(stored.mark, &stored.body).filter(|_| stored.seq > 0);
-        let files = SimFiles::new(disk, rim);
+        let files = SimFiles::new(disk, context);
         let more = MemberPorts { supply: disk.reader(), files, codec: Plain };
         let mode = StartMode::Member { cluster, ports: more, vote };
         let (log, clock) = (&mut disk.reader(), &StartClock(now));
-        assemble(plan, make, log, self.lives, clock, ports, mode)
+        assemble(plan, make, log, self.incarnation, clock, ports, mode)
             .map_err(|refusal| format!("node {} refuses to start: {refusal}", self.id))
     }
 
@@ -376,9 +414,11 @@ impl Process {
     }
 
     /// True if the process has crashed, or must restart.
-    pub(super) fn is_over(&self) -> bool {
+    pub(super) fn is_over(&self, setting: &Setting) -> bool {
+        let ignores_restart = setting.planted == Some(Planted::RestartIgnored)
+            && self.replicator.counts().snapshots_taken == 0;
         self.crash.is_dead()
-            || self.must_restart.cause().is_some()
+            || (self.must_restart.cause().is_some() && !ignores_restart)
             || self.node.journal.fault().is_some()
             || self.replicator.fault().is_some()
     }

@@ -4,8 +4,8 @@
 //! Inputs -> outputs: the primary's status -> control requests, hosts installed and switched off.
 //! Not here: when a change is tried (fault_schedule.rs).
 
+use super::fault_schedule::Hit;
 use super::member::Image;
-use super::weather::Hit;
 use super::world::{MS, World};
 use gavel_contract::MemberRole;
 use gavel_raft::NodeSet;
@@ -116,7 +116,7 @@ impl World {
         self.ask(at, ControlRequest::Members(change))
     }
 
-    pub(super) fn hear_answer(&mut self, at: usize) {
+    pub(super) fn take_answer(&mut self, at: usize) {
         let Some(process) = &mut self.members[at].process else { return };
         if process.control.answers.waiting() > 0
             && let Some(ControlAnswer::MembersRefused(why)) = process.control.answers.pop()

@@ -3,34 +3,27 @@
 //! Inputs -> outputs: as the port traits say.
 //! Not here: the file store and ingress, which a single node has too (shared/ports.rs).
 
-use crate::crash::CrashPoint;
-use crate::net::Net;
+use crate::shared::crash::CrashPoint;
+use crate::shared::net::Net;
 use gavel_contract::{
-    BufferId, Clock, Deadline, Egress, Lane, LeaseClocks, LogDone, LogStore, LogWrite, Now,
-    PeerEvent, Peers, SegmentNo, Sent, StoreFault, TailArchive, VoteStore,
+    BufferId, Deadline, Egress, Lane, LeaseClocks, LogDone, LogStore, LogWrite, PeerEvent, Peers,
+    SegmentNo, Sent, StoreFault, TailArchive, VoteStore,
 };
 use gavel_journal::format::DurableMark;
 use gavel_journal::memory::MemoryStore;
 use gavel_link::Watermark;
+use gavel_raft::HardState;
 use gavel_replication::memory::Wire;
+use gavel_replication::state::member_state;
 use gavel_types::Random;
 use gavel_types::{ConnId, LogRecord, Nanos, NodeId};
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-/// A clock that stands still, for recovery.
-pub(crate) struct StartClock(pub(crate) Now);
-
-impl Clock for StartClock {
-    fn now(&self) -> Now {
-        self.0
-    }
-}
-
 /// Wraps a port, so that its calls have no effect once the process has crashed.
-pub(crate) struct Mortal<T>(pub(crate) T, pub(crate) CrashPoint);
+pub(crate) struct Crashable<T>(pub(crate) T, pub(crate) CrashPoint);
 
-impl LogStore for Mortal<MemoryStore> {
+impl LogStore for Crashable<MemoryStore> {
     fn buffer_bytes(&self) -> usize {
         self.0.buffer_bytes()
     }
@@ -64,7 +57,7 @@ impl LogStore for Mortal<MemoryStore> {
     }
 }
 
-impl Peers for Mortal<Wire> {
+impl Peers for Crashable<Wire> {
     fn send(&mut self, to: NodeId, lane: Lane, head: &[u8], body: &[u8]) -> bool {
         self.1.call() && self.0.send(to, lane, head, body)
     }
@@ -127,6 +120,10 @@ pub(crate) struct VoteFile {
     pub(crate) stored: Vote,
     pub(crate) writing: Option<Vote>,
     pub(crate) is_stalled: bool,
+    /// The newest hard state that was reported durable.
+    pub(crate) reported: Option<HardState>,
+    /// For the planted bug `VoteNotSynced`: the write that was reported durable, and is not.
+    pub(crate) unsynced: Option<Vote>,
 }
 
 pub(crate) struct Votes {
@@ -152,8 +149,13 @@ impl VoteStore for Votes {
         let is_done = |_: &mut Vote| !file.is_stalled && self.random.one_in(2) && self.crash.call();
         let Some(vote) = file.writing.take_if(is_done) else { return Ok(None) };
         self.stored_term.set(term(&vote.body));
-        file.stored = vote;
-        Ok(Some(file.stored.seq))
+        file.reported = member_state(&vote.body).map(|(hard, _)| hard);
+        let seq = vote.seq;
+        file.stored = match &mut file.unsynced {
+            Some(previous) => std::mem::replace(previous, vote),
+            None => vote,
+        };
+        Ok(Some(seq))
     }
 }
 

@@ -1,20 +1,19 @@
-//! The kinds of venue, their fault budgets, and the bugs that show in each.
+//! The profiles of a venue: its size, acknowledgement rule and faults.
 //!
-//! Invariants: every budget is within what the profile's acknowledgement rule promises.
-//! Not here: what a fault does (weather.rs).
+//! Invariants: a profile's faults stay within what its rule tolerates, unless it says otherwise.
+//! Not here: what a fault does (fault_schedule.rs).
 
-use super::weather::Class;
+use super::fault_schedule::Class;
 use gavel_contract::CopyRule;
-use gavel_replication::Mutation;
 
-/// A kind of venue.
+/// The size, rule and faults of a venue's run.
 #[derive(Clone, Copy, Debug)]
 pub struct Profile {
-    /// Its name on the command line.
+    /// The name for `--profile`.
     pub name: &'static str,
-    /// What it is for, and its fault budget.
+    /// The description that `--list` prints.
     pub about: &'static str,
-    /// Nodes that found the cluster.
+    /// The number of founding nodes.
     pub(super) voters: usize,
     /// The rule that the cluster begins with; operators choose no weaker one.
     pub(super) rule: CopyRule,
@@ -24,7 +23,6 @@ pub struct Profile {
 const COMMON: &[Class] =
     &[Class::Single, Class::Correlated, Class::ClientLoss, Class::DiskLoss, Class::Settings];
 
-/// All of them.
 pub const PROFILES: &[Profile] = &[
     Profile {
         name: "venue-quorum",
@@ -96,60 +94,64 @@ pub const PROFILES: &[Profile] = &[
         rule: CopyRule::QUORUM,
         faults: &[Class::Single, Class::Restore],
     },
+    Profile {
+        name: "venue-calm",
+        about: "no faults but lost and late datagrams",
+        voters: 3,
+        rule: CopyRule::QUORUM,
+        faults: &[],
+    },
+    Profile {
+        name: "venue-disks",
+        about: "one fault at a time: misdirected writes and lost log tails must be noticed",
+        voters: 3,
+        rule: CopyRule::QUORUM,
+        faults: &[Class::Single, Class::Damage],
+    },
+    Profile {
+        name: "venue-cascades",
+        about: "faults that hit a handover, an election or a change of members",
+        voters: 3,
+        rule: CopyRule::QUORUM,
+        faults: &[Class::Single, Class::Correlated, Class::Members, Class::Cascade],
+    },
+    Profile {
+        name: "venue-anew",
+        about: "one fault at a time: a new cluster is founded from a member that lags",
+        voters: 3,
+        rule: CopyRule::QUORUM,
+        faults: &[Class::Single, Class::Anew],
+    },
+    Profile {
+        name: "venue-stopped",
+        about: "beyond the model: hosts stop with all their clocks; the rule held",
+        voters: 3,
+        rule: CopyRule::HELD,
+        faults: &[Class::Single, Class::Freeze],
+    },
+    Profile {
+        name: "venue-stopped-local",
+        about: "the same with the rule local",
+        voters: 3,
+        rule: CopyRule::LOCAL,
+        faults: &[Class::Single, Class::Correlated, Class::Freeze],
+    },
+    Profile {
+        name: "venue-clocks",
+        about: "beyond the model: the clocks that measure leases jump",
+        voters: 3,
+        rule: CopyRule::QUORUM,
+        faults: &[Class::Single, Class::Correlated, Class::ClockJump],
+    },
 ];
 
-/// A bug of the replicator that can be planted.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Bug {
-    /// Its name on the command line.
-    pub name: &'static str,
-    /// The profile in which it shows.
-    pub profile: &'static str,
-    pub(super) mutation: Mutation,
-}
+impl Profile {
+    pub(super) fn has(&self, class: Class) -> bool {
+        self.faults.contains(&class)
+    }
 
-const fn bug(name: &'static str, profile: &'static str, mutation: Mutation) -> Bug {
-    Bug { name, profile, mutation }
+    /// True if the cluster may be founded again from one member's log.
+    pub(super) fn restores(&self) -> bool {
+        self.has(Class::Restore) || self.has(Class::Anew)
+    }
 }
-
-/// All of them.
-pub const BUGS: &[Bug] = &[
-    bug("sends-before-vote", "venue-quorum", Mutation::SendsBeforeVote),
-    bug("lease-voided-late", "venue-quorum", Mutation::LeaseVoidedLate),
-    bug("founds-alone", "venue-quorum", Mutation::FoundsAlone),
-    bug("serves-alone", "venue-quorum", Mutation::ServesAlone),
-    bug("members-not-kept", "venue-quorum", Mutation::MembersNotKept),
-    bug("one-copy-less", "venue-quorum", Mutation::OneCopyLess),
-    bug("cut-without-archive", "venue-local", Mutation::TailNotArchived),
-    bug("rule-before-commit", "venue-local", Mutation::RuleBeforeCommit),
-    bug("exposure-unwritten", "venue-local", Mutation::ExposureUnwritten),
-    bug("starts-inherited", "venue-five", Mutation::StartsInherited),
-    bug("executor-trusted", "venue-diverge", Mutation::ExecutorTrusted),
-    bug("minority-trusted", "venue-diverge", Mutation::MinorityTrusted),
-    bug("rebuilt-unfenced", "venue-diverge", Mutation::RebuiltUnfenced),
-    bug("roster-unconfirmed", "venue-members", Mutation::RosterUnconfirmed),
-    bug("majority-unchecked", "venue-members", Mutation::MajorityUnchecked),
-    bug("promoted-empty", "venue-members", Mutation::PromotedEmpty),
-    bug("reads-locally", "venue-quorum", Mutation::ReadsLocally),
-    bug("reads-miss-released", "venue-local", Mutation::ReadsMissReleased),
-    bug("reads-join-late", "venue-quorum", Mutation::ReadsJoinLate),
-    bug("opens-with-newest", "venue-upgrade", Mutation::OpensWithNewest),
-    bug("rules-forgotten", "venue-upgrade", Mutation::RulesForgotten),
-    bug("silence-supports", "venue-upgrade", Mutation::SilenceSupports),
-    bug("session-exposed", "venue-local", Mutation::SessionExposed),
-    bug("majority-of-few", "venue-five", Mutation::MajorityOfFew),
-    bug("clock-trusted", "venue-grey", Mutation::ClockTrusted),
-    bug("stall-ignored", "venue-grey", Mutation::StallIgnored),
-    bug("drains-forever", "venue-grey", Mutation::DrainsForever),
-    bug("repair-skipped", "venue-diverge", Mutation::RepairSkipped),
-    bug("old-copy-trusted", "venue-hardware", Mutation::OldCopyTrusted),
-    bug("peers-forgotten", "venue-hardware", Mutation::PeersForgotten),
-    bug("old-copy-stays-barred", "venue-hardware", Mutation::OldCopyStaysBarred),
-    bug("transfer-unheld", "venue-hardware", Mutation::TransferUnheld),
-    bug("commit-untold", "venue-hardware", Mutation::CommitUnreported),
-    bug("never-scrubs", "venue-hardware", Mutation::NeverScrubs),
-    bug("terms-reused", "venue-restore", Mutation::TermsReused),
-    bug("older-history-serves", "venue-restore", Mutation::OlderServes),
-    bug("opens-with-own-limits", "venue-quorum", Mutation::OpensWithOwnLimits),
-    bug("own-lease-waited", "venue-quorum", Mutation::OwnLeaseWaited),
-];

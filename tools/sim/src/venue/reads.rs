@@ -5,7 +5,7 @@
 //! Source: SAFETY 9.
 
 use super::world::World;
-use crate::check::{Verdict, Violation};
+use crate::shared::check::{Verdict, Violation};
 use gavel_raft::LogId;
 
 /// One release in this many is followed by a read.

@@ -5,8 +5,8 @@
 //! Not here: the backup's files (gavel-node): a backup is the image of a disk without its vote.
 //! Source: SAFETY 16, 18.
 
+use super::fault_schedule::{Hit, Timed};
 use super::member::Image;
-use super::weather::{Hit, Timed};
 use super::world::{MS, World};
 
 /// How long old members run beside the newer history before the operator wipes them.
@@ -42,6 +42,15 @@ impl World {
         self.hold_faults(MEETING_NS + RESTORED_NS);
         self.see("two histories meet");
         Some(())
+    }
+
+    /// Isolates a member so that it lags, and then founds a new cluster from its log.
+    pub(super) fn begin_anew(&mut self, hit: Hit) -> Option<()> {
+        let lag_ns = hit.ns / 4;
+        let until = self.time() + lag_ns;
+        self.agenda.push((until, Timed::GoOnFrom(hit.other)));
+        self.hold_faults(lag_ns + RESTORED_NS);
+        self.split(Hit { until, ..hit }, 1 << hit.other)
     }
 
     /// Wipes all other members, and founds a new cluster from this member's log.

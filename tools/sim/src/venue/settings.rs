@@ -4,7 +4,7 @@
 //! have it.
 //! Source: SAFETY 9, 11.
 
-use super::weather::Hit;
+use super::fault_schedule::Hit;
 use super::world::{MS, World};
 
 /// The members' initial `book.orders_max`, and the step by which it rises.

@@ -5,7 +5,7 @@
 //! Not here: the check that the version never falls (check.rs).
 //! Source: SAFETY 22.
 
-use super::weather::Hit;
+use super::fault_schedule::Hit;
 use super::world::World;
 use gavel_types::RulesVersion;
 

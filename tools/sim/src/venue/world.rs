@@ -4,19 +4,21 @@
 //! Limits: [`STORM_NS`], [`COMMANDS`], [`FAULTS`], [`CALM_NS`].
 //! Not here: faults (fault_schedule.rs), the operator (operator.rs), the invariants (check.rs).
 
+use super::bugs::Planted;
 use super::check::History;
+use super::fault_schedule::{Class, Timed};
 use super::member::{AGENTS, Member, Process, REPLICATOR};
 use super::operator::Operator;
 use super::profile::Profile;
 use super::settings::ORDERS_STEP;
-use super::weather::{Class, Timed};
-use crate::check::{Shared, Verdict, Violation};
-use crate::cli::Trial;
-use crate::client::{ClientLimits, SimClient, Turn};
-use crate::forecast::Forecast;
-use crate::less::Less;
-use crate::net::{Net, NetLimits};
-use crate::timeline::Happened;
+use crate::shared::check::{Shared, Verdict, Violation};
+use crate::shared::client::{ClientLimits, SimClient, Turn};
+use crate::shared::fault_schedule::FaultSchedule;
+use crate::shared::habits::Habits;
+use crate::shared::net::{Net, NetLimits};
+use crate::shared::outcome::Setup;
+use crate::shared::reduction::Reduction;
+use crate::shared::timeline::Happened;
 use gavel_client::initiator::Now as ClientNow;
 use gavel_contract::{AckBounds, ClusterPlan, ClusterTiming, CopyRule, Now, Plan, VerifyPlan};
 use gavel_journal::memory::Random as DiskRandom;
@@ -49,7 +51,7 @@ const HOSTS: usize = 6;
 const ROUND_NS: u64 = 100_000;
 const JUMP_NS: u64 = 30 * MS;
 /// UTC when the world begins.
-pub(crate) const DAWN: u64 = 1_700_000_000_000_000_000;
+pub(crate) const START_UTC_NS: u64 = 1_700_000_000_000_000_000;
 
 /// The settings and simulated network that all members share.
 pub(crate) struct Setting {
@@ -57,25 +59,29 @@ pub(crate) struct Setting {
     pub(crate) cluster: ClusterPlan,
     pub(crate) wires: Rc<Wires>,
     pub(crate) checkers: Shared,
-    pub(crate) mutation: Option<Mutation>,
+    pub(crate) planted: Option<Planted>,
     /// The members' initial `book.orders_max`. The plan has the highest value that they can reach.
     pub(crate) orders_max: u32,
 }
 
 pub(super) struct World {
     pub(super) profile: &'static Profile,
-    pub(super) less: Less,
+    pub(super) reduction: Reduction,
     pub(super) setting: Setting,
     pub(super) members: Vec<Member>,
     /// Each client, with the index of the member that it is connected to or tries next.
     pub(super) clients: Vec<(SimClient, usize)>,
     pub(super) history: History,
     pub(super) operator: Operator,
-    pub(super) forecast: Forecast,
+    pub(super) schedule: FaultSchedule,
     /// Scheduled events, with their times (ns).
     pub(super) agenda: Vec<(u64, Timed)>,
     /// When the last of the faults so far ends (ns).
     pub(super) faults_end: u64,
+    /// A fault that waits for the next leader, as a function of that member's index.
+    pub(super) next_leader_fault: Option<fn(usize) -> Timed>,
+    /// The time from the end of the storm until the venue was at rest.
+    pub(super) recovered_ns: Option<u64>,
     pub(super) random: Random,
     client_random: Random,
     disk_random: DiskRandom,
@@ -106,43 +112,49 @@ pub(crate) fn cluster_plan(profile: &Profile, retain_bytes: u64) -> ClusterPlan 
         verify: VerifyPlan { every_ns: 1_000 * MS, every_records: 0 },
         trusts_refusal: true,
         retain_bytes,
-        rules_max: match profile.faults.contains(&Class::Upgrade) {
+        rules_max: match profile.has(Class::Upgrade) {
             true => RulesVersion::FIRST,
             false => RulesVersion::CURRENT,
         },
     }
 }
 
+fn client_limits(mut habits: Habits, may_roll_back: bool) -> ClientLimits {
+    if may_roll_back {
+        // A client that has finished its session would never learn of a rollback.
+        habits.finishes_one_in = 0;
+    }
+    // Reports may be lost, because a snapshot transfer does not include stored reports.
+    ClientLimits { history_may_be_lost: true, act_ns: 330 * MS, habits }
+}
+
 impl World {
-    pub(super) fn new(
-        trial: &Trial,
-        profile: &'static Profile,
-        mutation: Option<Mutation>,
-        checkers: Shared,
-    ) -> Self {
-        let (mut random, less) = (Random::new(trial.seed), trial.less.clone());
-        let node = crate::Profile::named("calm").expect("a profile of that name");
+    pub(super) fn new(setup: &Setup, profile: &'static Profile, planted: Option<Planted>) -> Self {
+        let Setup { seed, reduction, checkers } = setup.clone();
+        let mut random = Random::new(seed);
+        let node = crate::node::Profile::named("calm").expect("a profile of that name");
         let mut plan = node.plan(&mut random);
         plan.snapshot.every_records *= 3;
-        plan.snapshot.scrub_bytes_per_s = u64::from(mutation != Some(Mutation::NeverScrubs)) << 22;
-        let has = |class| profile.faults.contains(&class);
+        let scrubs = planted != Some(Planted::Replicator(Mutation::NeverScrubs));
+        plan.snapshot.scrub_bytes_per_s = u64::from(scrubs) << 22;
+        let has = |class| profile.has(class);
         if has(Class::Hardware) && random.one_in(2) {
             // Snapshot so often that several fall into one slow transfer.
             plan.snapshot.every_records = SLOW_EVERY_RECORDS;
         }
         let orders_max = if has(Class::Settings) { ORDERS_STEP } else { plan.book.orders_max };
-        let may_roll_back = profile.rule == CopyRule::LOCAL || has(Class::Restore);
+        let may_roll_back = profile.rule == CopyRule::LOCAL || profile.restores();
         let connections = plan.session.connections_max as usize;
         let limits = NetLimits { connections, socket_bytes: node.socket_bytes(&mut random) };
         checkers.borrow_mut().ledger.may_roll_back = may_roll_back;
-        checkers.borrow_mut().ledger.may_lose_sessions = has(Class::Restore);
+        checkers.borrow_mut().ledger.may_lose_sessions = profile.restores();
         let retain_bytes = [0, 2, 64][random.index(3)] * plan.journal.segment_bytes;
         let (cluster, wires) = (cluster_plan(profile, retain_bytes), Wires::new(random.word()));
         let began = wires.now.get();
-        let setting = Setting { plan, cluster, wires, checkers, mutation, orders_max };
-        let voters = Less::of(less.nodes, profile.voters);
+        let setting = Setting { plan, cluster, wires, checkers, planted, orders_max };
+        let voters = Reduction::of(reduction.nodes, profile.voters);
         let founders = NodeSet::from_word((2 << voters) - 1);
-        let hosts = if profile.faults.contains(&Class::Members) { HOSTS } else { voters };
+        let hosts = if profile.has(Class::Members) { HOSTS } else { voters };
         let member = |id| {
             let net = Net::new(limits, random.split());
             let mut member = Member::new(NodeId(id), net, &setting, random.split());
@@ -153,21 +165,17 @@ impl World {
             member
         };
         let members = (1..=hosts as u8).map(member).collect();
-        let mut habits = node.habits;
-        if may_roll_back {
-            // A client that has finished its session would never learn of a rollback.
-            habits.finishes_one_in = 0;
-        }
-        // Reports may be lost, because a snapshot transfer does not include stored reports.
-        let limits = ClientLimits { history_may_be_lost: true, act_ns: 330 * MS, habits };
+        let limits = client_limits(node.habits, may_roll_back);
         let client = |client| (SimClient::new(client, limits, &mut random, None), 0);
         Self {
-            clients: (0..Less::of(less.clients, CLIENTS)).map(client).collect(),
+            clients: (0..Reduction::of(reduction.clients, CLIENTS)).map(client).collect(),
             history: History::default(),
             operator: Operator::new(founders),
-            forecast: Forecast::new(trial.seed, &less),
+            schedule: FaultSchedule::new(seed, &reduction),
             agenda: vec![(began + (random.below(2_000 * MS) >> random.below(2)), Timed::Fault)],
             faults_end: 0,
+            next_leader_fault: None,
+            recovered_ns: None,
             client_random: random.split(),
             disk_random: DiskRandom::new(random.word()),
             rounds: 0,
@@ -175,7 +183,7 @@ impl World {
             is_storm: true,
             is_checked: true,
             profile,
-            less,
+            reduction,
             setting,
             members,
             random,
@@ -189,7 +197,9 @@ impl World {
         }
         self.is_storm = false;
         self.agenda.retain(|(_, timed)| *timed != Timed::Fault);
+        let calm_began = self.time().max(self.faults_end);
         self.come_to_rest()?;
+        self.recovered_ns = Some(self.time().saturating_sub(calm_began));
         self.judge()?;
         // Recovery from the disks must give the same state.
         (0..self.members.len()).for_each(|at| self.end(at, 0));
@@ -198,10 +208,11 @@ impl World {
     }
 
     fn is_storm_over(&self) -> bool {
-        let is_whole = self.less == Less::default();
-        let is_short = self.submitted < COMMANDS || self.forecast.list().len() < FAULTS;
+        let is_whole = self.reduction == Reduction::default();
+        let lacks_faults = self.schedule.count() < FAULTS && !self.profile.faults.is_empty();
+        let is_short = self.submitted < COMMANDS || lacks_faults;
         let whole_ns = if is_whole && is_short { STORM_NS_MAX } else { STORM_NS };
-        self.elapsed_ns() >= self.less.until_ns.unwrap_or(whole_ns)
+        self.elapsed_ns() >= self.reduction.until_ns.unwrap_or(whole_ns)
     }
 
     fn come_to_rest(&mut self) -> Verdict {
@@ -231,7 +242,9 @@ impl World {
     /// A member's clocks. Each member's monotone clock has its own origin and drift.
     fn now(&self, at: usize) -> Now {
         let mono = self.setting.wires.clocks(at + 1).boot.0 + at as u64 * 1_000_000 * MS;
-        let utc = (DAWN + self.time()).saturating_add_signed(self.members[at].skew_ns);
+        // Only the lease clocks jump.
+        let mono = mono.saturating_add_signed(-self.members[at].jumped_ns);
+        let utc = (START_UTC_NS + self.time()).saturating_add_signed(self.members[at].skew_ns);
         Now { mono: Nanos(mono), utc: Nanos(utc) }
     }
 
@@ -304,10 +317,10 @@ impl World {
             if agent == REPLICATOR && self.is_checked {
                 self.check_member(at)?;
                 self.check_reads(at)?;
-                self.hear_findings(at)?;
-                self.hear_answer(at);
+                self.check_findings(at)?;
+                self.take_answer(at);
             }
-            if self.members[at].process.as_ref().is_some_and(Process::is_over) {
+            if self.members[at].process.as_ref().is_some_and(|it| it.is_over(&self.setting)) {
                 let down_ns = self.random.below(100 * MS);
                 self.end(at, down_ns);
             }
@@ -326,7 +339,8 @@ impl World {
                 self.members[at].install(&self.setting, self.operator.members);
                 Ok(())
             }
-            started => started.map_err(|why| Violation::new("recovery", why)),
+            Err(why) => Err(Violation::new("recovery", why)),
+            Ok(()) => self.check_kept(at),
         }
     }
 
@@ -350,9 +364,10 @@ impl World {
             *place = self.client_random.index(self.members.len());
         }
         let (submitted, moved) = client.turn(&mut Turn {
-            now: ClientNow { mono: Nanos(time), utc: Nanos(DAWN + time) },
+            now: ClientNow { mono: Nanos(time), utc: Nanos(START_UTC_NS + time) },
             net: &self.members[*place].net,
-            submits: self.is_storm && self.less.commands.is_none_or(|max| self.submitted < max),
+            submits: self.is_storm
+                && self.reduction.commands.is_none_or(|max| self.submitted < max),
             random: &mut self.client_random,
             checkers: &self.setting.checkers,
         });

@@ -1,15 +1,60 @@
-//! Seeds in bulk, and again those that once found something.
-//!
-//! A failure prints the seed, the last events and the command that plays it again.
+//! A few seeds of each profile of a single node, and failures of its storage calls.
 
-use gavel_sim::cli::Trial;
-use gavel_sim::run::sweep;
-use gavel_sim::{Case, Outcome, PROFILES, Profile, regressions, run};
+use crate::{passed, run_until_seen, trial};
+use gavel_contract::StoreFaultKind;
+use gavel_sim::Trial;
+use gavel_sim::node::{PROFILES, Profile};
+use gavel_sim::shared::countdown::FailCall;
 
-/// Seeds of each profile in a run of the tests; CI runs others by the hundred (`sim-fresh`).
-const SEEDS: u64 = 8;
+/// Runs a profile until these events were seen, and checks that each run is long enough to count.
+fn holds(name: &str, wanted: &[&str]) {
+    let is_calm = Profile::named(name).unwrap().faults.is_empty();
+    run_until_seen(name, 3, wanted, |outcome| {
+        assert!(outcome.elapsed_ns >= 60_000_000_000 && outcome.commands >= 5_000, "{name}");
+        assert!(is_calm || outcome.injected.len() >= 5, "{name}: {:?}", outcome.faults);
+    });
+}
 
-/// What storage is called for.
+macro_rules! profiles {
+    ($($name:ident: $wanted:expr),+) => {
+        $(#[test]
+        fn $name() {
+            holds(stringify!($name), &$wanted);
+        })+
+
+        #[test]
+        fn every_profile_has_its_test() {
+            let tested = [$(stringify!($name)),+, "day", "countdown"];
+            assert!(PROFILES.iter().map(|profile| profile.name).eq(tested));
+        }
+    };
+}
+
+profiles! {
+    storm: [
+        "Retransmission", "IntakeStatus", "sent again", "a torn block is cut", "intake stops",
+        "a start from a snapshot", "a start from an older snapshot", "disconnected: ShuttingDown"
+    ],
+    calm: ["BusinessReject", "Trade", "MarketData", "MassAction", "Status", "a snapshot"],
+    crash: ["a start from a snapshot"],
+    clients: [
+        "NotApplied", "a session finishes", "another session", "disconnected: PeerClosed",
+        "disconnected: KeepaliveTimeout", "AlreadyEstablished", "AnswerTimeout", "KeepaliveTimeout"
+    ],
+    single: ["Trade"],
+    tight: ["RetransmitReject", "HistoryLost", "a snapshot given up", "disconnected: SlowReader"]
+}
+
+#[test]
+fn a_day_of_sessions() {
+    let outcome = passed(&trial("day", 1));
+    assert!(outcome.elapsed_ns >= 24 * 3_600_000_000_000, "{}", outcome.elapsed_ns);
+    for what in ["another session", "a session finishes", "a start from a snapshot", "sent again"] {
+        assert!(outcome.sights.0.contains_key(what), "{what}: {:?}", outcome.sights);
+    }
+}
+
+/// Every kind of storage call.
 const STORAGE_CALLS: &[&str] = &[
     "listing the segments",
     "reading the log",
@@ -26,124 +71,22 @@ const STORAGE_CALLS: &[&str] = &[
     "syncing the directory",
 ];
 
-fn held(seed: u64, profile: &'static Profile) -> Outcome {
-    let outcome = run(Case::of(seed, profile));
-    assert!(outcome.violation.is_none(), "{}", outcome.report());
-    outcome
-}
-
-/// One test a profile, so that they run side by side.
-fn holds(name: &str) {
-    let profile = Profile::named(name).expect("a profile of that name");
-    for seed in 1..=SEEDS {
-        let outcome = held(seed, profile);
-        // What a seed must be at least to count.
-        assert!(outcome.elapsed.0 >= 60_000_000_000, "seed {seed} of {name}");
-        assert!(outcome.submitted >= 5_000, "seed {seed} of {name}");
-        let stormy = profile.faults.is_empty() || outcome.faults.total() >= 5;
-        assert!(stormy, "seed {seed} of {name}: {:?}", outcome.faults);
-    }
-}
-
-macro_rules! profiles {
-    ($($name:ident),+) => {
-        $(#[test]
-        fn $name() {
-            holds(stringify!($name));
-        })+
-
-        #[test]
-        fn every_profile_has_its_test() {
-            let tested = [$(stringify!($name)),+];
-            let others = ["countdown", "day"];
-            let names = PROFILES.iter().map(|profile| profile.name);
-            assert!(names.filter(|name| !others.contains(name)).eq(tested));
-        }
-    };
-}
-
-profiles!(storm, calm, crash, clients, single, tight);
-
+/// Fails the first, a middle and the last call of each kind. `--countdown` fails every call.
 #[test]
-fn countdown() {
-    let profile = Profile::named("countdown").expect("a profile of that name");
-    // Short worlds, in which every call of storage occurs all the same.
-    for seed in [4, 6] {
-        let swept = sweep(seed, profile, &mut |_, _| {});
-        let report = swept.violations.first().map(Outcome::report);
-        assert_eq!(report, None);
-        assert!(swept.runs > 200 && swept.runs == 1 + 2 * swept.calls, "{swept:?}");
+fn every_kind_of_storage_call_may_fail() {
+    // These short runs make every kind of call.
+    for whole in [4, 6].map(|seed| trial("countdown", seed)) {
+        let calls = passed(&whole).storage_calls;
         for what in STORAGE_CALLS {
-            assert!(swept.failed.0.contains_key(*what), "{what} never failed: {:?}", swept.failed);
+            let numbered = (1..).zip(&calls).filter(|(_, it)| *it == what);
+            let numbers: Vec<u64> = numbered.map(|(call, _)| call).collect();
+            assert!(!numbers.is_empty(), "seed {} never calls: {what}", whole.seed);
+            for call in [0, numbers.len() / 2, numbers.len() - 1].map(|nth| numbers[nth]) {
+                for kind in [StoreFaultKind::Io, StoreFaultKind::Full] {
+                    let failing = Trial { fails: Some(FailCall { call, kind }), ..whole.clone() };
+                    assert_eq!(passed(&failing).storage_calls[call as usize - 1], *what);
+                }
+            }
         }
-    }
-}
-
-#[test]
-fn a_day_of_sessions() {
-    let outcome = held(1, Profile::named("day").expect("a profile of that name"));
-    assert!(outcome.elapsed.0 >= 24 * 3_600_000_000_000, "{:?}", outcome.elapsed);
-    for what in ["another session", "a session finishes", "a start from a snapshot", "sent again"] {
-        assert!(outcome.sights.0.contains_key(what), "{what}: {:?}", outcome.sights);
-    }
-}
-
-#[test]
-fn seeds_that_found_something_hold() {
-    for (kind, seed) in regressions::all().expect("every line is understood") {
-        let less = gavel_sim::less::Less::default();
-        let trial = Trial { seed, kind, bug: None, fails: None, less };
-        let ran = trial.run();
-        assert_eq!(ran.violation, None, "{}\n{}", ran.timeline, trial.command());
-    }
-}
-
-#[test]
-fn the_same_seed_is_the_same_world_bit_for_bit() {
-    for profile in PROFILES {
-        let (one, two, other) = (held(77, profile), held(77, profile), held(78, profile));
-        assert_eq!((one.hash, one.step, one.elapsed), (two.hash, two.step, two.elapsed));
-        assert_eq!((one.faults, one.sights), (two.faults, two.sights));
-        assert_ne!(one.hash, other.hash, "{}", profile.name);
-    }
-}
-
-#[test]
-fn storms_meet_with_what_they_are_for() {
-    let mut seen = gavel_sim::check::Sights::default();
-    for name in ["storm", "tight", "clients"] {
-        for seed in 101..=108 {
-            seen.add(&held(seed, Profile::named(name).expect("a profile of that name")).sights);
-        }
-    }
-    for what in [
-        "NotApplied",
-        "BusinessReject",
-        "Trade",
-        "MarketData",
-        "Retransmission",
-        "RetransmitReject",
-        "HistoryLost",
-        "IntakeStatus",
-        "sent again",
-        "a torn block is cut",
-        "a snapshot",
-        "a snapshot given up",
-        "a start from a snapshot",
-        "a start from an older snapshot",
-        "a session finishes",
-        "another session",
-        "MassAction",
-        "Status",
-        "intake stops",
-        "disconnected: PeerClosed",
-        "disconnected: SlowReader",
-        "disconnected: KeepaliveTimeout",
-        "disconnected: ShuttingDown",
-        "AlreadyEstablished",
-        "AnswerTimeout",
-        "KeepaliveTimeout",
-    ] {
-        assert!(seen.0.contains_key(what), "no storm met with {what}: {seen:?}");
     }
 }

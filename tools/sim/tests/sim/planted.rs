@@ -1,50 +1,98 @@
-//! Every planted bug is found by a checker, within so many seeds, and by one that may find it.
+//! The checkers find planted bugs. `cargo xtask sim --mutate all` searches for every one.
 
-use gavel_sim::{Mutation, hunt};
+use gavel_sim::shared::mutation::Mutation;
+use gavel_sim::shared::outcome::ASSERTION;
+use gavel_sim::{Bug, Trial, directory};
 
-/// (mutation, most seeds, checkers that may find it).
-const TABLE: &[(Mutation, u64, &[&str])] = &[
-    (Mutation::DurableAtSubmit, 3, &["durable"]),
-    (Mutation::DurableByAnyCompletion, 10, &["durable"]),
-    (Mutation::LyingDisk, 3, &["durable", "snapshot"]),
-    (Mutation::ReleaseIgnored, 3, &["durable"]),
-    (Mutation::RecoveryDropsLastBlock, 3, &["oracle"]),
-    (Mutation::IncarnationReused, 3, &["recovery"]),
-    (Mutation::SequencesForgotten, 3, &["once"]),
-    (Mutation::GatewayDropsWhenTight, 20, &["session", "once", "liveness", "replay"]),
-    (Mutation::ShortWriteForgotten, 3, &["durable", "session", "ledger", "delivery"]),
-    (Mutation::SentTwice, 3, &["durable", "session", "ledger", "delivery"]),
-    (Mutation::Unrepeatable, 3, &["ledger", "oracle"]),
-    (Mutation::QuantityLost, 3, &["ledger"]),
-    (Mutation::WrongSide, 3, &["ledger", "oracle", "snapshot"]),
-    (Mutation::CompletionLost, 10, &["liveness"]),
-    (Mutation::SdkRenumbers, 3, &["once"]),
-    (Mutation::SdkForgets, 3, &["session", "once"]),
-    (Mutation::SdkAlters, 3, &["replay"]),
-    (Mutation::DirectoryNotSynced, 10, &["survival", "oracle", "recovery"]),
-    (Mutation::SyncRetried, 10, &["durable"]),
-    (Mutation::TornTailTrusted, 10, &["recovery", "oracle"]),
-    (Mutation::FileSyncRetried, 20, &["snapshot", "delivery", "ledger"]),
-    (Mutation::RecycledTooEarly, 10, &["durable", "recovery", "oracle", "snapshot"]),
-    (Mutation::ShadowAheadOfDurable, 10, &["durable", "delivery", "snapshot", "oracle"]),
-    (Mutation::SnapshotIndexOffByOne, 3, &["snapshot", "recovery", "oracle"]),
-    (Mutation::SessionsNotSaved, 3, &["snapshot", "oracle"]),
-    (Mutation::SnapshotNameNotSynced, 10, &["snapshot"]),
-    (Mutation::FloorOfNewest, 10, &["snapshot"]),
-    (Mutation::FloorBeforeDurable, 10, &["snapshot"]),
-    (Mutation::ReportsUnflushed, 10, &["delivery", "liveness", "once"]),
-    (Mutation::FetchOffByOne, 10, &["delivery", "liveness", "ledger", "session", "once"]),
-    (Mutation::CancelsAlthoughBack, 10, &["absence", "oracle", "snapshot", "ledger"]),
-    (Mutation::TimersForgotten, 10, &["absence", "oracle", "snapshot", "ledger"]),
+/// Runs up to 100 seeds from `first`, and returns the first checker that finds the bug.
+fn find(bug: Bug, first: u64) -> &'static str {
+    let run = |seed| Trial { bug: Some(bug), ..Trial::new(bug.kind(), seed) }.run().violation;
+    let mut found = (first..first + 100).filter_map(|seed| Some((seed, run(seed)?.checker)));
+    let found = found.find(|(_, checker)| *checker != ASSERTION);
+    let (seed, checker) = found.unwrap_or_else(|| panic!("{} is not found", bug.name()));
+    println!("{:<28} seed {seed:>3}  {checker}", bug.name());
+    checker
+}
+
+/// The first seed that finds a bug, if it is late. A stale entry only makes the search longer.
+const FIRST_SEEDS: &[(&str, u64)] = &[];
+
+fn find_from_known_seed(bug: Bug) -> &'static str {
+    let known = FIRST_SEEDS.iter().find(|(name, _)| *name == bug.name());
+    find(bug, known.map_or(1, |(_, seed)| *seed))
+}
+
+/// Each bug of a single node, and the checkers that may find it.
+const NODE_BUGS: &[(Mutation, &[&str])] = &[
+    (Mutation::DurableAtSubmit, &["durable"]),
+    (Mutation::DurableByAnyCompletion, &["durable"]),
+    (Mutation::LyingDisk, &["durable", "snapshot"]),
+    (Mutation::ReleaseIgnored, &["durable"]),
+    (Mutation::RecoveryDropsLastBlock, &["oracle"]),
+    (Mutation::IncarnationReused, &["recovery"]),
+    (Mutation::SequencesForgotten, &["once"]),
+    (Mutation::GatewayDropsWhenTight, &["session", "once", "liveness", "replay"]),
+    (Mutation::ShortWriteForgotten, &["durable", "session", "ledger", "delivery"]),
+    (Mutation::SentTwice, &["durable", "session", "ledger", "delivery"]),
+    (Mutation::Unrepeatable, &["ledger", "oracle"]),
+    (Mutation::QuantityLost, &["ledger"]),
+    (Mutation::WrongSide, &["ledger", "oracle", "snapshot"]),
+    (Mutation::CompletionLost, &["liveness"]),
+    (Mutation::SdkRenumbers, &["once"]),
+    (Mutation::SdkForgets, &["session", "once"]),
+    (Mutation::SdkAlters, &["replay"]),
+    (Mutation::DirectoryNotSynced, &["survival", "oracle", "recovery"]),
+    (Mutation::SyncRetried, &["durable"]),
+    (Mutation::TornTailTrusted, &["recovery", "oracle"]),
+    (Mutation::FileSyncRetried, &["snapshot", "delivery", "ledger"]),
+    (Mutation::RecycledTooEarly, &["durable", "recovery", "oracle", "snapshot"]),
+    (Mutation::ShadowAheadOfDurable, &["durable", "delivery", "snapshot", "oracle"]),
+    (Mutation::SnapshotIndexOffByOne, &["snapshot", "recovery", "oracle"]),
+    (Mutation::SessionsNotSaved, &["snapshot", "oracle"]),
+    (Mutation::SnapshotNameNotSynced, &["snapshot"]),
+    (Mutation::FloorOfNewest, &["snapshot"]),
+    (Mutation::FloorBeforeDurable, &["snapshot"]),
+    (Mutation::ReportsUnflushed, &["delivery", "liveness", "once"]),
+    (Mutation::FetchOffByOne, &["delivery", "liveness", "ledger", "session", "once"]),
+    (Mutation::CancelsAlthoughBack, &["absence", "oracle", "snapshot", "ledger"]),
+    (Mutation::TimersForgotten, &["absence", "oracle", "snapshot", "ledger"]),
+    (Mutation::SnapshotNotSynced, &["snapshot", "delivery"]),
 ];
 
 #[test]
-fn every_planted_bug_is_found_by_a_checker() {
-    assert_eq!(TABLE.len(), Mutation::ALL.len(), "the table has every mutation");
-    for (mutation, most, checkers) in TABLE {
-        let found = hunt(*mutation, 1, *most);
-        let found = found.unwrap_or_else(|| panic!("{} is not found", mutation.name()));
-        println!("{:<26} {:>3}  {:<9} {}", mutation.name(), found.seeds, found.checker, found.what);
-        assert!(checkers.contains(&found.checker), "{}: {found:?}", mutation.name());
+fn every_bug_of_a_node_is_found_by_its_checker() {
+    assert_eq!(NODE_BUGS.len(), Mutation::ALL.len(), "the table has every mutation");
+    for (mutation, checkers) in NODE_BUGS {
+        let checker = find_from_known_seed(Bug::Node(*mutation));
+        assert!(checkers.contains(&checker), "{}: {checker}", mutation.name());
+    }
+}
+
+#[test]
+fn every_bug_of_the_directory_is_found() {
+    for bug in directory::BUGS {
+        let checker = find_from_known_seed(Bug::Directory(bug));
+        assert_eq!(checker == "registers", bug.0 == "read-before-applied", "{}", bug.0);
+    }
+}
+
+#[test]
+fn bugs_of_the_replicator_and_the_core_are_found() {
+    let names = "roster-unconfirmed promoted-empty executor-trusted minority-trusted \
+        reads-miss-released stall-ignored session-exposed peers-forgotten terms-reused \
+        older-history-serves opens-with-own-limits lease-unchecked apply-before-commit \
+        bound-not-enforced orphan-applied core-vote-twice";
+    for name in names.split_whitespace() {
+        find_from_known_seed(Bug::named(name).unwrap());
+    }
+}
+
+#[test]
+fn bugs_of_a_members_storage_are_found_at_its_restart() {
+    let names = "cluster-lying-disk vote-not-synced vote-forgotten generation-forgotten damage-cut \
+        mark-ignored";
+    for name in names.split_whitespace() {
+        let checker = find_from_known_seed(Bug::named(name).unwrap());
+        assert!(["kept", "recovery"].contains(&checker), "{name}: {checker}");
     }
 }

@@ -1,5 +1,4 @@
 //! The interaction scripts of `raft/testdata` agree, and planted bugs make some of them disagree.
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
 use gavel_raft::Mutation;
 use gavel_sim::script::{Failure, play};
@@ -40,9 +39,9 @@ fn all_scripts_agree() {
     assert!(failed.is_empty(), "\n{}", failed.join("\n"));
 }
 
-/// The page that says how to write a script has two whole ones.
+/// raft/testdata/README.md contains two complete scripts.
 #[test]
-fn the_examples_of_the_page_agree() {
+fn the_examples_in_the_readme_agree() {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../raft/testdata/README.md");
     let page = fs::read_to_string(page).unwrap();
     let mut examples = vec![String::new()];
@@ -60,10 +59,9 @@ fn the_examples_of_the_page_agree() {
     }
 }
 
-/// What a shell sees: 0 if all agree, 1 if one disagrees, 2 if one cannot be played or read; and
-/// the line of each.
+/// The status is 0 if all agree, 1 if one disagrees, and 2 if one cannot be played or read.
 #[test]
-fn the_exit_status_says_how_it_ended() {
+fn the_exit_status_is_that_of_the_worst_script() {
     let folder = std::env::temp_dir().join(format!("gavel-scripts-{}", std::process::id()));
     fs::create_dir_all(&folder).unwrap();
     let right = "cluster 3\ncampaign 1\nstabilize\nexpect leader=1\n";
@@ -90,8 +88,8 @@ fn the_exit_status_says_how_it_ended() {
     fs::remove_dir_all(&folder).unwrap();
 }
 
-/// Each planted bug, and a script that tells of it. Others may disagree too.
-const TOLD_BY: &[(Mutation, &str)] = &[
+/// Each planted bug, and a script that disagrees with it planted. Others may disagree too.
+const FOUND_BY: &[(Mutation, &str)] = &[
     (Mutation::CommitOldTerm, "figure-8"),
     (Mutation::VoteForStaleLog, "figure-8-committed"),
     (Mutation::VoteTwice, "split-vote"),
@@ -122,13 +120,12 @@ const TOLD_BY: &[(Mutation, &str)] = &[
 ];
 
 #[test]
-fn every_planted_bug_is_told_of() {
-    std::panic::set_hook(Box::new(|_| {}));
+fn every_planted_bug_of_the_core_makes_a_script_disagree() {
     let scripts = scripts();
     let text = |name: &str| &scripts.iter().find(|(script, _)| script == name).unwrap().1;
     let mut missed = Vec::new();
     for mutation in Mutation::ALL {
-        let (_, name) = TOLD_BY.iter().find(|(told, _)| *told == mutation).unwrap();
+        let (_, name) = FOUND_BY.iter().find(|(bug, _)| *bug == mutation).unwrap();
         let ended = catch_unwind(AssertUnwindSafe(|| play(text(name), Some(mutation))));
         match ended {
             Ok(Err(Failure::Disagrees { line, what })) => {
@@ -137,6 +134,5 @@ fn every_planted_bug_is_told_of() {
             other => missed.push(format!("{mutation:?} in {name}: {other:?}")),
         }
     }
-    let _ = std::panic::take_hook();
-    assert!(missed.is_empty(), "not told of:\n{}", missed.join("\n"));
+    assert!(missed.is_empty(), "not found:\n{}", missed.join("\n"));
 }

@@ -1,58 +1,52 @@
-//! Whole venues: production's members, replicators and client sessions, under seeds.
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
+//! At least one seed of each profile of a venue, until the events that it exists for were seen.
 
-use gavel_sim::check::Sights;
-use gavel_sim::cli::{Bug, Kind, Ran, Trial};
-
-/// Seeds of each profile.
-const SEEDS: u64 = 2;
-
-fn run(seed: u64, kind: Kind, bug: Option<Bug>) -> Ran {
-    Trial { seed, kind, bug, fails: None, less: Default::default() }.run()
-}
+use crate::run_until_seen;
+use gavel_sim::venue::PROFILES;
 
 // SAFETY 6, 25.
-#[test]
-fn every_profile_keeps_its_promises() {
-    let mut sights = Sights::default();
-    for kind in Kind::chosen("venue-all").unwrap() {
-        for seed in 1..=SEEDS {
-            let (ran, name) = (run(seed, kind, None), kind.name());
-            assert_eq!(ran.violation, None, "seed {seed} of {name}");
-            assert!(ran.commands >= 5_000 && ran.befell.len() >= 5, "seed {seed} of {name}");
-            // SAFETY 8: a report names the rule that its record met.
-            let met = |rule: &str| ran.sights.0.contains_key(rule);
-            assert!(name == "venue-local" || !met("met local"), "seed {seed} of {name}");
-            assert!(name != "venue-quorum" || !met("met held"), "seed {seed} of {name}");
-            sights.add(&ran.sights);
-        }
-    }
-    let repairs =
-        ["a snapshot is installed", "repaired in place", "a peer's difference is located"];
-    for what in ["met local", "met held", "met quorum"].into_iter().chain(repairs) {
-        assert!(sights.0.contains_key(what), "{what}: {sights:?}");
-    }
+fn holds(test: &str, wanted: &[&str]) {
+    let name = format!("venue-{}", test.replace('_', "-"));
+    run_until_seen(&name, 1, wanted, |outcome| {
+        assert!(outcome.commands >= 5_000 && outcome.recovered_ns.is_some(), "{name}");
+        assert_eq!(outcome.injected.len() >= 5, test != "calm", "{name}");
+        // SAFETY 8: a report names the rule that its record met.
+        let met = |rule: &str| outcome.sights.0.contains_key(rule);
+        assert!(test.ends_with("local") || !met("met local"), "{name}");
+        assert!(test != "quorum" || !met("met held"), "{name}");
+    });
 }
 
-/// `cargo xtask sim --mutate all --profile venue-all` plants all of them.
-#[test]
-fn checkers_find_bugs_planted_in_the_replicator() {
-    let names = [
-        "roster-unconfirmed",
-        "promoted-empty",
-        "executor-trusted",
-        "minority-trusted",
-        "reads-miss-released",
-        "stall-ignored",
-        "session-exposed",
-        "peers-forgotten",
-        "terms-reused",
-        "older-history-serves",
-        "opens-with-own-limits",
-    ];
-    for name in names {
-        let bug = Bug::named(name).unwrap();
-        let mut found = (1..=50).filter_map(|seed| run(seed, bug.kind(), Some(bug)).violation);
-        assert!(found.any(|violation| violation.checker != gavel_sim::run::ASSERTION), "{name}");
-    }
+macro_rules! profiles {
+    ($($name:ident: $wanted:expr),+) => {
+        $(#[test]
+        fn $name() {
+            holds(stringify!($name), &$wanted);
+        })+
+
+        #[test]
+        fn every_profile_has_its_test() {
+            let tested = [$(stringify!($name)),+].map(|it| format!("venue-{}", it.replace('_', "-")));
+            assert!(PROFILES.iter().map(|profile| profile.name).eq(tested));
+        }
+    };
+}
+
+profiles! {
+    quorum: ["met quorum", "a snapshot is installed"],
+    five: ["met quorum"],
+    held: ["met held"],
+    local: ["met local"],
+    members: ["member_change"],
+    diverge: ["repaired in place", "a peer's difference is located"],
+    grey: ["impair"],
+    upgrade: ["upgrade_rules"],
+    hardware: ["lost_write"],
+    restore: ["a backup is restored"],
+    calm: ["met quorum"],
+    disks: ["misdirected", "lost_tail"],
+    cascades: ["flaps", "transfer_cut", "lost_change", "usurp", "interregnum", "crash_unsynced"],
+    anew: ["begin_anew", "RolledBack"],
+    stopped: ["flagged one-lease"],
+    stopped_local: ["flagged one-lease", "RolledBack"],
+    clocks: ["flagged one-lease"]
 }

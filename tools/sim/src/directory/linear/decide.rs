@@ -1,60 +1,43 @@
-//! The decision: each key is searched for itself; of what no order explains, the smallest prefix.
+//! Checks a history key by key, and finds the shortest prefix that is not linearizable.
 //!
-//! That a history is linearizable holds for its prefixes too. So the prefix at which it stops being
-//! so is found by halving. It ends with an answer, which is what cannot be (or with a refusal, or a
-//! fail-over, that contradicts the answer before it).
+//! Every prefix of a linearizable history is linearizable, so bisection finds that prefix.
 //!
 //! Inputs -> outputs: a history -> a [`Decision`].
-//! Invariants: a violation is never the consequence of a bound; a key that reaches the bound is
-//! undecided, and does not hide another's violation.
-//! Limits: of configurations, for each search of a key.
+//! Invariants: a key that exceeds the search's bound is undecided. That is never a violation, and
+//! hides no violation of another key.
 //! Source: Herlihy and Wing 1990, theorem 1 (locality).
 
 use super::model::Model;
-use super::prefix::{FailOvers, Held, Local, sequences, torn};
 use super::report::{Facts, Refutation};
 use super::search::{Found, Searched, search};
-use super::sequence::Sequence;
+use super::sequence::{Sequence, sequences};
 use super::{History, Moment, OpId};
 
 /// A number of configurations: sets of operations taken, with the state after them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Configurations(pub usize);
 
-/// What a check came to.
+/// The result of a check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision {
-    /// There is an order.
+    /// A valid order exists.
     Linearizable {
-        /// Configurations that it took, over all keys.
+        /// The configurations visited, over all keys.
         tried: Configurations,
     },
-    /// There is none.
+    /// No valid order exists.
     Violated(Box<Refutation>),
-    /// These keys would take more configurations than allowed; the others are well.
+    /// These keys exceeded the bound on configurations; the others are linearizable.
     Undecided { keys: Vec<String> },
 }
 
 /// Whether a history is linearizable. `most` bounds the search of each key:
 /// [`super::CONFIGURATIONS_MAX`] unless there is a reason.
 pub fn check<M: Model>(history: &History<M>, most: Configurations) -> Decision {
-    check_prefix(history, &FailOvers::default(), most)
-}
-
-/// Whether a history is linearizable but for tails that fail-overs lost: see
-/// [`FailOvers::add`] for what must be named.
-pub fn check_prefix<M: Model>(
-    history: &History<M>,
-    fail_overs: &FailOvers,
-    most: Configurations,
-) -> Decision {
-    let case = Case { history, fail_overs, most };
-    if let Some(torn) = torn(history, fail_overs) {
-        return Decision::Violated(Box::new(Refutation::of_torn(history, fail_overs, &torn)));
-    }
+    let case = Case { history, most };
     let (mut tried, mut undecided) = (0, Vec::new());
     let mut worst: Option<(Moment, M::Key)> = None;
-    for (key, sequence) in &sequences(history, fail_overs, history.now()) {
+    for (key, sequence) in &sequences(history, history.now()) {
         let searched = case.search(key, sequence);
         tried += searched.configurations;
         match searched.found {
@@ -77,26 +60,24 @@ pub fn check_prefix<M: Model>(
 
 struct Case<'a, M: Model> {
     history: &'a History<M>,
-    fail_overs: &'a FailOvers,
     most: Configurations,
 }
 
 impl<M: Model> Case<'_, M> {
-    fn search(&self, key: &M::Key, sequence: &Sequence<Local<M>>) -> Searched<Option<M::Answer>> {
-        search(sequence, Held::new(M::start(key)), self.most)
+    fn search(&self, key: &M::Key, sequence: &Sequence<M>) -> Searched<M::Answer> {
+        search(sequence, M::start(key), self.most)
     }
 
-    fn sequence(&self, key: &M::Key, until: Moment) -> Sequence<Local<M>> {
-        sequences(self.history, self.fail_overs, until).remove(key).unwrap_or_default()
+    fn sequence(&self, key: &M::Key, until: Moment) -> Sequence<M> {
+        sequences(self.history, until).remove(key).unwrap_or_default()
     }
 
     fn is_explained(&self, key: &M::Key, until: Moment) -> bool {
-        // A prefix that is not decided counts as explained: the next longer one that is not
-        // explained for certain is shown.
+        // An undecided prefix counts as linearizable, so the reported one certainly is not.
         !matches!(self.search(key, &self.sequence(key, until)).found, Found::Nothing(_))
     }
 
-    /// Of a key that no order explains: the shortest prefix that none explains.
+    /// The shortest prefix of a key's history that is not linearizable.
     fn smallest_prefix(&self, key: &M::Key) -> Moment {
         let (mut explained, mut unexplained) = (0, self.history.now().0);
         while unexplained - explained > 1 {
@@ -118,17 +99,17 @@ impl<M: Model> Case<'_, M> {
             _ => Vec::new(),
         };
         let mut possible = Vec::new();
-        for other in others.into_iter().flatten() {
-            sequence.members[last].answer = Some(Some(other.clone()));
+        for other in others {
+            sequence.members[last].answer = Some(other.clone());
             if matches!(self.search(key, &sequence).found, Found::Order(_)) {
                 possible.push(other.to_string());
             }
         }
-        let last = sequence.members[last].id.expect("a client's operation ended last");
+        let last = sequence.members[last].id;
         let all = self.history.operations().iter().enumerate();
         let on_key = all.filter(|(_, one)| one.called < until && M::key(&one.call) == *key);
         let operations = on_key.map(|(id, _)| OpId(id)).collect();
         let facts = Facts { key: key.to_string(), last, operations, possible, until };
-        Refutation::new(self.history, self.fail_overs, facts)
+        Refutation::new(self.history, facts)
     }
 }

@@ -1,25 +1,17 @@
-//! Are histories of clients linearizable: is there one order of all operations, true to real time,
-//! in which a single thread would have given the same answers?
+//! A linearizability checker. It searches for one order of all operations that respects real time
+//! and in which a single thread would give the same answers.
 //!
-//! ```text
-//! History --- sequence: one key's operations, in real time ---> search ---> Decision
-//!   calls, answers      (and what fail-overs lost: prefix)        |
-//!   model: what a single thread would answer ---------------------+
-//! ```
-//!
-//! Inputs -> outputs: calls and answers in the order in which clients saw them -> a [`Decision`],
-//! which on a violation shows the smallest prefix that no order explains.
-//! Invariants: an operation ends at most once; one that never ended may have happened at any time
-//! after its call, or never; one that was refused never happened.
-//! Limits: [`OPERATIONS_MAX`] of a history; [`CONFIGURATIONS_MAX`] of a key.
-//! Not here: operations on more than one key; the order of what one client has under way at once.
+//! Inputs -> outputs: calls and answers in the order in which clients saw them -> a [`Decision`].
+//! Invariants: an operation without an answer may take effect at any time after its call, or never.
+//! A refused one never takes effect.
+//! Limits: [`OPERATIONS_MAX`] per history; [`CONFIGURATIONS_MAX`] per key.
+//! Not here: operations on more than one key.
 //! Source: Herlihy and Wing 1990 (the definition, and that keys can be judged one by one); Wing and
 //! Gong 1993; Lowe, "Testing for linearizability", 2017.
 
 mod decide;
 mod line;
 mod model;
-mod prefix;
 mod report;
 mod search;
 mod seen;
@@ -27,40 +19,37 @@ mod sequence;
 #[cfg(test)]
 mod tests;
 
-pub use decide::{Configurations, Decision, check, check_prefix};
+pub use decide::{Configurations, Decision, check};
 pub use model::{Model, Register, RegisterAnswer, RegisterAsk, RegisterCall, Sequential};
-pub use prefix::FailOvers;
 pub use report::{LINES_MAX, Refutation};
 
 use gavel_types::Nanos;
 
-/// Operations of a history.
+/// The most operations in a history.
 pub const OPERATIONS_MAX: usize = 1 << 20;
 
-/// Configurations that are tried for one key before it is left undecided. Each is kept, at some
-/// 250 bytes.
+/// The most search states for one key, at about 250 bytes each. Beyond it the key is undecided.
 pub const CONFIGURATIONS_MAX: Configurations = Configurations(1 << 19);
 
 /// The caller of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Client(pub u64);
 
-/// Which operation of its history: they are numbered from 0, by call.
+/// An operation's index in its history, in call order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct OpId(pub usize);
 
-/// Between two events of a history: that many came before.
+/// A point in a history, as the number of events before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Moment(pub(crate) usize);
 
 /// How an operation ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Ended<A> {
-    /// It has not, as far as its client knows.
+    /// The client has no answer.
     Open,
-    /// With this answer.
     Answered(A),
-    /// It was refused, and certainly never happened.
+    /// The operation was refused, and certainly had no effect.
     Refused,
 }
 
@@ -68,15 +57,14 @@ pub enum Ended<A> {
 #[derive(Clone, Debug)]
 pub struct Operation<M: Model> {
     pub client: Client,
-    /// What it asked for.
     pub call: M::Call,
     pub called_at: Nanos,
     pub ended: Ended<M::Answer>,
-    /// When it ended, if it did.
+    /// Zero while the operation is open.
     pub ended_at: Nanos,
-    /// The event of its call.
+    /// The position of the call among the events.
     pub(crate) called: Moment,
-    /// The event of its end.
+    /// The position of the answer or refusal among the events.
     pub(crate) closed: Option<Moment>,
 }
 
@@ -87,7 +75,7 @@ pub(crate) enum Event {
     Ended(OpId),
 }
 
-/// What clients asked for and were told, in real time.
+/// Clients' calls and their answers, in real-time order.
 #[derive(Clone, Debug)]
 pub struct History<M: Model> {
     operations: Vec<Operation<M>>,
@@ -102,7 +90,7 @@ impl<M: Model> Default for History<M> {
 }
 
 impl<M: Model> History<M> {
-    /// A client calls.
+    /// Records a call.
     ///
     /// # Panics
     /// If time goes back, or there are [`OPERATIONS_MAX`] already.
@@ -116,7 +104,7 @@ impl<M: Model> History<M> {
         id
     }
 
-    /// A client is answered.
+    /// Records an answer.
     ///
     /// # Panics
     /// If time goes back, or the operation is not open.
@@ -124,7 +112,7 @@ impl<M: Model> History<M> {
         self.end(id, Ended::Answered(answer), at);
     }
 
-    /// A client is told that its operation never happened, and never will.
+    /// Records that an operation was refused, and will never take effect.
     ///
     /// # Panics
     /// If time goes back, or the operation is not open.
@@ -147,13 +135,13 @@ impl<M: Model> History<M> {
         moment
     }
 
-    /// After all events so far, and before the next one.
+    /// The point after all events so far.
     #[must_use]
     pub fn now(&self) -> Moment {
         Moment(self.events.len())
     }
 
-    /// All operations, by call: an [`OpId`] is a place here.
+    /// All operations, indexed by [`OpId`].
     #[must_use]
     pub fn operations(&self) -> &[Operation<M>] {
         &self.operations
@@ -169,12 +157,12 @@ impl<M: Model> History<M> {
 }
 
 impl<M: Model> Operation<M> {
-    /// It ended before that moment.
+    /// True if the operation ended before this moment.
     pub(crate) fn is_closed_before(&self, moment: Moment) -> bool {
         self.closed.is_some_and(|closed| closed < moment)
     }
 
-    /// Its answer, if it came before that moment.
+    /// The operation's answer, if it came before this moment.
     pub(crate) fn answer_before(&self, moment: Moment) -> Option<&M::Answer> {
         match &self.ended {
             Ended::Answered(answer) if self.is_closed_before(moment) => Some(answer),

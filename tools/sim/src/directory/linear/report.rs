@@ -1,39 +1,38 @@
 //! Why a history is not linearizable, for a person.
 //!
-//! Inputs -> outputs: the smallest prefix that no order explains -> lines in real time, by call.
+//! Inputs -> outputs: the shortest prefix that is not linearizable -> one line per operation.
 //! Limits: [`LINES_MAX`].
 //! Not here: the search for it (decide).
 
 use super::model::Model;
-use super::prefix::{FailOvers, Torn};
 use super::{Ended, History, Moment, OpId};
 use gavel_types::Nanos;
 use std::fmt::{Display, Formatter, Result};
 
-/// Operations that are shown: the last ones, by call.
+/// How many of the last operations are shown.
 pub const LINES_MAX: usize = 40;
 
-/// Earlier operations that are shown beside them, for they are open, and may still happen.
+/// How many earlier operations are also shown because they are still open.
 const OPEN_LINES_MAX: usize = 20;
 
 /// Why a history is not linearizable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refutation {
-    /// In a sentence.
+    /// A summary in one sentence.
     pub what: String,
-    /// The operation whose answer cannot be.
+    /// The operation whose answer is impossible.
     pub last: OpId,
-    /// Events of the smallest prefix that no order explains.
+    /// The number of events in the shortest prefix that is not linearizable.
     pub events: usize,
-    /// What it could have answered instead; some of it, if there is much.
+    /// Some answers that `last` could have given instead.
     pub possible: Vec<String>,
-    /// The operations of that prefix on that key, by call.
+    /// The prefix's operations on the violated key, in call order.
     pub operations: Vec<OpId>,
-    /// They, and fail-overs, in real time; if there are many, the last ones, and open ones before.
+    /// One line for each of the last operations, and for earlier ones that are open.
     pub lines: Vec<String>,
 }
 
-/// What was found.
+/// The search's findings, from which a [`Refutation`] is written.
 pub(super) struct Facts {
     pub(super) key: String,
     pub(super) last: OpId,
@@ -43,11 +42,7 @@ pub(super) struct Facts {
 }
 
 impl Refutation {
-    pub(super) fn new<M: Model>(
-        history: &History<M>,
-        fail_overs: &FailOvers,
-        facts: Facts,
-    ) -> Self {
+    pub(super) fn new<M: Model>(history: &History<M>, facts: Facts) -> Self {
         let Facts { key, last, operations, possible, until } = facts;
         let operation = history.operation(last);
         let answer = answer_of(history, last, until);
@@ -60,26 +55,8 @@ impl Refutation {
             "no order of the operations on key {key} explains what client {client} was told: \
              `{call}` answered {answer}, {instead}"
         );
-        let lines = lines(history, fail_overs, &operations, until);
+        let lines = lines(history, &operations, until);
         Self { what, last, events: until.0, possible, operations, lines }
-    }
-
-    /// Of a fail-over that lost something else than a suffix.
-    pub(super) fn of_torn<M: Model>(
-        history: &History<M>,
-        fail_overs: &FailOvers,
-        torn: &Torn,
-    ) -> Self {
-        let [orphan, kept] = [torn.orphan, torn.kept].map(|id| &history.operation(id).call);
-        let number = torn.fail_over;
-        let what = format!(
-            "fail-over {number} lost `{orphan}`, which was answered, and kept `{kept}`, which was \
-             called after that: what it lost is no suffix of the log"
-        );
-        let operations = vec![torn.orphan, torn.kept];
-        let until = fail_overs.moments()[number];
-        let lines = lines(history, fail_overs, &operations, until);
-        Self { what, last: torn.kept, events: until.0, possible: Vec::new(), operations, lines }
     }
 }
 
@@ -90,46 +67,29 @@ impl Display for Refutation {
     }
 }
 
-fn lines<M: Model>(
-    history: &History<M>,
-    fail_overs: &FailOvers,
-    operations: &[OpId],
-    until: Moment,
-) -> Vec<String> {
+fn lines<M: Model>(history: &History<M>, operations: &[OpId], until: Moment) -> Vec<String> {
     let (earlier, latest) = operations.split_at(operations.len().saturating_sub(LINES_MAX));
     let is_open = |id: &&OpId| !history.operation(**id).is_closed_before(until);
     let open = earlier.iter().rev().filter(is_open).take(OPEN_LINES_MAX);
     let mut shown: Vec<OpId> = open.chain(latest).copied().collect();
     shown.sort_unstable();
     let mut lines = Vec::new();
-    let Some(first) = shown.first().map(|id| history.operation(*id).called) else { return lines };
     match operations.len() - shown.len() {
         0 => {}
         hidden => lines.push(format!("({hidden} earlier operations of that key are not shown)")),
     }
-    let is_shown = |(_, at): &(usize, &Moment)| first <= **at && **at <= until;
-    let mut past = fail_overs.moments().iter().enumerate().filter(is_shown).peekable();
-    for id in shown {
-        let called = history.operation(id).called;
-        while let Some((number, _)) = past.next_if(|(_, at)| **at <= called) {
-            lines.push(format!("-- fail-over {number} --"));
-        }
-        lines.push(line(history, fail_overs, id, until));
-    }
-    lines.extend(past.map(|(number, _)| format!("-- fail-over {number} --")));
+    lines.extend(shown.into_iter().map(|id| line(history, id, until)));
     lines
 }
 
-fn line<M: Model>(history: &History<M>, fail_overs: &FailOvers, id: OpId, until: Moment) -> String {
+fn line<M: Model>(history: &History<M>, id: OpId, until: Moment) -> String {
     let operation = history.operation(id);
     let end = match operation.is_closed_before(until) {
         true => ms(operation.ended_at),
         false => String::new(),
     };
-    let fate = fail_overs.lost_by(id);
-    let fate = fate.map_or(String::new(), |by| format!("  (lost by fail-over {by})"));
     format!(
-        "#{:<5} client {:<3} {:>13} .. {:>13} ms  {} -> {}{fate}",
+        "#{:<5} client {:<3} {:>13} .. {:>13} ms  {} -> {}",
         id.0,
         operation.client.0,
         ms(operation.called_at),

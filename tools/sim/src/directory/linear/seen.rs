@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn sets_with_the_same_middle_are_the_same() {
+    fn trimming_keeps_bit_sets_distinct() {
         let one = bits(300, (0..130).chain([140]));
         assert_eq!(one.middle().full_words, 2);
         assert_eq!(one.middle().words.len(), 1);
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn who_used_more_is_not_new_and_who_used_less_is() {
+    fn a_superset_of_used_operations_is_not_new() {
         let mut seen = Seen::with_room(4);
         let taken = bits(9, 0..3);
         assert!(seen.is_new(&taken, &'a', &bits(9, [1, 2])));

@@ -1,29 +1,43 @@
-//! One key's operations in real time, as the search takes them.
-//!
-//! Inputs -> outputs: calls and returns in real time -> a sequence of edges.
-//! Invariants: an operation's return comes after its call; one without a return may happen at any
-//! time after its call, or never.
-//! Not here: where they come from (prefix), what they mean (model).
+//! Splits a history into one sequence of calls and returns per key, as the search takes them.
 
-use super::OpId;
-use super::model::Sequential;
+use super::model::{Model, Sequential};
+use super::{Ended, Event, History, Moment, OpId};
+use std::collections::BTreeMap;
+
+/// The sequence of each key, from the events before `until`. Refused operations are left out.
+pub(super) fn sequences<M: Model>(
+    history: &History<M>,
+    until: Moment,
+) -> BTreeMap<M::Key, Sequence<M>> {
+    let (mut sequences, mut open) = (BTreeMap::<_, Sequence<M>>::new(), BTreeMap::new());
+    for event in &history.events()[..until.0] {
+        let (Event::Called(id) | Event::Ended(id)) = *event;
+        let operation = history.operation(id);
+        let sequence = sequences.entry(M::key(&operation.call)).or_default();
+        if operation.ended == Ended::Refused && operation.is_closed_before(until) {
+            continue;
+        }
+        match (open.remove(&id), operation.answer_before(until)) {
+            (Some(place), Some(answer)) => sequence.answer(place, answer.clone()),
+            _ => _ = open.insert(id, sequence.call(id, operation.call.clone())),
+        }
+    }
+    sequences
+}
 
 /// One operation.
 #[derive(Clone, Debug)]
 pub(super) struct Member<S: Sequential> {
-    /// Which of the history's; `None` for what no client asked for.
-    pub(super) id: Option<OpId>,
-    /// What was asked for.
+    pub(super) id: OpId,
     pub(super) call: S::Call,
-    /// What was answered, if it was.
     pub(super) answer: Option<S::Answer>,
-    /// The edge of its call.
+    /// The index of its call in `edges`.
     pub(super) called: usize,
-    /// The edge of its return, if it has one.
+    /// The index of its return in `edges`, if it has one.
     pub(super) returned: Option<usize>,
 }
 
-/// The begin or the end of a member, by its place.
+/// An operation's call or return, with its index in `members`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Edge {
     Call(usize),
@@ -33,9 +47,9 @@ pub(super) enum Edge {
 /// Operations in real time.
 #[derive(Clone, Debug)]
 pub(super) struct Sequence<S: Sequential> {
-    /// By call.
+    /// The operations, in call order.
     pub(super) members: Vec<Member<S>>,
-    /// By time.
+    /// Calls and returns, in real-time order.
     pub(super) edges: Vec<Edge>,
 }
 
@@ -46,8 +60,8 @@ impl<S: Sequential> Default for Sequence<S> {
 }
 
 impl<S: Sequential> Sequence<S> {
-    /// An operation begins. Returns its place.
-    pub(super) fn call(&mut self, id: Option<OpId>, call: S::Call) -> usize {
+    /// Adds a call, and returns its index in `members`.
+    pub(super) fn call(&mut self, id: OpId, call: S::Call) -> usize {
         let place = self.members.len();
         let called = self.edges.len();
         self.members.push(Member { id, call, answer: None, called, returned: None });
@@ -55,7 +69,7 @@ impl<S: Sequential> Sequence<S> {
         place
     }
 
-    /// It ends with this answer.
+    /// Adds the return of an operation.
     pub(super) fn answer(&mut self, place: usize, answer: S::Answer) {
         let member = &mut self.members[place];
         assert!(member.returned.is_none(), "an operation returns once");
@@ -63,11 +77,11 @@ impl<S: Sequential> Sequence<S> {
         self.edges.push(Edge::Return(place));
     }
 
-    /// The client's operation that ended last.
+    /// The index of the operation that returned last.
     pub(super) fn last_returned(&self) -> Option<usize> {
         self.edges.iter().rev().find_map(|edge| match edge {
-            Edge::Return(place) if self.members[*place].id.is_some() => Some(*place),
-            _ => None,
+            Edge::Return(place) => Some(*place),
+            Edge::Call(_) => None,
         })
     }
 }

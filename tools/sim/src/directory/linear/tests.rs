@@ -1,10 +1,8 @@
-//! The checker against stories, against every permutation, against another checker.
+//! Tests the checker with written histories, against a brute-force search and against another checker.
 //!
-//! A story is told in lines: `client> call` and `client< answer`, one operation of a client at a
-//! time. `client>! call` will be lost by the next fail-over, which is the line `--`.
+//! A written history has lines `client> call` and `client< answer`.
 
 mod examples;
-mod lost;
 mod naive;
 mod other;
 mod random;
@@ -14,19 +12,14 @@ use super::*;
 use RegisterAsk::{CompareAndSwap, Get, Put};
 use std::collections::BTreeMap;
 
-/// The history of a story, and its fail-overs.
-fn told(story: &str) -> (History<Register>, FailOvers) {
-    let (mut history, mut fail_overs) = (History::default(), FailOvers::default());
-    let (mut open, mut lost) = (BTreeMap::new(), Vec::new());
-    for (at, line) in story.lines().map(str::trim).filter(|line| !line.is_empty()).enumerate() {
+/// Parses a written history.
+fn parse(text: &str) -> History<Register> {
+    let (mut history, mut open) = (History::default(), BTreeMap::new());
+    for (at, line) in text.lines().map(str::trim).filter(|line| !line.is_empty()).enumerate() {
         let at = Nanos(at as u64 * 1_000);
-        if line == "--" {
-            fail_overs.add(history.now(), lost.drain(..));
-        } else if let Some((client, call)) = line.split_once('>') {
-            let (is_lost, call) = call.strip_prefix('!').map_or((false, call), |call| (true, call));
+        if let Some((client, call)) = line.split_once('>') {
             let id = history.call(Client(client.parse().unwrap()), call_of(call), at);
             assert_eq!(open.insert(client, id), None, "one at a time");
-            lost.extend(is_lost.then_some(id));
         } else {
             let (client, answer) = line.split_once('<').unwrap();
             let id = open.remove(client).unwrap();
@@ -36,8 +29,7 @@ fn told(story: &str) -> (History<Register>, FailOvers) {
             }
         }
     }
-    assert!(lost.is_empty(), "who loses {lost:?}?");
-    (history, fail_overs)
+    history
 }
 
 fn value_of(text: &str) -> Option<u64> {
@@ -66,7 +58,7 @@ fn answer_of(text: &str) -> RegisterAnswer {
     }
 }
 
-fn is_well(decision: &Decision) -> bool {
+fn is_accepted(decision: &Decision) -> bool {
     match decision {
         Decision::Linearizable { .. } => true,
         Decision::Violated(_) => false,
@@ -74,23 +66,23 @@ fn is_well(decision: &Decision) -> bool {
     }
 }
 
-fn decided(history: &History<Register>, fail_overs: &FailOvers) -> Decision {
-    check_prefix(history, fail_overs, CONFIGURATIONS_MAX)
+fn decided(history: &History<Register>) -> Decision {
+    check(history, CONFIGURATIONS_MAX)
 }
 
 #[track_caller]
-fn accepts(story: &str) {
-    let (history, fail_overs) = told(story);
-    if let Decision::Violated(refutation) = decided(&history, &fail_overs) {
+fn accepts(text: &str) {
+    let history = parse(text);
+    if let Decision::Violated(refutation) = decided(&history) {
         panic!("{refutation}");
     }
 }
 
 #[track_caller]
-fn rejects(story: &str) -> Refutation {
-    let (history, fail_overs) = told(story);
-    match decided(&history, &fail_overs) {
+fn rejects(text: &str) -> Refutation {
+    let history = parse(text);
+    match decided(&history) {
         Decision::Violated(refutation) => *refutation,
-        decision => panic!("{decision:?} of {story}"),
+        decision => panic!("{decision:?} of {text}"),
     }
 }

@@ -154,10 +154,10 @@ impl Absence {
         let idle_ns = if self.idle_expiry_ns == 0 { u64::MAX } else { self.idle_expiry_ns };
         let live: BTreeSet<u32> = self.live.values().copied().collect();
         for (slot, known) in &mut self.sessions {
-            let patience_ns = if known.is_finished { idle_ns.min(LINGER_NS) } else { idle_ns };
+            let timeout_ns = if known.is_finished { idle_ns.min(LINGER_NS) } else { idle_ns };
             let away_ns = self.time.since(known.away_since);
             known.may_be_gone |=
-                known.conn.is_none() && away_ns >= patience_ns && !live.contains(slot);
+                known.conn.is_none() && away_ns >= timeout_ns && !live.contains(slot);
         }
     }
 
@@ -337,14 +337,14 @@ mod tests {
     }
 
     #[test]
-    fn who_came_back_keeps_its_orders() {
+    fn a_reconnected_session_keeps_its_orders() {
         let mut absence = lost();
         establish(&mut absence, 11 * S);
         assert!(apply(&mut absence, 12 * S, Command::tick(), &[canceled()]).is_err());
     }
 
     #[test]
-    fn a_slot_is_given_away_only_of_who_may_be_forgotten() {
+    fn only_an_expired_sessions_slot_is_reused() {
         let mut absence = lost();
         let tick = Command::tick();
         assert!(apply(&mut absence, 3_600 * S, tick, &[canceled(), negotiated(SLOT)]).is_err());

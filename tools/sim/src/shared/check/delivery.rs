@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_once_in_order_to_the_last() {
+    fn complete_delivery_in_order_passes() {
         let mut delivery = Delivery::new(true);
         assert!(delivery.on_report(1).is_ok() && delivery.on_report(2).is_ok());
         assert!(delivery.finish(3).is_err() && delivery.finish(2).is_ok());
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn twice_left_out_and_lost_in_silence_are_not() {
+    fn duplicates_gaps_and_undeclared_losses_fail() {
         let mut delivery = Delivery::new(true);
         assert!(delivery.on_report(2).is_err());
         assert!(delivery.on_report(1).is_ok() && delivery.on_report(1).is_err());

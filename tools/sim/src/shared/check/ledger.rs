@@ -10,7 +10,7 @@
 
 use super::once::{Says, answer_of};
 use super::{Once, Oracle, Sights, Verdict, Violation};
-use crate::timeline::{Happened, Timeline};
+use crate::shared::timeline::{Happened, Timeline};
 use gavel_types::{AckRule, Index, Term};
 use gavel_wire::frame::split_server;
 use gavel_wire::server::{

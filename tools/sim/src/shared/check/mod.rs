@@ -35,7 +35,7 @@ pub use once::{Asked, AskedFor, Once, Says, answer_of};
 pub use oracle::{CLIENTS_MAX, Oracle, uuid};
 pub use snapshots::Snapshots;
 
-use crate::timeline::{Happened, Timeline};
+use crate::shared::timeline::{Happened, Timeline};
 use gavel_journal::memory::MemoryDisk;
 use gavel_types::ConnId;
 use std::cell::RefCell;

@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn two_answers_in_order_are_well() {
+    fn two_answers_in_order_pass() {
         let mut once = once();
         assert!(once.finish(1).is_err());
         assert_eq!(once.on_report(1, Says::Answered(A)), Ok(()));
@@ -321,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn twice_out_of_order_unknown_and_burnt_are_not() {
+    fn duplicate_reordered_unknown_and_not_applied_answers_fail() {
         let mut twice = once();
         assert!(twice.on_report(1, Says::Answered(A)).is_ok());
         assert!(twice.on_report(2, Says::Answered(A)).is_err());

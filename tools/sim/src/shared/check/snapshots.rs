@@ -10,9 +10,10 @@
 //! Source: SAFETY 2; docs/recovery.md.
 
 use super::{Oracle, Verdict, Violation};
+use crate::shared::ports::StartClock;
 use gavel_book::Book;
 use gavel_book::reference::ReferenceBook;
-use gavel_contract::{Clock, FileName, LogReader, Machine, Now, Outbox, Plan, SegmentNo};
+use gavel_contract::{FileName, LogReader, Machine, Now, Outbox, Plan, SegmentNo};
 use gavel_journal::memory::MemoryDisk;
 use gavel_journal::recovery::LogPoint;
 use gavel_pipeline::session::Sessioned;
@@ -22,15 +23,6 @@ use gavel_types::{Index, Nanos, Report};
 use std::collections::{BTreeMap, BTreeSet};
 
 const CHECKER: &str = "snapshot";
-
-/// A stopped clock.
-struct NoClock;
-
-impl Clock for NoClock {
-    fn now(&self) -> Now {
-        Now { mono: Nanos(0), utc: Nanos(0) }
-    }
-}
 
 struct Nowhere;
 
@@ -76,7 +68,8 @@ impl Snapshots {
         let mut machine = Sessioned::new(&self.plan.session, Book::new(&self.plan.book));
         let given = Given::of(&self.plan);
         let (mut files, mut codec) = (least.files(), Plain);
-        let read = snapshot::restore(&mut files, &mut codec, index, &given, &mut machine, &NoClock);
+        let clock = StartClock(Now { mono: Nanos(0), utc: Nanos(0) });
+        let read = snapshot::restore(&mut files, &mut codec, index, &given, &mut machine, &clock);
         let header = match read {
             Ok(read) => read.contents.header,
             Err(bad) => {

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn one_after_the_other() {
+fn sequential_operations_are_accepted() {
     accepts(
         "1> get 7
          1< nothing
@@ -21,7 +21,7 @@ fn one_after_the_other() {
 }
 
 #[test]
-fn what_overlaps_happens_in_either_order() {
+fn overlapping_operations_take_either_order() {
     for answers in [["1", "1"], ["2", "2"], ["1", "2"]] {
         accepts(&format!(
             "1> put 7 1
@@ -67,7 +67,7 @@ fn writes_can_take_the_reverse_of_the_order_of_their_calls() {
 }
 
 #[test]
-fn stale_read() {
+fn a_stale_read_is_rejected() {
     let refutation = rejects(
         "1> put 7 1
          1< done
@@ -83,7 +83,7 @@ fn stale_read() {
 }
 
 #[test]
-fn what_could_have_been_answered_agrees_with_what_others_were_told() {
+fn possible_answers_agree_with_other_reads() {
     // Either put could be the last, but the other read has already decided which.
     let refutation = rejects(
         "1> put 7 1
@@ -99,7 +99,7 @@ fn what_could_have_been_answered_agrees_with_what_others_were_told() {
 }
 
 #[test]
-fn lost_update() {
+fn a_lost_update_is_rejected() {
     // Two swaps that both expect 1 cannot both succeed.
     let refutation = rejects(
         "1> put 7 1
@@ -120,7 +120,7 @@ fn lost_update() {
 }
 
 #[test]
-fn double_application() {
+fn an_operation_applied_twice_is_rejected() {
     // The first put was applied again, after the second.
     let refutation = rejects(
         "1> put 7 1
@@ -147,7 +147,7 @@ fn double_application() {
 }
 
 #[test]
-fn read_of_a_value_that_nobody_wrote() {
+fn a_read_of_an_unwritten_value_is_rejected() {
     let refutation = rejects(
         "1> put 7 1
          2> get 7
@@ -165,8 +165,8 @@ fn read_of_a_value_that_nobody_wrote() {
 }
 
 #[test]
-fn a_put_without_an_answer_may_be_seen_or_not_but_does_not_go_again() {
-    let story = |first, second| {
+fn an_unanswered_put_cannot_vanish_once_it_was_read() {
+    let text = |first, second| {
         format!(
             "1> put 7 1
              1< done
@@ -177,10 +177,10 @@ fn a_put_without_an_answer_may_be_seen_or_not_but_does_not_go_again() {
              2< {second}"
         )
     };
-    accepts(&story(1, 1));
-    accepts(&story(2, 2));
-    accepts(&story(1, 2));
-    let refutation = rejects(&story(2, 1));
+    accepts(&text(1, 1));
+    accepts(&text(2, 2));
+    accepts(&text(1, 2));
+    let refutation = rejects(&text(2, 1));
     assert_eq!(refutation.last, OpId(3));
     assert_eq!(refutation.possible, ["2"]);
     assert_eq!(refutation.operations.len(), 4);
@@ -208,7 +208,7 @@ fn a_put_without_an_answer_does_not_happen_before_its_call_nor_twice() {
 
 #[test]
 fn a_swap_without_an_answer_happens_only_where_it_can() {
-    let story = |read| {
+    let text = |read| {
         format!(
             "1> put 7 1
              1< done
@@ -217,13 +217,13 @@ fn a_swap_without_an_answer_happens_only_where_it_can() {
              2< {read}"
         )
     };
-    accepts(&story(1));
-    rejects(&story(6));
+    accepts(&text(1));
+    rejects(&text(6));
 }
 
 #[test]
-fn what_was_refused_never_happened() {
-    let story = |before, after| {
+fn a_refused_operation_has_no_effect() {
+    let text = |before, after| {
         format!(
             "1> put 7 1
              2> get 7
@@ -233,10 +233,10 @@ fn what_was_refused_never_happened() {
              2< {after}"
         )
     };
-    accepts(&story("nothing", "nothing"));
-    rejects(&story("nothing", "1"));
+    accepts(&text("nothing", "nothing"));
+    rejects(&text("nothing", "1"));
     // The violation is the refusal, which contradicts the earlier read.
-    let refutation = rejects(&story("1", "nothing"));
+    let refutation = rejects(&text("1", "nothing"));
     assert_eq!((refutation.last, refutation.events), (OpId(1), 4));
 }
 
@@ -257,7 +257,7 @@ fn keys_are_judged_one_by_one_and_the_earliest_violation_is_shown() {
 }
 
 #[test]
-fn a_refutation_reads_as_a_story() {
+fn a_refutation_lists_the_operations_of_its_key() {
     let refutation = rejects(
         "1> put 7 1
          1< done
@@ -283,7 +283,7 @@ could have answered 3 or 2
 }
 
 #[test]
-fn of_many_operations_the_last_are_shown_and_the_open() {
+fn a_long_refutation_shows_the_last_and_the_open_operations() {
     let many = "1> put 7 1\n1< done\n".repeat(LINES_MAX + 5);
     let refutation = rejects(&format!("3> put 7 8\n{many}2> get 7\n2< 2"));
     assert_eq!(refutation.operations.len(), LINES_MAX + 7);
@@ -298,11 +298,11 @@ fn a_key_that_takes_too_long_is_undecided_and_hides_no_violation() {
     let puts: String = (1..=12).map(|n| format!("{n}> put 7 {n}\n")).collect();
     let ends: String = (1..=12).map(|n| format!("{n}< done\n")).collect();
     let hard = format!("{puts}{ends}99> get 7\n99< 77\n");
-    let (history, _) = told(&hard);
+    let history = parse(&hard);
     let few = Configurations(1_000);
     assert_eq!(check(&history, few), Decision::Undecided { keys: vec![String::from("7")] });
     assert!(matches!(check(&history, CONFIGURATIONS_MAX), Decision::Violated(_)));
-    let (history, _) = told(&format!("{hard}99> get 8\n99< 1\n"));
+    let history = parse(&format!("{hard}99> get 8\n99< 1\n"));
     let Decision::Violated(refutation) = check(&history, few) else { panic!("a violation") };
     assert_eq!(refutation.last, OpId(13));
 }
@@ -310,13 +310,13 @@ fn a_key_that_takes_too_long_is_undecided_and_hides_no_violation() {
 #[test]
 #[should_panic(expected = "an operation ends once")]
 fn an_operation_that_ends_twice_is_a_bug_of_the_caller() {
-    let (mut history, _) = told("1> put 7 1\n1< done");
+    let mut history = parse("1> put 7 1\n1< done");
     history.answer(OpId(0), RegisterAnswer::Done, Nanos(9_000));
 }
 
 #[test]
 #[should_panic(expected = "time does not go back")]
 fn time_that_goes_back_is_a_bug_of_the_caller() {
-    let (mut history, _) = told("1> put 7 1\n1< done");
+    let mut history = parse("1> put 7 1\n1< done");
     history.call(Client(1), call_of("get 7"), Nanos(0));
 }

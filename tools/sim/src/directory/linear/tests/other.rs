@@ -74,7 +74,7 @@ fn another_checker_decides_the_same() {
             }
             let other =
                 WGLChecker::<EtcdSpecification>::is_linearizable(Other::from_actions(actions));
-            let ours = is_well(&check(&history, CONFIGURATIONS_MAX));
+            let ours = is_accepted(&check(&history, CONFIGURATIONS_MAX));
             assert_eq!(ours, other, "{bug:?}, seed {seed}");
             assert!(ours || bug != Bug::None, "seed {seed}");
             *(if ours { &mut accepted } else { &mut rejected }) += 1;

@@ -1,0 +1,17 @@
+//! The parts that several worlds use: simulated clients and ports, checkers, the numbering of
+//! faults, and the outcome of a run.
+
+pub mod check;
+pub mod client;
+pub mod countdown;
+pub mod crash;
+pub mod fault_schedule;
+pub mod flow;
+pub mod habits;
+pub mod machine;
+pub mod mutation;
+pub mod net;
+pub mod outcome;
+pub mod ports;
+pub mod reduction;
+pub mod timeline;

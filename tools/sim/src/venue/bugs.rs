@@ -1,0 +1,100 @@
+//! The bugs that can be planted in a venue's members, and the profile that finds each.
+
+use gavel_replication::Mutation;
+
+/// A bug that can be planted in a venue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Bug {
+    /// The name for `--mutate`.
+    pub name: &'static str,
+    /// The profile in which the checkers find it.
+    pub profile: &'static str,
+    pub(crate) planted: Planted,
+}
+
+/// Where a bug is planted: in the replicator, or in what a host gives to it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Planted {
+    Replicator(Mutation),
+    /// The disk reports log writes as durable, and loses them in a crash.
+    LyingDisk,
+    /// A write of the vote file is reported as durable, but only the next write makes it so.
+    VoteNotSynced,
+    /// A restart forgets the vote of the current term.
+    VoteForgotten,
+    /// A restart forgets the cluster's generation.
+    GenerationForgotten,
+    /// A start treats damage in the log as a torn tail.
+    DamageCut,
+    /// A start ignores the vote file's mark of how far the log was durable.
+    MarkIgnored,
+    /// The rule `local` releases records beyond its bounds.
+    BoundNotEnforced,
+    /// A member keeps running after its executor has applied records that were truncated.
+    RestartIgnored,
+}
+
+impl From<gavel_raft::Mutation> for Planted {
+    fn from(mutation: gavel_raft::Mutation) -> Self {
+        Self::Replicator(Mutation::Core(mutation))
+    }
+}
+
+const fn bug(name: &'static str, profile: &'static str, mutation: Mutation) -> Bug {
+    host_bug(name, profile, Planted::Replicator(mutation))
+}
+
+const fn host_bug(name: &'static str, profile: &'static str, planted: Planted) -> Bug {
+    Bug { name, profile, planted }
+}
+
+pub const BUGS: &[Bug] = &[
+    bug("sends-before-vote", "venue-quorum", Mutation::SendsBeforeVote),
+    bug("lease-voided-late", "venue-quorum", Mutation::LeaseVoidedLate),
+    bug("founds-alone", "venue-quorum", Mutation::FoundsAlone),
+    bug("serves-alone", "venue-quorum", Mutation::ServesAlone),
+    bug("members-not-kept", "venue-quorum", Mutation::MembersNotKept),
+    bug("one-copy-less", "venue-quorum", Mutation::OneCopyLess),
+    bug("cut-without-archive", "venue-local", Mutation::TailNotArchived),
+    bug("rule-before-commit", "venue-local", Mutation::RuleBeforeCommit),
+    bug("exposure-unwritten", "venue-local", Mutation::ExposureUnwritten),
+    bug("starts-inherited", "venue-five", Mutation::StartsInherited),
+    bug("executor-trusted", "venue-diverge", Mutation::ExecutorTrusted),
+    bug("minority-trusted", "venue-diverge", Mutation::MinorityTrusted),
+    bug("rebuilt-unfenced", "venue-diverge", Mutation::RebuiltUnfenced),
+    bug("roster-unconfirmed", "venue-members", Mutation::RosterUnconfirmed),
+    bug("majority-unchecked", "venue-members", Mutation::MajorityUnchecked),
+    bug("promoted-empty", "venue-members", Mutation::PromotedEmpty),
+    bug("reads-locally", "venue-quorum", Mutation::ReadsLocally),
+    bug("reads-miss-released", "venue-local", Mutation::ReadsMissReleased),
+    bug("reads-join-late", "venue-quorum", Mutation::ReadsJoinLate),
+    bug("opens-with-newest", "venue-upgrade", Mutation::OpensWithNewest),
+    bug("rules-forgotten", "venue-upgrade", Mutation::RulesForgotten),
+    bug("silence-supports", "venue-upgrade", Mutation::SilenceSupports),
+    bug("session-exposed", "venue-local", Mutation::SessionExposed),
+    bug("majority-of-few", "venue-five", Mutation::MajorityOfFew),
+    bug("clock-trusted", "venue-grey", Mutation::ClockTrusted),
+    bug("stall-ignored", "venue-grey", Mutation::StallIgnored),
+    bug("drains-forever", "venue-grey", Mutation::DrainsForever),
+    bug("repair-skipped", "venue-diverge", Mutation::RepairSkipped),
+    bug("old-copy-trusted", "venue-hardware", Mutation::OldCopyTrusted),
+    bug("peers-forgotten", "venue-hardware", Mutation::PeersForgotten),
+    bug("old-copy-stays-barred", "venue-hardware", Mutation::OldCopyStaysBarred),
+    bug("transfer-unheld", "venue-hardware", Mutation::TransferUnheld),
+    bug("commit-untold", "venue-hardware", Mutation::CommitUnreported),
+    bug("never-scrubs", "venue-hardware", Mutation::NeverScrubs),
+    bug("terms-reused", "venue-restore", Mutation::TermsReused),
+    bug("older-history-serves", "venue-restore", Mutation::OlderServes),
+    bug("opens-with-own-limits", "venue-quorum", Mutation::OpensWithOwnLimits),
+    bug("own-lease-waited", "venue-quorum", Mutation::OwnLeaseWaited),
+    bug("lease-unchecked", "venue-quorum", Mutation::LeaseUnchecked),
+    bug("apply-before-commit", "venue-quorum", Mutation::AppliesBeforeCommit),
+    host_bug("cluster-lying-disk", "venue-disks", Planted::LyingDisk),
+    host_bug("vote-not-synced", "venue-disks", Planted::VoteNotSynced),
+    host_bug("vote-forgotten", "venue-disks", Planted::VoteForgotten),
+    host_bug("generation-forgotten", "venue-anew", Planted::GenerationForgotten),
+    host_bug("damage-cut", "venue-disks", Planted::DamageCut),
+    host_bug("mark-ignored", "venue-disks", Planted::MarkIgnored),
+    host_bug("bound-not-enforced", "venue-local", Planted::BoundNotEnforced),
+    host_bug("orphan-applied", "venue-local", Planted::RestartIgnored),
+];
