@@ -453,7 +453,7 @@ impl<P: Ingress> Gateway<P> {
     #[inline(always)]
     fn admit(&mut self, now: Nanos, command: Command) {
         #[cfg(feature = "mutate")]
-        if self.mutation == Some(crate::Mutation::DropsWhenTight)
+        if gavel_types::planted!(self, DropsWhenTight)
             && command.client_seq.0 > 0
             && self.links.commands.depth() - self.links.commands.free() >= crate::mutation::TIGHT
         {

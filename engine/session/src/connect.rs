@@ -10,7 +10,7 @@ use gavel_types::{
     EstablishmentAccepted, EstablishmentRefused, EstablishmentRejectCode, FinishSending,
     FlowFinished, Nanos, NegotiateSession, NegotiationAccepted, NegotiationRefused,
     NegotiationRejectCode, NotAppliedRange, Regime, Report, ReportNo, RulesVersion, SeqNo,
-    SessionSlot, SessionUuid, Stamp,
+    SessionSlot, SessionUuid, Stamp, planted,
 };
 
 /// Bit of a cancel-on-disconnect type: the connection was lost.
@@ -37,8 +37,7 @@ impl<M: OrderMachine> Sessioned<M> {
             }
             session.expire_at = expire_at;
         }
-        #[cfg(feature = "mutate")]
-        if self.mutation == Some(crate::Mutation::TimersForgotten) {
+        if planted!(self, TimersForgotten) {
             self.sessions.iter_mut().for_each(|session| session.cod_at = NEVER);
         }
         self.deadlines.rebuild(&self.sessions);
@@ -178,7 +177,6 @@ impl<M: OrderMachine> Sessioned<M> {
         ask: &EstablishSession,
         out: &mut impl Outbox,
     ) {
-        #[cfg(feature = "mutate")]
         let cod_at = self.sessions[slot.0 as usize].cod_at;
         self.change(slot, |session| {
             session.conn = Some(ask.conn);
@@ -188,8 +186,7 @@ impl<M: OrderMachine> Sessioned<M> {
             (session.cod_at, session.expire_at) = (NEVER, NEVER);
             (session.away_since, session.is_awaited) = (Nanos(0), false);
         });
-        #[cfg(feature = "mutate")]
-        if self.mutation == Some(crate::Mutation::CancelsAlthoughBack) {
+        if planted!(self, CancelsAlthoughBack) {
             self.change(slot, |session| session.cod_at = cod_at);
         }
         let session = self.sessions[slot.0 as usize];

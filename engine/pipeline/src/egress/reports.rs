@@ -6,7 +6,7 @@ use crate::connection::FromEgress;
 use crate::counts::ReportCounts;
 use gavel_contract::Egress as Port;
 use gavel_types::{
-    ConnId, EstablishmentAccepted, Index, Nanos, Report, ReportBody, ReportNo, SessionSlot,
+    ConnId, EstablishmentAccepted, Index, Nanos, Report, ReportBody, ReportNo, SessionSlot, planted,
 };
 use gavel_wire::server::{self, Envelope, Stamps};
 
@@ -31,10 +31,10 @@ impl<P: Port> Egress<P> {
         // Read after `release`, so that the stamps show every released record as having met its
         // rule.
         let stamps = self.stamps(release);
-        #[cfg(feature = "mutate")]
-        let release = match self.mutation {
-            Some(crate::Mutation::ReleaseIgnored) => gavel_link::LogPosition::INDEX_MAX,
-            _ => release,
+        let release = if planted!(self, ReleaseIgnored) {
+            gavel_link::LogPosition::INDEX_MAX
+        } else {
+            release
         };
         let mut taken = 0;
         self.released = None;

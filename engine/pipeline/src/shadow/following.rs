@@ -22,7 +22,9 @@ use gavel_journal::tail::Tail;
 use gavel_link::{LogPosition, Watermark, Writer};
 use gavel_replication::marker_slice;
 use gavel_session::Sessioned;
-use gavel_types::{Index, LogRecord, Nanos, Regime, Report, ReportBody, RulesVersion, SessionSlot};
+use gavel_types::{
+    Index, LogRecord, Nanos, Regime, Report, ReportBody, RulesVersion, SessionSlot, planted,
+};
 
 /// Longest time between two attempts at a snapshot (ns).
 const RETRY_NS_MAX: u64 = 300_000_000_000;
@@ -317,11 +319,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         desk: &mut Desk,
     ) -> Result<Written, StoreFault> {
         let kept = Kept { index: self.applied(), point: self.tail.point() };
-        #[cfg(feature = "mutate")]
-        let unflushed = rim.errs(crate::Mutation::ReportsUnflushed);
-        #[cfg(not(feature = "mutate"))]
-        let unflushed = false;
-        let reports_file = if unflushed {
+        let reports_file = if planted!(rim, ReportsUnflushed) {
             self.store.last_file()
         } else {
             self.store.settle(&mut rim.files, &mut rim.codec)?
@@ -330,7 +328,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         self.err_before(rim, kept);
         let header = self.header(reports_file, rim.codec.id());
         #[cfg(feature = "mutate")]
-        let header = match rim.errs(crate::Mutation::SnapshotIndexOffByOne) {
+        let header = match planted!(rim, SnapshotIndexOffByOne) {
             true => one_further(header),
             false => header,
         };
@@ -345,11 +343,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
             },
             |sink| machine.save(sink),
         )?;
-        #[cfg(feature = "mutate")]
-        let is_synced = !rim.errs(crate::Mutation::DirectoryUnsynced);
-        #[cfg(not(feature = "mutate"))]
-        let is_synced = true;
-        if is_synced {
+        if !planted!(rim, DirectoryUnsynced) {
             rim.files.sync_directory()?;
         }
         match self.scrubber.damage() {
@@ -417,10 +411,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
     fn publish<F, C>(&mut self, rim: &mut Rim<F, C>) {
         let floor = self.kept.floor();
         #[cfg(feature = "mutate")]
-        let floor = match rim.mutation {
-            Some(crate::Mutation::FloorOfNewest) => self.kept.floor_of_newest(),
-            _ => floor,
-        };
+        let floor = if planted!(rim, FloorOfNewest) { self.kept.floor_of_newest() } else { floor };
         if let Some(segment) = floor {
             self.has_origin = false;
             raise_floor(rim, segment);
@@ -457,10 +448,10 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
     /// Planted bugs that take effect before a snapshot is written.
     #[cfg(feature = "mutate")]
     fn err_before<F, C>(&mut self, rim: &mut Rim<F, C>, kept: Kept) {
-        if rim.errs(crate::Mutation::SessionsNotSaved) {
+        if planted!(rim, SessionsNotSaved) {
             self.machine.plant(gavel_session::Mutation::SequencesForgotten);
         }
-        if rim.errs(crate::Mutation::FloorBeforeDurable) {
+        if planted!(rim, FloorBeforeDurable) {
             raise_floor(rim, kept.point.end.segment);
         }
     }

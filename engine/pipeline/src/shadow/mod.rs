@@ -43,7 +43,7 @@ use gavel_journal::LogPoint;
 use gavel_link::{Counter, CounterWriter, LogPosition, Reader, Watermark, WatermarkWriter, Writer};
 use gavel_replication::Needed;
 use gavel_session::Sessioned;
-use gavel_types::{Index, NodeId};
+use gavel_types::{Index, NodeId, planted};
 
 /// Most blocks of the log applied in one duty cycle.
 pub const BLOCKS_PER_CYCLE: usize = 16;
@@ -195,13 +195,6 @@ impl Outgoing {
         if index > self.shadowed.at().index {
             self.shadowed.raise(LogPosition { generation: 0, index });
         }
-    }
-}
-
-impl<F, C> Rim<F, C> {
-    #[cfg(feature = "mutate")]
-    fn errs(&self, mutation: crate::Mutation) -> bool {
-        self.mutation == Some(mutation)
     }
 }
 
@@ -367,11 +360,8 @@ where
         }
         // SAFETY 2: never apply records that could still be lost or truncated.
         let limit = self.durable.read().index.min(self.commit.read().index);
-        #[cfg(feature = "mutate")]
-        let limit = match self.rim.mutation {
-            Some(crate::Mutation::ShadowAheadOfDurable) => LogPosition::INDEX_MAX,
-            _ => limit,
-        };
+        let limit =
+            if planted!(self.rim, ShadowAheadOfDurable) { LogPosition::INDEX_MAX } else { limit };
         let applied = following.applied();
         let served = self.desk.serve(&mut following.store, &mut self.rim, applied);
         if now.mono < self.reads_at {
