@@ -23,10 +23,10 @@ use gavel_pipeline::{Assembly, Handles, PortTypes, Ports, ShadowNews, StartMode,
 use gavel_types::Index;
 
 /// The number of agents in a node.
-pub const AGENTS: usize = 6;
+pub(crate) const AGENTS: usize = 6;
 
 /// The shadow's index among the agents.
-pub const SHADOW: usize = 5;
+pub(crate) const SHADOW: usize = 5;
 
 struct NodePorts;
 
@@ -40,7 +40,7 @@ impl PortTypes for NodePorts {
 }
 
 /// A running process.
-pub struct Node {
+pub(crate) struct Node {
     assembly: Assembly<SimBook, NodePorts>,
     crash: CrashPoint,
     /// The last snapshot and the last floor of the log that were checked.
@@ -49,7 +49,7 @@ pub struct Node {
 }
 
 /// What a process is started with.
-pub struct Start<'a> {
+pub(crate) struct Start<'a> {
     pub plan: &'a Plan,
     pub disk: &'a MemoryDisk,
     pub net: &'a Net,
@@ -66,7 +66,7 @@ impl Node {
     ///
     /// # Errors
     /// If recovery refuses for another reason, or the state differs from the log's.
-    pub fn start(
+    pub(crate) fn start(
         start: &Start<'_>,
         oracle: &mut Oracle,
         snapshots: &mut Snapshots,
@@ -172,7 +172,7 @@ impl Node {
     ///
     /// # Panics
     /// If there is no such agent.
-    pub fn turn(&mut self, agent: usize, now: Now) -> (&'static str, usize) {
+    pub(crate) fn turn(&mut self, agent: usize, now: Now) -> (&'static str, usize) {
         fn turn(agent: &mut impl Agent, now: Now) -> (&'static str, usize) {
             (agent.name(), agent.duty_cycle(now))
         }
@@ -193,7 +193,7 @@ impl Node {
     ///
     /// # Errors
     /// [`Violation`].
-    pub fn watch_shadow(
+    pub(crate) fn watch_shadow(
         &mut self,
         disk: &MemoryDisk,
         checkers: &Shared,
@@ -246,41 +246,41 @@ impl Node {
 
     /// True if the shadow has applied all durable records, or has stopped.
     #[must_use]
-    pub fn shadow_is_at_rest(&self) -> bool {
+    pub(crate) fn shadow_is_at_rest(&self) -> bool {
         let Assembly { shadow, handles, .. } = &self.assembly;
         shadow.is_stopped() || handles.shadowed.read().index == handles.durable.read().index
     }
 
     /// The last record that the shadow has applied.
     #[must_use]
-    pub fn shadow_stands_at(&self) -> Index {
+    pub(crate) fn shadow_stands_at(&self) -> Index {
         self.assembly.handles.shadowed.read().index
     }
 
     /// Asks for a snapshot.
-    pub fn ask_snapshot(&mut self) {
+    pub(crate) fn ask_snapshot(&mut self) {
         self.assembly.handles.snapshot_asked.add(1);
     }
 
     #[must_use]
-    pub fn crash(&self) -> &CrashPoint {
+    pub(crate) fn crash(&self) -> &CrashPoint {
         &self.crash
     }
 
     /// True if a write failed: the process ends at once, as the product's does.
     #[must_use]
-    pub fn is_failed(&self) -> bool {
+    pub(crate) fn is_failed(&self) -> bool {
         self.assembly.journal.fault().is_some()
     }
 
     /// Times that the journal stopped intake.
     #[must_use]
-    pub fn stops(&self) -> u64 {
+    pub(crate) fn stops(&self) -> u64 {
         self.assembly.journal.counts().stops
     }
 
     /// Requests an orderly shutdown.
-    pub fn stop(&mut self) {
+    pub(crate) fn stop(&mut self) {
         self.assembly.handles.stop.set(true);
     }
 
@@ -289,7 +289,7 @@ impl Node {
     ///
     /// # Errors
     /// [`Violation`].
-    pub fn agree(&self, oracle: &Oracle) -> Result<(), Violation> {
+    pub(crate) fn agree(&self, oracle: &Oracle) -> Result<(), Violation> {
         let machine = self.assembly.executor.machine();
         machine.machine().book().verify();
         oracle.agree(machine, "in the end")?;
@@ -299,23 +299,17 @@ impl Node {
 
     /// How far the log is applied, and how far it is durable, by the node's own watermarks.
     #[must_use]
-    pub fn progress(&self) -> (Index, Index) {
+    pub(crate) fn progress(&self) -> (Index, Index) {
         let handles = &self.assembly.handles;
         (handles.applied.read().index, handles.durable.read().index)
     }
 
     /// A session's next report number, by the node's machine.
     #[must_use]
-    pub fn next_report(&self, client: usize) -> u64 {
+    pub(crate) fn next_report(&self, client: usize) -> u64 {
         let sessions = self.assembly.executor.machine().sessions();
         let uuid = crate::shared::check::uuid(client);
         sessions.iter().find(|session| session.uuid == uuid).map_or(1, |s| s.next_number.0)
-    }
-
-    /// The node's book digest.
-    #[must_use]
-    pub fn book_digest(&self) -> u64 {
-        self.assembly.executor.machine().book_digest()
     }
 }
 

@@ -28,11 +28,11 @@ use gavel_types::Nanos;
 use gavel_types::Random;
 
 /// Most steps of a storm: a day takes about 20 million.
-pub const STEPS_MAX: u64 = 60_000_000;
+pub(crate) const STEPS_MAX: u64 = 60_000_000;
 /// Most steps of the calm after it.
-pub const CALM_STEPS_MAX: u64 = 8_000_000;
+pub(crate) const CALM_STEPS_MAX: u64 = 8_000_000;
 /// Virtual time after the last fault within which every client must be answered (ns).
-pub const CALM_NS: u64 = 30_000_000_000;
+pub(crate) const CALM_NS: u64 = 30_000_000_000;
 /// Virtual time that a step takes, at most (ns).
 const STEP_NS: u64 = 1_500;
 /// Steps without work after which time jumps.
@@ -51,7 +51,7 @@ const ASK_ONE_IN_STEPS: u64 = 60_000;
 const WEIGHT_STEPS: u64 = 4_096;
 
 /// The state of a single node's run.
-pub struct World {
+pub(crate) struct World {
     pub(crate) profile: &'static Profile,
     pub(crate) plan: Plan,
     pub(crate) random: Random,
@@ -97,7 +97,7 @@ pub(crate) const NEVER: Nanos = Nanos(u64::MAX);
 impl World {
     /// Creates the world, with no process started yet.
     #[must_use]
-    pub fn new(
+    pub(crate) fn new(
         setup: &Setup,
         profile: &'static Profile,
         mutation: Option<Mutation>,
@@ -164,7 +164,7 @@ impl World {
     ///
     /// # Errors
     /// The first [`Violation`].
-    pub fn run(&mut self) -> Verdict {
+    pub(crate) fn run(&mut self) -> Verdict {
         let whole = self.profile.seconds * 1_000_000_000;
         let end = self.reduction.until_ns.unwrap_or(whole);
         let least =
@@ -189,7 +189,7 @@ impl World {
     ///
     /// # Errors
     /// The first [`Violation`], if it has shown by then.
-    pub fn step(&mut self) -> Verdict {
+    pub(crate) fn step(&mut self) -> Verdict {
         self.steps += 1;
         self.time.0 += self.random.below(STEP_NS);
         self.checkers.borrow_mut().timeline.at(self.steps, self.time);

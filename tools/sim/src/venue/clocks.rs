@@ -4,10 +4,10 @@
 //! other invariants must still hold.
 //! Source: SAFETY 10, 25.
 
-use super::fault_schedule::{Class, Hit};
+use super::fault_schedule::{Class, Hit, Timed};
 use super::world::{MS, World};
 
-const JUMP_NS_MAX: u64 = 1_000 * MS;
+pub(super) const JUMP_NS_MAX: u64 = 1_000 * MS;
 
 /// How long a host that wakes up may be without messages from its peers.
 const UNAWARE_NS: u64 = 200 * MS;
@@ -25,14 +25,25 @@ impl World {
         self.split(Hit { until: hit.until + hit.draw % UNAWARE_NS, ..hit }, 1 << hit.at)
     }
 
+    /// Makes the others suspect a running primary, and cuts its successor's hold-back short.
+    pub(super) fn jump_in_hold_back(&mut self, hit: Hit) -> Option<()> {
+        let (at, _) = self.primary()?;
+        self.next_leader_fault = Some(Timed::JumpAhead);
+        self.reset_links(Hit { at, ..hit })
+    }
+
+    pub(super) fn jump(&mut self, at: usize, ns: i64) {
+        self.setting.wires.jump(at + 1, ns);
+        self.members[at].jumped_ns += ns;
+    }
+
     /// Moves both lease clocks of a member forwards or backwards.
     pub(super) fn jump_clocks(&mut self, hit: Hit) -> Option<()> {
         let clocks = self.setting.wires.clocks(hit.at + 1);
         let ns = (hit.draw % (2 * JUMP_NS_MAX)) as i64 - JUMP_NS_MAX as i64;
         // A clock cannot go below zero.
         clocks.raw.0.checked_add_signed(ns)?;
-        self.setting.wires.jump(hit.at + 1, ns);
-        self.members[hit.at].jumped_ns += ns;
+        self.jump(hit.at, ns);
         Some(())
     }
 }

@@ -8,6 +8,7 @@
 //! Not here: which classes a profile has (profile.rs).
 
 use super::cascades::ISOLATION_NS;
+use super::clocks::JUMP_NS_MAX;
 use super::member::{AGENTS, Process};
 use super::world::{MS, World};
 use crate::shared::check::Verdict;
@@ -66,6 +67,7 @@ pub(super) enum Timed {
     Resign(usize),
     End(usize),
     Isolate(usize),
+    JumpAhead(usize),
     EndMaintenance(usize),
     Replaced(usize, Term),
     Disk(super::disks::Step),
@@ -148,7 +150,8 @@ const FAULTS: &[Fault] = &[
     ("interregnum", Class::Cascade, 15, World::interregnum),
     ("crash_unsynced", Class::Cascade, 10, World::crash_unsynced),
     ("stop_host", Class::Freeze, 50, World::stop_host),
-    ("clock_jump", Class::ClockJump, 60, World::jump_clocks),
+    ("clock_jump", Class::ClockJump, 40, World::jump_clocks),
+    ("jump_in_hold_back", Class::ClockJump, 20, World::jump_in_hold_back),
 ];
 
 /// The names of all faults of venues.
@@ -170,6 +173,7 @@ impl World {
             Timed::Resign(at) => _ = self.ask(at, ControlRequest::Resign),
             Timed::End(at) => self.end(at, 100 * MS),
             Timed::Isolate(at) => self.partition(1 << at, self.time() + ISOLATION_NS),
+            Timed::JumpAhead(at) => self.jump(at, JUMP_NS_MAX as i64),
             Timed::EndMaintenance(at) => _ = self.ask(at, ControlRequest::Maintenance(false)),
             Timed::Replaced(at, term) => return self.check_replaced(at, term),
             Timed::Disk(step) => return self.take_step(step),

@@ -33,13 +33,14 @@ macro_rules! profiles {
 profiles! {
     storm: [
         "Retransmission", "IntakeStatus", "sent again", "a torn block is cut", "intake stops",
-        "a start from a snapshot", "a start from an older snapshot", "disconnected: ShuttingDown"
+        "a start from a snapshot", "a start from an older snapshot", "disconnected: ShuttingDown",
+        "AnswerTimeout"
     ],
     calm: ["BusinessReject", "Trade", "MarketData", "MassAction", "Status", "a snapshot"],
     crash: ["a start from a snapshot"],
     clients: [
         "NotApplied", "a session finishes", "another session", "disconnected: PeerClosed",
-        "disconnected: KeepaliveTimeout", "AlreadyEstablished", "AnswerTimeout", "KeepaliveTimeout"
+        "disconnected: KeepaliveTimeout", "AlreadyEstablished", "KeepaliveTimeout"
     ],
     single: ["Trade"],
     tight: ["RetransmitReject", "HistoryLost", "a snapshot given up", "disconnected: SlowReader"]
