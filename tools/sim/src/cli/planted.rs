@@ -97,6 +97,7 @@ fn print(rows: &[Row]) {
         let name = bug.name();
         match found {
             Some((seeds, kind, Attempt { checker, what, .. })) => {
+                let what = what.lines().next().unwrap_or_default();
                 println!("{name:<30} {:<21} {seeds:>5}  {checker:<12} {what}", kind.name());
             }
             None => println!("{name:<30} {:<21} {:>5}  not found", bug.kind().name(), "-"),

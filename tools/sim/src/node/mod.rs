@@ -1,4 +1,4 @@
-//! A single matching node as production assembles it, with clients, on a simulated disk and network.
+//! One matching node as production assembles it, with clients, on a simulated disk and network.
 //!
 //! Inputs -> outputs: a seed, a profile, an optional planted bug -> the first broken invariant.
 //! Not here: replication (venue/).

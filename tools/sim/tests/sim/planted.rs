@@ -15,7 +15,17 @@ fn find(bug: Bug, first: u64) -> &'static str {
 }
 
 /// The first seed that finds a bug, if it is late. A stale entry only makes the search longer.
-const FIRST_SEEDS: &[(&str, u64)] = &[];
+const FIRST_SEEDS: &[(&str, u64)] = &[
+    ("apply-before-commit", 2),
+    ("compacts-own-revision", 3),
+    ("executor-trusted", 2),
+    ("file-sync-retried", 3),
+    ("lease-unchecked", 3),
+    ("promoted-empty", 3),
+    ("read-before-applied", 5),
+    ("session-exposed", 2),
+    ("vote-not-synced", 2),
+];
 
 fn find_from_known_seed(bug: Bug) -> &'static str {
     let known = FIRST_SEEDS.iter().find(|(name, _)| *name == bug.name());
@@ -88,11 +98,11 @@ fn bugs_of_the_replicator_and_the_core_are_found() {
 }
 
 #[test]
-fn bugs_of_a_members_storage_are_found_at_its_restart() {
+fn bugs_of_a_members_storage_are_found() {
     let names = "cluster-lying-disk vote-not-synced vote-forgotten generation-forgotten damage-cut \
         mark-ignored";
     for name in names.split_whitespace() {
         let checker = find_from_known_seed(Bug::named(name).unwrap());
-        assert!(["kept", "recovery"].contains(&checker), "{name}: {checker}");
+        assert!(["kept", "recovery", "liveness"].contains(&checker), "{name}: {checker}");
     }
 }

@@ -1,4 +1,4 @@
-//! Tests the checker with written histories, against a brute-force search and against another checker.
+//! Tests the checker on written histories, and against a brute-force search and another checker.
 //!
 //! A written history has lines `client> call` and `client< answer`.
 

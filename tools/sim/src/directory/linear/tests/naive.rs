@@ -1,5 +1,5 @@
-//! A brute-force checker for a handful of operations. It tries every permutation, and shares no code
-//! with the real checker.
+//! A brute-force checker for a handful of operations. It tries every permutation, and shares no
+//! code with the real checker.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! The cost of long histories, counted in configurations because those are the same on every machine.
+//! The cost of long histories, counted in configurations, which are the same on every machine.
 
 use super::random::{Run, SMALL, Shape};
 use super::*;
