@@ -240,13 +240,20 @@ impl Checker {
             }
         }
         let config = in_force(leader);
-        let is_held = config.is_quorum(copies.without(config.witnesses))
-            && !disks.and(config.replicas()).is_empty();
+        // The step that advanced `held` may then have left a joint configuration. The disks of that
+        // configuration still counted.
+        let replicas = config.replicas().or(config_of(
+            leader,
+            leader.entries.get(..=place).unwrap_or_default(),
+        )
+        .replicas());
+        let is_held =
+            config.is_quorum(copies.without(config.witnesses)) && !disks.and(replicas).is_empty();
         match is_held {
             true => Ok(()),
             false => fail(
                 "held by a majority",
-                format!("entry {} is with ({copies}) only, on disks of ({disks})", now.1),
+                format!("entry {} is with ({copies}), on disks of ({disks}), of {config}", now.1),
             ),
         }
     }
@@ -338,8 +345,13 @@ impl Checker {
 
 /// The configuration in force, by the leader's entries.
 fn in_force(leader: &Host) -> Config {
+    config_of(leader, &leader.entries)
+}
+
+/// The configuration in force after these entries of the leader's log.
+fn config_of(leader: &Host, entries: &[super::Entry]) -> Config {
     // The newest configuration in the log counts, committed or not (Raft 6).
-    let newest = leader.entries.iter().rev().find_map(|entry| match &entry.payload {
+    let newest = entries.iter().rev().find_map(|entry| match &entry.payload {
         Payload::Config(config) => Some(**config),
         _ => None,
     });

@@ -21,3 +21,8 @@ fn run(seeds: std::ops::Range<u64>, events: u64) {
 fn invariants_hold_in_random_traces() {
     run(0..600, 1_500);
 }
+
+#[test]
+fn a_disk_of_a_joint_configuration_that_has_just_ended_counts_for_held() {
+    assert_eq!(Trace::new(3_115, None).run(1_500), Ok(()));
+}
