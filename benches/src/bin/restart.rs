@@ -90,7 +90,7 @@ fn rate(commands: u64, ms: f64) -> f64 {
 
 /// Reads the duration of the replay stage from a node's output.
 fn log_ms(said: &str) -> Result<f64> {
-    let before = said.split(" the log behind it").next();
+    let before = said.split(" replaying the log").next();
     let number = before.and_then(|text| text.rsplit(' ').next());
     number.and_then(|digits| digits.parse().ok()).context("a node says how long its stages took")
 }

@@ -245,6 +245,8 @@ impl PrivateNode {
             self.signal(Signal::TERM)?;
         }
         let mut child = self.child.take().context("the node does not run")?;
+        // `wait` would close this pipe, and the node would exit at once instead of stopping.
+        let _pipe = child.stdin.take();
         let status = child.wait().context("the node cannot be waited for")?;
         // A node that has not installed its signal handlers yet dies of the signal itself.
         let was_starting = status.signal() == Some(Signal::TERM.as_raw());
