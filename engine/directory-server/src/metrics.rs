@@ -1,12 +1,12 @@
 //! A directory node's metrics, in Prometheus' text format.
 
 use crate::hub::Hub;
+use gavel_admin::Text;
 use gavel_admin::histogram::{BOUNDS, Histogram};
 use gavel_contract::ReplicatedLog;
 use gavel_directory::Error;
 use gavel_directory::protocol::Reply;
-use std::collections::BTreeMap;
-use std::fmt::{Display, Write};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
@@ -50,25 +50,23 @@ impl Tally {
 
 /// The hot keys are shown only with `shows_keys`.
 pub(crate) fn render(hub: &Hub, shows_keys: bool) -> String {
-    let mut text = store(hub);
-    node(hub, &mut text);
-    requests(&hub.mailboxes.borrow().tally, &mut text);
-    let hot_keys = hub.service.borrow().hot_keys().into_iter().filter(|_| shows_keys);
-    let hot_keys = hot_keys.map(|(key, reads)| {
-        let label = key.escape_ascii().to_string().replace('\\', "\\\\").replace('"', "\\\"");
-        (format!("{{key=\"{label}\"}}"), reads)
-    });
-    family(&mut text, "hot_key_reads", "Estimated recent reads of the hottest keys.", hot_keys);
-    text
+    let mut page = Text::with_prefix("gavel_directory_");
+    store(hub, &mut page);
+    node(hub, &mut page);
+    requests(&hub.mailboxes.borrow().tally, &mut page);
+    page.gauge("hot_key_reads", "Estimated recent reads of the hottest keys.");
+    for (key, reads) in hub.service.borrow().hot_keys().into_iter().filter(|_| shows_keys) {
+        page.labelled(&[("key", &key.escape_ascii().to_string())], reads);
+    }
+    page.into_string()
 }
 
-fn store(hub: &Hub) -> String {
+fn store(hub: &Hub, page: &mut Text) {
     let mut service = hub.service.borrow_mut();
     let (counts, log) = (service.counts(), service.log());
     let (quota, is_full) = (log.machine().quota(), log.machine().is_full());
     let (usage, now, buffered) =
         (log.machine().usage(), log.leadership(), hub.mailboxes.borrow().buffered);
-    let mut text = String::new();
     for (name, help, value) in [
         ("has_leader", "1 if a leader is known.", u64::from(now.leader.is_some())),
         ("is_leader", "1 on the leader.", now.leads.into()),
@@ -96,72 +94,48 @@ fn store(hub: &Hub) -> String {
         ("writes_total", "Writes taken by this node.", counts.writes),
         ("events_total", "Watch events sent by this node.", counts.events),
     ] {
-        family(&mut text, name, help, [("", value)]);
+        match name.ends_with("_total") {
+            true => page.counter(name, help).value(value),
+            false => page.gauge(name, help).value(value),
+        }
     }
-    text
 }
 
-fn node(hub: &Hub, text: &mut String) {
-    let findings = crate::findings::all(hub).into_iter().map(|it| {
-        let severity = format!("{:?}", it.severity).to_lowercase();
-        (format!("{{code=\"{}\",severity=\"{severity}\"}}", it.code), 1)
-    });
-    family(text, "problem", "1 for each finding of this node.", BTreeMap::from_iter(findings));
+fn node(hub: &Hub, page: &mut Text) {
+    let findings = crate::findings::all(hub).into_iter();
+    let findings = findings.map(|it| (it.code, format!("{:?}", it.severity).to_lowercase()));
+    page.gauge("problem", "1 for each finding of this node.");
+    for (code, severity) in BTreeSet::from_iter(findings) {
+        page.labelled(&[("code", &code), ("severity", &severity)], 1);
+    }
     let expiry = hub.access.borrow().files.tls.as_ref().and_then(|tls| tls.expiry_time);
     let help = "When the port's certificate expires (Unix time).";
-    family(text, "certificate_expiry_seconds", help, expiry.map(|time| ("", time)));
+    page.gauge("certificate_expiry_seconds", help).optional(expiry);
     let Some(member) = &*hub.member.borrow() else { return };
     let applied = hub.service.borrow_mut().log().applied().1.0;
     let help = "Committed records that this node knows of and has not applied.";
-    family(text, "apply_lag_records", help, [("", member.commit.saturating_sub(applied))]);
-    let peers = || member.peers.iter().map(|peer| (format!("{{peer=\"{}\"}}", peer.node), peer));
-    let help = "On the leader: records that a member has not received.";
-    family(text, "peer_lag_records", help, peers().map(|(label, peer)| (label, peer.behind)));
-    let help = "On the leader: 1 if a member answers heartbeats.";
-    family(text, "peer_up", help, peers().map(|(label, peer)| (label, u8::from(peer.answers))));
+    page.gauge("apply_lag_records", help).value(member.commit.saturating_sub(applied));
+    page.gauge("peer_lag_records", "On the leader: records that a member has not received.");
+    for peer in &member.peers {
+        page.labelled(&[("peer", &peer.node.to_string())], peer.behind);
+    }
+    page.gauge("peer_up", "On the leader: 1 if a member answers heartbeats.");
+    for peer in &member.peers {
+        page.labelled(&[("peer", &peer.node.to_string())], u8::from(peer.answers));
+    }
 }
 
-fn requests(tally: &Tally, text: &mut String) {
+fn requests(tally: &Tally, page: &mut Text) {
+    page.counter("errors_total", "Requests and streams that ended with an error.");
     // Every series exists from the start, so that a rate sees the first refusal.
-    let errors = Error::ALL.iter().map(|error| {
+    for error in Error::ALL {
         let code = tonic::Code::from_i32(error.grpc_code().into());
         let count = tally.errors.get(&(*error as u64)).copied().unwrap_or(0);
-        (format!("{{error=\"{error:?}\",code=\"{code:?}\"}}"), count)
-    });
-    family(text, "errors_total", "Requests and streams that ended with an error.", errors);
-    let name = "request_duration_seconds";
+        page.labelled(&[("error", &format!("{error:?}")), ("code", &format!("{code:?}"))], count);
+    }
     let help = "From a request to its response. A binary connection times one request at a time.";
-    describe(text, name, help, "histogram");
+    page.histogram("request_duration_seconds", help);
     for (kind, histogram) in ["read", "write"].iter().zip(&tally.latency_us) {
-        let mut line = |part: &str, more: &str, value: &dyn Display| {
-            let _ =
-                writeln!(text, "gavel_directory_{name}_{part}{{kind=\"{kind}\"{more}}} {value}");
-        };
-        let mut below = 0;
-        for (bound, count) in histogram.bounds.iter().zip(histogram.counts) {
-            below += count;
-            line("bucket", &format!(",le=\"{}\"", *bound as f64 / 1e6), &below);
-        }
-        line("bucket", ",le=\"+Inf\"", &histogram.count);
-        line("sum", "", &(histogram.sum as f64 / 1e6));
-        line("count", "", &histogram.count);
+        page.buckets(&[("kind", kind)], histogram, 1e6);
     }
-}
-
-/// A counter or a gauge. Each series is its labels in braces, or nothing, and its value.
-fn family(
-    text: &mut String,
-    name: &str,
-    help: &str,
-    series: impl IntoIterator<Item = (impl Display, impl Display)>,
-) {
-    describe(text, name, help, if name.ends_with("_total") { "counter" } else { "gauge" });
-    for (labels, value) in series {
-        let _ = writeln!(text, "gavel_directory_{name}{labels} {value}");
-    }
-}
-
-fn describe(text: &mut String, name: &str, help: &str, kind: &str) {
-    let _ = writeln!(text, "# HELP gavel_directory_{name} {help}");
-    let _ = writeln!(text, "# TYPE gavel_directory_{name} {kind}");
 }

@@ -14,7 +14,7 @@ use crate::health::{self, ProbeKind};
 use crate::model::{Peer, Replication, Scope, Status};
 use crate::problem::Problem;
 use std::collections::BTreeSet;
-use text::Text;
+pub use text::Text;
 
 pub(crate) fn standard(api: &Api, _: &Call) -> Result<Reply, Problem> {
     let status = api.node.status();

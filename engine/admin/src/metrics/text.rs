@@ -8,45 +8,52 @@ type Labels<'a> = &'a [(&'a str, &'a str)];
 
 /// A page of metrics. Samples belong to the family that was declared last.
 #[derive(Default)]
-pub(super) struct Text {
+pub struct Text {
     text: String,
+    /// Put before every name.
+    prefix: &'static str,
     family: &'static str,
 }
 
 impl Text {
-    pub(super) fn gauge(&mut self, name: &'static str, help: &str) -> &mut Self {
+    #[must_use]
+    pub fn with_prefix(prefix: &'static str) -> Self {
+        Self { prefix, ..Self::default() }
+    }
+
+    pub fn gauge(&mut self, name: &'static str, help: &str) -> &mut Self {
         self.declare(name, "gauge", help)
     }
 
-    pub(super) fn counter(&mut self, name: &'static str, help: &str) -> &mut Self {
+    pub fn counter(&mut self, name: &'static str, help: &str) -> &mut Self {
         self.declare(name, "counter", help)
     }
 
-    pub(super) fn histogram(&mut self, name: &'static str, help: &str) -> &mut Self {
+    pub fn histogram(&mut self, name: &'static str, help: &str) -> &mut Self {
         self.declare(name, "histogram", help)
     }
 
-    pub(super) fn value(&mut self, value: impl Display) {
+    pub fn value(&mut self, value: impl Display) {
         self.line("", &[], &value);
     }
 
-    pub(super) fn flag(&mut self, value: bool) {
+    pub fn flag(&mut self, value: bool) {
         self.value(u8::from(value));
     }
 
     /// Writes a sample if the value is known.
-    pub(super) fn optional(&mut self, value: Option<impl Display>) {
+    pub fn optional(&mut self, value: Option<impl Display>) {
         if let Some(value) = value {
             self.value(value);
         }
     }
 
-    pub(super) fn labelled(&mut self, labels: Labels<'_>, value: impl Display) {
+    pub fn labelled(&mut self, labels: Labels<'_>, value: impl Display) {
         self.line("", labels, &value);
     }
 
     /// Writes a histogram's samples, with bounds and sum divided by `per_unit`.
-    pub(super) fn buckets(&mut self, labels: Labels<'_>, histogram: &Histogram, per_unit: f64) {
+    pub fn buckets(&mut self, labels: Labels<'_>, histogram: &Histogram, per_unit: f64) {
         let mut below = 0;
         for (bound, count) in histogram.bounds.iter().zip(histogram.counts) {
             below += count;
@@ -58,20 +65,26 @@ impl Text {
         self.line("_count", labels, &histogram.count);
     }
 
+    #[must_use]
+    pub fn into_string(self) -> String {
+        self.text
+    }
+
     pub(super) fn into_reply(self) -> Reply {
         Reply::new(200, "text/plain; version=0.0.4; charset=utf-8", self.text.into())
     }
 
     fn declare(&mut self, name: &'static str, kind: &str, help: &str) -> &mut Self {
         self.family = name;
+        let prefix = self.prefix;
         // Writing to a String cannot fail.
-        let _ = writeln!(self.text, "# HELP {name} {help}\n# TYPE {name} {kind}");
+        let _ = writeln!(self.text, "# HELP {prefix}{name} {help}\n# TYPE {prefix}{name} {kind}");
         self
     }
 
     fn line(&mut self, suffix: &str, labels: Labels<'_>, value: &dyn Display) {
         let text = &mut self.text;
-        text.extend([self.family, suffix]);
+        text.extend([self.prefix, self.family, suffix]);
         for (nth, (name, value)) in labels.iter().enumerate() {
             text.extend([if nth == 0 { "{" } else { "," }, name, "=\""]);
             for letter in value.chars() {
