@@ -19,6 +19,8 @@ mod file;
 mod hours;
 mod keys;
 mod path;
+#[cfg(test)]
+mod reference;
 mod settings;
 mod topology;
 mod transport;
