@@ -6,7 +6,6 @@
 //! grow, and which are recorded in the log itself.
 
 use gavel_contract::{BookPlan, Conventions, SymbolSpec};
-use gavel_types::Price;
 
 /// The instruments and conventions that differ, each with its key and both values.
 #[must_use]
@@ -49,14 +48,14 @@ fn keys(spec: &SymbolSpec) -> Vec<Key> {
     let stp =
         crate::STP_NAMES.iter().find(|(_, stp)| *stp == spec.stp).map_or("", |(name, _)| name);
     vec![
-        ("tick", decimal(spec.tick)),
+        ("tick", spec.tick.decimal().to_string()),
         ("lot", spec.lot.to_string()),
-        ("price_min", decimal(spec.price_min)),
-        ("price_max", decimal(spec.price_max)),
+        ("price_min", spec.price_min.decimal().to_string()),
+        ("price_max", spec.price_max.decimal().to_string()),
         ("qty_max", spec.qty_max.to_string()),
         ("qty_scale", spec.qty_scale.to_string()),
         ("stp", stp.to_owned()),
-        ("protection", decimal(spec.protection)),
+        ("protection", spec.protection.decimal().to_string()),
     ]
 }
 
@@ -84,17 +83,11 @@ fn switches(conventions: &Conventions) -> Vec<Key> {
     named.into_iter().map(|(key, is_set)| (key, is_set.to_string())).collect()
 }
 
-/// Formats a price as a decimal number without trailing zeros.
-fn decimal(price: Price) -> String {
-    const UNITS: i64 = 1_000_000_000;
-    let text = format!("{}.{:09}", price.0 / UNITS, price.0 % UNITS);
-    text.trim_end_matches('0').trim_end_matches('.').to_owned()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::Settings;
+    use gavel_types::Price;
 
     #[test]
     fn every_key_that_differs_is_named_with_both_values() {

@@ -55,7 +55,6 @@ pub use gateway::{
     AuthenticatorRings, EVENTS_PER_CYCLE, Gateway, GatewayLinks, HELD_BYTES, READ_BYTES_MAX,
     TURNS_PER_CYCLE,
 };
-pub use gavel_session as session;
 #[cfg(feature = "mutate")]
 pub use mutation::Mutation;
 pub use replica::{NoOrders, Replica, ReplicaParts};

@@ -64,7 +64,7 @@ pub struct Supplier<R, F, C> {
 }
 
 /// The supplier's ports for snapshot files.
-pub(crate) struct SnapshotRim<F, C> {
+pub(crate) struct SnapshotSource<F, C> {
     pub(crate) ports: (F, C),
     pub(crate) links: SnapshotEnds,
     pub(crate) given: Given,
@@ -78,9 +78,9 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
         (log, segment_bytes, points): (R, u64, Vec<LogPoint>),
         links: SupplyEnds,
         (marks, retention): (Watermark, Retention),
-        rim: SnapshotRim<F, C>,
+        context: SnapshotSource<F, C>,
     ) -> Self {
-        let SnapshotRim { ports, links: snapshot_links, given, newest } = rim;
+        let SnapshotSource { ports, links: snapshot_links, given, newest } = context;
         assert!(points.is_sorted_by_key(|point| point.last.index), "points rise with the log");
         let first = points.first().copied().unwrap_or(LogPoint::ORIGIN);
         let SupplyEnds { asks, records, points: passed, decided } = links;

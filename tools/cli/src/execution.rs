@@ -1,6 +1,5 @@
 //! Describes an execution report in words, for `gavel data trace` and `gavel trade`.
 
-use crate::ladder::decimal;
 use gavel_client::SequencedBody;
 use gavel_types::{
     CancelReason, ClOrdId, ExecTrade, OrderId, OrderRejectReason, OrderState, Price, Report,
@@ -75,7 +74,7 @@ impl std::fmt::Display for Execution {
         write!(f, "{:<9}", self.kind)?;
         if let Some(ExecTrade { order, last_qty, last_px, .. }) = &self.trade {
             let did = if order.side == Side::Buy { "bought" } else { "sold" };
-            write!(f, " {did} {last_qty} @ {}, {} left", decimal(*last_px), order.leaves_qty)?;
+            write!(f, " {did} {last_qty} @ {}, {} left", last_px.decimal(), order.leaves_qty)?;
         } else if let Some(order) = &self.order {
             write!(f, " {}", terms(order))?;
         }
@@ -85,7 +84,11 @@ impl std::fmt::Display for Execution {
 
 /// An order as a trader says it: `buy 10 @ 99.5, 4 filled`.
 pub(crate) fn terms(order: &OrderState) -> String {
-    let price = if order.price == Price::NULL { "market".into() } else { decimal(order.price) };
+    let price = if order.price == Price::NULL {
+        "market".into()
+    } else {
+        order.price.decimal().to_string()
+    };
     let side = if order.side == Side::Buy { "buy" } else { "sell" };
     match order.cum_qty.0 {
         0 => format!("{side} {} @ {price}", order.qty),

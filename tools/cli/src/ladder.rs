@@ -2,21 +2,6 @@
 
 use gavel_types::{MdLevel, Price, Side};
 
-/// A price as a decimal number, without trailing zeros.
-pub(crate) fn decimal(price: Price) -> String {
-    with_decimals(price, decimals(price))
-}
-
-fn decimals(price: Price) -> usize {
-    (0..9).find(|kept| price.0 % 10_i64.pow(9 - *kept as u32) == 0).unwrap_or(9)
-}
-
-fn with_decimals(price: Price, decimals: usize) -> String {
-    let (sign, units) = (if price.0 < 0 { "-" } else { "" }, price.0.unsigned_abs());
-    let text = format!("{sign}{}.{:09}", units / 1_000_000_000, units % 1_000_000_000);
-    text[..text.len() - 9 + decimals].trim_end_matches('.').into()
-}
-
 /// One line of a ladder.
 pub(crate) struct Rung {
     /// None for the heading and the spread.
@@ -27,8 +12,8 @@ pub(crate) struct Rung {
 /// The lines for these levels, which come best first.
 pub(crate) fn rungs(bids: &[MdLevel], asks: &[MdLevel]) -> Vec<Rung> {
     let levels = || bids.iter().chain(asks);
-    let decimals = levels().map(|level| decimals(level.price)).fold(2, usize::max);
-    let price = |price| with_decimals(price, decimals);
+    let decimals = levels().map(|level| level.price.decimal().decimals()).fold(2, usize::max);
+    let price = |price: Price| format!("{:.decimals$}", price.decimal());
     let prices = levels().map(|level| price(level.price).len()).fold(6, usize::max);
     let sizes = levels().map(|level| level.qty.to_string().len()).fold(7, usize::max);
     let line =
@@ -76,6 +61,5 @@ mod tests {
             "      5   99.000",
         ];
         assert_eq!(drawn, expected);
-        assert_eq!([0, 100_000_000_000, -1].map(Price).map(decimal), ["0", "100", "-0.000000001"]);
     }
 }

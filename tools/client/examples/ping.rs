@@ -9,7 +9,7 @@ use gavel_types::{
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 const ROUNDS: u64 = 10;
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let addr = std::env::args().nth(1).unwrap_or_else(|| "127.0.0.1:9010".into()).parse()?;
@@ -17,7 +17,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let config = ClientConfig::new(addr, SessionUuid(nanos.to_le_bytes()));
     // Any node of a cluster redirects the client to the leader.
     let mut client = Client::connect_following(config, Follow::Any)?;
-    let ready = client.poll_until(PATIENCE, &mut show, |client| client.is_established())?;
+    let ready = client.poll_until(TIMEOUT, &mut show, |client| client.is_established())?;
     if !ready {
         return Err("no session within ten seconds".into());
     }
@@ -27,7 +27,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             client.submit(&message)?;
             client.flush();
             let answered =
-                client.poll_until(PATIENCE, &mut show, |client| client.in_flight() == 0)?;
+                client.poll_until(TIMEOUT, &mut show, |client| client.in_flight() == 0)?;
             if !answered {
                 return Err("no answer within ten seconds".into());
             }
@@ -36,7 +36,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     }
     // Finish the session, so that the engine can free its slot.
     client.finish();
-    client.poll_until(PATIENCE, &mut show, Client::is_finished)?;
+    client.poll_until(TIMEOUT, &mut show, Client::is_finished)?;
     client.close();
     Ok(())
 }

@@ -24,7 +24,7 @@ const QTY: Qty = Qty(10);
 const TICK: i64 = 10_000_000;
 /// 100.00, the price used if the book allows it.
 const USUAL: i64 = 100_000_000_000;
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 /// How long to keep trying to connect (ms).
 const LOOK_FOR_MS: u32 = 2_000;
 
@@ -65,7 +65,7 @@ fn run(address: &str) -> Outcome<()> {
     }
     // Finish the session, so that the engine may forget it.
     client.finish();
-    let is_finished = client.poll_until(PATIENCE, &mut |_| {}, Client::is_finished);
+    let is_finished = client.poll_until(TIMEOUT, &mut |_| {}, Client::is_finished);
     is_finished.map_err(|error| explain(&error, address))?;
     client.close();
     if seen.filled == [QTY.0; 2] {
@@ -93,7 +93,7 @@ fn connect(addr: SocketAddr, address: &str) -> Outcome<Client> {
     // Any node of a cluster redirects the client to the leader.
     let mut client = Client::connect_following(config, Follow::Any)
         .map_err(|error| format!("cannot create a client: {error}"))?;
-    let ready = client.poll_until(PATIENCE, &mut |_| {}, Client::is_established);
+    let ready = client.poll_until(TIMEOUT, &mut |_| {}, Client::is_established);
     match ready {
         Ok(true) => Ok(client),
         Ok(false) => Err(format!("{address} took the connection and did not answer")),
@@ -116,10 +116,10 @@ fn send(
     }
     client.flush();
     let mut tell = |event: Event<'_>| seen.hear(&event);
-    let answered = client.poll_until(PATIENCE, &mut tell, |client| client.in_flight() == 0);
+    let answered = client.poll_until(TIMEOUT, &mut tell, |client| client.in_flight() == 0);
     match answered {
         Ok(true) => Ok(()),
-        Ok(false) => Err(format!("{address} did not answer within {PATIENCE:?}")),
+        Ok(false) => Err(format!("{address} did not answer within {TIMEOUT:?}")),
         Err(error) => Err(explain(&error, address)),
     }
 }

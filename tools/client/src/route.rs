@@ -25,8 +25,8 @@ const NODES_MAX: usize = 31;
 
 /// The initial connect timeout for each of several nodes. It doubles with each timeout of that
 /// node.
-const PATIENCE: Duration = Duration::from_millis(100);
-const PATIENCE_MAX: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_millis(100);
+const TIMEOUT_MAX: Duration = Duration::from_secs(5);
 
 /// A node that did not answer is skipped for this multiple of its connect timeout.
 const SILENCE_FACTOR: u32 = 8;
@@ -63,7 +63,7 @@ struct Node {
 
 impl Node {
     fn new(addr: SocketAddr) -> Self {
-        Self { addr, patience: PATIENCE, silent_until: None, asked: 0 }
+        Self { addr, patience: TIMEOUT, silent_until: None, asked: 0 }
     }
 
     fn is_due(&self, now: Instant) -> bool {
@@ -175,7 +175,7 @@ impl Route {
         if ended.served.is_some() {
             self.rest();
             self.backoff.next_ms = self.backoff.min_ms;
-            self.nodes[at].patience = PATIENCE;
+            self.nodes[at].patience = TIMEOUT;
             // Try the lost node last: the others may know the new leader.
             let says_who = matches!(reason, DisconnectReason::NewLeader(_));
             self.nodes[at].asked = u32::from(self.nodes.len() > 1 && !says_who);
@@ -258,7 +258,7 @@ impl Route {
     fn leave_out(&mut self, at: usize, now: Instant) {
         let node = &mut self.nodes[at];
         node.silent_until = Some(now + SILENCE_FACTOR * node.patience);
-        node.patience = (2 * node.patience).min(PATIENCE_MAX);
+        node.patience = (2 * node.patience).min(TIMEOUT_MAX);
     }
 
     fn pause(&mut self, away: Duration) -> Duration {

@@ -7,7 +7,7 @@ use std::io::{ErrorKind, Read};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::time::{Duration, Instant};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 fn listener() -> (TcpListener, SocketAddr) {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
@@ -28,12 +28,12 @@ fn accept(client: &mut Client, listener: &TcpListener) -> TcpStream {
         match listener.accept() {
             Ok((stream, _)) => {
                 stream.set_nonblocking(false).unwrap();
-                stream.set_read_timeout(Some(PATIENCE)).unwrap();
+                stream.set_read_timeout(Some(TIMEOUT)).unwrap();
                 return stream;
             }
             Err(error) => assert_eq!(error.kind(), ErrorKind::WouldBlock),
         }
-        assert!(start.elapsed() < PATIENCE, "the client does not connect");
+        assert!(start.elapsed() < TIMEOUT, "the client does not connect");
         client.wait(Duration::from_millis(1)).unwrap();
     }
 }
@@ -44,7 +44,7 @@ fn a_client_that_nobody_answers_gives_up_in_time() {
     drop(listener);
     let config = ClientConfig { give_up_after_ms: 50, ..config(addr) };
     let mut client = Client::connect(config).unwrap();
-    let end = client.poll_until(PATIENCE, &mut |_| {}, |_| false);
+    let end = client.poll_until(TIMEOUT, &mut |_| {}, |_| false);
     let Err(ClientError::GaveUp { attempts, last }) = end else { panic!("{end:?}") };
     assert!(attempts >= 2, "it tried again");
     assert_eq!(last, DisconnectReason::Io(ErrorKind::ConnectionRefused));
@@ -63,7 +63,7 @@ fn a_broken_connection_is_reported_and_reopened() {
         drop(stream);
         let mut reasons = Vec::new();
         let start = Instant::now();
-        while reasons.is_empty() && start.elapsed() < PATIENCE {
+        while reasons.is_empty() && start.elapsed() < TIMEOUT {
             client
                 .poll(&mut |event| {
                     if let Event::Disconnected(reason) = event {

@@ -10,16 +10,16 @@ use crate::progress;
 use anyhow::{Result, bail, ensure};
 use gavel_book::Book;
 use gavel_config::Settings;
-use gavel_contract::{LogReader, Machine, Outbox};
+use gavel_contract::{Discard, LogReader, Machine};
 use gavel_io::clock::SystemClock;
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_io::storage::{LogDirectory, SegmentReader};
 use gavel_journal::recovery::{self, Breach, LogPoint, Refusal};
 use gavel_node::{alone, stored};
-use gavel_pipeline::session::Sessioned;
 use gavel_pipeline::{Given, snapshot};
-use gavel_types::{Body, LogRecord, Report};
+use gavel_session::Sessioned;
+use gavel_types::{Body, LogRecord};
 use serde::Serialize;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
@@ -52,17 +52,6 @@ pub fn settings(config: Option<&Path>) -> Result<Settings> {
     let name = path.display().to_string();
     let text = gavel_text::read(path)?;
     Settings::parse(&name, &text).map_err(|error| anyhow::anyhow!("{error}"))
-}
-
-/// An outbox that discards reports.
-struct Silence;
-
-impl Outbox for Silence {
-    fn free(&self) -> usize {
-        usize::MAX
-    }
-
-    fn push(&mut self, _report: Report) {}
 }
 
 fn says_limits(record: &LogRecord) -> bool {
@@ -112,7 +101,7 @@ pub fn digest(dir: &Path, settings: &Settings) -> Result<LogDigest> {
             differs = admitted.err().filter(|_| says_limits(record)).map(|why| (record.stamp, why));
         }
         if differs.is_none() {
-            machine.apply_whole(record, &mut Silence);
+            machine.apply_whole(record, &mut Discard);
         }
     };
     let read = match alone::vouched(dir).map_err(|why| anyhow::anyhow!(why))? {

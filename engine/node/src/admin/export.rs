@@ -3,8 +3,8 @@
 use gavel_book::{Book, Export};
 use gavel_contract::MoveRefusal;
 use gavel_link::{Reader, Writer, ring};
-use gavel_pipeline::session::Sessioned;
-use gavel_pipeline::session::moves::{ExportedRow, MoveState};
+use gavel_session::Sessioned;
+use gavel_session::moves::{ExportedRow, MoveState};
 use gavel_types::{MoveCommand, SymbolId};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;

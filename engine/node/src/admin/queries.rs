@@ -7,8 +7,8 @@ use super::export::{self, Exported, Exporter};
 use gavel_admin::model::DEPTH_MAX;
 use gavel_book::{Book, SymbolSettings};
 use gavel_link::{Reader, Writer, ring};
-use gavel_pipeline::session::moves::{MoveReceipt, MoveState};
-use gavel_pipeline::session::{Session, Sessioned};
+use gavel_session::moves::{MoveReceipt, MoveState};
+use gavel_session::{Session, Sessioned};
 use gavel_types::{
     ClOrdId, DefineSymbol, Index, MdLevel, OrderState, Price, Qty, SessionSlot, SessionUuid, Side,
     SteeringResult, SymbolId,

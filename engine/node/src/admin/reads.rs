@@ -13,7 +13,7 @@
 
 use super::queries::{Answer, Owner, Queries, Query};
 use super::service::Service;
-use super::tables::{decimal, snake_case};
+use super::tables::snake_case;
 use super::wait::wait_briefly;
 use gavel_admin::model::{self, Consistency, Level, Sessions};
 use gavel_admin::{Problem, lock};
@@ -129,5 +129,5 @@ fn not_current() -> Problem {
 }
 
 pub(super) fn price(price: Price) -> String {
-    format!("{}{}", if price.0 < 0 { "-" } else { "" }, decimal(price.0.unsigned_abs()))
+    price.decimal().to_string()
 }

@@ -11,7 +11,7 @@ use super::wait::{CHANGE_TIMEOUT, wait};
 use gavel_admin::model::Consistency;
 use gavel_admin::{Problem, lock};
 use gavel_contract::Clock;
-use gavel_pipeline::session::AWAITED_NS;
+use gavel_session::AWAITED_NS;
 use gavel_types::{
     Command, ConnId, KeyRole, Nanos, NegotiateSession, SeqNo, SessionSlot, SessionUuid,
 };

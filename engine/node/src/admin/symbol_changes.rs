@@ -11,7 +11,7 @@ use gavel_admin::Problem;
 use gavel_admin::model::{self, Applied, Bands, Consistency, Definition, Phase, PhaseChange};
 use gavel_book::SymbolSettings;
 use gavel_config::STP_NAMES;
-use gavel_pipeline::session::moves::MoveState;
+use gavel_session::moves::MoveState;
 use gavel_types::{
     BandAction, Command, DefineSymbol, Price, Qty, SeqNo, SessionSlot, SetBands, SetPhase,
     SteeringResult, StpInstruction, SymbolId, TradingPhase,

@@ -14,7 +14,7 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use gavel_admin::model::{Applied, Consistency, MoveAction, MoveStatus, SymbolCopy, SymbolMove};
 use gavel_admin::{Problem, lock};
 use gavel_contract::{Clock, MoveRefusal};
-use gavel_pipeline::session::moves::{MoveReceipt, commands_of};
+use gavel_session::moves::{MoveReceipt, commands_of};
 use gavel_types::{Command, MoveCommand, MoveStep, SymbolId};
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;

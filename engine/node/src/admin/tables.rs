@@ -8,8 +8,8 @@ use gavel_admin::model::{self, Limits, Member, Symbol, Venue};
 use gavel_book::{Book, Controls, SymbolSummary};
 use gavel_contract::{OrderMachine, SymbolSpec};
 use gavel_link::{Reader, Writer, touched_ring};
-use gavel_pipeline::session::{Session, Sessioned};
-use gavel_types::{Account, Nanos, RiskLimits, SessionSlot};
+use gavel_session::{Session, Sessioned};
+use gavel_types::{Account, Decimal, Nanos, RiskLimits, SessionSlot};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -165,14 +165,8 @@ impl Tables {
     }
 }
 
-/// Formats a count of billionths as a decimal number.
-pub(super) fn decimal(units: u64) -> String {
-    let text = format!("{}.{:09}", units / 1_000_000_000, units % 1_000_000_000);
-    text.trim_end_matches('0').trim_end_matches('.').to_owned()
-}
-
 pub(super) fn limits(limits: &RiskLimits) -> Limits {
-    let decimal = |units: u64| (units != 0).then(|| decimal(units));
+    let decimal = |units: u64| (units != 0).then(|| Decimal(units.into()).to_string());
     Limits {
         qty_max: limits.qty_max.0,
         notional_max: decimal(limits.notional_max),

@@ -13,7 +13,7 @@ use crate::openings::NodeOpenings;
 use crate::restart::{MemberLog, StartRefusal, Vouched};
 use crate::sequencer::{MemberTail, Sequencer, SequencerLinks, TailLimits};
 use crate::snapshot;
-use crate::supplier::{Retention, SnapshotRim, Supplier};
+use crate::supplier::{Retention, SnapshotSource, Supplier};
 use crate::wires::{MemberWires, REPLICATOR_SLOTS, Wires};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -105,7 +105,7 @@ impl<'a, P: PortTypes> MemberStart<'a, P> {
             needed: wires.snapshots.needed.clone(),
             tail_bytes: limits.tail_max * size_of::<LogRecord>(),
         };
-        let snapshots = SnapshotRim {
+        let snapshots = SnapshotSource {
             ports: (ports.files, ports.codec),
             links: wires.snapshots,
             given: Given::of(plan),

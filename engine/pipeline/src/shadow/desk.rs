@@ -7,7 +7,7 @@
 //! Limits: one request per page.
 
 use super::store::{Found, ReportStore};
-use super::{FETCHES_PER_CYCLE, Rim};
+use super::{Context, FETCHES_PER_CYCLE};
 use crate::stored_pages::{Answer, Fetch, Fetched};
 use alloc::vec::Vec;
 use gavel_contract::{Codec, FileStore};
@@ -41,11 +41,11 @@ impl Desk {
     pub(super) fn serve<F: FileStore, C: Codec>(
         &mut self,
         store: &mut ReportStore,
-        rim: &mut Rim<F, C>,
+        context: &mut Context<F, C>,
         applied: Index,
     ) -> usize {
-        let served = self.serve_from(store, &mut rim.files, &mut rim.codec, applied);
-        rim.counts.pages += served as u64;
+        let served = self.serve_from(store, &mut context.files, &mut context.codec, applied);
+        context.counts.pages += served as u64;
         served
     }
 

@@ -5,7 +5,7 @@ use super::kept::{Kept, KeptList};
 use super::scrub::{Damage, Files, Scrubber};
 use super::start::{Restored, clean_up, restore};
 use super::store::ReportStore;
-use super::{BLOCKS_PER_CYCLE, Rim, ShadowNews, Sizes, TruncationLinks};
+use super::{BLOCKS_PER_CYCLE, Context, ShadowNews, Sizes, TruncationLinks};
 use crate::configuration::Given;
 use crate::decided::DecidedTail;
 use crate::snapshot::{self, Header, Written};
@@ -150,20 +150,20 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         mut origin: Origin<R>,
         new_machine: &mut impl FnMut() -> M,
         sizes: &Sizes,
-        rim: &mut Rim<F, C>,
+        context: &mut Context<F, C>,
     ) -> Result<Self, String> {
         let text = |fault: StoreFault| fault.facts;
         let Restored { machine, point, reports_file, snapshot } =
-            restore(origin.snapshot, new_machine, sizes, rim).map_err(text)?;
-        let (kept, begins_log) = clean_up(rim, sizes, snapshot).map_err(text)?;
+            restore(origin.snapshot, new_machine, sizes, context).map_err(text)?;
+        let (kept, begins_log) = clean_up(context, sizes, snapshot).map_err(text)?;
         let segments = origin.log.segments().unwrap_or_default();
         let has_first =
             segments.first().is_none_or(|it| it.segment == LogPoint::ORIGIN.end.segment);
         let sessions = machine.sessions();
-        let store = ReportStore::open(sizes.reports, &mut rim.files, sessions, reports_file);
+        let store = ReportStore::open(sizes.reports, &mut context.files, sessions, reports_file);
         let store = store.map_err(text)?;
         // Make durable any rename or removal that the previous process did just before it crashed.
-        rim.files.sync_directory().map_err(text)?;
+        context.files.sync_directory().map_err(text)?;
         let tail = Source::new(origin, sizes.segment_bytes, point);
         let mut following = Self {
             machine,
@@ -179,8 +179,8 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
             retry_at: Nanos(0),
             failures: 0,
         };
-        following.publish(rim);
-        rim.links.raise_shadowed(following.applied());
+        following.publish(context);
+        context.links.raise_shadowed(following.applied());
         Ok(following)
     }
 
@@ -199,18 +199,18 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
     pub(super) fn follow<F: FileStore, C: Codec>(
         &mut self,
         limit: Index,
-        rim: &mut Rim<F, C>,
+        context: &mut Context<F, C>,
     ) -> Result<usize, String> {
         let mut blocks = 0;
         while blocks < BLOCKS_PER_CYCLE {
             self.block.clear();
             let taken = self.tail.next(limit, &mut |record| self.block.push(*record));
-            self.apply_block(rim);
+            self.apply_block(context);
             match taken {
                 Ok(true) => blocks += 1,
                 Ok(false) => break,
                 Err(refusal) => {
-                    let next = match &mut rim.auditor {
+                    let next = match &mut context.auditor {
                         Some(auditor) => {
                             auditor.on_unreadable_log();
                             "This member restarts, and gets the records from the primary again. \
@@ -225,15 +225,15 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
                 }
             }
         }
-        rim.counts.blocks += blocks as u64;
-        rim.links.raise_shadowed(self.applied());
-        self.tell_faults(rim);
+        context.counts.blocks += blocks as u64;
+        context.links.raise_shadowed(self.applied());
+        self.tell_faults(context);
         Ok(blocks)
     }
 
-    fn apply_block<F: FileStore, C: Codec>(&mut self, rim: &mut Rim<F, C>) {
+    fn apply_block<F: FileStore, C: Codec>(&mut self, context: &mut Context<F, C>) {
         let Self { machine, block, store, given, .. } = self;
-        let Rim { files, codec, auditor, .. } = rim;
+        let Context { files, codec, auditor, .. } = context;
         for batch in block.chunks(crate::batch::RECORDS) {
             machine.prefetch(batch);
             for record in batch {
@@ -248,21 +248,25 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         }
     }
 
-    fn tell_faults<F, C>(&mut self, rim: &mut Rim<F, C>) {
+    fn tell_faults<F, C>(&mut self, context: &mut Context<F, C>) {
         match self.store.take_fault() {
-            Some((0, what)) => rim.links.tell(ShadowNews::Litter { what }),
-            Some((sessions, why)) => rim.links.tell(ShadowNews::ReportsLost { sessions, why }),
+            Some((0, what)) => context.links.tell(ShadowNews::Litter { what }),
+            Some((sessions, why)) => context.links.tell(ShadowNews::ReportsLost { sessions, why }),
             None => {}
         }
     }
 
     /// Scrubs the next part of the kept snapshots or the log, if that is due. True if it read
     /// anything.
-    pub(super) fn scrub<F: FileStore, C: Codec>(&mut self, now: Now, rim: &mut Rim<F, C>) -> bool {
+    pub(super) fn scrub<F: FileStore, C: Codec>(
+        &mut self,
+        now: Now,
+        context: &mut Context<F, C>,
+    ) -> bool {
         let oldest = self.kept.all().last().filter(|_| !self.has_origin);
         let log = (oldest.map_or(LogPoint::ORIGIN, |it| it.point), self.tail.point());
         let files = Files { snapshots: self.kept.all(), log, tail: self.tail.blocks() };
-        self.scrubber.step(now.mono, files, rim)
+        self.scrubber.step(now.mono, files, context)
     }
 
     /// Writes a snapshot if one is due, requested, or needed to replace damaged files. Called only
@@ -272,7 +276,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         now: Now,
         (asked, limit): (u64, Index),
         plan: &SnapshotPlan,
-        rim: &mut Rim<F, C>,
+        context: &mut Context<F, C>,
         desk: &mut Desk,
     ) {
         let newest = self.kept.newest();
@@ -285,7 +289,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         let is_damaged = self.scrubber.damage().is_some();
         if is_asked && self.applied() == newest && !is_damaged {
             self.wanted = None;
-            rim.links.tell(ShadowNews::AlreadyThere { index: newest });
+            context.links.tell(ShadowNews::AlreadyThere { index: newest });
             return;
         }
         let since = self.applied().0 - newest.0;
@@ -296,69 +300,69 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         if is_asked {
             self.wanted = None;
         }
-        match self.snapshot(rim, desk) {
+        match self.snapshot(context, desk) {
             Ok(written) => {
                 self.failures = 0;
-                rim.counts.snapshots += 1;
-                rim.links.tell(ShadowNews::Snapshot {
+                context.counts.snapshots += 1;
+                context.links.tell(ShadowNews::Snapshot {
                     index: self.applied(),
                     raw_bytes: written.raw_bytes,
                     file_bytes: written.file_bytes,
                 });
-                self.scrubber.on_snapshot(self.applied(), rim);
+                self.scrubber.on_snapshot(self.applied(), context);
             }
-            Err(fault) => self.give_up(&fault, now, plan, rim),
+            Err(fault) => self.give_up(&fault, now, plan, context),
         }
-        self.tell_faults(rim);
+        self.tell_faults(context);
     }
 
     /// Stored reports are synced first, so that every durable snapshot has its reports.
     fn snapshot<F: FileStore, C: Codec>(
         &mut self,
-        rim: &mut Rim<F, C>,
+        context: &mut Context<F, C>,
         desk: &mut Desk,
     ) -> Result<Written, StoreFault> {
         let kept = Kept { index: self.applied(), point: self.tail.point() };
-        let reports_file = if planted!(rim, ReportsUnflushed) {
+        let reports_file = if planted!(context, ReportsUnflushed) {
             self.store.last_file()
         } else {
-            self.store.settle(&mut rim.files, &mut rim.codec)?
+            self.store.settle(&mut context.files, &mut context.codec)?
         };
         #[cfg(feature = "mutate")]
-        self.err_before(rim, kept);
-        let header = self.header(reports_file, rim.codec.id());
+        self.err_before(context, kept);
+        let header = self.header(reports_file, context.codec.id());
         #[cfg(feature = "mutate")]
-        let header = match planted!(rim, SnapshotIndexOffByOne) {
+        let header = match planted!(context, SnapshotIndexOffByOne) {
             true => one_further(header),
             false => header,
         };
         let Self { machine, store, .. } = self;
         let applied = machine.applied();
         let written = snapshot::write(
-            &mut rim.files,
-            &mut rim.codec,
+            &mut context.files,
+            &mut context.codec,
             &header,
             |files, codec| {
                 desk.serve_from(store, files, codec, applied);
             },
             |sink| machine.save(sink),
         )?;
-        if !planted!(rim, DirectoryUnsynced) {
-            rim.files.sync_directory()?;
+        if !planted!(context, DirectoryUnsynced) {
+            context.files.sync_directory()?;
         }
         match self.scrubber.damage() {
             Some(Damage::Log) => {
                 self.kept.retain(|_| false);
                 self.has_origin = false;
-                raise_floor(rim, kept.point.end.segment);
+                raise_floor(context, kept.point.end.segment);
             }
             Some(Damage::Snapshot(bad)) => self.kept.retain(|it| it != bad && it != kept.index),
             None => {}
         }
         self.kept.add(kept);
         self.tail.announce_point();
-        self.prune(rim);
-        self.publish(rim);
+        self.prune(context);
+        self.publish(context);
         Ok(written)
     }
 
@@ -393,32 +397,33 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
 
     /// Removes the snapshots that are no longer kept. One that a member is fetching stays, unless
     /// damage was found. Call it only once the newest snapshot's name is durable.
-    fn prune<F: FileStore, C: Codec>(&mut self, rim: &mut Rim<F, C>) {
-        let outcome = snapshot::list(&mut rim.files).and_then(|found| {
-            let needed = rim.needed.as_ref().filter(|_| self.scrubber.damage().is_none());
+    fn prune<F: FileStore, C: Codec>(&mut self, context: &mut Context<F, C>) {
+        let outcome = snapshot::list(&mut context.files).and_then(|found| {
+            let needed = context.needed.as_ref().filter(|_| self.scrubber.damage().is_none());
             let stays =
                 |index| self.kept.contains(index) || needed.is_some_and(|it| it.is_fetched(index));
             let mut spare = found.iter().filter(|index| !stays(**index));
-            spare.try_for_each(|index| rim.files.remove(FileName::Snapshot(*index)))
+            spare.try_for_each(|index| context.files.remove(FileName::Snapshot(*index)))
         });
         if let Err(fault) = outcome {
             // A leftover file only costs disk space; the next snapshot tries again.
-            rim.links.tell(ShadowNews::Litter { what: fault.facts });
+            context.links.tell(ShadowNews::Litter { what: fault.facts });
         }
     }
 
     /// Publishes the log's floor and the index of the newest snapshot.
-    fn publish<F, C>(&mut self, rim: &mut Rim<F, C>) {
+    fn publish<F, C>(&mut self, context: &mut Context<F, C>) {
         let floor = self.kept.floor();
         #[cfg(feature = "mutate")]
-        let floor = if planted!(rim, FloorOfNewest) { self.kept.floor_of_newest() } else { floor };
+        let floor =
+            if planted!(context, FloorOfNewest) { self.kept.floor_of_newest() } else { floor };
         if let Some(segment) = floor {
             self.has_origin = false;
-            raise_floor(rim, segment);
+            raise_floor(context, segment);
         }
         let newest = self.kept.newest();
-        if newest > rim.links.snapshot.at().index {
-            rim.links.snapshot.raise(LogPosition { generation: 0, index: newest });
+        if newest > context.links.snapshot.at().index {
+            context.links.snapshot.raise(LogPosition { generation: 0, index: newest });
         }
     }
 
@@ -427,32 +432,32 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         fault: &StoreFault,
         now: Now,
         plan: &SnapshotPlan,
-        rim: &mut Rim<F, C>,
+        context: &mut Context<F, C>,
     ) {
         let index = self.applied();
         // Remove the failed snapshot's files, which are useless and take space. The next start
         // retries any removal that fails.
-        let _ = rim.files.remove(FileName::SnapshotHalf(index));
+        let _ = context.files.remove(FileName::SnapshotHalf(index));
         if !self.kept.contains(index) {
-            let _ = rim.files.remove(FileName::Snapshot(index));
+            let _ = context.files.remove(FileName::Snapshot(index));
         }
         let base = u64::from(plan.retry_ms) * 1_000_000;
         let wait = base.saturating_mul(1 << self.failures.min(20)).min(RETRY_NS_MAX.max(base));
         self.failures += 1;
         self.retry_at = Nanos(now.mono.0 + wait);
-        rim.counts.snapshots_given_up += 1;
+        context.counts.snapshots_given_up += 1;
         let (why, retry_ms) = (fault.to_string(), wait / 1_000_000);
-        rim.links.tell(ShadowNews::GaveUp { index, why, retry_ms });
+        context.links.tell(ShadowNews::GaveUp { index, why, retry_ms });
     }
 
     /// Planted bugs that take effect before a snapshot is written.
     #[cfg(feature = "mutate")]
-    fn err_before<F, C>(&mut self, rim: &mut Rim<F, C>, kept: Kept) {
-        if planted!(rim, SessionsNotSaved) {
+    fn err_before<F, C>(&mut self, context: &mut Context<F, C>, kept: Kept) {
+        if planted!(context, SessionsNotSaved) {
             self.machine.plant(gavel_session::Mutation::SequencesForgotten);
         }
-        if planted!(rim, FloorBeforeDurable) {
-            raise_floor(rim, kept.point.end.segment);
+        if planted!(context, FloorBeforeDurable) {
+            raise_floor(context, kept.point.end.segment);
         }
     }
 }
@@ -465,8 +470,8 @@ fn one_further(mut header: Header) -> Header {
     header
 }
 
-fn raise_floor<F, C>(rim: &mut Rim<F, C>, segment: SegmentNo) {
-    if segment > rim.links.floor.at() {
-        rim.links.floor.raise(segment);
+fn raise_floor<F, C>(context: &mut Context<F, C>, segment: SegmentNo) {
+    if segment > context.links.floor.at() {
+        context.links.floor.raise(segment);
     }
 }

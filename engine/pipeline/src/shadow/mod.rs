@@ -162,7 +162,7 @@ struct Sizes {
 
 /// The ports, links and counters that the shadow has in every [`State`].
 #[derive(Debug)]
-struct Rim<F, C> {
+struct Context<F, C> {
     files: F,
     codec: C,
     links: Outgoing,
@@ -213,7 +213,7 @@ pub type NewMachine<M> = alloc::boxed::Box<dyn FnMut() -> M + Send>;
 pub struct Shadow<M, R, F, C> {
     new_machine: NewMachine<M>,
     state: State<M, R>,
-    rim: Rim<F, C>,
+    context: Context<F, C>,
     repair: Option<repair::Source<M>>,
     desk: Desk,
     durable: Watermark,
@@ -226,12 +226,12 @@ pub struct Shadow<M, R, F, C> {
 
 impl<M, R, F, C> Shadow<M, R, F, C> {
     pub(crate) fn verify_with(&mut self, auditor: Auditor, repair: repair::Source<M>) {
-        (self.rim.auditor, self.repair) = (Some(auditor), Some(repair));
+        (self.context.auditor, self.repair) = (Some(auditor), Some(repair));
     }
 
     /// From now on no snapshot is removed while a member fetches it.
     pub(crate) fn spare(&mut self, needed: Needed) {
-        self.rim.needed = Some(needed);
+        self.context.needed = Some(needed);
     }
 }
 
@@ -277,7 +277,7 @@ where
         Self {
             new_machine,
             state: State::Fresh(Origin { log, snapshot, decided, truncation }),
-            rim: Rim {
+            context: Context {
                 files,
                 codec,
                 links: Outgoing { floor, shadowed, snapshot: newest, news },
@@ -307,7 +307,7 @@ where
 
     #[must_use]
     pub fn counts(&self) -> ShadowCounts {
-        self.rim.counts
+        self.context.counts
     }
 
     /// True if the shadow has stopped after an error, which was reported to the operator.
@@ -328,17 +328,17 @@ where
     /// Plants a bug, to test the simulator's checkers.
     #[cfg(feature = "mutate")]
     pub fn plant(&mut self, mutation: crate::Mutation) {
-        self.rim.mutation = Some(mutation);
+        self.context.mutation = Some(mutation);
         self.desk.skips_one = mutation == crate::Mutation::FetchOffByOne;
     }
 
     fn stop(&mut self, why: String) {
-        self.rim.links.tell(ShadowNews::Stopped { why });
+        self.context.links.tell(ShadowNews::Stopped { why });
         self.state = State::Stopped;
     }
 
     fn begin(&mut self, origin: Origin<R>) {
-        match Following::begin(origin, &mut self.new_machine, &self.sizes, &mut self.rim) {
+        match Following::begin(origin, &mut self.new_machine, &self.sizes, &mut self.context) {
             Ok(following) => self.state = State::Following(alloc::boxed::Box::new(following)),
             Err(why) => self.stop(why),
         }
@@ -349,34 +349,37 @@ where
         // Read the request count before `limit`, so that `limit` covers everything durable at the
         // time of the request.
         let mut asked = self.asked.read();
-        if let Some(auditor) = &mut self.rim.auditor {
+        if let Some(auditor) = &mut self.context.auditor {
             asked += auditor.snapshots_asked.read();
-            auditor.compare(|news| self.rim.links.tell(news));
+            auditor.compare(|news| self.context.links.tell(news));
             let new = || Sessioned::new(&self.sizes.session, (self.new_machine)());
             if self.repair.as_mut().is_some_and(|it| it.serve(following.machine(), new)) {
                 auditor.on_repaired(following.applied());
-                self.rim.links.tell(ShadowNews::Repaired { index: following.applied() });
+                self.context.links.tell(ShadowNews::Repaired { index: following.applied() });
             }
         }
         // SAFETY 2: never apply records that could still be lost or truncated.
         let limit = self.durable.read().index.min(self.commit.read().index);
-        let limit =
-            if planted!(self.rim, ShadowAheadOfDurable) { LogPosition::INDEX_MAX } else { limit };
+        let limit = if planted!(self.context, ShadowAheadOfDurable) {
+            LogPosition::INDEX_MAX
+        } else {
+            limit
+        };
         let applied = following.applied();
-        let served = self.desk.serve(&mut following.store, &mut self.rim, applied);
+        let served = self.desk.serve(&mut following.store, &mut self.context, applied);
         if now.mono < self.reads_at {
             return served;
         }
-        match following.follow(limit, &mut self.rim) {
+        match following.follow(limit, &mut self.context) {
             Ok(blocks) => {
                 if (1..BLOCKS_PER_CYCLE).contains(&blocks) && self.read_pause_ns > 0 {
                     self.reads_at = gavel_types::Nanos(now.mono.0 + self.read_pause_ns);
                 }
                 let asked = (asked, limit);
-                let scrubbed = following.scrub(now, &mut self.rim);
-                if !self.rim.auditor.as_ref().is_some_and(|auditor| auditor.is_in_doubt) {
+                let scrubbed = following.scrub(now, &mut self.context);
+                if !self.context.auditor.as_ref().is_some_and(|auditor| auditor.is_in_doubt) {
                     let (plan, desk) = (&self.sizes.snapshot, &mut self.desk);
-                    following.keep(now, asked, plan, &mut self.rim, desk);
+                    following.keep(now, asked, plan, &mut self.context, desk);
                 }
                 served + blocks + usize::from(scrubbed)
             }

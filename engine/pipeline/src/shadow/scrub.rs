@@ -14,7 +14,7 @@
 //! Not here: writing the snapshot (following.rs); stored reports, whose damage loses no state.
 
 use super::kept::Kept;
-use super::{Rim, ShadowNews};
+use super::{Context, ShadowNews};
 use crate::snapshot::{self, Progress};
 use alloc::format;
 use alloc::string::String;
@@ -79,10 +79,10 @@ impl Scrubber {
     }
 
     /// Called when a new snapshot is durable. It repairs any damage found so far.
-    pub(super) fn on_snapshot<F, C>(&mut self, index: Index, rim: &mut Rim<F, C>) {
+    pub(super) fn on_snapshot<F, C>(&mut self, index: Index, context: &mut Context<F, C>) {
         if self.damage.take().is_some() {
-            rim.auditor.iter_mut().for_each(|auditor| auditor.scrub.repaired.add(1));
-            rim.links.tell(ShadowNews::DamageRepaired { index });
+            context.auditor.iter_mut().for_each(|auditor| auditor.scrub.repaired.add(1));
+            context.links.tell(ShadowNews::DamageRepaired { index });
         }
     }
 
@@ -91,9 +91,9 @@ impl Scrubber {
         &mut self,
         now: Nanos,
         files: Files<'_, R>,
-        rim: &mut Rim<F, C>,
+        context: &mut Context<F, C>,
     ) -> bool {
-        let ends = rim.auditor.as_ref().map(|it| (it.scrub.asked.read(), it.scrub.done.at()));
+        let ends = context.auditor.as_ref().map(|it| (it.scrub.asked.read(), it.scrub.done.at()));
         if let Some((asked, _)) =
             ends.filter(|(asked, done)| asked > done && self.request.is_none())
         {
@@ -105,7 +105,7 @@ impl Scrubber {
             return false;
         }
         let mut pass = self.pass.take().unwrap_or_else(|| Pass::new(&files));
-        match pass.read(files, rim) {
+        match pass.read(files, context) {
             Ok(Some(bytes)) => {
                 let pause_ns = (bytes * 1_000_000_000).checked_div(self.bytes_per_s).unwrap_or(0);
                 self.due_at = Some(Nanos(now.0 + pause_ns));
@@ -113,7 +113,8 @@ impl Scrubber {
             }
             Ok(None) => {
                 self.due_at = Some(Nanos(now.0 + REST_NS));
-                if let Some((request, auditor)) = self.request.take().zip(rim.auditor.as_mut()) {
+                if let Some((request, auditor)) = self.request.take().zip(context.auditor.as_mut())
+                {
                     auditor.scrub.done.raise(request);
                 }
             }
@@ -121,8 +122,8 @@ impl Scrubber {
             // Another pass follows the repair, in case there is more damage.
             Err((damage, what)) => {
                 self.damage = Some(damage);
-                rim.auditor.iter_mut().for_each(|auditor| auditor.scrub.found.add(1));
-                rim.links.tell(ShadowNews::Damaged { what });
+                context.auditor.iter_mut().for_each(|auditor| auditor.scrub.found.add(1));
+                context.links.tell(ShadowNews::Damaged { what });
             }
         }
         true
@@ -144,7 +145,7 @@ impl Pass {
     fn read<R: LogReader, F: FileStore, C: Codec>(
         &mut self,
         files: Files<'_, R>,
-        rim: &mut Rim<F, C>,
+        context: &mut Context<F, C>,
     ) -> Result<Option<u64>, (Damage, String)> {
         let is_kept = |index: Index| files.snapshots.iter().any(|kept| kept.index == index);
         while self.snapshots.pop_if(|index| !is_kept(*index)).is_some() {
@@ -152,14 +153,16 @@ impl Pass {
         }
         let Some(&index) = self.snapshots.last() else { return self.read_log(files) };
         if self.progress.is_none() {
-            rim.files.uncache(FileName::Snapshot(index));
+            context.files.uncache(FileName::Snapshot(index));
         }
         let before = self.progress.unwrap_or_default();
-        self.progress = snapshot::check_chunk(&mut rim.files, &mut rim.codec, index, before)
-            .map_err(|why| {
-                let name = format!("snap-{:016x}.gvs", index.0);
-                (Damage::Snapshot(index), format!("the snapshot {name} is damaged: {why}"))
-            })?;
+        self.progress =
+            snapshot::check_chunk(&mut context.files, &mut context.codec, index, before).map_err(
+                |why| {
+                    let name = format!("snap-{:016x}.gvs", index.0);
+                    (Damage::Snapshot(index), format!("the snapshot {name} is damaged: {why}"))
+                },
+            )?;
         if self.progress.is_none() {
             self.snapshots.pop();
         }

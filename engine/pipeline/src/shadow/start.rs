@@ -1,7 +1,7 @@
 //! The shadow's startup: restores its initial state, and selects the snapshots to keep.
 
 use super::kept::{Kept, KeptList};
-use super::{NoTime, Rim, ShadowNews, Sizes};
+use super::{Context, NoTime, ShadowNews, Sizes};
 use crate::snapshot::{self, Header};
 use alloc::format;
 use alloc::vec::Vec;
@@ -26,13 +26,13 @@ pub(super) fn restore<M: OrderMachine, F: FileStore, C: Codec>(
     taken: Option<Index>,
     new_machine: &mut impl FnMut() -> M,
     sizes: &Sizes,
-    rim: &mut Rim<F, C>,
+    context: &mut Context<F, C>,
 ) -> Result<Restored<M>, StoreFault> {
     let mut made = || Sessioned::new(&sizes.session, new_machine());
     let newest = taken.unwrap_or(Index(0));
-    for index in snapshot::list(&mut rim.files)?.into_iter().filter(|index| *index <= newest) {
+    for index in snapshot::list(&mut context.files)?.into_iter().filter(|index| *index <= newest) {
         let mut machine = made();
-        let (files, codec, given) = (&mut rim.files, &mut rim.codec, &sizes.given);
+        let (files, codec, given) = (&mut context.files, &mut context.codec, &sizes.given);
         match snapshot::restore(files, codec, index, given, &mut machine, &NoTime) {
             Ok(read) => {
                 let Header { point, reports_file, .. } = read.contents.header;
@@ -40,7 +40,7 @@ pub(super) fn restore<M: OrderMachine, F: FileStore, C: Codec>(
             }
             Err(bad) => {
                 let what = format!("the snapshot of record {index}: {bad}; an older one is read");
-                rim.links.tell(ShadowNews::Litter { what });
+                context.links.tell(ShadowNews::Litter { what });
             }
         }
     }
@@ -54,25 +54,25 @@ pub(super) fn restore<M: OrderMachine, F: FileStore, C: Codec>(
 /// last valid snapshot needs. Also returns whether the log before the oldest kept snapshot is
 /// unusable.
 pub(super) fn clean_up<F: FileStore, C: Codec>(
-    rim: &mut Rim<F, C>,
+    context: &mut Context<F, C>,
     sizes: &Sizes,
     taken: Option<Index>,
 ) -> Result<(KeptList, bool), StoreFault> {
-    for file in rim.files.list()? {
+    for file in context.files.list()? {
         if let FileName::SnapshotHalf(_) = file.name {
-            rim.files.remove(file.name)?;
+            context.files.remove(file.name)?;
         }
     }
     let (mut kept, mut begins_log) = (Vec::new(), false);
-    for index in snapshot::list(&mut rim.files)? {
+    for index in snapshot::list(&mut context.files)? {
         let has_enough = begins_log || kept.len() == sizes.snapshot.keep as usize;
         if taken.is_none_or(|taken| index > taken) || has_enough {
             continue;
         }
         let header = if taken == Some(index) {
-            snapshot::header(&mut rim.files, index)
+            snapshot::header(&mut context.files, index)
         } else {
-            let checked = snapshot::check(&mut rim.files, &mut rim.codec, index);
+            let checked = snapshot::check(&mut context.files, &mut context.codec, index);
             checked.map(|contents| contents.header)
         };
         match header {
@@ -84,7 +84,7 @@ pub(super) fn clean_up<F: FileStore, C: Codec>(
             }
             Err(bad) => {
                 let what = format!("the snapshot of record {index}: {bad}");
-                rim.links.tell(ShadowNews::Litter { what });
+                context.links.tell(ShadowNews::Litter { what });
             }
         }
     }

@@ -276,7 +276,7 @@ pub(super) fn price(price: Price) -> Value {
     if price == Price::NULL {
         return Value::Null;
     }
-    json!(crate::ladder::decimal(price))
+    json!(price.decimal().to_string())
 }
 
 /// A time of the log, UTC.

@@ -107,14 +107,14 @@ fn an_unknown_address_is_tried_only_under_follow_any() {
 #[test]
 fn a_host_that_timed_out_is_skipped_for_a_while() {
     let mut trip = Trip::new(3, Follow::Configured);
-    assert_eq!((trip.next(), trip.route.patience()), (1, PATIENCE));
+    assert_eq!((trip.next(), trip.route.patience()), (1, TIMEOUT));
     assert_eq!(trip.fail(SILENT), Duration::ZERO);
     for _ in 0..5 {
         assert_eq!((trip.next(), trip.fail(REFUSED)), (2, Duration::ZERO));
         assert_eq!(trip.next(), 3);
         assert!(trip.fail(DisconnectReason::Redirected(node(1))) > Duration::ZERO);
     }
-    trip.now += SILENCE_FACTOR * PATIENCE;
+    trip.now += SILENCE_FACTOR * TIMEOUT;
     let asked = [
         trip.next(),
         {

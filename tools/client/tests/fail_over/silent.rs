@@ -1,6 +1,6 @@
 //! A primary that falls silent while it owes answers, and whose connections do not break.
 
-use crate::venue::{PATIENCE, Role, UUID, Venue, leads, submit};
+use crate::venue::{Role, TIMEOUT, UUID, Venue, leads, submit};
 use gavel_client::{Client, ClientConfig, DisconnectReason, Event, Follow, Key};
 use std::time::{Duration, Instant};
 
@@ -66,7 +66,7 @@ fn a_new_leader_that_is_asked_goes_on_with_the_session_at_once() {
             }
         };
         client.poll(&mut sink).unwrap();
-        assert!(began.elapsed() < PATIENCE);
+        assert!(began.elapsed() < TIMEOUT);
     }
     assert_eq!(ends, [DisconnectReason::NewLeader(venue.at(1))]);
     assert_eq!(logged(&venue), [1, 2, 3, 4]);
@@ -141,7 +141,7 @@ fn a_probe_connection_takes_over_when_the_main_connection_breaks() {
     while venue.seen()[1] == 0 {
         venue.turn();
         client.poll(&mut |_| {}).unwrap();
-        assert!(began.elapsed() < PATIENCE);
+        assert!(began.elapsed() < TIMEOUT);
     }
     // After this poll the probe's Establish has been sent.
     client.poll(&mut |_| {}).unwrap();
@@ -156,7 +156,7 @@ fn a_client_that_waits_for_an_answer_wakes_up_to_probe() {
     let (_venue, mut client) = silent(2);
     let began = Instant::now();
     let is_asking = |client: &Client| client.probes().asked > 0;
-    assert!(client.poll_until(PATIENCE, &mut |_| {}, is_asking).unwrap());
+    assert!(client.poll_until(TIMEOUT, &mut |_| {}, is_asking).unwrap());
     assert!(began.elapsed() < Duration::from_millis(1_000), "{:?}", began.elapsed());
 }
 

@@ -9,7 +9,7 @@ use std::io::{ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::time::{Duration, Instant};
 
-pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
 pub(crate) const UUID: SessionUuid = SessionUuid([6; 16]);
 const SLOT: SessionSlot = SessionSlot(0);
 
@@ -150,7 +150,7 @@ impl Venue {
                 }
             };
             client.poll(&mut sink).unwrap();
-            assert!(start.elapsed() < PATIENCE, "connections: {:?}", self.seen());
+            assert!(start.elapsed() < TIMEOUT, "connections: {:?}", self.seen());
         }
         names
     }

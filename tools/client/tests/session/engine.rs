@@ -2,7 +2,7 @@
 
 use gavel_book::Book;
 use gavel_contract::{BookPlan, Machine, SessionPlan, StepResult, SymbolSpec};
-use gavel_pipeline::session::Sessioned;
+use gavel_session::Sessioned;
 use gavel_types::{
     AckRule, AdminStart, Command, ConnId, DisconnectCause, Index, LogRecord, Nanos, Price, Qty,
     Report, ReportBody, ReportNo, RetransmitRejectCode, SeqNo, SessionSlot, Stamp, StpInstruction,

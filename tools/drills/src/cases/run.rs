@@ -12,7 +12,7 @@ use super::needs;
 use super::parse::{Case, Command, Step};
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, LiveOrder};
-use gavel_contract::{BookPlan, Conventions, Machine, Outbox, SymbolSpec};
+use gavel_contract::{BookPlan, Conventions, Machine, SymbolSpec};
 use gavel_types::{LogRecord, Price, Qty, Report, Side, StpInstruction};
 use std::fmt::Write;
 
@@ -181,12 +181,12 @@ impl Pair {
 
     /// Applies a record to both books. Returns their reports, or how they differ.
     fn apply(&mut self, record: &LogRecord) -> Result<Vec<Report>, String> {
-        let (mut fast, mut naive) = (Reports::default(), Reports::default());
+        let (mut fast, mut naive) = (Vec::new(), Vec::new());
         self.fast.apply_whole(record, &mut fast);
         self.naive.apply_whole(record, &mut naive);
         self.fast.verify();
-        if fast.0 != naive.0 {
-            return Err(format!("Book: {:?} ; ReferenceBook: {:?}", fast.0, naive.0));
+        if fast != naive {
+            return Err(format!("Book: {fast:?} ; ReferenceBook: {naive:?}"));
         }
         let (fast_live, naive_live) = (self.live(), self.naive_live());
         if fast_live != naive_live {
@@ -197,7 +197,7 @@ impl Pair {
         if fast_digest != naive_digest {
             return Err(format!("digests: {fast_digest:016x} ; {naive_digest:016x}"));
         }
-        Ok(fast.0)
+        Ok(fast)
     }
 
     fn live(&self) -> Vec<LiveOrder> {
@@ -238,20 +238,6 @@ impl Pair {
             if text.is_empty() { "-".to_owned() } else { text }
         };
         format!("{} | {}", draw(Side::Buy), draw(Side::Sell))
-    }
-}
-
-/// Keeps all reports.
-#[derive(Default)]
-struct Reports(Vec<Report>);
-
-impl Outbox for Reports {
-    fn free(&self) -> usize {
-        usize::MAX
-    }
-
-    fn push(&mut self, report: Report) {
-        self.0.push(report);
     }
 }
 

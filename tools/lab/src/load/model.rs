@@ -9,8 +9,8 @@
 //! Not here: whether the machine itself is right (its own tests, and `gavel lab replay`).
 
 use super::ledger::{Answered, digest_report};
-use gavel_contract::{Machine, OrderMachine, Outbox, Plan};
-use gavel_pipeline::session::Sessioned;
+use gavel_contract::{Machine, OrderMachine, Plan};
+use gavel_session::Sessioned;
 use gavel_types::{
     AckRule, Command, ConnId, Index, KeyRole, LogRecord, Nanos, NegotiateSession, Report, SeqNo,
     SessionSlot, SessionUuid, Stamp, Term,
@@ -26,18 +26,6 @@ pub(crate) struct Uninterrupted {
     pub(crate) reports: Vec<Sha256>,
 }
 
-struct Reports(Vec<Report>);
-
-impl Outbox for Reports {
-    fn free(&self) -> usize {
-        usize::MAX
-    }
-
-    fn push(&mut self, report: Report) {
-        self.0.push(report);
-    }
-}
-
 /// Applies all sessions' messages to `book`, in log order.
 pub(crate) fn run<M: OrderMachine>(
     plan: &Plan,
@@ -49,9 +37,9 @@ pub(crate) fn run<M: OrderMachine>(
     let mut apply = |machine: &mut Sessioned<M>, command: Command| {
         index += 1;
         let stamp = Stamp { index: Index(index), term: Term(1), time: Nanos(0) };
-        let mut reports = Reports(Vec::new());
+        let mut reports = Vec::new();
         machine.apply_whole(&LogRecord { stamp, command }, &mut reports);
-        reports.0
+        reports
     };
     for (uuid, _) in sessions {
         let body = NegotiateSession {

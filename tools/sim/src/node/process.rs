@@ -141,7 +141,7 @@ impl Node {
     fn plant(&mut self, mutation: Option<Mutation>) {
         use gavel_journal::Mutation as InJournal;
         use gavel_pipeline::Mutation as InPipeline;
-        use gavel_pipeline::session::Mutation as InSessions;
+        use gavel_session::Mutation as InSessions;
         let Assembly { gateway, journal, executor, egress, shadow, .. } = &mut self.assembly;
         match mutation {
             Some(Mutation::DurableAtSubmit) => journal.plant(InJournal::DurableAtSubmit),

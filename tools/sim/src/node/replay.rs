@@ -5,19 +5,9 @@
 
 use crate::shared::check::{Once, uuid};
 use gavel_book::reference::ReferenceBook;
-use gavel_contract::{Machine, Outbox, Plan};
-use gavel_types::{Index, LogRecord, Nanos, Report, SeqNo, SessionSlot, Stamp, Term};
+use gavel_contract::{Discard, Machine, Plan};
+use gavel_types::{Index, LogRecord, Nanos, SeqNo, SessionSlot, Stamp, Term};
 use xxhash_rust::xxh3::xxh3_64;
-
-struct Nowhere;
-
-impl Outbox for Nowhere {
-    fn free(&self) -> usize {
-        usize::MAX
-    }
-
-    fn push(&mut self, _report: Report) {}
-}
 
 /// The digest of the reference book after the first client's requests.
 #[must_use]
@@ -26,7 +16,7 @@ pub(crate) fn book_digest(plan: &Plan, once: &Once) -> u64 {
     for (index, (seq, message)) in (1..).zip(once.applied()) {
         let stamp = Stamp { index: Index(index), term: Term(1), time: Nanos(0) };
         let command = message.command(SessionSlot(0), SeqNo(seq));
-        book.apply_whole(&LogRecord { stamp, command }, &mut Nowhere);
+        book.apply_whole(&LogRecord { stamp, command }, &mut Discard);
     }
     let key = xxh3_64(&uuid(0).0);
     book.digest(&|_| key)

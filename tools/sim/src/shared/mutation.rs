@@ -168,12 +168,10 @@ impl Mutation {
     /// The same bug in the session rules, if it is one. The oracle's machine gets it too, so that a
     /// checker must find it without comparing the two machines.
     #[must_use]
-    pub fn of_rules(self) -> Option<gavel_pipeline::session::Mutation> {
+    pub fn of_rules(self) -> Option<gavel_session::Mutation> {
         match self {
-            Self::CancelsAlthoughBack => {
-                Some(gavel_pipeline::session::Mutation::CancelsAlthoughBack)
-            }
-            Self::TimersForgotten => Some(gavel_pipeline::session::Mutation::TimersForgotten),
+            Self::CancelsAlthoughBack => Some(gavel_session::Mutation::CancelsAlthoughBack),
+            Self::TimersForgotten => Some(gavel_session::Mutation::TimersForgotten),
             _ => None,
         }
     }

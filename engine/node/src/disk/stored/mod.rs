@@ -14,15 +14,15 @@ use crate::start::origin::Origin;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_book::Book;
 use gavel_config::Settings;
-use gavel_contract::{LogReader, Machine, OrderMachine, Outbox, Plan, SegmentInfo};
+use gavel_contract::{ForEach, LogReader, Machine, OrderMachine, Plan, SegmentInfo};
 use gavel_directory::Directory;
 use gavel_io::clock::SystemClock;
 use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_io::storage::TailingReader;
 use gavel_journal::{LogPoint, Recovered};
-use gavel_pipeline::session::Sessioned;
 use gavel_pipeline::{Given, Vouched, snapshot};
+use gavel_session::Sessioned;
 use gavel_types::{Index, LogRecord, Report, Stamp};
 pub use records::read_records;
 use std::path::{Path, PathBuf};
@@ -186,7 +186,7 @@ impl StoredLog {
             }
             (last, differs) = (record.stamp, given.admit(record, &mut machine).err());
             if differs.is_none() {
-                machine.apply_whole(record, &mut Visitor(record, visit));
+                machine.apply_whole(record, &mut ForEach(|report| visit(record, &report)));
             }
         });
         if let Some(difference) = differs {
@@ -196,17 +196,5 @@ impl StoredLog {
             read?;
         }
         Ok(Replayed { machine, last })
-    }
-}
-
-struct Visitor<'a>(&'a LogRecord, &'a mut dyn FnMut(&LogRecord, &Report));
-
-impl Outbox for Visitor<'_> {
-    fn free(&self) -> usize {
-        usize::MAX
-    }
-
-    fn push(&mut self, report: Report) {
-        (self.1)(self.0, &report);
     }
 }

@@ -15,7 +15,7 @@ use gavel_contract::{LogReader, Machine, OrderMachine, Outbox, Plan, SegmentNo};
 use gavel_journal::memory::MemoryDisk;
 use gavel_journal::recovery::{self, LogPoint, Recovered};
 use gavel_journal::tail::Tail;
-use gavel_pipeline::session::Sessioned;
+use gavel_session::Sessioned;
 use gavel_types::{Body, Index, LogRecord, Nanos, Report, ReportBody, SessionSlot, SessionUuid};
 use gavel_wire::server::{MAX_SERVER_FRAME_BYTES, encode_report};
 use std::collections::BTreeMap;
@@ -262,7 +262,7 @@ impl Oracle {
     }
 
     /// Plants a bug of the session rules.
-    pub fn plant(&mut self, mutation: gavel_pipeline::session::Mutation) {
+    pub fn plant(&mut self, mutation: gavel_session::Mutation) {
         self.history.machine.plant(mutation);
     }
 

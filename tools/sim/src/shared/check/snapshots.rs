@@ -13,26 +13,16 @@ use super::{Oracle, Verdict, Violation};
 use crate::shared::ports::StartClock;
 use gavel_book::Book;
 use gavel_book::reference::ReferenceBook;
-use gavel_contract::{FileName, LogReader, Machine, Now, Outbox, Plan, SegmentNo};
+use gavel_contract::{Discard, FileName, LogReader, Machine, Now, Plan, SegmentNo};
 use gavel_journal::memory::MemoryDisk;
 use gavel_journal::recovery::LogPoint;
-use gavel_pipeline::session::Sessioned;
 use gavel_pipeline::snapshot::{self, Plain};
 use gavel_pipeline::{Given, Restart};
-use gavel_types::{Index, Nanos, Report};
+use gavel_session::Sessioned;
+use gavel_types::{Index, Nanos};
 use std::collections::{BTreeMap, BTreeSet};
 
 const CHECKER: &str = "snapshot";
-
-struct Nowhere;
-
-impl Outbox for Nowhere {
-    fn free(&self) -> usize {
-        usize::MAX
-    }
-
-    fn push(&mut self, _report: Report) {}
-}
 
 /// The snapshot checker.
 pub struct Snapshots {
@@ -40,7 +30,7 @@ pub struct Snapshots {
     /// The reference machine, at the index of the newest announced snapshot.
     machine: Sessioned<ReferenceBook>,
     /// A planted bug of the session rules, which the reference machine must have too.
-    mutation: Option<gavel_pipeline::session::Mutation>,
+    mutation: Option<gavel_session::Mutation>,
     /// Each snapshot that was announced or found at a start, with the log position after it.
     announced: BTreeMap<Index, LogPoint>,
     /// Snapshots that a fault has corrupted.
@@ -51,7 +41,7 @@ pub struct Snapshots {
 
 impl Snapshots {
     #[must_use]
-    pub fn new(plan: &Plan, mutation: Option<gavel_pipeline::session::Mutation>) -> Self {
+    pub fn new(plan: &Plan, mutation: Option<gavel_session::Mutation>) -> Self {
         Self {
             machine: reference(plan, mutation),
             mutation,
@@ -103,7 +93,7 @@ impl Snapshots {
         }
         let from = self.machine.applied().0 as usize;
         for record in &oracle.records()[from..index.0 as usize] {
-            self.machine.apply_whole(record, &mut Nowhere);
+            self.machine.apply_whole(record, &mut Discard);
         }
     }
 
@@ -195,10 +185,7 @@ impl Snapshots {
     }
 }
 
-fn reference(
-    plan: &Plan,
-    mutation: Option<gavel_pipeline::session::Mutation>,
-) -> Sessioned<ReferenceBook> {
+fn reference(plan: &Plan, mutation: Option<gavel_session::Mutation>) -> Sessioned<ReferenceBook> {
     let mut machine = Sessioned::new(&plan.session, ReferenceBook::new(&plan.book));
     mutation.into_iter().for_each(|mutation| machine.plant(mutation));
     machine
