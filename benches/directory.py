@@ -3,7 +3,7 @@
 usage: python3 benches/directory.py GAVEL [rates] [failover] [scale]
 
 GAVEL is a release build; `etcd` is on the PATH. Data goes under ./target. One load generator,
-`gavel lab directory-bench`, drives both. It prints the rows of docs/performance.md.
+`gavel lab directory-bench`, drives both. It prints the rows of docs/concepts/performance.md.
 """
 
 import contextlib

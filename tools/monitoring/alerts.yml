@@ -9,7 +9,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is unhealthy or does not answer"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelnodeunhealthy
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelnodeunhealthy
 
       # Every finding that no operator has asked for and that has no alert of its own. It keeps its severity.
       - alert: GavelFinding
@@ -18,14 +18,14 @@ groups:
         for: 1m
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.code }}"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelfinding
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelfinding
 
       - alert: GavelFailover
         expr: increase(gavel_failovers_total[5m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} took over from a failed primary"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelfailover
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelfailover
 
       - alert: GavelNoLeader
         expr: max by (job, cluster) (gavel_primary) == 0
@@ -33,7 +33,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No node of {{ $labels.cluster }} serves orders"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelnoleader
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelnoleader
 
       - alert: GavelQuorumAtRisk
         expr: |
@@ -43,21 +43,21 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "One more failure stops {{ $labels.cluster }}"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelquorumatrisk
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelquorumatrisk
 
       - alert: GavelStateMismatch
         expr: increase(gavel_state_hash_mismatch_total[1h]) > 0
         labels: {severity: critical}
         annotations:
           summary: "Members of {{ $labels.cluster }} hold different states at the same record"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelstatemismatch
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelstatemismatch
 
       - alert: GavelReplicationQueueHigh
         expr: gavel_replication_queue_entries > 10000
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} records wait for node {{ $labels.peer }} of {{ $labels.cluster }}"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelreplicationqueuehigh
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelreplicationqueuehigh
 
       - alert: GavelReplicationLagHigh
         expr: gavel_replication_lag_seconds > 1
@@ -65,14 +65,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.peer }} of {{ $labels.cluster }} is {{ $value | humanizeDuration }} behind"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelreplicationlaghigh
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelreplicationlaghigh
 
       - alert: GavelTermChanged
         expr: changes(gavel_raft_term_number[5m]) > 0 or changes(gavel_raft_term[5m]) > 0
         labels: {severity: info}
         annotations:
           summary: "{{ $labels.instance }} saw an election"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveltermchanged
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gaveltermchanged
 
       - alert: GavelAverageLatencyHigh
         expr: |
@@ -82,7 +82,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Orders at {{ $labels.instance }} take {{ $value | humanizeDuration }} on average"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelaveragelatencyhigh
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelaveragelatencyhigh
 
       - alert: GavelLatencyBudgetBurning
         expr: |
@@ -95,7 +95,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "More than 1% of the orders at {{ $labels.instance }} take over 1 ms"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavellatencybudgetburning
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavellatencybudgetburning
 
       - alert: GavelLogWritesSlow
         expr: histogram_quantile(0.99, rate(gavel_wal_write_duration_seconds_bucket[5m])) > 0.001
@@ -103,7 +103,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The p99 of log writes at {{ $labels.instance }} is {{ $value | humanizeDuration }}"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavellogwritesslow
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavellogwritesslow
 
       - alert: GavelRingFull
         expr: rate(gavel_ring_full_total[1m]) > 0
@@ -111,14 +111,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Ring {{ $labels.ring }} at {{ $labels.instance }} is full again and again"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelringfull
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelringfull
 
       - alert: GavelCapacityHalfUsed
         expr: gavel_message_capacity_used_ratio > 0.5
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its message capacity"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelcapacityhalfused
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelcapacityhalfused
 
       - alert: GavelBookNearlyFull
         expr: gavel_book_orders / gavel_book_orders_capacity > 0.8
@@ -126,14 +126,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The book at {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelbooknearlyfull
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelbooknearlyfull
 
       - alert: GavelDiskFull
         expr: gavel_intake_stopped == 1
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.instance }} is full, and it takes no orders"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldiskfull
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gaveldiskfull
 
       - alert: GavelDiskFillingUp
         expr: |
@@ -143,14 +143,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} will be full within four hours"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldiskfillingup
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gaveldiskfillingup
 
       - alert: GavelDiskDamage
         expr: increase(gavel_disk_damage_total[1h]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} found damage in its log or a snapshot"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldiskdamage
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gaveldiskdamage
 
       # The shadow has not come within a million records of the log for five minutes.
       - alert: GavelShadowBehind
@@ -159,7 +159,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the shadow of {{ $labels.instance }} is {{ $value }} records behind"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelshadowbehind
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelshadowbehind
 
       - alert: GavelSnapshotOverdue
         expr: gavel_raft_log_entries > 5 * (gavel_snapshot_interval_entries > 0)
@@ -167,7 +167,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} records after its newest snapshot"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelsnapshotoverdue
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelsnapshotoverdue
 
       - alert: GavelBackupStale
         expr: |
@@ -177,7 +177,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.cluster }} has no backup from the last 26 hours"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelbackupstale
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelbackupstale
 
       - alert: GavelClockOffsetHigh
         expr: abs(gavel_clock_offset_seconds) > 50e-6
@@ -185,7 +185,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelclockoffsethigh
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelclockoffsethigh
 
       - alert: GavelClockOffsetCritical
         expr: abs(gavel_clock_offset_seconds) > 100e-6
@@ -193,7 +193,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelclockoffsetcritical
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelclockoffsetcritical
 
       - alert: GavelClockUnsynchronized
         expr: gavel_clock_synchronized == 0
@@ -201,14 +201,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clock of {{ $labels.instance }} has no time source"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelclockunsynchronized
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelclockunsynchronized
 
       - alert: GavelCertificateExpiring
         expr: gavel_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
           summary: "The admin certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelcertificateexpiring
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelcertificateexpiring
 
       - alert: GavelTuningDrift
         expr: gavel_tuning_knobs_wrong > min_over_time(gavel_tuning_knobs_wrong[7d])
@@ -216,28 +216,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Tuning of {{ $labels.instance }} has been undone"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveltuningdrift
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gaveltuningdrift
 
       - alert: GavelEventsDropped
         expr: increase(gavel_log_events_dropped_total[5m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} dropped log events"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveleventsdropped
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gaveleventsdropped
 
       - alert: GavelKillSwitchActive
         expr: gavel_kill_switch_active > 0
         labels: {severity: info}
         annotations:
           summary: "A kill switch of scope {{ $labels.scope }} is active in {{ $labels.cluster }}"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gavelkillswitchactive
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelkillswitchactive
 
       - alert: GavelDeadMansSwitch
         expr: count by (job, cluster) (up{job="gavel"})
         labels: {severity: none}
         annotations:
           summary: "Prometheus is watching {{ $labels.cluster }}; this alert always fires"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldeadmansswitch
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gaveldeadmansswitch
 
   # They expect the job "gavel-directory".
   - name: gavel-directory
@@ -248,7 +248,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldirectorydown
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gaveldirectorydown
 
       - alert: GavelDirectoryNoLeader
         expr: max by (job, cluster) (gavel_directory_has_leader) == 0
@@ -256,14 +256,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The directory {{ $labels.cluster }} has no leader"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldirectorynoleader
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gaveldirectorynoleader
 
       - alert: GavelDirectoryFinding
         expr: gavel_directory_problem{code!~"maintenance|no_leader|store_full|peer_lagging"} == 1
         for: 1m
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.code }}"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldirectoryfinding
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gaveldirectoryfinding
 
       - alert: GavelDirectoryQuotaNearlyUsed
         expr: gavel_directory_live_bytes / gavel_directory_quota_bytes > 0.8
@@ -271,14 +271,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The directory {{ $labels.cluster }} uses over 80 % of its quota"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldirectoryquotanearlyused
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gaveldirectoryquotanearlyused
 
       - alert: GavelDirectoryFull
         expr: gavel_directory_store_full == 1
         labels: {severity: critical}
         annotations:
           summary: "The directory {{ $labels.cluster }} refuses puts and new leases"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldirectoryfull
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gaveldirectoryfull
 
       - alert: GavelDirectoryErrors
         expr: sum by (job, cluster, instance, error) (rate(gavel_directory_errors_total{code=~"Unavailable|ResourceExhausted"}[1m])) > 0.1
@@ -286,7 +286,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} fails requests with {{ $labels.error }}"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldirectoryerrors
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gaveldirectoryerrors
 
       - alert: GavelDirectoryLoginsRefused
         expr: sum by (job, cluster, instance) (rate(gavel_directory_errors_total{error=~"AuthFailed|InvalidToken|UserEmpty|PermissionDenied|TlsRequired"}[1m])) > 0.1
@@ -294,7 +294,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} keeps refusing clients for their credentials"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldirectoryloginsrefused
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gaveldirectoryloginsrefused
 
       - alert: GavelDirectorySlow
         expr: histogram_quantile(0.99, rate(gavel_directory_request_duration_seconds_bucket[1m])) > 0.25
@@ -302,7 +302,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Of the {{ $labels.kind }}s at {{ $labels.instance }}, one in a hundred takes over 250 ms"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldirectoryslow
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gaveldirectoryslow
 
       - alert: GavelDirectoryLagging
         expr: gavel_directory_peer_lag_records > 100000 or gavel_directory_apply_lag_records > 100000
@@ -310,4 +310,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A node of the directory {{ $labels.cluster }} is far behind"
-          runbook_url: file:///usr/share/doc/gavel/docs/runbook.md#gaveldirectorylagging
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gaveldirectorylagging

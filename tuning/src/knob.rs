@@ -148,7 +148,7 @@ mod tests {
 
     #[test]
     fn the_manual_names_the_twenty_that_matter_most_in_their_order() {
-        let manual = include_str!("../../docs/performance.md");
+        let manual = include_str!("../../docs/concepts/performance.md");
         let manual = manual.split("\n## ").find(|part| part.starts_with("Host tuning")).unwrap();
         let rows = manual.lines().filter_map(|line| line.strip_prefix("| `")?.split_once("` | "));
         let named: Vec<_> = rows.map(|(name, _)| name).collect();

@@ -10,7 +10,8 @@
 //!
 //! **Changing a rule**: it stands in RULES.md, in the naive book (reference/), on the general path,
 //! and for plain orders on the fast path (fast_path.rs) as well. Tests are in tests/suite;
-//! twins.rs runs both paths against the naive book. docs/matching-core.md has the rules without a
+//! twins.rs runs both paths against the naive book. docs/internals/matching-core.md has the rules
+//! without a
 //! fast path.
 //!
 //! ```text

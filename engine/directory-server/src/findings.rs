@@ -85,7 +85,7 @@ fn own(hub: &Hub) -> Vec<Finding> {
     if !lacks.is_empty() && !hub.address.ip().to_canonical().is_loopback() {
         let summary = format!("The port {} is open beyond loopback without {lacks}.", hub.address);
         let action = "Set up TLS and authentication in [directory_server]: see \
-                      docs/directory-security.md.";
+                      docs/operating/directory.md.";
         add(Warning, UNPROTECTED, summary, action);
     }
     let now = gavel_admin::unix_seconds(SystemTime::now());

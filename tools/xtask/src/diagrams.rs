@@ -8,7 +8,14 @@ use crate::workspace::{Workspace, on_path};
 use anyhow::{Result, ensure};
 use std::fs::{self, File};
 
-const DIAGRAMS: &[&str] = &["replication/architecture", "replication/failover-sequence"];
+const DIAGRAMS: &[&str] = &[
+    "replication/architecture",
+    "replication/failover-sequence",
+    "docs/pictures/connection",
+    "docs/pictures/deployment",
+    "docs/pictures/symbol-move",
+    "docs/pictures/trading-day",
+];
 
 /// Writes the pictures, or only checks them.
 ///

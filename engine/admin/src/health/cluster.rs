@@ -77,7 +77,7 @@ fn fitness(found: &mut Findings, view: &Replication) {
     }
     if let Some(why) = &view.impaired {
         let summary = format!("This node avoids leading: {why}.");
-        found.add(Warning, "impaired", summary, "Check this host; see docs/grey-failures.md.");
+        found.add(Warning, "impaired", summary, "Check this host; see docs/concepts/failures.md.");
     }
     for node in view.state_hash.iter().flat_map(|hash| &hash.differing) {
         let severity = if *node == view.node { Critical } else { Warning };

@@ -38,7 +38,7 @@ fn two_histories(found: &mut Findings, view: &Replication) {
     let action = format!(
         "Stop {older}, empty the data directory there, and start again. Do not empty that of \
          {newer}. If the older history is the right one, see \"When two histories meet\" in \
-         docs/backup.md."
+         docs/operating/backup.md."
     );
     found.add(severity(view, superseded), "two_histories", summary, &action).explains("no_leader");
 }
@@ -132,7 +132,7 @@ fn no_primary(found: &mut Findings, view: &Replication) {
             name_nodes(&seen.without_vote)
         );
         let action = "If the lost disks can be brought back, do so. Otherwise go on with the \
-                      longest log by `gavel cluster alone`, or restore a backup: see docs/backup.md.";
+                      longest log by `gavel cluster alone`, or restore a backup: see docs/operating/backup.md.";
         found.add(Critical, "votes_lost", summary, action).explains("no_leader");
     } else if seen.absent.is_empty() && seen.unfit.len() >= voting.max(1) {
         let summary = "No voter can lead: each has a damaged log, a full or stalled disk, a wrong \

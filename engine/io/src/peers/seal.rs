@@ -14,7 +14,7 @@
 //! Invariants: a session's key is a function of both nonces, so nothing of one connection can be
 //! played into another; each tag counts once; proofs and tags are compared in constant time.
 //! Limits: tags of [`TAG_BYTES`].
-//! Not here: secrecy: frames are not encrypted (docs/cluster.md).
+//! Not here: secrecy: frames are not encrypted (docs/operating/cluster.md).
 //! Source: the BLAKE3 paper, keyed hashing and key derivation.
 
 use super::key::{ClusterKey, KEYS_MAX, Key};

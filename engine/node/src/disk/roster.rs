@@ -24,7 +24,7 @@ pub(crate) fn open(data: &Path, cluster: &ClusterSettings, voted: bool) -> Resul
     if let Some(entry) = roster.entry(own.id).filter(|it| it.stays() && it.address != own.address) {
         return Err(format!(
             "cluster.peers gives this node the address {}, and the cluster knows it at {} ({}). \
-             Restore the address, or see \"Change addresses\" in docs/members.md",
+             Restore the address, or see \"Change addresses\" in docs/operating/cluster.md",
             own.address,
             entry.address,
             path.display()

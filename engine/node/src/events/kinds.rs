@@ -28,7 +28,7 @@ impl Level {
 
 macro_rules! kinds {
     ($($kind:ident $id:literal $level:ident,)*) => {
-        /// What happened. docs/events.md explains each kind.
+        /// What happened. docs/reference/events.md explains each kind.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub enum Kind {
             $(#[doc = $id] $kind,)*
@@ -116,10 +116,10 @@ impl Kind {
 mod tests {
     #[test]
     fn every_id_is_in_the_manual_with_its_level() {
-        let page = include_str!("../../../../docs/events.md");
+        let page = include_str!("../../../../docs/reference/events.md");
         for (id, level) in super::KINDS {
             let row = format!("| `{id}` | {} |", level.name());
-            assert!(page.contains(&row), "docs/events.md lacks the row {row}");
+            assert!(page.contains(&row), "docs/reference/events.md lacks the row {row}");
         }
     }
 }

@@ -3,7 +3,7 @@
 //! It speaks etcd's JSON API, so the directory may be Gavel's or etcd.
 //!
 //! Invariants: the node neither waits for the directory nor stops without it.
-//! Not here: what the keys mean (docs/directory-maps.md).
+//! Not here: what the keys mean (docs/clients/directory.md).
 
 use crate::admin::Listener;
 use crate::events::event;

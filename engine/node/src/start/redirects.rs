@@ -32,7 +32,7 @@ pub(crate) fn redirects(
             return Ok(());
         }
         let what = format!("needs the agents gateway and {agent} on one tile");
-        Err(refuse(key, &what, "Change node.topology (docs/transports.md)"))
+        Err(refuse(key, &what, "Change node.topology (docs/operating/host.md)"))
     };
     let mut redirects = Vec::new();
     if let Some(interface) = settings.transport.orders_interface.clone() {

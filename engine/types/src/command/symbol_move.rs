@@ -85,7 +85,7 @@ impl MoveCommand {
     }
 }
 
-/// Constants of the client protocol for following moved symbols (docs/moving-symbols.md).
+/// Constants of the client protocol for following moved symbols (docs/operating/moving-symbols.md).
 pub mod routing {
     /// MDReqID of the sync request. It turns on fencing for the session: after a symbol reopens,
     /// the session's requests for it are rejected until its next sync.

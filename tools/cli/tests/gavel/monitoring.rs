@@ -9,7 +9,7 @@ use std::process::Command;
 const RULES: &str = include_str!("../../../monitoring/alerts.yml");
 const RULE_TESTS: &str = include_str!("../../../monitoring/alerts_test.yml");
 const DASHBOARD: &str = include_str!("../../../monitoring/dashboard.json");
-const RUNBOOK: &str = include_str!("../../../../docs/runbook.md");
+const RUNBOOK: &str = include_str!("../../../../docs/operating/monitoring.md");
 
 #[test]
 fn every_alert_has_a_test_and_a_section_of_the_runbook() {

@@ -1,12 +1,12 @@
 //! What comments in the code cite can be read in the tree: rules of safety, documents.
 //!
-//! Inputs -> outputs: comments of Rust files, docs/safety.md -> findings.
+//! Inputs -> outputs: comments of Rust files, docs/internals/safety.md -> findings.
 //! Limits: a citation on one line: `SAFETY 3`, `SAFETY 1 to 4`, `SAFETY 8, 17-20`.
 
 use super::{Finding, Tree};
 use crate::source::Source;
 
-const RULES: &str = "docs/safety.md";
+const RULES: &str = "docs/internals/safety.md";
 
 /// Checks the comments of all Rust files.
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {

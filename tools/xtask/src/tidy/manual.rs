@@ -8,7 +8,7 @@ use super::{File, Finding, Tree};
 
 const RULE: &str = "manual";
 /// Where each measured figure stands.
-const FIGURES: &str = "docs/performance.md";
+const FIGURES: &str = "docs/concepts/performance.md";
 const README: &str = "README.md";
 /// The heading of README's headline figures.
 const SPEED: &str = "## Speed";

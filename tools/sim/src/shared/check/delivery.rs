@@ -7,7 +7,7 @@
 //!
 //! Inputs -> outputs: client restarts, deliveries and losses -> verdicts.
 //! Not here: what a report says (ledger.rs), which message it answers (once.rs).
-//! Source: docs/sessions.md.
+//! Source: docs/clients/order-entry.md.
 
 use super::{Verdict, Violation};
 
