@@ -25,7 +25,7 @@ const HOLLOW_NAMES: &[&str] = &["data", "info"];
 /// Words after which a name is given.
 const NAMING: &[&str] = &["fn", "struct", "enum", "union", "trait", "mod", "type"];
 
-/// Files that may put a thread to sleep, each with its reason.
+/// Files and folders that may put a thread to sleep, each with its reason.
 const SLEEPERS: &[(&str, &str)] = &[
     ("engine/io/examples/durable_modes.rs", "a nap is one of the idle strategies that it measures"),
     ("tools/lab/src/pause.rs", "the pause of a driver that polls; its head says where and why"),
@@ -37,6 +37,18 @@ const SLEEPERS: &[(&str, &str)] = &[
     ("tuning/src/measure/probe.rs", "a sleep and an idle connection are what it measures"),
     ("tools/xtask/src/hosts/mod.rs", "the interval at which a condition on a host is polled"),
     ("tools/client/src/client.rs", "the pause between two attempts to connect; nothing to wait on"),
+    ("tools/directory-client/src/", "the pause between two attempts to connect"),
+    ("tools/load/src/drive.rs", "an open loop waits for the time of its next message"),
+    ("engine/io/src/peers/keeper/", "timers for dialling, handshakes and name lookups"),
+    ("engine/io/src/storage/", "pacing, and a retry while the disk is full or a file is in use"),
+    ("engine/io/src/xdp/loader.rs", "a retry while the kernel frees a queue"),
+    ("engine/node/src/admin/", "hot threads wake no other thread, so their results are polled"),
+    ("engine/node/src/cluster/", "the replicator wakes no other thread, so its results are polled"),
+    ("engine/node/src/control/effect.rs", "polls the status of another process"),
+    ("engine/node/src/disk/backup/currency.rs", "polls the status of another process"),
+    ("engine/node/src/run/", "idle strategies, and the period of a lease's renewal"),
+    ("engine/node/tests/system/admin/mod.rs", "the pause between two polls of the admin API"),
+    ("engine/node/tests/system/support/mod.rs", "the pause between two polls of a real node"),
 ];
 
 /// Checks all files.
@@ -109,8 +121,8 @@ fn check_unwrap(file: &File, window: Window<'_>, findings: &mut Vec<Finding>) {
 }
 
 fn check_sleep(file: &File, window: Window<'_>, findings: &mut Vec<Finding>) {
-    let sleeps = window.reads(&["thread", ":", ":", "sleep"]);
-    if sleeps && !SLEEPERS.iter().any(|(path, _)| *path == file.path) {
+    let sleeps = window.reads(&["thread", ":", ":", "sleep"]) || window.text(0) == "park_timeout";
+    if sleeps && !SLEEPERS.iter().any(|(path, _)| file.path.starts_with(path)) {
         findings.push(Finding::new(
             "words",
             &file.path,
@@ -245,6 +257,7 @@ mod tests {
     fn sleeping_threads_are_found_in_tests_too() {
         found("fn f() { std::thread::sleep(d); }\n", "words", 1);
         found("#[cfg(test)]\nmod tests {\n    fn f() { thread::sleep(d) }\n}\n", "words", 3);
+        found("fn f() { park_timeout(d) }\n", "words", 1);
         clean("fn f() { thread::park() }\n");
     }
 
