@@ -40,6 +40,7 @@ impl PrefetchThresholds {
     /// million. Where in between it turns was not measured.
     pub(crate) const MEASURED: Self =
         Self { records_min: 4, orders_min: 256, orders_many: 16_384, books_many: 64 };
+    #[cfg(feature = "test-hooks")]
     const ALWAYS: Self = Self { records_min: 1, orders_min: 1, orders_many: 1, books_many: 1 };
 }
 
