@@ -5,7 +5,7 @@
 //! `cargo run --release -p gavel-io --example durable_modes -- [DIRECTORY] [--neighbours N]
 //! [--millis M] [--fifo PRIORITY] [--only PART_OF_A_NAME]`
 //!
-//! Ratios within one run count; absolute numbers belong to the machine and the minute.
+//! Only ratios within one run are meaningful; absolute numbers vary with the machine and its load.
 
 use gavel_contract::{BufferId, LogDone, LogStore, LogWrite, SegmentNo};
 use gavel_io::cpu::{self, Policy};
@@ -23,7 +23,7 @@ const DEPTHS: [usize; 4] = [1, 2, 4, 8];
 const WARM_UP: u64 = 200;
 const NAP: Duration = Duration::from_micros(10);
 
-/// What the poller does when there is nothing.
+/// How the polling thread idles while no write has completed.
 #[derive(Clone, Copy, Debug)]
 enum Idle {
     Spin,
@@ -93,11 +93,11 @@ fn settings() -> Result<Settings, Box<dyn Error>> {
     Ok(settings)
 }
 
-/// Something else that wants a CPU all the time, as a client that polls does.
+/// Starts a thread that competes for a CPU all the time, as a polling client does.
 fn neighbour(stop: &Arc<AtomicBool>) -> std::thread::JoinHandle<()> {
     let stop = Arc::clone(stop);
     std::thread::spawn(move || {
-        // An ordinary thread, whatever the poller is; refused, it is what the poller is.
+        // Do not inherit the poller's real-time policy. If this fails, the thread keeps it.
         let _ = cpu::set_policy(Policy::Normal);
         while !stop.load(Ordering::Relaxed) {
             std::hint::spin_loop();

@@ -1,10 +1,10 @@
 //! The clocks: UTC for timestamps, and a monotonic time that never runs slow for a lease holder.
 //!
-//! Inputs -> outputs: the kernel's clocks in; [`Now`], and the latest that a moment can be, out.
+//! Inputs -> outputs: the kernel's clocks -> [`Now`], and an upper bound of the current time.
 //! Invariants: monotone time never falls, on any thread; between two readings it advances at least
 //! as much as CLOCK_MONOTONIC_RAW, and [`SystemClock::latest`] at least as much as the greater of
 //! that and CLOCK_BOOTTIME, which goes on while the machine is suspended (SAFETY 10).
-//! Limits: CLOCK_BOOTTIME is looked at once a [`REBASE_NS`] by `now`, each time by `latest`.
+//! Limits: `now` reads CLOCK_BOOTTIME once per [`REBASE_NS`]; `latest` reads it on every call.
 //! Not here: the slower of the two clocks, used to wait for a lease to end (the consensus core
 //! takes it from [`lease_clocks`]).
 //! Source: clock_gettime(2); vDSO. All four clocks are read without entering the kernel.
@@ -14,11 +14,12 @@ use gavel_types::Nanos;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering, fence};
 
-/// How long one pair of readings is measured from. The two clocks are not read at one instant; the
-/// error, some 50 ns, is added once per base, so it stays below 1 part in 10 million.
+/// How long a [`Base`] is used before it is renewed. The two clocks are not read at the same
+/// instant; that error, about 50 ns, is added once per base, so it stays below 1 part in 10
+/// million.
 pub const REBASE_NS: u64 = 1_000_000_000;
 
-/// Where the present base stands on each clock, and the monotone time there.
+/// A reference point: readings of both kernel clocks, and the monotonic time at that moment.
 #[derive(Clone, Copy)]
 struct Base {
     mono: u64,
@@ -26,7 +27,7 @@ struct Base {
     boot: u64,
 }
 
-/// A [`Base`] that any thread may read and any may replace: odd while it is being replaced.
+/// A [`Base`] behind a seqlock: `version` is odd while a thread replaces it.
 struct SharedBase {
     version: AtomicU64,
     mono: AtomicU64,
@@ -34,8 +35,8 @@ struct SharedBase {
     boot: AtomicU64,
 }
 
-/// The host's clocks. Clones share one monotone time; two made apart have nothing to do with each
-/// other.
+/// The host's clocks. Clones share one monotonic time; the times of separately created clocks are
+/// unrelated.
 #[derive(Clone)]
 pub struct SystemClock {
     base: Arc<SharedBase>,
@@ -66,7 +67,8 @@ impl SystemClock {
         Nanos(base.mono + passed)
     }
 
-    /// The latest that it can be on the monotone scale: both clocks are read, the greater counts.
+    /// An upper bound of the current monotonic time: reads both clocks and uses the one that
+    /// advanced more.
     #[must_use]
     pub fn latest(&self) -> Nanos {
         Nanos(self.base.load().advanced().mono)
@@ -121,7 +123,7 @@ impl SharedBase {
         }
     }
 
-    /// Replaces the base if it is still the old one; another thread's newer one serves as well.
+    /// Replaces the base, unless another thread has already replaced `old` or is doing so.
     fn replace(&self, old: Base, new: Base) {
         let version = self.version.load(Ordering::Relaxed);
         if !version.is_multiple_of(2) {
@@ -146,8 +148,8 @@ impl SharedBase {
     }
 }
 
-/// Both clocks of a lease, for the consensus core, which takes the greater or the lesser elapsed
-/// time as its side of the lease wants (SAFETY 10).
+/// Reads both lease clocks. The consensus core uses the greater elapsed time when it holds a lease,
+/// and the lesser when it waits for one to end (SAFETY 10).
 #[must_use]
 pub fn lease_clocks() -> LeaseClocks {
     let boot = Nanos(read(libc::CLOCK_BOOTTIME));
@@ -173,7 +175,7 @@ mod tests {
     fn the_greater_of_the_two_clocks_counts() {
         // Suspended for 70: only CLOCK_BOOTTIME saw it.
         assert_eq!(BASE.advanced_to(510, 880).mono, 1_080);
-        // Slewed back: CLOCK_MONOTONIC_RAW was not.
+        // Slewed back: CLOCK_MONOTONIC_RAW is unaffected.
         assert_eq!(BASE.advanced_to(510, 809).mono, 1_010);
         // And a suspension once counted stays counted.
         assert_eq!(BASE.advanced_to(510, 880).advanced_to(520, 890).mono, 1_090);
@@ -205,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn utc_is_the_present_age() {
+    fn utc_is_current_and_monotonic_time_starts_at_zero() {
         let now = SystemClock::new().now();
         let year_2025 = 1_735_689_600_000_000_000;
         assert!(now.utc.0 > year_2025);

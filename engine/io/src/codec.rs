@@ -1,19 +1,20 @@
 //! zstd behind the codec port.
 //!
 //! Inputs -> outputs: bytes <-> compressed bytes.
-//! Invariants: no more is unpacked than was asked for, whatever the packed bytes say.
-//! Limits: what a caller packs at once, 2 GiB at most.
+//! Invariants: decompression never yields more bytes than the caller asked for, whatever the input
+//! claims.
+//! Limits: at most 2 GiB are compressed in one call.
 //! Not here: what the bytes are; checksums.
 //! Source: RFC 8878.
 
 use gavel_contract::{BadState, Codec};
 use zstd::bulk::{Compressor, Decompressor};
 
-/// Level: the fastest of the ordinary ones. A state packs to about a third at it, at several times
-/// the speed of the disk.
+/// The fastest regular zstd level. It compresses a machine's state to about a third, several times
+/// faster than the disk writes.
 const LEVEL: i32 = 1;
 
-/// Packs with zstd.
+/// The zstd codec.
 pub struct Zstd {
     pack: Compressor<'static>,
     unpack: Decompressor<'static>,
@@ -26,10 +27,10 @@ impl core::fmt::Debug for Zstd {
 }
 
 impl Zstd {
-    /// A codec with contexts of its own.
+    /// Creates a codec with its own compression and decompression contexts.
     ///
     /// # Errors
-    /// If there is no memory for them.
+    /// If the contexts cannot be allocated.
     pub fn new() -> std::io::Result<Self> {
         Ok(Self { pack: Compressor::new(LEVEL)?, unpack: Decompressor::new()? })
     }
@@ -110,7 +111,7 @@ mod tests {
             }
             codec.unpack(&packed[..at], 10_000, &mut raw).unwrap_err();
         }
-        // It is none the worse for it.
+        // The codec still works after the errors.
         codec.unpack(&packed, 10_000, &mut raw).unwrap();
         assert_eq!(raw, sample(10_000));
     }

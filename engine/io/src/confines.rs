@@ -2,55 +2,55 @@
 //!
 //! Inputs -> outputs: /proc and the files of control groups, both versions -> [`Confines`].
 //! Invariants: nothing is changed. An unreadable limit is treated as absent.
-//! Limits: groups above a container's own are not seen from within, but for their memory (v1).
+//! Limits: inside a container, parent cgroups are invisible, except for their memory limit (v1).
 //! Not here: what a node needs (gavel-node).
 //! Source: cgroups(7), the kernel's cgroup-v2.rst and cgroup-v1/memory.rst, proc(5), getrlimit(2).
 
 use std::fs::read_to_string;
 use std::path::{Path, PathBuf};
 
-/// A bound on memory, and how much of it is taken.
+/// A memory limit, and how much of it is in use.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MemoryBound {
-    /// The file that says so, or what else does.
+    /// The source of the limit: a cgroup file's path, or a description.
     pub whose: String,
-    /// Most bytes in memory.
+    /// The limit on resident memory.
     pub bytes: u64,
-    /// Bytes taken by now, without the page cache, which gives way.
+    /// Bytes in use, excluding the page cache, which can be reclaimed.
     pub used_bytes: u64,
-    /// Bytes that may be in swap beyond that.
+    /// Bytes of swap that may be used in addition to the limit.
     pub swap_bytes: u64,
-    /// What happens beyond it: the process is killed, or (false) held up.
+    /// True if exceeding the limit kills the process; false if it only throttles it.
     pub kills: bool,
 }
 
-/// Another bound.
+/// A limit on a resource other than resident memory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Bound {
-    /// The file that says so, or what else does.
+    /// The source of the limit: a cgroup file's path, or a description.
     pub whose: String,
     pub left: u64,
 }
 
-/// All that confines this process.
+/// All resource limits of this process.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Confines {
-    /// Memory: of every control group that has a bound, and of the machine.
+    /// The memory limits of every cgroup that has one, and of the machine.
     pub memory: Vec<MemoryBound>,
-    /// Thousandths of a CPU that the threads have together.
+    /// CPU quota of all threads together, in thousandths of a CPU.
     pub cpu_thousandths: Option<Bound>,
     /// Threads that may still be started.
     pub threads: Option<Bound>,
-    /// Bytes of addresses (ulimit -v, -d).
+    /// Bytes of address space (ulimit -v, -d).
     pub addresses: Option<Bound>,
-    /// Bytes of one file (ulimit -f).
+    /// Largest file size in bytes (ulimit -f).
     pub file: Option<Bound>,
     /// Seconds of CPU time (ulimit -t).
     pub cpu_s: Option<Bound>,
 }
 
 impl Confines {
-    /// What confines the calling process now.
+    /// Reads the current limits of the calling process.
     #[must_use]
     pub fn read() -> Self {
         let text = |path| read_to_string(path).unwrap_or_default();
@@ -84,7 +84,7 @@ fn limit(what: libc::__rlimit_resource_t) -> Option<u64> {
     (failed == 0 && limit.rlim_cur != libc::RLIM_INFINITY).then_some(limit.rlim_cur)
 }
 
-/// The number behind a name, as in `memory.stat` and /proc/meminfo.
+/// The number that follows `name`, as in `memory.stat` and /proc/meminfo.
 fn number_of(text: &str, name: &str) -> Option<u64> {
     text.lines().find_map(|line| {
         let mut words = line.split_whitespace();
@@ -116,7 +116,7 @@ impl Machine {
     }
 }
 
-/// The process's control groups: of each hierarchy the folders, its own first, then those above.
+/// The process's cgroup directories in each hierarchy: its own first, then its ancestors.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Groups {
     /// Version 2.
@@ -144,7 +144,7 @@ impl Groups {
                 };
                 is_it.then(|| Some((place.next()?, place.next()?)))?
             })?;
-            // Where the mount shows only a part that the group is not in, its top is what is seen.
+            // If the cgroup lies outside the mounted subtree, use the mount's root.
             let below = Path::new(path).strip_prefix(root).unwrap_or(Path::new(""));
             let is_outside = below.components().any(|part| part.as_os_str() == "..");
             let own = if is_outside { mount.into() } else { Path::new(mount).join(below) };
@@ -173,7 +173,7 @@ impl Groups {
                 });
             }
         }
-        // In version 1 a group knows the least bound of all above it, also of those it cannot see.
+        // In cgroup v1, memory.stat has the lowest limit of all ancestors, even invisible ones.
         if let Some(folder) = self.memory.first() {
             let stat = read_to_string(folder.join("memory.stat")).unwrap_or_default();
             let bound = number_of(&stat, "hierarchical_memory_limit");

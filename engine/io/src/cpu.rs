@@ -1,7 +1,7 @@
 //! Which CPUs a thread may run on, and under which policy.
 //!
-//! Inputs -> outputs: CPU numbers in; the kernel's own answer, read back, out.
-//! Invariants: a pin that the kernel did not take is an error, never a silent "almost".
+//! Inputs -> outputs: CPU numbers -> affinity and policy, verified by reading them back.
+//! Invariants: a pin that the kernel did not apply exactly is an error.
 //! Limits: [`CPUS_MAX`] CPUs, which is what `cpu_set_t` holds.
 //! Not here: thread placement (the topology), tuning of the host.
 //! Source: sched(7), sched_setaffinity(2); sysfs-devices-system-cpu.
@@ -23,25 +23,23 @@ pub enum CpuFault {
          cpuset, container or taskset that limits it", ranges(.allowed)
     )]
     NotAllowed {
-        /// What was asked for.
         cpu: usize,
-        /// What the kernel would grant.
+        /// The CPUs that the thread may use.
         allowed: Vec<usize>,
     },
     /// The kernel took the pin but runs the thread elsewhere.
     #[error("pinned to CPU {cpu}, but the kernel says the thread may run on {}", ranges(.found))]
     NotTaken {
-        /// What was asked for.
         cpu: usize,
-        /// What was read back.
+        /// The affinity that was read back.
         found: Vec<usize>,
     },
     /// A system call failed.
     #[error("{doing}: {why}")]
     System {
-        /// What was being done.
+        /// The operation that failed.
         doing: String,
-        /// What the system said, and what helps.
+        /// The system's error, with advice.
         why: String,
     },
 }
@@ -51,8 +49,8 @@ pub enum CpuFault {
 pub enum Policy {
     /// The ordinary, fair class.
     Normal,
-    /// First in, first out, 1 (lowest) to 99. A thread that spins under it starves its CPU's kernel
-    /// workers: not on a CPU that the disk's or the network's work needs.
+    /// SCHED_FIFO with a priority from 1 (lowest) to 99. A thread that spins under it starves its
+    /// CPU's kernel workers, so avoid it on CPUs that handle disk or network work.
     Fifo(u8),
     /// Another class, by its number.
     Other(i32),
@@ -145,8 +143,8 @@ pub fn set_policy(policy: Policy) -> Result<(), CpuFault> {
     Ok(())
 }
 
-/// Lets the calling thread run when others have little to do: the least share of a CPU that is
-/// still one. (SCHED_IDLE has none: on a busy host such a thread stands still.)
+/// Gives the calling thread the lowest priority that still gets a share of a CPU (nice 19). Under
+/// SCHED_IDLE it would starve on a busy host.
 ///
 /// # Errors
 /// [`CpuFault`] if the kernel refuses.
@@ -172,7 +170,7 @@ pub fn shorten_slice() {
 }
 
 fn attributes() -> Option<libc::sched_attr> {
-    // SAFETY: it consists of integers.
+    // SAFETY: the struct consists of integers, so all zeros is valid.
     let mut found: libc::sched_attr = unsafe { std::mem::zeroed() };
     let bytes = size_of_val(&found);
     // SAFETY: the kernel writes at most so many bytes, which are ours.
@@ -215,7 +213,7 @@ pub fn numa_node(cpu: usize) -> Option<usize> {
         .find_map(|entry| entry.file_name().to_str()?.strip_prefix("node")?.parse().ok())
 }
 
-/// A set for the calls that take one.
+/// Builds a `cpu_set_t` from CPU numbers.
 pub(crate) fn set_of(cpus: &[usize]) -> libc::cpu_set_t {
     let mut set = empty_set();
     for &cpu in cpus {

@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_holders_signature_of_exactly_these_bytes_is_one() {
+    fn a_signature_is_valid_only_for_its_key_and_its_bytes() {
         let verifier = Ed25519::new().unwrap();
         let (key, signature) = signed(1, b"these bytes");
         assert!(verifier.is_signed(&key, b"these bytes", &signature));
@@ -126,7 +126,7 @@ mod tests {
 
     /// Any message can be signed for a key of small order without knowing a secret.
     #[test]
-    fn weak_keys_are_no_keys() {
+    fn weak_public_keys_are_refused() {
         let mut identity = [0; 32];
         identity[0] = 1;
         assert!(!is_public_key(&identity));
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn a_challenge_is_its_connections_and_its_processs() {
+    fn a_challenge_differs_by_connection_and_by_process() {
         let (one, other) = (Ed25519::new().unwrap(), Ed25519::new().unwrap());
         assert_eq!(one.challenge(ConnId(1)), one.challenge(ConnId(1)));
         assert_ne!(one.challenge(ConnId(1)), one.challenge(ConnId(2)));
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_is_its_owners_and_never_written_over() {
+    fn a_key_file_is_owner_only_and_never_overwritten() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("desk.key");
         let public_key = make_key(&path).unwrap();

@@ -1,9 +1,9 @@
-//! How a tile sleeps until there is work: on the descriptors of its ports, and on a doorbell that
-//! the process's other threads ring.
+//! Lets a tile sleep until there is work. It waits on the descriptors of its ports and on a
+//! doorbell (an eventfd) that the process's other threads ring.
 //!
-//! Invariants: a ring before a sleep ends that sleep at once; neither call allocates.
-//! Limits: one sleeper a process. Work that no descriptor and no ring announces waits for the
-//! timeout.
+//! Invariants: a call of [`ring`] before a sleep ends that sleep at once; neither call allocates.
+//! Limits: one sleeper per process. Work that neither a descriptor nor the doorbell announces waits
+//! for the timeout.
 //! Not here: when a tile sleeps (gavel-node).
 //! Source: ppoll(2), eventfd(2).
 
@@ -18,7 +18,7 @@ static BELL: OnceLock<File> = OnceLock::new();
 /// Wakes the sleeper, if the process has one. Call it after the work has been handed over.
 pub fn ring() {
     if let Some(mut bell) = BELL.get() {
-        // It fails only if the counter is full, and then the bell rings already.
+        // The write fails only if the counter is full, and then a wake-up is already pending.
         let _ = bell.write(&1_u64.to_ne_bytes());
     }
 }
@@ -26,7 +26,7 @@ pub fn ring() {
 /// The sleeping side.
 pub struct Sleeper {
     bell: &'static File,
-    /// The bell is the first.
+    /// The descriptors to poll; the doorbell is the first.
     watched: Vec<libc::pollfd>,
 }
 
@@ -57,7 +57,7 @@ impl Sleeper {
         // SAFETY: the list and the timeout are ours for the call; a null mask changes no signal.
         let ready = unsafe { libc::ppoll(watched, count, &raw const timeout, std::ptr::null()) };
         if self.watched[0].revents != 0 {
-            // If it fails, the next sleep ends at once and reads again.
+            // If the read fails, the next sleep ends at once and reads again.
             let _ = self.bell.read(&mut [0; 8]);
         }
         ready != 0

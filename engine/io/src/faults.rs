@@ -4,47 +4,39 @@
 //! faults::call(Step::Rename, &path, || std::fs::rename(&aside, &path))
 //! ```
 //!
-//! Inputs -> outputs: a step, the path it concerns, the operation -> what the operation returns, or
-//! the error that a test asked for. Without the feature `faults`: the operation, and nothing else.
+//! Inputs -> outputs: a step, its path and the operation -> the operation's result, or the error
+//! that a test injected. Without the feature `faults`, the operation just runs.
 //! Invariants: one step is one operation that can be the last before a crash. Steps are counted per
-//! directory, whatever thread takes them, so tests in one process do not meet.
-//! Limits: paths are compared by their beginning; a test names the directory as the rim does.
-//! Not here: what an operation is for. A crash: have everything fail from one step on, then drop
-//! whatever stands for the process.
+//! directory, across threads, so tests in one process do not interfere.
+//! Limits: paths are matched by prefix, so a test must spell the directory as the code under test
+//! does.
+//! Not here: what an operation is for. To simulate a crash, fail every step from some point on,
+//! then drop the values that stand for the process.
 
-/// What is done to a file or a directory.
+/// A kind of operation on a file or a directory.
 #[cfg_attr(not(feature = "faults"), expect(unreachable_pub, reason = "tests name steps"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Step {
-    /// Makes a directory.
     MakeDirectory,
-    /// Lists a directory.
     List,
-    /// Asks for what a directory knows of a file.
+    /// Reads a file's metadata.
     Look,
-    /// Opens what is there.
+    /// Opens an existing file.
     Open,
-    /// Makes a file.
     Create,
-    /// Locks a file.
     Lock,
-    /// Takes space for a file.
+    /// Allocates space for a file.
     Reserve,
-    /// Reads.
     Read,
-    /// Writes. Of a write that is only submitted here: whether it is.
+    /// Writes, or submits an asynchronous write.
     Write,
-    /// A submitted write is over.
+    /// Completes an asynchronous write.
     Land,
     /// Makes a file longer or shorter.
     Resize,
-    /// Syncs a file.
     Sync,
-    /// Gives a file another name.
     Rename,
-    /// Syncs a directory.
     SyncDirectory,
-    /// Removes a file.
     Remove,
 }
 
@@ -61,16 +53,16 @@ mod disarmed {
     use std::io;
     use std::path::Path;
 
-    /// True if some operation may be made to fail: only then a path is worth making for it.
+    /// True if a failure may be injected. Callers build a path for [`call`] only then.
     #[inline]
     pub(crate) const fn armed() -> bool {
         false
     }
 
-    /// Does the operation.
+    /// Runs the operation.
     ///
     /// # Errors
-    /// The operation's.
+    /// If the operation fails.
     #[inline]
     pub(crate) fn call<T>(
         _: Step,

@@ -10,8 +10,8 @@
 //! Invariants: files are owner-only and close on exec. Appended data is written back in pieces and
 //! dropped from the page cache: one large flush would delay the log's writes, and the data is
 //! rarely read soon.
-//! Limits: [`READERS_MAX`] files open for reading; one for writing for each that was begun and not
-//! yet synced; `bytes_per_s`, if the operator set it.
+//! Limits: [`READERS_MAX`] files open for reading; a file stays open for writing until it is
+//! synced; `bytes_per_s`, if the operator set it.
 //! Not here: the log's segments; who may use the directory (its lock is the log's).
 //! Source: open(2), sync_file_range(2), posix_fadvise(2), fdatasync(2), rename(2).
 
@@ -28,7 +28,7 @@ use std::time::{Duration, Instant};
 
 /// Most files that are kept open for reading.
 pub const READERS_MAX: usize = 8;
-/// Appended bytes after which the disk is set to work on them. The log's next flush waits for them.
+/// Write-back starts after this many appended bytes. The log's next flush waits for them.
 const PIECE_BYTES: u64 = 128 << 10;
 
 /// A file that is being written.
@@ -37,9 +37,9 @@ struct Writing {
     name: FileName,
     file: File,
     bytes: u64,
-    /// Handed to the disk up to here.
+    /// Write-back has been started up to this offset.
     started_bytes: u64,
-    /// On the disk, and out of the page cache, up to here.
+    /// Write-back is complete, and the page cache dropped, up to this offset.
     settled_bytes: u64,
 }
 
@@ -48,15 +48,15 @@ struct Writing {
 pub struct DataFiles {
     directory: PathBuf,
     bytes_per_s: u64,
-    /// No byte is written before.
+    /// The earliest time of the next write under the rate limit.
     not_before: Option<Instant>,
     writing: Vec<Writing>,
     reading: Vec<(FileName, File)>,
 }
 
 impl DataFiles {
-    /// The files of a directory that is there. Nothing is opened yet. `bytes_per_s` bounds how fast
-    /// is written; 0 for no bound.
+    /// Uses an existing directory; nothing is opened yet. `bytes_per_s` limits the write rate; 0
+    /// means no limit.
     #[must_use]
     pub fn new(directory: &Path, bytes_per_s: u64) -> Self {
         let directory = directory.to_owned();
@@ -126,7 +126,7 @@ impl DataFiles {
 }
 
 impl Writing {
-    /// Sets the disk to work on what was appended last, and waits for what it was set to before.
+    /// Starts write-back of the newly appended bytes, and waits for the previous write-back.
     fn push_out(&mut self) -> io::Result<()> {
         const START: u32 = libc::SYNC_FILE_RANGE_WRITE;
         const FINISH: u32 = libc::SYNC_FILE_RANGE_WAIT_BEFORE
@@ -150,7 +150,7 @@ impl Writing {
         match failed {
             0 => Ok(()),
             _ => match io::Error::last_os_error() {
-                // Not every file system can; then the sync does it all.
+                // Not every file system supports this; the final sync then writes everything.
                 e if matches!(e.raw_os_error(), Some(libc::ESPIPE | libc::ENOSYS)) => Ok(()),
                 e => Err(e),
             },
@@ -158,7 +158,7 @@ impl Writing {
     }
 }
 
-/// Advice: whether it is taken changes nothing but memory.
+/// Asks the kernel to drop a range from the page cache. A refusal costs only memory.
 fn drop_pages(file: &File, from: u64, to: u64) {
     let (from, bytes) = (from as libc::off_t, (to - from) as libc::off_t);
     let fd = file.as_raw_fd();
@@ -186,7 +186,7 @@ impl FileStore for DataFiles {
     fn create(&mut self, name: FileName) -> Result<(), StoreFault> {
         self.forget(name);
         let path = self.path(name);
-        // A file that was there is not cut: it may still be open somewhere.
+        // Remove an existing file instead of truncating it: it may still be open elsewhere.
         let old = faults::call(Step::Remove, &path, || std::fs::remove_file(&path));
         if let Err(e) = old
             && e.kind() != io::ErrorKind::NotFound
@@ -291,7 +291,7 @@ pub fn text(name: FileName) -> String {
     }
 }
 
-/// The name that a text stands for. None if it is not one of ours.
+/// Parses a file name. `None` if it is neither a snapshot's nor a report file's.
 #[must_use]
 pub fn parse(text: &str) -> Option<FileName> {
     let number = |digits: &str| {
@@ -312,7 +312,7 @@ pub fn parse(text: &str) -> Option<FileName> {
     number(digits).map(FileName::Reports)
 }
 
-/// Splits the path of a snapshot's file into its directory and its record.
+/// Splits a snapshot's path into its directory and the index of its last record.
 ///
 /// # Errors
 /// [`StoreFault`] if the name is not that of a snapshot.
@@ -335,7 +335,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_what_they_say_and_nothing_else_is_one() {
+    fn file_names_round_trip_and_foreign_names_are_refused() {
         let names = [
             (FileName::Snapshot(Index(0xAB)), "snap-00000000000000ab.gvs"),
             (FileName::SnapshotHalf(Index(1)), "snap-0000000000000001.gvs.tmp"),
@@ -362,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn a_path_that_is_no_snapshots_is_refused() {
+    fn a_path_without_a_snapshot_name_is_refused() {
         let (directory, index) = snapshot_at(Path::new("/data/snap-000000000000000a.gvs")).unwrap();
         assert_eq!((directory.as_path(), index), (Path::new("/data"), Index(10)));
         let why = snapshot_at(Path::new("meta")).unwrap_err();

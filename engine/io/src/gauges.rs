@@ -24,7 +24,7 @@ const ERROR_UNKNOWN_US: u64 = 16_000_000;
 /// What the time daemon has told the kernel about the clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ClockDiscipline {
-    /// False also if the kernel may not be asked.
+    /// Also false if the process is not allowed to call adjtimex.
     pub is_synchronized: bool,
     /// The estimated distance from the time source, if the daemon reports one.
     pub offset_ns: Option<u64>,

@@ -24,13 +24,13 @@ static COUNTED: AtomicU64 = AtomicU64::new(0);
 /// What happens when a hot thread allocates or frees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HotMode {
-    /// It is counted.
+    /// The event is counted.
     Count,
-    /// It is counted, and the process aborts with a message.
+    /// The event is counted, and the process aborts with a message.
     Abort,
 }
 
-/// Says what happens from now on, on all threads. At first it is [`HotMode::Count`].
+/// Sets the mode for all threads. The initial mode is [`HotMode::Count`].
 pub fn set_mode(mode: HotMode) {
     ABORTS.store(mode == HotMode::Abort, Ordering::Relaxed);
 }
@@ -40,7 +40,7 @@ pub fn mark_hot() {
     HOT.with(|hot| hot.set(true));
 }
 
-/// Takes the mark off: a tile that ends may free what it owns.
+/// Unmarks the calling thread, so that a tile that ends may free what it owns.
 pub fn mark_cold() {
     HOT.with(|hot| hot.set(false));
 }
@@ -52,15 +52,15 @@ pub fn counted() -> u64 {
     COUNTED.load(Ordering::Relaxed)
 }
 
-/// The system's allocator, watched.
+/// An allocator that counts or aborts on allocations by hot threads.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct HotGuard;
 
 impl HotGuard {
     #[inline]
     fn look(what: &'static str) {
-        // A thread that is being torn down has no thread-locals left; it is not hot any more.
-        // And one that panics is to say why, which takes memory.
+        // A thread that is being torn down has no thread-locals left, and is no longer hot. A
+        // panicking thread may allocate, to print its message.
         if HOT.try_with(Cell::get).unwrap_or(false) && !std::thread::panicking() {
             caught(what);
         }
@@ -88,7 +88,7 @@ unsafe impl GlobalAlloc for HotGuard {
         if huge::serves(layout) {
             return huge::take(layout);
         }
-        // SAFETY: the caller keeps `alloc`'s contract, and this is it.
+        // SAFETY: the caller upholds `alloc`'s contract.
         unsafe { System.alloc(layout) }
     }
 
@@ -97,17 +97,17 @@ unsafe impl GlobalAlloc for HotGuard {
         if huge::serves(layout) {
             return huge::take(layout);
         }
-        // SAFETY: the caller keeps `alloc_zeroed`'s contract, and this is it.
+        // SAFETY: the caller upholds `alloc_zeroed`'s contract.
         unsafe { System.alloc_zeroed(layout) }
     }
 
     unsafe fn dealloc(&self, at: *mut u8, layout: Layout) {
         Self::look("free");
         if huge::serves(layout) {
-            // SAFETY: the caller keeps `dealloc`'s contract; its layout came from there.
+            // SAFETY: the caller upholds `dealloc`'s contract; this layout was served by `huge`.
             return unsafe { huge::give(at, layout) };
         }
-        // SAFETY: the caller keeps `dealloc`'s contract, and this is it; `at` came from `System`.
+        // SAFETY: the caller upholds `dealloc`'s contract; `at` came from `System`.
         unsafe { System.dealloc(at, layout) }
     }
 
@@ -119,13 +119,13 @@ unsafe impl GlobalAlloc for HotGuard {
             // SAFETY: the caller keeps `realloc`'s contract.
             return unsafe { self.moved(at, layout, new) };
         }
-        // SAFETY: the caller keeps `realloc`'s contract, and this is it; `at` came from `System`.
+        // SAFETY: the caller upholds `realloc`'s contract; `at` came from `System`.
         unsafe { System.realloc(at, layout, new_size) }
     }
 }
 
 impl HotGuard {
-    /// The same bytes in another place.
+    /// Reallocates by allocating a new block, copying, and freeing the old block.
     ///
     /// # Safety
     /// As [`GlobalAlloc::realloc`] says; `new` is the layout afterwards.

@@ -1,9 +1,9 @@
 //! Puts large allocations on huge pages, each at a different offset.
 //!
-//! Inputs -> outputs: layouts of [`LARGE`] bytes and more in, zeroed memory out; back it goes by
-//! the same layout.
-//! Invariants: a piece lies in a mapping of its own, which begins at a multiple of [`PAGE`] and
-//! whose length follows from the layout: so it can be given back without a table.
+//! Inputs -> outputs: layouts of at least [`LARGE`] bytes -> zeroed memory, freed with the same
+//! layout.
+//! Invariants: each allocation has its own mapping, which is aligned to [`PAGE`] and whose length
+//! follows from the layout, so freeing needs no table.
 //! Limits: an allocation takes up to two extra huge pages of address space; untouched pages take no
 //! memory. Without huge pages, small ones are used.
 //! Not here: the global allocator (hot_alloc.rs).
@@ -17,19 +17,21 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 /// A huge page (bytes).
 const PAGE: usize = 2 << 20;
 
-/// From this size on (bytes).
+/// The smallest allocation that this module serves (bytes).
 pub(crate) const LARGE: usize = 2 * PAGE;
 
-/// Offsets that differ, and by how much: an odd number of cache lines (bytes).
+/// The number of distinct offsets. They are `OFFSET_STEP` bytes apart: an odd number of cache
+/// lines.
 const OFFSETS: usize = 64;
 const OFFSET_STEP: usize = 129 * 64;
 
 const _: () = assert!(OFFSETS * OFFSET_STEP < PAGE);
 
-/// Offsets that were given.
+/// Counts allocations, to choose the next offset.
 static GIVEN: AtomicUsize = AtomicUsize::new(0);
 
-/// True of what is served here. A layout decides for good: it comes back with the memory.
+/// True if this module serves the layout. Freeing passes the same layout, so it gets the same
+/// answer.
 #[inline]
 pub(crate) fn serves(layout: Layout) -> bool {
     layout.size() >= LARGE && layout.align() <= 64
@@ -61,11 +63,11 @@ pub(crate) fn take(layout: Layout) -> *mut u8 {
 /// `at` came from [`take`] with this layout and is no longer used.
 pub(crate) unsafe fn give(at: *mut u8, layout: Layout) {
     let begin = at.wrapping_sub(at.addr() % PAGE);
-    // What was taken has a length.
+    // `mapped` succeeded for this layout when it was allocated.
     release(begin, mapped(layout).unwrap_or(0));
 }
 
-/// Bytes of a layout's mapping, if there can be one.
+/// The length of the mapping for a layout; `None` on overflow.
 fn mapped(layout: Layout) -> Option<usize> {
     (layout.size() + OFFSETS * OFFSET_STEP).checked_next_multiple_of(PAGE)
 }
@@ -102,14 +104,14 @@ mod tests {
         offsets.dedup();
         assert_eq!(offsets.len(), sizes.len());
         for (at, bytes) in pieces {
-            // SAFETY: each goes back once, by its own layout.
+            // SAFETY: each allocation is freed once, with its own layout.
             unsafe { give(at, layout(bytes)) };
         }
     }
 
     #[test]
-    fn what_goes_back_is_mapped_no_more() {
-        // Pages of addresses that the process has.
+    fn freed_memory_is_unmapped() {
+        // The size of the process's address space, in pages.
         let mapped = || {
             let statm = std::fs::read_to_string("/proc/self/statm").expect("there is one");
             statm.split(' ').next().and_then(|pages| pages.parse::<usize>().ok()).expect("a number")
@@ -118,7 +120,7 @@ mod tests {
         for _ in 0..200 {
             let at = take(layout(64 * PAGE));
             assert!(!at.is_null());
-            // SAFETY: it goes back once, by its layout.
+            // SAFETY: the allocation is freed once, with its layout.
             unsafe { give(at, layout(64 * PAGE)) };
         }
         assert!(mapped() < before + 8 * 64 * PAGE / 4_096);

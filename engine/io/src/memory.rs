@@ -8,15 +8,14 @@
 
 use std::io;
 
-/// Memory that could not be had as asked.
+/// A failure to lock or prefault memory, or to get huge pages.
 #[derive(Debug, thiserror::Error)]
 #[error("{doing}: {error}; {advice}")]
 pub struct MemoryFault {
-    /// What was being done.
+    /// The operation that failed.
     pub doing: &'static str,
-    /// What the system said.
     pub error: io::Error,
-    /// What helps.
+    /// What the operator can do about it.
     pub advice: &'static str,
 }
 
@@ -30,7 +29,7 @@ pub fn share_heap_if_confined() {
     }
 }
 
-/// Locks what the process has and will have into memory, so that nothing is paged out.
+/// Locks all current and future pages into memory, so that nothing is paged out.
 ///
 /// # Errors
 /// [`MemoryFault`] if the limit forbids it; the node can go on, at the risk of page faults.
@@ -46,8 +45,8 @@ pub fn lock_all() -> Result<(), MemoryFault> {
     })
 }
 
-/// Locks what the process has by now, and no more what it will have: for memory that may be paged
-/// out, and that a limit on locked memory should not forbid.
+/// Locks the current pages but no future ones. Later allocations may be paged out, and do not count
+/// against the limit on locked memory.
 ///
 /// # Errors
 /// As [`lock_all`].
@@ -66,7 +65,7 @@ pub fn lock_no_more() -> Result<(), MemoryFault> {
 /// Asks for huge pages under the whole pages of `range`.
 ///
 /// # Errors
-/// [`MemoryFault`] if the kernel knows of none.
+/// [`MemoryFault`] if the kernel does not support huge pages.
 pub fn advise_huge<T>(range: &mut [T]) -> Result<(), MemoryFault> {
     advise(range, libc::MADV_HUGEPAGE).map_err(|error| MemoryFault {
         doing: "asking for huge pages",
@@ -117,8 +116,8 @@ fn page_bytes() -> usize {
         .expect("Linux knows its page size")
 }
 
-/// Advises on all pages that `range` lies in. The advice used here changes no content, so that it
-/// may cover neighbours in the first and the last page.
+/// Calls madvise on all pages that `range` touches. The advice used here changes no content, so it
+/// may also cover other data in the first and the last page.
 fn advise<T>(range: &mut [T], advice: libc::c_int) -> io::Result<()> {
     let page = page_bytes();
     let from = range.as_mut_ptr() as usize;
@@ -142,8 +141,8 @@ fn touch<T>(range: &mut [T]) {
     for offset in (0..bytes).step_by(page_bytes()) {
         // SAFETY: below the range's length.
         let at = unsafe { start.add(offset) };
-        // SAFETY: in the range, which is borrowed for writing; any byte of it may be read, if as
-        // one that need not be initialised.
+        // SAFETY: the byte is within the range, which is mutably borrowed. Reading it as
+        // `MaybeUninit` is valid even if it is uninitialised.
         let byte = unsafe { at.cast::<std::mem::MaybeUninit<u8>>().read_volatile() };
         // SAFETY: as above; the byte is what was there.
         unsafe { at.cast::<std::mem::MaybeUninit<u8>>().write_volatile(byte) };
@@ -176,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn huge_pages_are_granted_or_named() {
+    fn huge_pages_are_granted_or_the_error_names_the_setting() {
         let mut memory = vec![0u64; BYTES / 8];
         if let Err(refused) = advise_huge(&mut memory) {
             assert!(refused.to_string().contains("transparent_hugepage"), "{refused}");

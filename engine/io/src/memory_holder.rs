@@ -11,8 +11,8 @@
 //! ```
 //!
 //! Inputs -> outputs: none -> a process named `gavel-memory` that ends after this one.
-//! Invariants: it has no file of the node's, takes no signal but KILL, runs at the lowest priority,
-//! and writes to no memory but its own stack.
+//! Invariants: the holder has none of the node's files open, blocks all signals but KILL, runs at
+//! the lowest priority, and writes only to its own stack.
 //! Limits: [`STACK_BYTES`].
 //! Source: clone(2), `CLONE_VM`; `close_range(2)`, Linux 5.9.
 
@@ -20,33 +20,33 @@ use std::io;
 use std::os::fd::AsRawFd;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// What the second process runs on.
+/// Stack size of the holder process.
 const STACK_BYTES: usize = 64 << 10;
 
 /// Keeps this process's memory until after its end, or until it is dropped.
 #[derive(Debug)]
 pub struct MemoryHolder {
     process: libc::pid_t,
-    /// Closed before the other process is waited for.
+    /// The pipe's write end. Closing it makes the holder exit, so it is closed before the wait.
     alive: Option<io::PipeWriter>,
-    /// The other process's, until it has ended.
+    /// The holder's stack, kept until the holder has exited.
     _stack: Vec<u128>,
 }
 
-/// What the second process is told.
+/// The arguments of the holder process.
 struct Task {
-    /// Ends with the first process.
+    /// The pipe's read end. It reaches end of file when the node exits.
     alive: libc::c_int,
-    /// It holds no other file any more, and makes no call that could fail.
+    /// Set by the holder once it has closed all other files and will make no call that can fail.
     waits: AtomicBool,
 }
 
 impl MemoryHolder {
-    /// Starts the second process, and waits until it has let go of this one's files.
+    /// Starts the holder process, and waits until it has closed its copies of this process's files.
     ///
     /// # Errors
-    /// If the system refuses a process or a pipe, or to have files closed there (an old seccomp
-    /// filter does). A node can go on: its death is seen later then.
+    /// If the system refuses a process, a pipe or `close_range` (an old seccomp filter does). The
+    /// node can go on, but peers then detect its death later.
     pub fn start() -> io::Result<Self> {
         let (theirs, ours) = io::pipe()?;
         let mut stack = vec![0_u128; STACK_BYTES / size_of::<u128>()];
@@ -106,9 +106,9 @@ fn call(number: libc::c_long, [a, b, c]: [usize; 3]) -> libc::c_long {
     unsafe { libc::syscall(number, a, b, c, 0, 0) }
 }
 
-/// The second process. It shares its memory, `errno` and thread-local values too, with a thread
-/// that waits until `waits` is set: only system calls are made here, and after that none that may
-/// fail.
+/// The holder's entry point. It shares memory, including `errno` and thread-locals, with a thread
+/// that waits until `waits` is set. So it makes only system calls, and after setting `waits` none
+/// that can fail.
 extern "C" fn hold(told: *mut libc::c_void) -> libc::c_int {
     const NAME: &core::ffi::CStr = c"gavel-memory";
     // SAFETY: `start` keeps the task until `waits` is set.
@@ -125,9 +125,9 @@ extern "C" fn hold(told: *mut libc::c_void) -> libc::c_int {
     call(libc::SYS_prctl, [libc::PR_SET_NAME as usize, NAME.as_ptr() as usize, 0]);
     task.waits.store(true, Ordering::Release);
     let mut byte = 0_u8;
-    // Nothing is ever sent.
+    // Blocks until end of file: nothing is ever written to the pipe.
     while call(libc::SYS_read, [0, &raw mut byte as usize, 1]) > 0 {}
-    // Nothing of the first process runs on the way out.
+    // Exit directly, so that none of the node's exit handlers run.
     call(libc::SYS_exit_group, [0; 3]);
     0
 }
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn it_shares_the_memory_and_no_file() {
+    fn the_holder_shares_the_memory_and_no_file() {
         let file = std::fs::File::open("/proc/self/status").unwrap();
         let holder = MemoryHolder::start().unwrap();
         let process = holder.process;

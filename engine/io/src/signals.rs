@@ -5,14 +5,15 @@
 //! Not here: signals that ask for something (gavel-node).
 //! Source: signal(7); setrlimit(2), RLIMIT_FSIZE; termios(3), TOSTOP.
 
-/// A write to a terminal from the background goes through; a file that outgrows its limit is an
-/// error of that write. (A handler would not do: the kernel halts or repeats the call.)
+/// Ignores terminal, file-size and pipe signals. A background write to a terminal then succeeds,
+/// and exceeding the file size limit only fails that write. (A handler would not do: the kernel
+/// stops the process or repeats the call.)
 pub fn ignore_limits_and_terminals() {
     ignore(&[libc::SIGTTOU, libc::SIGTTIN, libc::SIGXFSZ, libc::SIGPIPE]);
 }
 
-/// What an operator asks for in the moment in which a process begins anew is lost, and does not end
-/// it: a program that is started by exec ignores what the one before it did.
+/// Ignores the operator's signals around an exec, which preserves ignored signals. A signal that
+/// arrives while the process restarts is then lost instead of killing it.
 pub fn ignore_requests() {
     ignore(&[libc::SIGHUP, libc::SIGUSR1, libc::SIGUSR2, libc::SIGTSTP]);
 }

@@ -19,7 +19,7 @@ const XFS: &str =
 const BTRFS: &str = "truncate -s 160M \"$1.img\" && mkfs.btrfs -q -m single \"$1.img\" && mount -o loop \"$1.img\" \"$1\"";
 const JOURNALLED: &str = "truncate -s 32M \"$1.img\" && mkfs.ext4 -q \"$1.img\" && \
                           mount -o loop,data=journal \"$1.img\" \"$1\"";
-/// The loop device goes with the mount.
+/// XFS on a loop device with 16 KiB sectors. The device is detached when it is unmounted.
 const WIDE_SECTORS: &str = "truncate -s 600M \"$1.img\" && \
     disk=$(losetup --find --show --sector-size 16384 \"$1.img\") && \
     { mkfs.xfs -q -b size=16384 -s size=16384 \"$disk\" && mount \"$disk\" \"$1\"; status=$?; \
@@ -42,7 +42,7 @@ fn on(script: &str, check: impl Fn(&Path) + Sync) {
                 return;
             }
             check(&disk);
-            // What still hangs on it goes with the thread's namespace.
+            // If this fails, the mount vanishes with the thread's namespace.
             let _ = Command::new("umount").arg("--lazy").arg(&disk).status();
         });
     });
@@ -75,13 +75,13 @@ fn write(segment: u64, page: usize) -> LogWrite {
     LogWrite { buffer: BufferId(0), len_bytes: PAGE, segment, offset_bytes: (page * PAGE) as u64 }
 }
 
-/// Takes all the room there is.
+/// Fills the disk.
 fn fill(disk: &Path) {
     let mut ballast = std::fs::File::create(disk.join("ballast")).unwrap();
     for size in [1 << 20, 64 << 10, PAGE] {
         while ballast.write_all(&vec![1; size]).is_ok() {}
     }
-    // It may find no room either.
+    // The sync may fail for lack of space too.
     let _ = ballast.sync_all();
 }
 
@@ -133,7 +133,7 @@ fn segments_on_btrfs_are_written_in_place_also_those_that_were_made_otherwise() 
         assert!(store.direct(), "{:?}", store.notes());
         write_all(&mut store, &place, 1);
         drop(store);
-        // As a copy has them, or a build that did not know btrfs.
+        // Recreate the segments as copy-on-write files, as a copy or an older build would.
         for segment in 1..=2 {
             let path = place.join(format!("wal-{segment:016x}.seg"));
             let bytes = std::fs::read(&path).unwrap();
@@ -167,7 +167,7 @@ fn a_segment_that_shares_its_blocks_with_a_copy_has_its_own_after_a_start() {
         let mut store = two_segments(&place);
         fill(disk);
         write_all(&mut store, &place, 3);
-        // Copied since, and the disk is full: there is no room to write, until there is.
+        // A copy made after the start shares the blocks again: writes fail until space is freed.
         std::fs::remove_file(disk.join("ballast")).unwrap();
         copy("another");
         fill(disk);

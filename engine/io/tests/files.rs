@@ -9,11 +9,11 @@ use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
 #[test]
-fn the_port_is_as_it_should_be() {
+fn data_files_pass_the_file_store_suite() {
     let mut directories = Vec::new();
     suite::file_store(|| {
         let directory = TempDir::new().unwrap();
-        // What the log has there is none of our business.
+        // The file store must ignore the log's own files.
         std::fs::write(directory.path().join("meta"), "log").unwrap();
         let files = DataFiles::new(directory.path(), 0);
         directories.push(directory);
@@ -28,7 +28,7 @@ fn files_are_their_owners_alone_and_another_process_finds_them() {
     let name = FileName::Snapshot(Index(10));
     let half = FileName::SnapshotHalf(Index(10));
     files.create(half).unwrap();
-    // More than a few pieces, so that the disk is set to work on the way.
+    // Write enough to trigger write-back before the sync.
     let piece: Vec<u8> = (0..1 << 20).map(|i| (i / 7) as u8).collect();
     for _ in 0..20 {
         files.append(half, &piece).unwrap();
@@ -56,7 +56,7 @@ fn a_bound_on_speed_holds() {
     for _ in 0..5 {
         files.append(FileName::Reports(1), &[0; 32 << 10]).unwrap();
     }
-    // Four pieces of 1/32 s each lie before the last one.
+    // The last append waits for the four earlier ones, 1/32 s each.
     assert!(since.elapsed() >= Duration::from_millis(124), "{:?}", since.elapsed());
 }
 
@@ -88,10 +88,10 @@ fn write_one(files: &mut DataFiles) -> Result<(), gavel_contract::StoreFault> {
     files.sync_directory()
 }
 
-/// Whichever operation fails: the fault says which file and why, nothing half-written has the name
-/// of a whole one, and the next attempt succeeds.
+/// Whichever operation fails, the error names the file and the cause, no partial file gets the
+/// final name, and the next attempt succeeds.
 #[test]
-fn whichever_operation_fails_a_name_stands_for_all_of_a_file() {
+fn no_failure_gives_a_partial_file_its_final_name() {
     for (errno, kind) in [(libc::EIO, StoreFaultKind::Io), (libc::ENOSPC, StoreFaultKind::Full)] {
         for takes_effect in [false, true] {
             let mut failed = 0;

@@ -1,4 +1,4 @@
-//! What the log store says when the world refuses: full, read-only, foreign and limited disks.
+//! The log store's errors on full and read-only disks, foreign directories and file size limits.
 //!
 //! Full and read-only disks are real ones: a small tmpfs in a mount namespace of a thread's own.
 //! That needs root; without it those tests print SKIPPED.
@@ -18,7 +18,7 @@ const SEGMENT_BYTES: u64 = 64 * PAGE as u64;
 const MODES: [DurableMode; 3] =
     [DurableMode::UringDsync, DurableMode::UringFdatasync, DurableMode::Thread];
 
-/// Set in a child; names its way of writing.
+/// Set in a child process; names the `DurableMode` to test.
 const WAY: &str = "GAVEL_TEST_LIMITED_WAY";
 
 fn wait(store: &mut FileLogStore) -> LogDone {
@@ -135,7 +135,7 @@ fn a_write_that_finds_no_room_can_be_made_again_when_there_is() {
                 store.submit(write(8, 4));
                 assert_eq!(wait(&mut store), LogDone::NoRoom(write(8, 4)), "{mode:?}");
             }
-            // Room for a part of it: what is left finds none.
+            // Free space for only part of the write: the remainder still fails.
             std::fs::OpenOptions::new()
                 .write(true)
                 .open(&ballast)
@@ -181,7 +181,7 @@ fn a_start_needs_no_room() {
                 let mut store = directory.store(&StoreOptions { mode, ..options }).unwrap();
                 assert_eq!(store.mode(), mode, "{:?}", store.notes());
                 let notes = store.notes().join("; ");
-                // A ring lets go of the page that it was tried out with when it pleases.
+                // io_uring frees the probe's page asynchronously, so the disk may not be full yet.
                 let tried = notes.contains("could not be tried out: the disk is full");
                 assert!(tried || mode != DurableMode::Thread, "{start}: {notes}");
                 assert_eq!(prepare(&mut store, 2), LogDone::Prepared(SegmentNo(2)));
@@ -205,14 +205,14 @@ fn a_read_only_disk_is_named() {
         let refused = LogDirectory::open(&place).unwrap_err();
         assert_eq!(refused.kind, StoreFaultKind::Denied);
         assert!(refused.facts.contains("Read-only file system"), "{refused}");
-        // Reading, as a tool does, goes on.
+        // Tools can still read the directory.
         let found = gavel_io::storage::SegmentReader::new(&place).segments().unwrap();
         assert_eq!(found, []);
     });
 }
 
 #[test]
-fn a_foreign_directory_is_refused_by_its_owner() {
+fn a_directory_of_another_user_is_refused_and_its_owner_named() {
     let place = tempfile::tempdir().unwrap();
     if std::os::unix::fs::chown(place.path(), Some(12_345), None).is_err() {
         println!("SKIPPED: not root");

@@ -18,7 +18,7 @@ fn a_hot_thread_is_counted_and_others_are_not() {
     if std::env::var_os(DEED).is_some() {
         return;
     }
-    // One thread: tests of one process share the count.
+    // Both cases are in one test, because the tests of a process share the counter.
     let before = hot_alloc::counted();
     drop(black_box(vec![1u8; 100]));
     assert_eq!(hot_alloc::counted(), before, "a cold thread is not counted");
@@ -33,7 +33,7 @@ fn a_hot_thread_is_counted_and_others_are_not() {
     assert_eq!(hot_alloc::counted(), after, "the mark is the thread's own");
 }
 
-/// Pieces from 4 MiB on are served from elsewhere: what grows into one, and out of one, is whole.
+/// Allocations of 4 MiB and more use huge pages. Reallocation across that size keeps the contents.
 #[test]
 fn what_grows_large_and_small_again_keeps_its_contents() {
     let mut numbers: Vec<u32> = Vec::new();
@@ -47,7 +47,7 @@ fn what_grows_large_and_small_again_keeps_its_contents() {
     assert!(black_box(vec![0_u64; 1 << 20]).iter().all(|&zero| zero == 0));
 }
 
-/// Runs in the child; in the parent there is no deed.
+/// Runs in the child process; returns at once in the parent.
 #[test]
 fn deed() {
     let Ok(deed) = std::env::var(DEED) else { return };
@@ -75,7 +75,7 @@ fn child(deed: &str) -> std::process::Output {
 }
 
 #[test]
-fn in_abort_mode_every_deed_on_a_hot_thread_ends_the_process() {
+fn in_abort_mode_any_allocation_or_free_on_a_hot_thread_ends_the_process() {
     if std::env::var_os(DEED).is_some() {
         return;
     }

@@ -1,5 +1,5 @@
-//! io_uring on kernels that know less of it or forbid it, and where its workers run. The kernel's
-//! answers are made by seccomp filters, in child processes of this test: a filter is for ever.
+//! io_uring on kernels that lack features or forbid it, and the affinity of its workers. Seccomp
+//! filters simulate those kernels, in child processes, because a filter cannot be removed.
 
 #![allow(clippy::unwrap_used)]
 
@@ -13,10 +13,10 @@ use std::time::{Duration, Instant};
 
 const PAGE: usize = 4096;
 
-/// Set in a child; names its kernel.
+/// Set in a child process; names the kernel to simulate.
 const KERNEL: &str = "GAVEL_TEST_KERNEL";
 
-/// Registrations that Linux 5.10 knows; the next came with 5.13.
+/// The number of io_uring_register opcodes in Linux 5.10; the next came with 5.13.
 const REGISTRATIONS_OF_5_10: u32 = 13;
 
 fn wait(store: &mut FileLogStore) -> LogDone {
@@ -49,8 +49,8 @@ fn statement(code: u32, k: u32, jt: u8, jf: u8) -> libc::sock_filter {
     libc::sock_filter { code: code as u16, jt, jf, k }
 }
 
-/// From now on this thread, and those that it starts, are answered `errno` to this system call: to
-/// every one, or to those whose second argument is `least` or more.
+/// Makes `call` fail with `errno`, in this thread and those that it starts, whenever its second
+/// argument is at least `least`.
 fn refuse(call: libc::c_long, least: u32, errno: i32) {
     const SECOND_ARGUMENT: u32 = 24;
     let load = libc::BPF_LD | libc::BPF_W | libc::BPF_ABS;
@@ -115,7 +115,7 @@ fn the_log_is_written_on_old_kernels_and_on_those_that_forbid_io_uring() {
 }
 
 #[test]
-fn the_kernels_workers_run_where_they_are_told_to_whoever_made_the_store() {
+fn io_uring_workers_run_on_housekeeping_cpus_whichever_thread_submits() {
     let cpus = cpu::allowed_cpus();
     let [hot, housekeeping, ..] = cpus[..] else {
         println!("SKIPPED: one CPU");
@@ -138,7 +138,7 @@ fn the_kernels_workers_run_where_they_are_told_to_whoever_made_the_store() {
             let mut workers = 0;
             for task in std::fs::read_dir("/proc/self/task").unwrap() {
                 let task = task.unwrap().path();
-                // Others may end meanwhile.
+                // Other threads may exit meanwhile.
                 let Ok(comm) = std::fs::read_to_string(task.join("comm")) else { continue };
                 if comm.trim() != name {
                     continue;
@@ -154,9 +154,9 @@ fn the_kernels_workers_run_where_they_are_told_to_whoever_made_the_store() {
     }
 }
 
-/// It would keep the ports of a dead node open.
+/// A memory holder that kept the node's descriptors would keep a dead node's ports open.
 #[test]
-fn no_process_holds_memory_that_cannot_let_go_of_files() {
+fn the_memory_holder_does_not_start_if_it_cannot_close_descriptors() {
     let refused = std::thread::spawn(|| {
         refuse(libc::SYS_close_range, 0, libc::EPERM);
         MemoryHolder::start().unwrap_err().to_string()

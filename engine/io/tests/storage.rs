@@ -174,7 +174,7 @@ mod port {
                     assert!(matches!(wait(store), LogDone::Written(_)));
                 }
             }
-            // Long closed, so opened once more.
+            // Segment 1 was closed long ago, so this write reopens it.
             store.buffer(BufferId(0))[..PAGE].fill(77);
             store.submit(page_write(0, 1, 9, 1));
             assert!(matches!(wait(store), LogDone::Written(_)));
@@ -192,7 +192,7 @@ mod port {
             for segment in 1..=5 {
                 prepare(store, segment);
             }
-            // Open are 2 to 5, and 5 is at rest: it gives way to 1.
+            // Segments 2 to 5 are open. Only 5 has no write in flight, so it is closed for 1.
             for (buffer, segment) in [2, 3, 4, 1].into_iter().enumerate() {
                 store.buffer(BufferId(buffer))[..PAGE].fill(segment as u8);
                 store.submit(page_write(buffer, segment, 0, 1));
@@ -371,7 +371,7 @@ mod files {
         assert_eq!((found[0].segment, found[0].bytes), (SegmentNo(1), 16 * PAGE as u64));
         directory.next_incarnation().unwrap();
         let mut store = directory.store(&options()).unwrap();
-        // Asked for again, it is there as it was.
+        // Preparing an existing segment keeps its contents.
         prepare(&mut store, 1);
         store.buffer(BufferId(0)).fill(5);
         store.submit(page_write(0, 1, 4, 1));
@@ -437,7 +437,7 @@ mod files {
         prepare_above(&mut store, 10, 4);
         prepare_above(&mut store, 11, 4);
         assert_eq!(numbers(place.path()), [4, 5, 6, 7, 8, 9, 10, 11]);
-        // Then one is made: nothing that is needed is taken.
+        // No obsolete segment is left, so a new one is created.
         prepare_above(&mut store, 12, 4);
         assert_eq!(read_segment(place.path(), 12, PAGE), [0; PAGE]);
         assert_eq!(read_segment(place.path(), 4, PAGE), [4; PAGE]);
@@ -451,11 +451,11 @@ mod files {
             let name = format!("wal-{segment:016x}.seg");
             std::fs::remove_file(place.path().join(name)).unwrap();
         }
-        // 5 to 8 are open: nothing may be taken, nor removed behind the answer.
+        // Segments 5 to 8 are open, so none may be recycled or removed.
         prepare_above(&mut store, 9, 8);
         assert_eq!(read_segment(place.path(), 9, PAGE), [0; PAGE], "a new one");
-        // Segment 9 has the place of 5 now; what is removed behind the first answer is gone at the
-        // second.
+        // Segment 9 has taken the slot of 5, so 5 can go. Removal follows a request's result, and
+        // is complete by the next result.
         prepare_above(&mut store, 9, 8);
         prepare_above(&mut store, 9, 0);
         assert_eq!(numbers(place.path()), [6, 7, 8, 9], "what is open stays");
@@ -465,12 +465,12 @@ mod files {
     }
 
     #[test]
-    fn more_than_are_worth_keeping_are_removed_oldest_first_and_so_is_what_is_no_use() {
+    fn surplus_segments_are_removed_oldest_first_and_so_are_wrong_sized_ones() {
         let place = tempfile::tempdir().unwrap();
         let mut store = eight(place.path(), 1);
         std::fs::write(place.path().join("wal-0000000000000000.seg"), [1; 100]).unwrap();
         prepare_above(&mut store, 9, 5);
-        // Removed behind the answer; by the next one it is done.
+        // Removal follows the result; a second request waits until it is done.
         prepare_above(&mut store, 9, 0);
         assert_eq!(numbers(place.path()), [4, 5, 6, 7, 8, 9]);
         drop(store);

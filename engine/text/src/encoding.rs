@@ -21,7 +21,7 @@ const SAVE_AS_UTF_8: &str = "Save the file as UTF-8: editors offer it as \"encod
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {what}. {fix}")]
 pub struct Flaw {
-    /// From 1.
+    /// The line number, from 1.
     pub line: usize,
     pub what: String,
     pub fix: &'static str,
@@ -111,8 +111,8 @@ pub fn decode(bytes: &[u8]) -> Result<String, Flaw> {
     Ok(plain_lines(&text))
 }
 
-/// Without byte-order marks, which begin a line where files were joined, and without the end mark
-/// of DOS; every line end becomes LF.
+/// Converts every line end to LF. Removes byte-order marks, which also begin a line where files
+/// were concatenated, and DOS's end-of-file mark.
 pub(crate) fn plain_lines(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     for line in text.trim_end_matches('\u{1A}').split_inclusive('\n') {
@@ -146,15 +146,15 @@ fn encoding(head: &[u8]) -> Result<Option<&'static Encoding>, Flaw> {
         [0x28, 0xb5, 0x2f, 0xfd, ..] => ("it is packed with zstd", UNPACK),
         [0xfd, b'7', b'z', b'X', ..] => ("it is packed with xz", UNPACK),
         [b'7', b'z', 0xbc, 0xaf, ..] => ("it is packed with 7-Zip", UNPACK),
-        // The block's mark tells it from a token that begins with these letters.
+        // The block magic distinguishes bzip2 from a token that begins with "BZh".
         [b'B', b'Z', b'h', b'1'..=b'9', b'1', b'A', ..] => ("it is packed with bzip2", UNPACK),
         _ => return Ok(None),
     };
     Err(Flaw::new(1, what, fix))
 }
 
-/// The first bytes, and everything from the beginning. It does not wait beyond a line's end, so a
-/// person's first short line is not held back.
+/// Returns the first bytes, and a reader of the whole stream. Stops at a line end, so that a short
+/// first line typed by a person does not block.
 pub(crate) fn peek(mut from: impl Read) -> io::Result<(Vec<u8>, impl Read)> {
     let (mut head, mut chunk) = (Vec::new(), [0; 8]);
     while head.len() < chunk.len() && !head.contains(&b'\n') {
@@ -168,7 +168,7 @@ pub(crate) fn peek(mut from: impl Read) -> io::Result<(Vec<u8>, impl Read)> {
     Ok((head.clone(), Cursor::new(head).chain(from)))
 }
 
-/// A stream as UTF-8, or as the bytes of its code page.
+/// Converts a UTF-16 stream to UTF-8; passes any other stream through.
 pub(crate) fn decoded(bytes: impl Read + 'static) -> anyhow::Result<Box<dyn Read>> {
     let (head, bytes) = peek(bytes)?;
     Ok(match encoding(&head)? {

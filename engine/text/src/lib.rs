@@ -29,19 +29,19 @@ pub use source::Source;
 #[cfg(feature = "tables")]
 pub use table::{Row, Table};
 
-/// Longest line. The longest of a recorded day lists the fills of one order, at 25 bytes each.
+/// Longest line. The longest in a recorded trading day lists one order's fills, at 25 bytes each.
 pub const LINE_BYTES_MAX: usize = 1 << 20;
 
-/// Longest text, unpacked: a bound for what a small packed file may unfold to.
+/// Longest text after decompression. It bounds what a small compressed file may expand to.
 pub const TEXT_BYTES_MAX: u64 = 16 << 30;
 
 /// Most bytes that are taken from a pipe: they are kept in a temporary file.
 pub const PIPE_BYTES_MAX: u64 = 1 << 30;
 
-/// Characters of a text that a message repeats.
+/// Most characters of the input that an error message quotes.
 const SHOWN_MAX: usize = 80;
 
-/// A text as a message repeats it: in quotes, and not at any length.
+/// Quotes a text for an error message, truncating it if it is long.
 pub fn shown(text: &str) -> String {
     match text.char_indices().nth(SHOWN_MAX) {
         Some((end, _)) => format!("{:?}...", &text[..end]),

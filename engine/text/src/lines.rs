@@ -11,12 +11,12 @@ use encoding_rs::WINDOWS_1252;
 use std::borrow::Cow;
 use std::io::{BufRead, BufReader, Read};
 
-/// A text that is read.
+/// A reader of a text's lines.
 pub struct Lines {
     name: String,
     reader: BufReader<Box<dyn Read>>,
     line: Vec<u8>,
-    /// Of the line that was given last, from 1.
+    /// The number of the last line returned, from 1.
     number: usize,
     bytes: u64,
     /// The last line ended with CR: an LF that follows belongs to it.
@@ -115,15 +115,15 @@ impl Lines {
     }
 }
 
-/// What is no UTF-8 was saved in a code page. All that is looked at is in each of them as in this
-/// one, which has the space that groups digits besides.
+/// Decodes a line as UTF-8, or else as Windows-1252. The characters that matter to callers are the
+/// same in other code pages, and Windows-1252 also has the no-break space that groups digits.
 fn decode(line: &[u8]) -> Cow<'_, str> {
     let line = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(line);
     let text = match std::str::from_utf8(line) {
         Ok(text) => Cow::Borrowed(text),
         Err(_) => WINDOWS_1252.decode_without_bom_handling(line).0,
     };
-    // A mark stands within a text where files were joined.
+    // A byte-order mark appears inside a text where files were concatenated.
     let is_around = |c: char| c.is_whitespace() || matches!(c, '\u{feff}' | '\u{1A}');
     match text {
         Cow::Borrowed(text) => Cow::Borrowed(text.trim_matches(is_around)),
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_and_a_text_have_an_end() {
+    fn the_lengths_of_a_line_and_of_a_text_are_limited() {
         let mut long = Lines { line_bytes_max: 3, ..lines(b"abc\nabcd\n") };
         assert!(long.next_line().is_ok());
         let error = long.next_line().unwrap_err().to_string();

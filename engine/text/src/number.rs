@@ -9,7 +9,7 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use std::borrow::Cow;
 use std::str::FromStr;
 
-/// Largest power of ten, either way: beyond all that Gavel counts in.
+/// Largest absolute exponent. It exceeds every quantity that Gavel uses.
 const EXPONENT_MAX: u32 = 40;
 
 /// Decimals that a spreadsheet shows of a number with an exponent; more are rounded away.
@@ -18,15 +18,15 @@ const ROUNDED_DECIMALS: usize = 5;
 /// What points and commas mean between digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Marks {
-    /// A comma groups, a point is before decimals: so where commas separate fields.
+    /// A comma groups digits and a point starts the decimals. Used where commas separate fields.
     English,
-    /// A point is before decimals; a comma may be either: so on a command line.
+    /// A point starts the decimals; a comma may do either. Used on command lines.
     Typed,
-    /// Both may be either: so where semicolons or tabs separate fields.
+    /// Both marks may have either meaning. Used where semicolons or tabs separate fields.
     Any,
 }
 
-/// A type of whole numbers, with the bounds that a refusal names.
+/// An integer type, with its bounds for error messages.
 pub trait Whole: FromStr {
     const BOUNDS: (i128, i128);
 }
@@ -41,10 +41,10 @@ macro_rules! wholes {
 
 wholes!(u8, u16, u32, u64, usize, i32, i64);
 
-/// A whole number.
+/// Parses a whole number.
 ///
 /// # Errors
-/// If it is none, or not one of that type.
+/// If the text is not a whole number, or is out of the type's range.
 pub fn whole<N: Whole>(text: &str, marks: Marks) -> Result<N> {
     let plain = read(text, marks, true)?;
     ensure!(!plain.contains('.'), "{text:?} is not a whole number");
@@ -54,23 +54,23 @@ pub fn whole<N: Whole>(text: &str, marks: Marks) -> Result<N> {
     })
 }
 
-/// A whole number on a command line.
+/// Parses a whole number from a command line.
 ///
 /// # Errors
-/// As for [`whole`], in words.
+/// As for [`whole`], as a message.
 pub fn typed<N: Whole>(text: &str) -> Result<N, String> {
     whole(text, Marks::Typed).map_err(|error| format!("{error:#}"))
 }
 
-/// A number in digits, with a point before decimals if there are any but zeros.
+/// Normalises a number to plain digits, with a decimal point only if the fraction is not zero.
 ///
 /// # Errors
-/// If it is none, or may be two.
+/// If the text is not a number, or is ambiguous.
 pub fn plain(text: &str, marks: Marks) -> Result<Cow<'_, str>> {
     read(text, marks, false)
 }
 
-/// True for what is written with digits and their marks alone, whether it can be read or not.
+/// True if the text has only the characters of a number, whether or not it can be parsed.
 pub fn is_like_number(text: &str) -> bool {
     let text = text.trim_start_matches(['+', '-', '\u{2212}']);
     let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, ""));
@@ -114,7 +114,7 @@ fn read(text: &str, marks: Marks, is_whole: bool) -> Result<Cow<'_, str>> {
     Ok(Cow::Owned(format!("{sign}{}", shifted(&digits, decimals, exponent))))
 }
 
-/// Digits before and behind the decimal mark.
+/// Splits a number at its decimal mark.
 fn divide(text: &str, marks: Marks, is_whole: bool) -> Result<(&str, &str)> {
     let Some(at) = text.rfind(['.', ',']) else { return Ok((text, "")) };
     let (before, mark, behind) = (&text[..at], &text[at..=at], &text[at + 1..]);
@@ -122,7 +122,7 @@ fn divide(text: &str, marks: Marks, is_whole: bool) -> Result<(&str, &str)> {
         return Ok((text, ""));
     }
     let is_group = behind.len() == 3 && !before.starts_with('0') && ungrouped(before).is_some();
-    // Another mark that groups leaves this one no choice, and neither do four digits before it.
+    // The mark is a decimal mark if it cannot group digits, or over three characters precede it.
     if !is_group || before.len() > 3 {
         return Ok((if before.is_empty() && !behind.is_empty() { "0" } else { before }, behind));
     }
@@ -143,8 +143,8 @@ fn is_mark(c: char) -> bool {
     matches!(c, '.' | ',' | '\'' | '\u{2019}' | '_') || c.is_whitespace()
 }
 
-/// Digits without what groups them; None if that is not done as anywhere in the world: three by
-/// three, or in India by twos before the last three.
+/// Removes digit grouping. `None` unless the groups have three digits or, as in India, two before
+/// the last three.
 fn ungrouped(text: &str) -> Option<String> {
     let groups: Vec<&str> = text.split(is_mark).collect();
     let is_digits = groups.iter().all(|group| group.bytes().all(|byte| byte.is_ascii_digit()));
@@ -156,7 +156,7 @@ fn ungrouped(text: &str) -> Option<String> {
     (is_digits && is_grouped && !text.is_empty()).then(|| groups.concat())
 }
 
-/// The number with its point moved, and without zeros that say nothing.
+/// Applies the exponent, and removes leading and trailing zeros.
 fn shifted(digits: &str, decimals: &str, exponent: i32) -> String {
     let all = format!("{digits}{decimals}");
     let point = digits.len() as i32 + exponent;
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_like_a_number_is_no_title() {
+    fn numbers_are_told_from_column_titles() {
         for text in ["5", "-1.000", "1,000", "1.2E+07", "1.2.3"] {
             assert!(is_like_number(text), "{text}");
         }
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_none_or_two_is_refused() {
+    fn invalid_and_ambiguous_numbers_are_refused() {
         for (text, marks, said) in [
             ("", Marks::Any, "is no number"),
             ("-", Marks::Any, "is no number"),

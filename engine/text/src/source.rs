@@ -43,7 +43,7 @@ impl Source {
         Ok(Self { name, file })
     }
 
-    /// As messages call it.
+    /// The source's name in messages.
     pub fn name(&self) -> &str {
         &self.name
     }
@@ -82,7 +82,7 @@ fn unpacked(file: File) -> Result<Box<dyn Read>> {
     let file = BufReader::with_capacity(READ_BYTES, file);
     Ok(match head[..] {
         [0x1f, 0x8b, ..] => Box::new(flate2::bufread::MultiGzDecoder::new(file)),
-        // A frame, or one that a reader is to skip.
+        // A zstd frame, or a skippable frame.
         [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => {
             Box::new(zstd::Decoder::with_buffer(file)?)
         }
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pipe_is_read_twice_and_not_without_end() {
+    fn a_pipe_can_be_read_twice_and_its_size_is_limited() {
         for (bytes_max, fits) in [(TEXT.len() as u64, true), (TEXT.len() as u64 - 1, false)] {
             let (reader, mut writer) = std::io::pipe().unwrap();
             writer.write_all(TEXT.as_bytes()).unwrap();

@@ -1,9 +1,8 @@
 //! Rows of fields, as spreadsheets and data frames write them.
 //!
 //! Inputs -> outputs: lines -> fields between commas, semicolons or tabs, with or without quotes.
-//! Invariants: a row of nothing but separators is no row, and neither is a comment (`#`) or the
-//! line `sep=` in which a spreadsheet names its separator. Empty fields at the end of a row do not
-//! count.
+//! Invariants: rows of only separators, comments (`#`) and a spreadsheet's `sep=` line are skipped.
+//! Empty fields at the end of a row do not count.
 //! Limits: [`FIELDS_MAX`].
 //! Not here: recognising title rows (the caller).
 
@@ -11,14 +10,14 @@ use super::{LINE_BYTES_MAX, Lines, Marks, is_like_number, shown};
 use anyhow::{Result, bail};
 use csv_core::{ReadRecordResult, Reader, ReaderBuilder};
 
-/// Most fields of a row: those of a book of 64 levels, and as many again.
+/// Most fields of a row: twice those of an order book with 64 levels.
 const FIELDS_MAX: usize = 512;
 
-/// What a spreadsheet writes for a cell that it cannot work out: no comment.
+/// A spreadsheet's error values. They begin with `#`, but are not comments.
 const ERRORS: &[&str] =
     &["#N/A", "#REF!", "#DIV/0!", "#VALUE!", "#NAME?", "#NUM!", "#NULL!", "#SPILL!", "#CALC!"];
 
-/// A text of rows that is read.
+/// A reader of a text's rows.
 pub struct Table {
     lines: Lines,
     separator: u8,
@@ -87,15 +86,15 @@ impl Table {
     }
 }
 
-/// What says nothing of the table's contents.
+/// True for a comment or a `sep=` line.
 fn is_remark(line: &str) -> bool {
     let names_separator = |word: &str| word.eq_ignore_ascii_case("sep=");
     let is_comment = line.starts_with('#') && !ERRORS.iter().any(|error| line.starts_with(error));
     is_comment || line.get(..4).is_some_and(names_separator)
 }
 
-/// What stands between the fields of a line: the first comma, semicolon or tab outside quotes. A
-/// comma between two digits groups them if there is another one of the three.
+/// Detects a line's separator: the first comma, semicolon or tab outside quotes. A comma between
+/// two digits is taken for digit grouping if the line also has a semicolon or a tab.
 fn separator(line: &str) -> u8 {
     let bytes = line.as_bytes();
     let mut is_quoted = false;
@@ -125,7 +124,7 @@ impl<'a> Row<'a> {
         self.text[begin..self.ends[at]].trim()
     }
 
-    /// Fields, but empty ones at the end.
+    /// The number of fields, without empty ones at the end.
     #[expect(clippy::len_without_is_empty, reason = "a row has a field")]
     pub fn len(&self) -> usize {
         self.ends.len()
@@ -136,12 +135,12 @@ impl<'a> Row<'a> {
         (at < self.len()).then(|| self.at(at))
     }
 
-    /// How numbers are written where fields are separated so.
+    /// The number format that this row's separator implies.
     pub fn marks(&self) -> Marks {
         if self.separator == b',' { Marks::English } else { Marks::Any }
     }
 
-    /// True if no field is a number: such a row says what the others hold.
+    /// True if no field is a number, as in a title row.
     pub fn has_no_number(&self) -> bool {
         (0..self.len()).all(|at| !is_like_number(self.at(at)))
     }

@@ -16,11 +16,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 pub struct Failure {
     /// The step that fails, counted from 0.
     pub at: u64,
-    /// What the system says of it: `libc::EIO`, `libc::ENOSPC`.
+    /// The error to return: `libc::EIO`, `libc::ENOSPC`.
     pub errno: i32,
-    /// True: so do all steps after it.
+    /// If true, all later steps fail too.
     pub for_ever: bool,
-    /// True: the operation is done, and yet reported as failed.
+    /// If true, the operation is carried out but still reported as failed.
     pub takes_effect: bool,
 }
 
@@ -51,13 +51,13 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Watches the steps in a directory for as long as it lives.
+/// Records the file operations in a directory until it is dropped.
 pub struct Failpoints {
     watch: Arc<Watch>,
 }
 
 impl Failpoints {
-    /// Counts steps in a directory and below it, and has one fail if `failure` says so.
+    /// Counts steps in and below a directory, and injects `failure` if one is given.
     #[must_use]
     pub fn watch(directory: &Path, failure: Option<Failure>) -> Self {
         let count = Mutex::new(Count { failure, ..Count::default() });
@@ -67,13 +67,13 @@ impl Failpoints {
         Self { watch }
     }
 
-    /// Steps so far.
+    /// The number of steps so far.
     #[must_use]
     pub fn passed(&self) -> u64 {
         lock(&self.watch.count).passed
     }
 
-    /// The first that was made to fail, if it came to that.
+    /// The first step that was made to fail, if any.
     #[must_use]
     pub fn failed(&self) -> Option<Failed> {
         lock(&self.watch.count).failed.clone()
@@ -93,16 +93,16 @@ impl Drop for Failpoints {
     }
 }
 
-/// True if some operation may be made to fail: only then a path is worth making for it.
+/// True if a failure may be injected. Callers build a path for [`call`] only then.
 #[inline]
 pub(crate) fn armed() -> bool {
     WATCHED.load(Ordering::Acquire) > 0
 }
 
-/// Does the operation, or fails as a test asked for.
+/// Runs the operation, or injects the failure that a test asked for.
 ///
 /// # Errors
-/// The operation's, or the test's.
+/// The operation's error, or the injected one.
 pub(crate) fn call<T>(
     step: Step,
     path: &Path,

@@ -1,8 +1,8 @@
-//! The two directions between this node and another: frames through buffers made once.
+//! The send and receive buffers for one peer. Both are allocated once.
 //!
 //! Inputs -> outputs: frames -> bytes of a stream, and back.
-//! Invariants: a frame is queued whole or not at all; what is handed out had a good tag.
-//! Limits: [`OUT_BYTES`] that wait; one longest frame that is being read, and what came behind it.
+//! Invariants: a frame is queued whole or not at all; only frames with a valid tag are delivered.
+//! Limits: [`OUT_BYTES`] queued for sending; the receive buffer holds two frames of maximum length.
 //! Not here: authentication (seal.rs).
 
 use super::compression::{Compressor, decompress};
@@ -30,11 +30,12 @@ type Link = Option<(TcpStream, Session)>;
 pub(super) struct Outgoing {
     link: Link,
     buffer: Box<[u8]>,
-    /// What waits lies between these.
+    /// The unsent bytes are `buffer[sent..end]`.
     sent: usize,
     end: usize,
     compressor: Compressor,
-    /// Set while every waiting frame has gone ahead as a datagram.
+    /// The TCP write is deferred until then. Set while every queued frame was also sent as a
+    /// datagram.
     deferred_until: Option<Instant>,
     pub(super) is_writable: bool,
     /// The connection broke.
@@ -43,7 +44,7 @@ pub(super) struct Outgoing {
 
 impl Outgoing {
     pub(super) fn new() -> Self {
-        // Written once, so that no page is touched first on the hot path.
+        // A non-zero fill touches every page now, so the hot path takes no page faults.
         let buffer = vec![0xA5; OUT_BYTES].into();
         let compressor = Compressor::new();
         Self {
@@ -89,7 +90,7 @@ impl Outgoing {
         self.push_kind(PLAIN, head, body)
     }
 
-    /// Queues a report of udp_check.rs. One for which there is no room is left out.
+    /// Queues a report for udp_check.rs. It is dropped if the buffer is full.
     pub(super) fn push_report(&mut self, report: &[u8]) {
         self.push_kind(REPORT, report, &[]);
     }
@@ -145,7 +146,7 @@ impl Outgoing {
         true
     }
 
-    /// Hands to the socket what it takes.
+    /// Writes as much as the socket accepts.
     pub(super) fn flush(&mut self) {
         let Some((stream, _)) = &mut self.link else { return };
         self.deferred_until.take_if(|until| *until <= Instant::now());
@@ -167,8 +168,8 @@ impl Outgoing {
         }
     }
 
-    /// Puts a frame with its head into `into`; how many bytes that are. None without a connection,
-    /// whose key it needs, or if it is too long for this lane.
+    /// Writes a datagram's header and frame to `into`, and returns the length. `None` without a
+    /// connection, because the tag needs the session key.
     pub(super) fn seal_datagram(
         &mut self,
         (own, lane): (NodeId, u8),
@@ -202,7 +203,7 @@ pub(super) struct Incoming {
     taken: usize,
     end: usize,
     pub(super) is_readable: bool,
-    /// The sender said that it is over: there may be bytes before that, and no edge tells of it
+    /// The peer has closed the connection. Unread bytes may remain, and epoll will not signal
     /// again.
     pub(super) is_ending: bool,
     /// The connection's key is no longer accepted.
@@ -225,7 +226,7 @@ impl Incoming {
         }
     }
 
-    /// A new connection takes the place of an older one: its sender has let go of that.
+    /// Replaces any older connection: the peer has abandoned that one.
     pub(super) fn connect(&mut self, stream: TcpStream, session: Session) {
         self.link = Some((stream, session));
         self.merger.reset();
@@ -247,7 +248,7 @@ impl Incoming {
         self.link.as_mut().is_some_and(|(_, session)| session.opens_datagram(lane, head, frame))
     }
 
-    /// Keeps a frame of the stream that came as a datagram; false if it is not the sender's.
+    /// Stores a stream frame that arrived as a datagram. Returns false if its tag is invalid.
     pub(super) fn accept_express(&mut self, head: &DatagramHead, frame: &[u8]) -> bool {
         let is_good = self.link.as_ref().is_some_and(|(_, it)| it.opens_express(head, frame));
         if is_good {
@@ -259,7 +260,7 @@ impl Incoming {
     /// The next whole frame's length; its bytes are put into `into`. None if there is none now.
     ///
     /// # Errors
-    /// If the connection is over: true if it brought something that is not its sender's.
+    /// If the connection has ended. The value is true if it delivered an invalid frame.
     pub(super) fn next(&mut self, into: &mut [u8]) -> Result<Option<usize>, bool> {
         if std::mem::take(&mut self.is_withdrawn) {
             return Err(false);
@@ -278,7 +279,7 @@ impl Incoming {
             match io_bytes(stream.read(&mut self.buffer[self.end..])) {
                 Ok(Some(bytes)) => {
                     self.end += bytes;
-                    // A short read emptied the socket: the next edge tells of more.
+                    // A short read emptied the socket: epoll will signal more data.
                     self.is_readable = bytes == room || self.is_ending;
                 }
                 Ok(None) => self.is_readable = false,

@@ -1,4 +1,4 @@
-//! When the frames of a stream are compressed with LZ4.
+//! LZ4 compression of a stream's frames, and when it is used.
 //!
 //! Compression costs the hot thread time, and gains only where the link is the limit. So it starts
 //! when the socket refuses bytes, as in a catch-up over a slow link, and stops by itself.
@@ -9,11 +9,11 @@
 
 use gavel_contract::PEER_FRAME_BYTES_MAX;
 
-/// Shorter frames fill one packet at most.
+/// Shorter frames are not compressed: they fill at most one packet.
 const FRAME_BYTES_MIN: usize = 1_400;
 /// Plain bytes that are compressed after the socket last refused some.
 const AFTER_CONGESTION_BYTES: usize = 8 << 20;
-/// Frames that go untried after one that did not shrink by an eighth, such as a snapshot's part.
+/// Frames left uncompressed after one that did not shrink by an eighth, such as a snapshot chunk.
 const SKIPPED_AFTER_FAILURE: u32 = 16;
 /// LZ4's worst case for the longest frame. With less room it fails, and its error allocates.
 const SCRATCH_BYTES: usize = PEER_FRAME_BYTES_MAX + PEER_FRAME_BYTES_MAX / 255 + 16;

@@ -9,7 +9,7 @@ use std::net::{SocketAddr, SocketAddrV4, UdpSocket};
 
 pub(super) struct Datagrams {
     socket: UdpSocket,
-    /// Until a read finds none: no further edge tells of those that a round left.
+    /// Stays set until a read finds no datagram: epoll does not signal again for unread ones.
     pub(super) is_readable: bool,
     pub(super) bypass: Option<(Device, SocketAddrV4)>,
     frame: Box<Frame>,

@@ -1,4 +1,5 @@
-//! The threads that make connections between nodes, so that the hot half only uses them.
+//! The threads that connect nodes. The hot half ([`PeerNet`](super::PeerNet)) only uses the
+//! sockets.
 //!
 //! ```text
 //! gavel-peers      accepts; a short-lived thread for each greeting
@@ -46,7 +47,7 @@ const STREAM_OPTIONS: [(libc::c_int, libc::c_int); 3] = [
     (libc::TCP_USER_TIMEOUT, 1_000),
     (libc::TCP_NOTSENT_LOWAT, 128 << 10),
 ];
-/// News that the hot half has not taken yet.
+/// Capacity of the channel to the hot half.
 const NEWS_MAX: usize = 4 * NODES_MAX;
 
 /// A socket that could not be opened.
@@ -59,43 +60,35 @@ pub enum PeerFault {
          cluster.listen",
         .address.port()
     )]
-    Taken {
-        /// What was asked for.
-        address: SocketAddr,
-    },
-    /// It is no address of this host.
+    Taken { address: SocketAddr },
+    /// The listen address is not an address of this host.
     #[error(
         "{address} is no address of this host (see `ip address`). If the other nodes reach this one \
          through address translation or a published port, set cluster.listen to a local address, \
          e.g. \"0.0.0.0:{}\". Otherwise cluster.node must name this host's entry in cluster.peers",
         .address.port()
     )]
-    NotOurs {
-        /// What was asked for.
-        address: SocketAddr,
-    },
+    NotOurs { address: SocketAddr },
     /// A system call failed.
     #[error("{address}, for the other nodes: {doing}: {error}")]
     System {
-        /// What was asked for.
         address: SocketAddr,
-        /// What was being done.
+        /// The operation that failed.
         doing: &'static str,
-        /// What the system said.
         error: io::Error,
     },
 }
 
-/// What the threads tell the hot half.
+/// A message from the connection threads to the hot half.
 #[expect(clippy::large_enum_variant, reason = "a box would be freed on the hot thread")]
 pub(super) enum News {
     /// Buffers for a node that was not configured at the start.
     Added(Peer),
-    /// That node has another address now, or none: its connection is to be closed.
+    /// The node's address changed or was removed: its connection must be closed.
     Moved(NodeId),
-    /// This node can send to that one.
+    /// An outgoing connection to `node` is ready.
     Dialled { node: NodeId, address: SocketAddr, stream: TcpStream, session: Session },
-    /// That one can send to this node.
+    /// An incoming connection from `node` is ready.
     Accepted { node: NodeId, stream: TcpStream, session: Session },
     /// The node's port refused a connection that was attempted for this probe.
     Refused { node: NodeId, probe: u32 },
@@ -109,9 +102,9 @@ struct Shared {
     cluster: String,
     listen: SocketAddr,
     keys: Mutex<ClusterKey>,
-    /// Of `keys`, for the hot half.
+    /// The fingerprints of `keys`, which the hot half reads without a lock.
     fingerprints: [AtomicU64; KEYS_MAX],
-    /// The generation that diallers are told.
+    /// The generation of this node's history, sent to dialling peers in the handshake.
     history: AtomicU32,
     slots: [Slot; NODES_MAX],
     threads: Mutex<Vec<JoinHandle<()>>>,
@@ -119,11 +112,11 @@ struct Shared {
     is_tick_due: AtomicBool,
     refusals: Refusals,
     news: SyncSender<News>,
-    /// Of what orders are matched under.
+    /// Digest of the matching configuration (instruments and conventions).
     configuration: u64,
 }
 
-/// The hot half's hold on the threads.
+/// The hot half's handle to the connection threads.
 pub(super) struct Keeper {
     shared: Arc<Shared>,
     news: Receiver<News>,
@@ -231,7 +224,7 @@ impl Keeper {
         self.shared.refusals.add_frame();
     }
 
-    /// The connection to a node broke: another is wanted.
+    /// Requests a new connection to a node, after the old one broke.
     pub(super) fn dial(&self, node: NodeId) {
         self.wish(node, |slot| &slot.dials);
     }
@@ -241,7 +234,7 @@ impl Keeper {
         self.shared.slot(node).probes.load(Ordering::Relaxed) == probe
     }
 
-    /// Whether the node's process lives is wanted to be known.
+    /// Requests a check of whether the node's process is alive.
     pub(super) fn probe(&self, node: NodeId) {
         self.wish(node, |slot| &slot.probes);
     }
@@ -261,7 +254,7 @@ impl Drop for Keeper {
         self.shared.slots.iter().for_each(Slot::wake);
         for thread in lock(&self.shared.threads).drain(..) {
             thread.thread().unpark();
-            // A panic of it was printed when it happened.
+            // If the thread panicked, the message has already been printed.
             let _ = thread.join();
         }
     }
@@ -278,8 +271,8 @@ impl Shared {
         Ok(())
     }
 
-    /// Makes a socket ready for the hot half and hands it over. If that has not taken its news for
-    /// long, the connection is dropped, and made anew later.
+    /// Configures a socket and passes it to the hot half. If the channel is full, the connection is
+    /// dropped and made again later.
     fn hand_over(
         &self,
         node: NodeId,

@@ -11,7 +11,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use zeroize::Zeroizing;
 
-/// Most keys of a file.
+/// Most keys in a key file.
 pub(super) const KEYS_MAX: usize = 2;
 
 /// One shared secret.
@@ -43,7 +43,7 @@ impl std::fmt::Debug for ClusterKey {
 /// A file that holds no key that can be used.
 #[derive(Debug, thiserror::Error)]
 pub enum KeyFault {
-    /// It cannot be read.
+    /// The file cannot be read.
     #[error(
         "the cluster's key file {path} cannot be read: {error}. Copy it from another node, and give \
          it to the node's user; `gavel cluster key FILE` makes the first one"
@@ -53,22 +53,22 @@ pub enum KeyFault {
     #[error("others can read the cluster's key file {path} (mode {mode:03o}): chmod 600 {path}")]
     Exposed {
         path: String,
-        /// Its permissions.
+        /// The file's permission bits.
         mode: u32,
     },
-    /// It holds something else.
+    /// The file does not have the format of a key file.
     #[error(
         "{path} is no file of cluster keys: {why}. `gavel cluster key NEW-FILE` makes a key, which \
          every node needs"
     )]
     Malformed { path: String, why: String },
-    /// It holds more than an old and a new key.
+    /// The file holds more than an old and a new key.
     #[error("{path} holds {count} cluster keys: keep one, or {KEYS_MAX} while the key is changed")]
     TooMany { path: String, count: usize },
 }
 
 impl ClusterKey {
-    /// A key that was made elsewhere.
+    /// Wraps a single key.
     #[must_use]
     pub fn new(bytes: [u8; 32]) -> Self {
         Self::pair(bytes, bytes)

@@ -23,7 +23,7 @@ pub struct Lookup {
 }
 
 impl Lookup {
-    /// Addresses of the family of `own` come first; IPv4 if that stands for all interfaces.
+    /// Addresses of the same IP family as `own` are preferred; IPv4 if `own` is a wildcard address.
     #[must_use]
     pub fn new(address: Address, own: SocketAddr) -> Self {
         let prefers_ipv6 = own.is_ipv6() && !own.ip().is_unspecified();

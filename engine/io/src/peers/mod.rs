@@ -11,7 +11,7 @@
 //! Inputs -> outputs: addresses and the cluster's key -> the port [`Peers`].
 //! Invariants: a frame is handed out only if its sender knows the key, its tag is good, and it is
 //! the next one of its connection (SAFETY 15); no call of the port blocks or allocates.
-//! Limits: [`OUT_BYTES`] on their way to one node; one frame is at most
+//! Limits: [`OUT_BYTES`] queued for each node; one frame is at most
 //! [`gavel_contract::PEER_FRAME_BYTES_MAX`].
 //! Not here: what a frame says (replication).
 
@@ -69,30 +69,30 @@ const UDP: Token = Token(usize::MAX);
 pub struct PeerOptions {
     /// This node.
     pub id: NodeId,
-    /// Where it listens, for streams and datagrams.
+    /// The address on which this node listens, for streams and datagrams.
     pub listen: SocketAddr,
     /// The other nodes and their addresses.
     pub others: Vec<(NodeId, Address)>,
-    /// The cluster's name: a node of another one is refused.
+    /// The cluster's name. Nodes of another cluster are refused.
     pub cluster: String,
-    /// What every member knows, and no stranger.
+    /// The secret that all members share.
     pub key: ClusterKey,
-    /// Digest of what orders are matched under: a member with another one is refused.
+    /// Digest of the matching configuration. Members with another digest are refused.
     pub configuration: u64,
-    /// Told of refused connections, on a thread that may wait; of each cause once a minute.
+    /// Called for refused connections, once a minute per cause, on a thread that may block.
     pub refused: fn(Refusal),
 }
 
 /// One other node.
 struct Peer {
     id: NodeId,
-    /// Where it was last dialled.
+    /// The address at which the node was last dialled.
     address: Option<SocketAddr>,
-    /// Known while its datagrams arrive through AF_XDP.
+    /// The AF_XDP route to the node, known while its datagrams arrive through AF_XDP.
     route: Option<Route>,
     out: Outgoing,
     into: Incoming,
-    /// It was said to be up.
+    /// True if the last event reported for the node was `Up`.
     is_up: bool,
 }
 
@@ -108,7 +108,7 @@ impl Peer {
         }
     }
 
-    /// What the network does not take now is lost, as any datagram may be.
+    /// Sends a datagram. If the socket does not accept it at once, it is dropped.
     fn send_datagram(
         &mut self,
         udp: &Datagrams,
@@ -122,10 +122,10 @@ impl Peer {
     }
 }
 
-/// The hot half.
+/// The peer network's hot half: sends and receives frames without blocking or allocating.
 pub struct PeerNet {
     peers: Vec<Peer>,
-    /// By id: the place in `peers`.
+    /// Maps a node id to its index in `peers`.
     places: [Option<u8>; NODES_MAX],
     udp: Datagrams,
     datagrams_left: usize,
@@ -191,31 +191,31 @@ impl PeerNet {
         self.udp.bypass = Some((device, own));
     }
 
-    /// Where it listens: with port 0, the port that the system chose.
+    /// The listen address; if port 0 was requested, with the port that the system chose.
     #[must_use]
     pub fn local_address(&self) -> SocketAddr {
         self.keeper.address()
     }
 
-    /// What happened at the door, for a housekeeping thread to read.
+    /// Counts of refused handshakes and frames, for a housekeeping thread to read.
     #[must_use]
     pub fn counts(&self) -> PeerCounts {
         self.keeper.counts()
     }
 
-    /// Readable when a peer has sent something, for as long as this value lives.
+    /// A descriptor that is readable when a peer has sent something. Valid while `self` lives.
     #[must_use]
     pub fn readiness(&self) -> RawFd {
         self.poll.as_raw_fd()
     }
 
-    /// To change which nodes are dialled, and where.
+    /// A handle for changing which nodes are dialled, and where.
     #[must_use]
     pub fn address_book(&self) -> AddressBook {
         self.keeper.address_book()
     }
 
-    /// To read what is wrong, and to change the keys.
+    /// A handle for reading the network's problems and changing its keys.
     #[must_use]
     pub fn peer_watch(&self) -> PeerWatch {
         self.keeper.watch()
@@ -231,7 +231,7 @@ impl PeerNet {
         let _ = self.poll.registry().register(&mut SourceFd(&fd), token, both);
     }
 
-    /// What the keeper's threads have to tell.
+    /// Handles messages from the connection threads, until one yields an event.
     fn take_news(&mut self) -> Option<PeerEvent> {
         while let Some(news) = self.keeper.news() {
             match news {
@@ -257,12 +257,12 @@ impl PeerNet {
                     self.watch(stream.as_raw_fd(), Token(place * 2 + 1));
                     let peer = &mut self.peers[place];
                     peer.into.connect(stream, session);
-                    // Only this direction had broken.
+                    // If only the incoming direction had broken, the peer is up again.
                     if peer.out.is_connected() && !std::mem::replace(&mut peer.is_up, true) {
                         return Some(PeerEvent::Up(node));
                     }
                 }
-                // SAFETY 12: of an older question the answer may be about an older life.
+                // SAFETY 12: the answer to an older probe may concern an older incarnation.
                 News::Refused { node, probe } if self.keeper.is_newest_probe(node, probe) => {
                     return Some(PeerEvent::Refused(node));
                 }
@@ -299,7 +299,7 @@ impl PeerNet {
         self.is_in_round = true;
         self.cursor = 0;
         self.datagrams_left = DATAGRAMS_PER_ROUND;
-        // A failure is EINTR; the next look sees what this one missed.
+        // The only failure is EINTR; the next poll gets the missed events.
         let _ = self.poll.poll(&mut self.events, Some(Duration::ZERO));
         for event in &self.events {
             match event.token() {
@@ -312,7 +312,7 @@ impl PeerNet {
                 Token(name) => {
                     let out = &mut self.peers[name / 2].out;
                     out.is_writable = true;
-                    // Nothing is ever sent this way: what there is to read is the end.
+                    // The peer never writes on this connection, so it is readable only when closed.
                     out.is_over |= event.is_read_closed() || event.is_error();
                 }
             }
@@ -320,7 +320,7 @@ impl PeerNet {
         self.flush();
     }
 
-    /// A direction broke: the node is said to be down once, and dialled again.
+    /// Handles a broken connection: reports the peer down once, and redials if it was outgoing.
     fn lose(&mut self, place: usize) -> Option<PeerEvent> {
         let peer = &mut self.peers[place];
         if peer.out.is_over {
@@ -450,7 +450,7 @@ impl Peers for PeerNet {
     }
 }
 
-/// Bytes that a socket takes or gives: none if it would block.
+/// Maps the result of a socket read or write to a byte count; `None` if it would block.
 fn io_bytes(result: io::Result<usize>) -> io::Result<Option<usize>> {
     match result {
         Ok(0) => Err(io::ErrorKind::UnexpectedEof.into()),

@@ -1,6 +1,6 @@
-//! Connections that are not the cluster's: why, how many, and what the operator is told.
+//! Refused peer connections: their causes, their counts, and the messages for the operator.
 //!
-//! Invariants: every refusal is counted; the same cause at the same host is named once a minute.
+//! Invariants: every refusal is counted; the same cause at the same host is logged once a minute.
 //! Limits: [`NAMED_MAX`] lines in [`NAMED_FOR`], however many hosts connect.
 //! Not here: the handshake (seal.rs).
 
@@ -15,33 +15,32 @@ use std::time::{Duration, Instant};
 
 const NAMED_MAX: usize = 64;
 const NAMED_FOR: Duration = Duration::from_secs(60);
-/// A refusal is a present trouble for this long. A refused node dials again far more often.
+/// A refusal is reported as a current problem for this long. A refused node redials far more often.
 const RECENT_FOR: Duration = Duration::from_secs(3);
 
-/// Why a connection is not one of the cluster's.
+/// Why the other end of a connection is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stranger {
-    /// It does not speak the protocol between nodes.
+    /// The peer does not speak the protocol between nodes.
     Protocol,
-    /// It has no version of the protocol in common with this build.
+    /// The peer has no protocol version in common with this build.
     Version,
-    /// It belongs to a cluster of another name.
+    /// The peer belongs to a cluster of another name.
     Cluster,
-    /// It expects this other node at our address.
+    /// The peer expects the given node, not this one, at our address.
     Address(NodeId),
-    /// It is this node, and not the one that was dialled.
+    /// The given node answered instead of the one that was dialled.
     Other(NodeId),
-    /// It has this id, which is this node's own or out of range.
+    /// The peer claims the given id, which is this node's own or out of range.
     Id(NodeId),
-    /// It does not know the key.
+    /// The peer does not know the cluster key.
     Key,
-    /// It has other instruments or conventions.
+    /// The peer has other instruments or conventions.
     Configuration {
-        /// Its id.
         node: NodeId,
-        /// Their digest at this node.
+        /// This node's digest of instruments and conventions.
         ours: u64,
-        /// Their digest at that node.
+        /// The peer's digest.
         theirs: u64,
     },
 }
@@ -53,7 +52,6 @@ pub struct Refusal {
     pub address: SocketAddr,
     /// The node that was dialled, or that the other end claims to be.
     pub node: NodeId,
-    /// The cause.
     pub why: Stranger,
 }
 
@@ -82,7 +80,7 @@ impl Stranger {
         }
     }
 
-    /// What an operator does about it.
+    /// Advice for the operator on how to fix the cause.
     #[must_use]
     pub fn cure(&self) -> &'static str {
         match self {
@@ -123,12 +121,12 @@ pub struct PeerCounts {
     pub frames: u64,
 }
 
-/// Counts refusals and names them.
+/// Counts and logs refusals.
 pub(super) struct Refusals {
     /// In the order of the fields of [`PeerCounts`].
     counts: [AtomicU64; 5],
     named: Mutex<Vec<(IpAddr, Stranger, Instant)>>,
-    /// By node id: its last refusal.
+    /// The last refusal of each node, indexed by id.
     last: Mutex<[Option<(Refusal, Instant)>; NODES_MAX]>,
     name: fn(Refusal),
 }
@@ -138,11 +136,11 @@ impl Refusals {
         Self { counts: Default::default(), named: Mutex::default(), last: Mutex::default(), name }
     }
 
-    /// Not for a hot thread.
+    /// Counts and logs a refusal. Takes locks, so do not call it on a hot thread.
     pub(super) fn add(&self, address: SocketAddr, node: NodeId, why: Stranger) {
         let address = SocketAddr::new(address.ip().to_canonical(), address.port());
         let refusal = Refusal { address, node, why };
-        // What is no Gavel node has no id.
+        // A peer that does not speak the protocol has no valid node id.
         if why != Stranger::Protocol {
             self.set_last(node, Some((refusal, Instant::now())));
         }
@@ -165,7 +163,7 @@ impl Refusals {
         count.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// A handshake with the node has succeeded.
+    /// Clears the node's last refusal, after a successful handshake.
     pub(super) fn forget(&self, node: NodeId) {
         self.set_last(node, None);
     }

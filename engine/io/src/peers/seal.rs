@@ -32,22 +32,22 @@ pub(super) const TAG_BYTES: usize = 16;
 /// Versions of the frames that this build speaks. A connection uses the newest that both sides do.
 pub(super) const VERSIONS: RangeInclusive<u8> = 3..=4;
 
-/// In the place of a version: the acceptor refuses, and its `configuration` says why.
+/// Sent in place of a version when the acceptor refuses. `configuration` then holds the reason.
 const REFUSED: u8 = 0;
 
 const MAGIC: [u8; 4] = *b"GVLP";
 
-/// What a frame of the stream holds: a message, one as an LZ4 block, or a report of udp_check.rs.
+/// Kinds of stream frames: a message, an LZ4-compressed message, or a report for udp_check.rs.
 pub(super) const PLAIN: u8 = 0;
 pub(super) const COMPRESSED: u8 = 1;
 pub(super) const REPORT: u8 = 2;
 
-/// The lanes, each with tags of its own.
+/// The lanes. The lane is part of each tag, so a frame cannot be replayed on another lane.
 const STREAM_LANE: u8 = 0;
 pub(super) const DATAGRAM_LANE: u8 = 1;
 pub(super) const PROBE_LANE: u8 = 2;
 
-/// What a dialler says first.
+/// The dialler's first message.
 #[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
 #[repr(C)]
 pub(super) struct Hello {
@@ -56,18 +56,18 @@ pub(super) struct Hello {
     version_max: u8,
     pub(super) from: u8,
     pub(super) to: u8,
-    /// Of the cluster's name.
+    /// Digest of the cluster's name.
     cluster: [u8; 16],
-    /// Digest of what orders are matched under.
+    /// Digest of the matching configuration.
     pub(super) configuration: U64,
     nonce: [u8; 32],
 }
 
-/// What an acceptor answers, but for its proof.
+/// The acceptor's reply without its proofs.
 #[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
 #[repr(C)]
 pub(super) struct Answer {
-    /// As the dialler's.
+    /// Digest of the matching configuration.
     pub(super) configuration: U64,
     /// From version 4 on, an acceptor's first four bytes are the generation of its history.
     pub(super) nonce: [u8; 32],
@@ -75,12 +75,12 @@ pub(super) struct Answer {
     pub(super) version: u8,
 }
 
-/// What an acceptor answers.
+/// The acceptor's reply to a [`Hello`].
 #[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
 #[repr(C)]
 pub(super) struct Welcome {
     pub(super) answer: Answer,
-    /// Version 3 has only the first.
+    /// One proof per cluster key; version 3 sends only the first.
     proofs: [Proof; KEYS_MAX],
 }
 
@@ -105,7 +105,7 @@ impl Answer {
         }
     }
 
-    /// The length of the Welcome that begins with this.
+    /// The length of the Welcome that begins with this answer.
     pub(super) fn welcome_bytes(&self) -> usize {
         size_of::<Self>() + self.proofs() * size_of::<Proof>()
     }
@@ -126,7 +126,7 @@ impl Hello {
         }
     }
 
-    /// A digest that only members can make: of a purpose and both greetings.
+    /// A keyed digest of `purpose` and both handshake messages. Only members can compute it.
     fn derive(&self, key: &Key, purpose: &[u8], answer: &Answer) -> [u8; 32] {
         key.hasher()
             .update(purpose)
@@ -161,8 +161,8 @@ impl Hello {
         Ok(Welcome { answer, proofs })
     }
 
-    /// What the acceptor says in the place of a Welcome; None if the dialler would not understand.
-    /// It has no proof, so it serves only to tell the dialler's operator.
+    /// The refusal to send in place of a Welcome; `None` if the dialler would not understand it. It
+    /// is unauthenticated, so it only informs the dialler's operator.
     pub(super) fn refusal(&self, why: Stranger, own: NodeId) -> Option<Answer> {
         let code = match why {
             Stranger::Version => 1,
@@ -214,7 +214,7 @@ fn is_same(one: &Proof, other: &Proof) -> bool {
     one.ct_eq(other).into()
 }
 
-/// As one number, which takes a few instructions for each frame.
+/// Compares two tags in constant time as 128-bit integers, which takes only a few instructions.
 fn is_same_tag(one: [u8; TAG_BYTES], other: [u8; TAG_BYTES]) -> bool {
     u128::from_ne_bytes(one).ct_eq(&u128::from_ne_bytes(other)).into()
 }
@@ -229,18 +229,18 @@ fn name_digest(cluster: &str) -> [u8; 16] {
 #[derive(Clone)]
 pub(super) struct Session {
     key: Zeroizing<[u8; 32]>,
-    /// Of the cluster key that it was made with.
+    /// Fingerprint of the cluster key that the session was derived from.
     pub(super) fingerprint: u64,
     /// The peer takes part in the check of datagrams.
     pub(super) checks_udp: bool,
-    /// The generation that the acceptor told.
+    /// The generation of the acceptor's history, as sent in the handshake.
     pub(super) history: Option<u32>,
     pub(super) stream_frames: u64,
-    /// Of datagrams, and of probes.
+    /// The last count on the datagram lane and on the probe lane.
     datagrams: [u64; 2],
 }
 
-/// Before each frame of a stream.
+/// The header of each frame on a stream.
 #[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
 #[repr(C)]
 pub(super) struct FrameHead {
@@ -252,7 +252,7 @@ pub(super) struct FrameHead {
 
 pub(super) const FRAME_HEAD_BYTES: usize = size_of::<FrameHead>();
 
-/// Before the frame of a datagram.
+/// The header of a datagram.
 #[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
 #[repr(C)]
 pub(super) struct DatagramHead {
@@ -297,12 +297,12 @@ impl Session {
         FrameHead { bytes: (frame.len() as u32).into(), kind, tag }
     }
 
-    /// True of the stream's next frame, as its sender sealed it.
+    /// True if the tag is valid for the stream's next frame.
     pub(super) fn opens_frame(&mut self, head: &FrameHead, frame: &[u8]) -> bool {
         is_same_tag(self.seal_frame(frame, head.kind).tag, head.tag)
     }
 
-    /// True of an uncompressed frame of the stream that came as a datagram.
+    /// True if the tag is valid for an uncompressed stream frame that arrived as a datagram.
     pub(super) fn opens_express(&self, head: &DatagramHead, frame: &[u8]) -> bool {
         is_same_tag(self.tag(STREAM_LANE, head.count.get(), frame, &[PLAIN]), head.tag)
     }
@@ -320,7 +320,7 @@ impl Session {
         DatagramHead { from, count: count.into(), tag: self.tag(lane, count, head, body) }
     }
 
-    /// True of a datagram that is newer than all before it on its lane, and this session's.
+    /// True if the datagram has a valid tag and is newer than all earlier ones on its lane.
     pub(super) fn opens_datagram(&mut self, lane: u8, head: &DatagramHead, frame: &[u8]) -> bool {
         let (count, at) = (head.count.get(), usize::from(lane == PROBE_LANE));
         let is_good =

@@ -1,3 +1,5 @@
+//! Tests of the peer network, with nodes on loopback.
+
 use super::*;
 use std::time::Instant;
 
@@ -20,7 +22,7 @@ fn options(id: u8, at: [SocketAddr; 2], key: u8) -> PeerOptions {
     }
 }
 
-/// Polls all of them until this event comes at the first; frames are put into `into`.
+/// Polls all nodes until the first one yields a `wanted` event. Frames are written to `into`.
 fn until(
     nets: &mut [&mut PeerNet],
     into: &mut [u8],
@@ -70,8 +72,8 @@ fn frames_arrive_whole_and_in_order_and_datagrams_beside_them() {
     assert!(!one.send(NodeId(3), Lane::Stream, b"x", b""), "no such node");
 }
 
-// SAFETY 12, 13: a refused connection proves that the process is gone, and only if one was asked
-// for.
+// SAFETY 12, 13: a refused connection proves that the process is gone, but only in answer to a
+// probe.
 #[test]
 fn a_node_that_ends_is_down_and_a_probe_of_it_is_refused() {
     let at = [free_address(), free_address()];
@@ -90,9 +92,9 @@ fn a_node_that_ends_is_down_and_a_probe_of_it_is_refused() {
     assert_eq!(event, PeerEvent::Up(NodeId(2)), "it is dialled again without a second probe");
 }
 
-// SAFETY 15: what is not the cluster's is dropped and counted.
+// SAFETY 15: traffic from outside the cluster is dropped and counted.
 #[test]
-fn whoever_does_not_know_the_key_is_turned_away_and_counted() {
+fn a_peer_without_the_key_is_refused_and_counted() {
     let at = [free_address(), free_address()];
     let mut into = vec![0; PEER_FRAME_BYTES_MAX];
     let mut one = PeerNet::new(&options(1, at, 7)).unwrap();
@@ -142,7 +144,7 @@ fn a_node_that_is_refused_is_named_once_with_the_cause() {
     assert_eq!(named(|other| other.configuration = 6), [differs]);
 }
 
-/// Two nodes, of which the second has heard the first.
+/// Two connected nodes. The second has received a frame from the first.
 fn connected(into: &mut [u8]) -> (PeerNet, PeerNet) {
     let at = [free_address(), free_address()];
     let [mut one, mut two] = [1, 2].map(|id| PeerNet::new(&options(id, at, 7)).unwrap());
@@ -194,9 +196,9 @@ fn a_port_that_closes_just_after_it_took_a_probe_is_reported_as_refused() {
     until(&mut [&mut one], &mut into, |event| *event == PeerEvent::Refused(NodeId(2)));
 }
 
-// SAFETY 12: an answer to an older question may be about an older life.
+// SAFETY 12: the answer to an older probe may concern an older incarnation.
 #[test]
-fn a_refusal_answers_the_newest_question_only() {
+fn a_refusal_counts_only_for_the_newest_probe() {
     let at = [free_address(), free_address()];
     let one = PeerNet::new(&options(1, at, 7)).unwrap();
     one.keeper.probe(NodeId(2));
@@ -231,7 +233,7 @@ fn a_node_is_dialled_while_the_address_book_has_it() {
     }
 }
 
-/// Polls all of them until the first has a trouble that matches.
+/// Polls all nodes until the first one reports a `wanted` problem.
 fn until_trouble(nets: &mut [&mut PeerNet], wanted: impl Fn(&PeerTrouble) -> bool) {
     let (began, mut into) = (Instant::now(), vec![0; PEER_FRAME_BYTES_MAX]);
     while !nets[0].peer_watch().troubles().iter().any(&wanted) {

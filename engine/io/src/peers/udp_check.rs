@@ -4,8 +4,8 @@
 //! sends a report, which says whether the peer's probes arrive. While they do not, the peer sends
 //! every datagram on the stream too.
 //!
-//! Invariants: a probe counts as lost only if a report came in its place, so a peer that is down
-//! or paused is not taken for a firewall.
+//! Invariants: a probe counts as lost only if a report arrived on the stream in the same tick, so a
+//! peer that is down or paused is not mistaken for a firewall.
 //! Limits: [`LOST_TICKS`], [`MENDED_TICKS`]. Both nodes need version 4 of the protocol.
 
 use std::time::Duration;

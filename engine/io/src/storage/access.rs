@@ -1,10 +1,12 @@
-//! Whether a file can be written past the page cache, in the log's units.
+//! Checks whether a file supports direct I/O in the log's 4 KiB units.
 //!
-//! Inputs -> outputs: a file that was opened with O_DIRECT -> what stands in the way, if anything.
-//! Invariants: that the open succeeded proves nothing: a file system may write through the page
-//! cache all the same, or ask for more than the log's unit.
-//! Limits: before Linux 6.1, and where a file system does not say, it is found out by trying.
-//! Not here: what is done instead (probe.rs, tailing.rs).
+//! Inputs -> outputs: a file opened with O_DIRECT -> the reason why direct I/O does not work, if
+//! any.
+//! Invariants: a successful open proves nothing: a file system may still use the page cache, or
+//! require a larger alignment than the log's.
+//! Limits: before Linux 6.1, or if the file system reports no alignment, the caller must try it
+//! out.
+//! Not here: the fallback (probe.rs, tailing.rs).
 //! Source: open(2) O_DIRECT, statx(2) STATX_DIOALIGN.
 
 use super::buffers::ALIGNMENT_BYTES;
@@ -13,19 +15,19 @@ use std::io;
 use std::os::fd::AsRawFd;
 use std::path::Path;
 
-/// What direct writes ask for, as statx tells it (bytes). Zeros: there are none.
+/// The alignment that direct I/O requires, from statx (bytes). Zero if direct I/O is unsupported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Alignment {
     memory: u32,
     offset: u32,
 }
 
-/// What stands in the way of direct reads and writes in the log's units.
+/// The reason why direct I/O in the log's units does not work, if statx shows one.
 pub(super) fn obstacle(file: &File) -> Option<String> {
     alignment(file).and_then(Alignment::obstacle)
 }
 
-/// The number of a file's file system, as statfs(2) lists them.
+/// The magic number of the file's file system; see statfs(2).
 pub(super) fn file_system(file: &File) -> Option<libc::c_long> {
     // SAFETY: all zeros is a value of the struct, which has numbers only.
     let mut about: libc::statfs = unsafe { std::mem::zeroed() };
@@ -34,8 +36,8 @@ pub(super) fn file_system(file: &File) -> Option<libc::c_long> {
     (failed == 0).then_some(about.f_type)
 }
 
-/// True if a write with RWF_DSYNC is synced. FUSE hands the flag on to a server that may not know
-/// it; a sync of its own is another request there.
+/// True if writes with RWF_DSYNC are really synced. FUSE passes the flag to a server that may
+/// ignore it, whereas an explicit fsync is a separate request.
 pub(super) fn keeps_dsync(directory: &Path) -> bool {
     let known = File::open(directory).ok().and_then(|file| file_system(&file));
     known != Some(libc::FUSE_SUPER_MAGIC)
@@ -86,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn units_of_the_log_are_whole_sectors_or_do_not_go_past_the_page_cache() {
+    fn direct_io_is_refused_if_sectors_are_larger_than_the_logs_unit() {
         let obstacle = |memory, offset| Alignment { memory, offset }.obstacle();
         for fits in [(4, 512), (512, 4_096), (4_096, 4_096)] {
             assert_eq!(obstacle(fits.0, fits.1), None, "{fits:?}");

@@ -21,24 +21,24 @@ use std::path::Path;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 
-/// Bytes of a piece.
+/// The size of one read-ahead piece.
 const PIECE_BYTES: u64 = 1 << 20;
 /// Pieces that are asked for before they are needed.
 const AHEAD: usize = 4;
-/// Pieces kept: what is read begins in one and ends in the next.
+/// Pieces kept after use: a read may span two pieces.
 const HELD: usize = 2;
 
 /// A piece of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Name {
     segment: SegmentNo,
-    /// From 0.
+    /// The piece's index in the segment, from 0.
     piece: u64,
 }
 
 struct Piece {
     name: Name,
-    /// Fewer than [`PIECE_BYTES`] where the segment ends.
+    /// The data: shorter than [`PIECE_BYTES`] at the end of a segment.
     bytes: Result<Vec<u8>, StoreFault>,
 }
 
@@ -49,7 +49,7 @@ pub struct AheadReader {
     lengths: BTreeMap<SegmentNo, u64>,
     asks: Option<SyncSender<(Name, Vec<u8>)>>,
     answers: Receiver<Piece>,
-    /// What the thread was asked for, oldest first.
+    /// Outstanding requests to the thread, oldest first.
     asked: VecDeque<Name>,
     held: VecDeque<Piece>,
     /// The piece that was needed last.
@@ -59,8 +59,8 @@ pub struct AheadReader {
 }
 
 impl AheadReader {
-    /// A reader of the segments in `directory`; its thread runs on these CPUs, on any if there are
-    /// none.
+    /// Creates a reader of the segments in `directory`. Its thread runs on `cpus`, or on any CPU if
+    /// the list is empty.
     ///
     /// # Errors
     /// [`StoreFault`] if there is no memory, or no thread.
@@ -73,7 +73,7 @@ impl AheadReader {
         let thread = std::thread::Builder::new().name("gavel-ahead".to_owned());
         let thread = thread.spawn(move || {
             if !cpus.is_empty() {
-                // Elsewhere it is as right, and perhaps slower.
+                // Wrong affinity costs only speed.
                 let _ = cpu::confine_current(&cpus);
             }
             for (name, mut bytes) in asks_out {
@@ -109,7 +109,7 @@ impl AheadReader {
         self.asked.push_back(name);
     }
 
-    /// The piece behind one, if there is one.
+    /// The piece after `name`, if there is one.
     fn behind(&self, name: Name) -> Option<Name> {
         let length = self.lengths.get(&name.segment).copied().unwrap_or(0);
         let next = Name { piece: name.piece + 1, ..name };
@@ -127,7 +127,7 @@ impl AheadReader {
         piece
     }
 
-    /// Has a piece at hand, as the last of those that are held.
+    /// Waits for a piece and appends it to `held`.
     fn fetch(&mut self, name: Name) {
         if !self.asked.contains(&name) {
             while !self.asked.is_empty() {
@@ -159,7 +159,7 @@ impl AheadReader {
         }
     }
 
-    /// The bytes of a piece, and no more than it has.
+    /// The bytes of a piece, fetched if necessary.
     fn piece(&mut self, name: Name) -> Result<&[u8], StoreFault> {
         if !self.held.iter().any(|piece| piece.name == name) {
             self.fetch(name);
@@ -208,7 +208,7 @@ impl Drop for AheadReader {
         // Drain the channel: the thread may be blocked sending an answer.
         while self.answers.recv().is_ok() {}
         if let Some(thread) = self.thread.take() {
-            // A panic over there was printed there.
+            // If the thread panicked, the message has already been printed.
             let _ = thread.join();
         }
     }
@@ -222,7 +222,7 @@ mod tests {
 
     const MIB: u64 = 1 << 20;
 
-    /// Segments of these lengths, from 1 on, each byte another.
+    /// Creates segments of these lengths, numbered from 1 and filled with a varying pattern.
     fn directory(lengths: &[u64]) -> tempfile::TempDir {
         let directory = tempfile::tempdir().unwrap();
         for (segment, length) in (1..).zip(lengths) {
@@ -246,7 +246,7 @@ mod tests {
         let mut ahead = AheadReader::new(directory.path(), &[]).unwrap();
         let mut plain = SegmentReader::new(directory.path());
         assert_eq!(ahead.segments().unwrap(), plain.segments().unwrap());
-        // In order, in steps that are no pieces; then to and fro.
+        // First sequential reads that are not aligned to pieces, then random ones.
         for segment in 1..=5 {
             for step in 0..4 {
                 assert_same(&mut ahead, &mut plain, (segment, step * 900_000), MIB as usize);
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_is_told_to_whoever_asks_for_what_it_met() {
+    fn a_read_error_is_returned_only_for_the_piece_that_failed() {
         let directory = directory(&[2 * MIB, MIB]);
         let mut ahead = AheadReader::new(directory.path(), &[]).unwrap();
         ahead.segments().unwrap();

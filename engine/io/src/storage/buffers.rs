@@ -10,7 +10,7 @@ use gavel_contract::BufferId;
 use std::io;
 use std::ptr::NonNull;
 
-/// What O_DIRECT asks of addresses, lengths and offsets, everywhere that we know.
+/// The alignment of addresses, lengths and offsets that O_DIRECT requires on common devices.
 pub(super) const ALIGNMENT_BYTES: usize = 4096;
 
 pub(super) struct Buffers {
@@ -88,7 +88,7 @@ impl Buffers {
         self.in_flight.iter().any(|&flying| flying)
     }
 
-    /// Gives the mapping up without unmapping: something may still read it.
+    /// Prevents unmapping on drop, because a write in flight may still read the buffers.
     pub(super) fn leak(&mut self) {
         self.leaked = true;
     }

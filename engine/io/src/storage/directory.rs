@@ -1,10 +1,10 @@
-//! The log's directory: made, locked, identified.
+//! Creates, locks and identifies the log's directory.
 //!
 //! Inputs -> outputs: a path in; a lock held for the life of the value, the identity, a reader and
 //! a store out.
-//! Invariants: one process at a time; no store before this start's incarnation is durable; a
-//! half-made segment (`*.tmp`) does not outlive the next start; what a reader finds is durable, and
-//! no write of an earlier process lands after it looked.
+//! Invariants: one process at a time; no store before this start's incarnation is durable; an
+//! incomplete segment (`*.tmp`) is removed at the next start; what a reader finds is durable, and
+//! no write of an earlier process can complete after it was read.
 //! Limits: one directory, one filesystem.
 //! Not here: what is in the segments.
 
@@ -21,7 +21,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-/// An open, locked log directory. The lock goes with the value and its stores.
+/// An open, locked log directory. The lock is held until this value and its stores are dropped.
 #[derive(Debug)]
 pub struct LogDirectory {
     path: PathBuf,
@@ -54,7 +54,7 @@ impl LogDirectory {
         &self.path
     }
 
-    /// Drawn at random when the directory was made.
+    /// The node id, generated at random when the directory was created.
     #[must_use]
     pub fn node_id(&self) -> u64 {
         self.identity.node_id
@@ -66,7 +66,7 @@ impl LogDirectory {
         self.identity.incarnation
     }
 
-    /// Counts this start, durably, and returns its number. Once per start, before the store.
+    /// Durably increments the incarnation and returns it. Call it once per start, before `store`.
     ///
     /// # Errors
     /// [`StoreFault`] if it cannot be written.
@@ -78,7 +78,7 @@ impl LogDirectory {
         Ok(next.incarnation)
     }
 
-    /// What lies below it.
+    /// The durability of the file system and devices under the directory.
     #[must_use]
     pub fn medium(&self) -> Medium {
         Medium::below(&self.path)
@@ -90,7 +90,7 @@ impl LogDirectory {
         SegmentReader::new(&self.path)
     }
 
-    /// A reader for a start, which reads all there is: a thread on these CPUs reads ahead.
+    /// A reader for recovery, which reads the whole log. A thread on `cpus` reads ahead.
     ///
     /// # Errors
     /// [`StoreFault`] if there is no memory, or no thread.
@@ -98,8 +98,7 @@ impl LogDirectory {
         AheadReader::new(&self.path, cpus)
     }
 
-    /// A reader of the segments while they are written to: past the page cache, as they are
-    /// written.
+    /// A reader for segments that are being written. Like the writer, it bypasses the page cache.
     ///
     /// # Errors
     /// [`StoreFault`] if there is no memory for its buffer.
@@ -107,14 +106,14 @@ impl LogDirectory {
         TailingReader::new(&self.path)
     }
 
-    /// Removes a segment of the wrong length, in which recovery found no block: the journal has it
-    /// made again. Before the journal runs.
+    /// Removes a segment of the wrong length in which recovery found no block, so that the journal
+    /// creates it again. Call it before the journal runs.
     ///
     /// # Errors
     /// [`StoreFault`] if it cannot be removed, or has a segment's length after all.
     ///
     /// # Panics
-    /// If [`LogDirectory::next_incarnation`] was not taken.
+    /// If [`LogDirectory::next_incarnation`] was not called.
     pub fn remove_unprepared(
         &self,
         segment: SegmentNo,
@@ -138,7 +137,7 @@ impl LogDirectory {
     /// [`StoreFault`] if not even the plainest mode can write durably here.
     ///
     /// # Panics
-    /// If [`LogDirectory::next_incarnation`] was not taken.
+    /// If [`LogDirectory::next_incarnation`] was not called.
     pub fn store(&self, options: &StoreOptions) -> Result<FileLogStore, StoreFault> {
         assert!(self.started, "an incarnation is durable before anything else is written");
         // A store of this process that was just dropped is an earlier writer too.
@@ -166,7 +165,7 @@ fn check_owner(path: &Path) -> Result<(), StoreFault> {
     }
     let (here, inside) = (path.display(), path.join("gavel"));
     let inside = inside.display();
-    // A volume often belongs to root, and is to stay so.
+    // A volume's root often belongs to root and should stay so: suggest a subdirectory.
     let folder = if may_write(path) {
         format!("name a folder inside it, which is made: {inside}")
     } else {
@@ -209,10 +208,10 @@ fn take_lock(directory: &Path) -> Result<File, StoreFault> {
         );
         return Err(refusal(StoreFaultKind::Denied, facts));
     }
-    // Written over, so that the space it has is enough: PIDs have at most 10 digits.
+    // Overwritten in place at a fixed width, so it needs no new space: PIDs have at most 10 digits.
     let note = format!("{:<10}\n", std::process::id());
     match faults::call(Step::Write, &path, || file.write_all_at(note.as_bytes(), 0)) {
-        // The lock holds without a name on it.
+        // The lock works even if the PID cannot be written.
         Err(e) if e.kind() == io::ErrorKind::StorageFull => {}
         other => other.map_err(|e| fault("writing", &path, &e))?,
     }
@@ -254,15 +253,15 @@ fn found(directory: &Path) -> Result<Identity, StoreFault> {
     Ok(identity)
 }
 
-/// Makes the way to a directory durable: any level of it may be new, made by this start or by one
-/// that did not come as far as here (fsync(2): a name is its directory's).
+/// Syncs the directory's ancestors. Any of them may be new, created by this start or by one that
+/// crashed earlier, and an entry is durable only once its parent is synced (fsync(2)).
 fn sync_levels(directory: &Path) -> Result<(), StoreFault> {
     let look = |path: &Path| faults::call(Step::Look, path, || path.metadata());
     let looking = |e| fault("looking at", directory, &e);
     let whole = directory.canonicalize().map_err(looking)?;
     let device = look(&whole).map_err(looking)?.dev();
     for level in whole.ancestors().skip(1) {
-        // What a file system is mounted on was there before.
+        // Stop at the mount point: the directories above it existed before.
         if look(level).map_err(|e| fault("looking at", level, &e))?.dev() != device {
             break;
         }

@@ -1,4 +1,5 @@
-//! Turns what the system said into a [`StoreFault`]: what was done, to which path, why, what helps.
+//! Turns an I/O error into a [`StoreFault`] that names the operation, the path, the cause and a
+//! remedy.
 
 use gavel_contract::{StoreFault, StoreFaultKind};
 use std::io;
@@ -37,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fault_names_the_deed_the_path_and_the_reason() {
+    fn a_fault_names_the_operation_the_path_and_the_reason() {
         let error = io::Error::from_raw_os_error(libc::ENOSPC);
         let fault = fault("writing", Path::new("/x/wal"), &error);
         assert_eq!(fault.kind, StoreFaultKind::Full);

@@ -22,13 +22,13 @@ use std::path::{Path, PathBuf};
 /// Version of the directory's layout that this build reads and writes.
 const FORMAT_VERSION: u32 = 1;
 const NAME: &str = "meta";
-/// Written next; it holds the identity of one start before, or nothing.
+/// The file that is written next. It holds the identity of the previous start, or nothing.
 const SPARE: &str = "meta.spare";
 
-/// An empty file whose name goes on with an incarnation, in 16 hex digits.
+/// Name prefix of an empty file that records an incarnation: 16 hex digits follow.
 const COUNTED: &str = "meta.started-";
 
-/// What to do about one that is damaged.
+/// Advice for a damaged `meta` file.
 const ADVICE: &str = "; restore it from a backup, or move the directory away to start a new node";
 
 /// The node and the incarnation that a directory belongs to.
@@ -96,16 +96,16 @@ pub(super) fn load(directory: &Path) -> Result<Option<Identity>, StoreFault> {
     Ok(Some(identity))
 }
 
-/// Replaces the directory's identity durably; where there is no room for that, counts the start.
+/// Replaces the identity durably. On a full disk, records only the incarnation, in a file name.
 pub(super) fn save(directory: &Path, identity: Identity) -> Result<(), StoreFault> {
     match replace(directory, identity) {
         Err(why) if why.kind == StoreFaultKind::Full && directory.join(NAME).exists() => {
-            // What cannot be written by its own name either is as full as was said first.
+            // If that fails too, report the original disk-full error.
             count(directory, identity.incarnation).map_err(|_| why)
         }
         Err(why) => Err(why),
         Ok(()) => {
-            // They say no more than the file does now. What stays goes another time.
+            // The marker files are redundant now. Any that remain are removed by a later save.
             for (path, _) in counted(directory).unwrap_or_default() {
                 let _ = std::fs::remove_file(path);
             }
@@ -114,7 +114,7 @@ pub(super) fn save(directory: &Path, identity: Identity) -> Result<(), StoreFaul
     }
 }
 
-/// Starts that were counted by a name.
+/// Lists the marker files that record an incarnation in their name.
 fn counted(directory: &Path) -> Result<Vec<(PathBuf, u64)>, StoreFault> {
     let entries = faults::call(Step::List, directory, || std::fs::read_dir(directory))
         .map_err(|e| fault("listing", directory, &e))?;
@@ -129,7 +129,7 @@ fn counted(directory: &Path) -> Result<Vec<(PathBuf, u64)>, StoreFault> {
     Ok(found)
 }
 
-/// Makes an incarnation durable without a byte of content.
+/// Makes an incarnation durable in the name of an empty file, which needs no data block.
 fn count(directory: &Path, incarnation: u64) -> Result<(), StoreFault> {
     let path = directory.join(format!("{COUNTED}{incarnation:016x}"));
     let before = counted(directory)?.pop();
@@ -149,7 +149,7 @@ fn replace(directory: &Path, identity: Identity) -> Result<(), StoreFault> {
         let spare = &spare;
         move |e: io::Error| fault(doing, spare, &e)
     };
-    // Its bytes are written over, so that the space it has is enough.
+    // Overwrite in place, so that no new space is needed.
     let mut how = OpenOptions::new();
     how.write(true).create(true).truncate(false).mode(0o600);
     let file = faults::call(Step::Create, &spare, || how.open(&spare)).map_err(wrong("making"))?;
@@ -163,8 +163,8 @@ fn replace(directory: &Path, identity: Identity) -> Result<(), StoreFault> {
     sync_directory(directory).map_err(|e| fault("syncing", directory, &e))
 }
 
-/// Gives each file the other's name; where that cannot be, because one is not there or the
-/// filesystem knows no such thing, `from` takes the name of `to`.
+/// Swaps two files atomically. Falls back to renaming `from` to `to` if one is missing or the file
+/// system cannot swap.
 fn exchange(from: &Path, to: &Path) -> io::Result<()> {
     let name = |path: &Path| CString::new(path.as_os_str().as_bytes()).map_err(io::Error::other);
     let (from_name, to_name) = (name(from)?, name(to)?);

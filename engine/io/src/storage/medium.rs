@@ -13,17 +13,17 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-/// Most layers that are looked through.
+/// Most nested file systems and devices that are inspected.
 const LAYERS_MAX: usize = 8;
 
 /// What a directory keeps of what was synced to it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Keeps {
-    /// All of it, as far as the system tells.
+    /// All synced data survives, as far as the system shows.
     All,
-    /// Not what was written last, if the host loses power or its kernel dies: why.
+    /// The latest writes can be lost on power loss or a kernel crash. Holds the reason.
     UntilCrash(String),
-    /// Nothing, once the host restarts: why.
+    /// Everything is lost when the host restarts. Holds the reason.
     UntilRestart(String),
 }
 
@@ -35,7 +35,7 @@ pub struct Medium {
     pub remark: Option<String>,
 }
 
-/// Where the system tells of mounts and disks.
+/// The mount table, and the root of sysfs.
 struct Host<'a> {
     mounts: Vec<Mount>,
     sys: &'a Path,
@@ -49,19 +49,19 @@ struct Mount {
     point: String,
     kind: String,
     source: String,
-    /// Of the mount and of the file system, between commas.
+    /// The options of the mount and of the file system, separated by commas.
     options: String,
 }
 
 impl Medium {
-    /// Looks at what lies below a directory that is there.
+    /// Inspects the file system and devices under an existing directory.
     #[must_use]
     pub fn below(directory: &Path) -> Self {
-        // A thread may have a table of its own.
+        // A thread may have its own mount namespace.
         let table = std::fs::read_to_string("/proc/thread-self/mountinfo").unwrap_or_default();
         let host = Host { mounts: parse(&table), sys: Path::new("/sys") };
         let mut keeps = host.path(directory, 0);
-        // Some build tools are run under it, and so is what is started from them.
+        // Some build tools run under eatmydata, and their child processes inherit it.
         if std::env::var_os("LD_PRELOAD").is_some_and(|l| l.to_string_lossy().contains("eatmydata"))
         {
             let why = "LD_PRELOAD names libeatmydata, which disables syncs";
@@ -81,7 +81,7 @@ impl Host<'_> {
         self.mounts.iter().find(|mount| mount.id == id)
     }
 
-    /// What a file or a directory keeps.
+    /// The durability of a file or a directory.
     fn path(&self, path: &Path, layer: usize) -> Keeps {
         match self.mount_of(path) {
             Some(mount) if layer < LAYERS_MAX => self.mount(mount, layer),
@@ -92,11 +92,11 @@ impl Host<'_> {
     fn mount(&self, mount: &Mount, layer: usize) -> Keeps {
         let mut keeps = mount.keeps();
         if let Some(upper) = mount.option("upperdir=").filter(|upper| upper.starts_with('/')) {
-            // A container does not see it; then nothing is known of it.
+            // Inside a container the upper directory is invisible, and assumed durable.
             keeps = keeps.max(self.path(Path::new(&plain(upper)), layer + 1));
         }
         if mount.device.starts_with("0:") {
-            // Some file systems on disks have a number of their own, and name the disk.
+            // Some disk file systems have a virtual device number; the mount source names the disk.
             let disk = std::fs::metadata(&mount.source).ok().map(|disk| disk.rdev());
             let Some(disk) = disk.filter(|disk| *disk > 0) else { return keeps };
             let number = format!("{}:{}", libc::major(disk), libc::minor(disk));
@@ -105,7 +105,7 @@ impl Host<'_> {
         keeps.max(self.disk(&mount.device, layer + 1))
     }
 
-    /// What a disk keeps, by its number.
+    /// The durability of the block device with this `major:minor` number.
     fn disk(&self, number: &str, layer: usize) -> Keeps {
         let Ok(mut disk) = self.sys.join("dev/block").join(number).canonicalize() else {
             return Keeps::All;
@@ -135,7 +135,7 @@ impl Host<'_> {
     }
 }
 
-/// A disk that says of itself that it has a cache, which the kernel was told not to flush.
+/// Detects a disk that reports a write cache which the kernel was told not to flush.
 fn cache(disk: &Path, name: &str) -> Keeps {
     let says = |path: PathBuf, what: &str| {
         std::fs::read_to_string(path).is_ok_and(|text| text.trim_start().starts_with(what))
@@ -229,7 +229,7 @@ fn parse_line(line: &str) -> Option<Mount> {
     })
 }
 
-/// A name as it is: the table writes blanks, backslashes and line ends as `\040`.
+/// Decodes the octal escapes (`\040`) that mountinfo uses for blanks, backslashes and line ends.
 fn plain(name: &str) -> String {
     let mut pieces = name.split('\\');
     let mut bytes = pieces.next().unwrap_or_default().as_bytes().to_vec();
@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn who_serves_the_files_is_named_and_where_the_lock_holds() {
+    fn a_network_file_system_gets_a_warning_about_server_and_lock() {
         let nfs = "50 28 0:50 / /n rw - nfs4 host:/x rw,vers=4.2,local_lock=none";
         assert!(mount(nfs).remark().unwrap().contains("served by host:/x"));
         let nolock = "50 28 0:50 / /n rw - nfs host:/x rw,vers=3,nolock";
@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn disks_are_looked_through() {
+    fn partitions_and_stacked_devices_are_inspected() {
         let place = tempfile::tempdir().unwrap();
         let sys = place.path();
         let blocks = sys.join("dev/block");

@@ -47,19 +47,19 @@ pub enum DurableMode {
     Thread,
 }
 
-/// How io_uring tells of completions.
+/// How io_uring signals completions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum UringFlavour {
     /// The kernel interrupts the polling thread.
     Plain,
     /// COOP_TASKRUN: the polling thread notices a flag and enters the kernel.
     Coop,
-    /// SINGLE_ISSUER and DEFER_TASKRUN: as Coop, and only there. The store belongs to the first
-    /// thread that uses it.
+    /// SINGLE_ISSUER and DEFER_TASKRUN: as Coop, but completions are processed only when that
+    /// thread enters the kernel. The store belongs to the first thread that uses it.
     Defer,
 }
 
-/// Sizes and ways of a store.
+/// The sizes and write mode of a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoreOptions {
     /// How writes are made durable, if the host can.
@@ -70,11 +70,11 @@ pub struct StoreOptions {
     pub buffer_bytes: usize,
     /// Bytes of each segment, a multiple of 4,096.
     pub segment_bytes: u64,
-    /// Segments that are not needed any more and are kept to be used again; more are removed.
+    /// Most obsolete segments kept for reuse; the others are removed.
     pub freed_segments_max: usize,
-    /// How io_uring tells of completions.
+    /// How io_uring signals completions.
     pub uring: UringFlavour,
-    /// CPUs for the store's own threads and io_uring's workers; empty: wherever the maker may run.
+    /// CPUs for the store's threads and io_uring's workers. If empty, they inherit the affinity.
     pub housekeeping_cpus: Vec<usize>,
     /// [`DurableMode::Thread`]: how long the writer looks for more work before it sleeps (us).
     pub writer_spin_us: u32,
@@ -82,16 +82,16 @@ pub struct StoreOptions {
     /// for the ordinary class. If the process may not, a note says so.
     pub writer_fifo: Option<u8>,
     /// [`DurableMode::Thread`]: each write is followed by an fdatasync. Set where the file system
-    /// does not sync by a flag.
+    /// does not honour RWF_DSYNC.
     pub writer_syncs: bool,
 }
 
 impl StoreOptions {
-    /// The given sizes; for the rest, what serves orders best end to end with one hot tile and one
-    /// client on two CPUs: plain io_uring with fdatasync. The writing thread is about as fast until
-    /// another process wants its CPU; RWF_DSYNC has a much longer tail. A poller of class FIFO
-    /// starves the kernel's workers, and io_uring's completions with them. `modes` in benches and
-    /// `examples/durable_modes.rs` measure it on the host that is to serve.
+    /// Options with the given sizes, and plain io_uring with fdatasync. That gave the best order
+    /// latency with one hot tile and one client on two CPUs. The writer thread is about as fast
+    /// until another process wants its CPU; RWF_DSYNC has a much longer tail. A SCHED_FIFO poller
+    /// starves the kernel's workers, and so delays io_uring's completions. To measure on the target
+    /// host, run `modes` in benches or `examples/durable_modes.rs`.
     #[must_use]
     pub fn new(buffers: usize, buffer_bytes: usize, segment_bytes: u64) -> Self {
         Self {

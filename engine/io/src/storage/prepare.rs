@@ -38,14 +38,14 @@ use std::time::Duration;
 /// it would wait 240 us, and the whole segment would be ready hardly sooner.
 const CHUNK_BYTES: usize = 256 * 1024;
 
-/// The next segment is kept this many times as far written as the log has filled the present one,
-/// so it is ready when that is half full. Written at once, it would keep the disk from orders.
+/// The next segment is pre-written this many times as far as the log has filled the current one, so
+/// it is ready when that is half full. Writing it all at once would delay the log's writes.
 const LEAD: u64 = 2;
 
-/// Between two chunks while the next segment is ahead of that.
+/// The pause between two chunks while pre-writing is ahead of the pace set by [`LEAD`].
 const PAUSE: Duration = Duration::from_millis(40);
 
-/// Most segments removed behind one that was made.
+/// Most obsolete segments removed after each segment that is prepared.
 const REMOVALS_MAX: usize = 64;
 
 const IDLE: u8 = 0;
@@ -54,8 +54,8 @@ const ANSWERED: u8 = 2;
 
 type Answer = Result<File, StoreFault>;
 
-/// What the two threads share. `state` says whose the rest is: the worker's while ASKED, else the
-/// owner's.
+/// State shared by the store and the worker thread. While `state` is ASKED the other fields belong
+/// to the worker, otherwise to the store.
 struct Desk {
     state: AtomicU8,
     stop: AtomicBool,
@@ -66,7 +66,7 @@ struct Desk {
     answer: Mutex<Option<Answer>>,
 }
 
-/// What a segment is to be.
+/// Where and how segments are created.
 #[derive(Clone, Debug)]
 pub(super) struct Site {
     pub(super) directory: PathBuf,
@@ -76,7 +76,7 @@ pub(super) struct Site {
     pub(super) housekeeping_cpus: Vec<usize>,
 }
 
-/// What is asked for.
+/// A request for a segment.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Wanted {
     pub(super) segment: SegmentNo,
@@ -84,7 +84,7 @@ pub(super) struct Wanted {
     pub(super) free_below: SegmentNo,
 }
 
-/// The thread, as seen by the store.
+/// The store's handle to the thread that prepares segments.
 pub(super) struct Preparer {
     desk: Arc<Desk>,
     thread: Option<JoinHandle<()>>,
@@ -117,14 +117,14 @@ impl Preparer {
         assert!(idle, "at most one segment is prepared at a time");
         let before = self.desk.segment.swap(wanted.segment.0, Ordering::Relaxed);
         self.desk.free_below.store(wanted.free_below.0, Ordering::Relaxed);
-        // The journal waits for the first one, and may wait for one that it asks for again.
+        // Do not pace the first segment or a repeated request: the journal may be waiting for it.
         let due_bytes = if before == 0 || before == wanted.segment.0 { u64::MAX } else { 0 };
         self.desk.due_bytes.store(due_bytes, Ordering::Relaxed);
         self.desk.state.store(ASKED, Ordering::Release);
         self.wake();
     }
 
-    /// The log has filled so many bytes of its present segment.
+    /// Paces pre-writing by how far the log has filled its current segment.
     #[inline]
     pub(super) fn keep_ahead_of(&self, filled_bytes: u64) {
         let due_bytes = (LEAD * filled_bytes).next_multiple_of(CHUNK_BYTES as u64);
@@ -139,7 +139,7 @@ impl Preparer {
         thread.thread().unpark();
     }
 
-    /// The answer, once.
+    /// Takes the result of the last request, if it is ready.
     pub(super) fn poll(&mut self) -> Option<(SegmentNo, Answer)> {
         if self.desk.state.load(Ordering::Acquire) != ANSWERED {
             return None;
@@ -156,15 +156,15 @@ impl Drop for Preparer {
         self.desk.stop.store(true, Ordering::Release);
         if let Some(thread) = self.thread.take() {
             thread.thread().unpark();
-            // A panic over there was printed there.
+            // If the thread panicked, the message has already been printed.
             let _ = thread.join();
         }
     }
 }
 
 fn work(desk: &Desk, site: &Site, mut zeros: Buffers) {
-    // The thread inherits the maker's policy and pin, which may be a hot thread's; should the
-    // kernel refuse, the work is still right, only elsewhere.
+    // The thread inherits its creator's policy and affinity, which may be a hot thread's. A failure
+    // to reset them does not affect correctness.
     let _ = cpu::set_policy(cpu::Policy::Normal);
     if !site.housekeeping_cpus.is_empty() {
         let _ = cpu::confine_current(&site.housekeeping_cpus);
@@ -181,7 +181,7 @@ fn work(desk: &Desk, site: &Site, mut zeros: Buffers) {
         let answer = make(site, wanted, zeros.bytes(BufferId(0)), desk);
         *desk.answer.lock().unwrap_or_else(PoisonError::into_inner) = Some(answer);
         desk.state.store(ANSWERED, Ordering::Release);
-        // What cannot be listed or removed now is tried again behind the next segment.
+        // A failed cleanup is retried after the next segment.
         let _ = remove_freed(site, wanted.free_below);
     }
 }
@@ -190,7 +190,7 @@ fn make(site: &Site, wanted: Wanted, zeros: &[u8], desk: &Desk) -> Answer {
     let path = site.directory.join(segment::file_name(wanted.segment));
     let there = faults::call(Step::Look, &path, || path.try_exists());
     if there.map_err(|e| fault("looking at", &path, &e))? {
-        // An attempt that failed may have given it the name that it has, and not synced that.
+        // A failed earlier attempt may have renamed the file without syncing the directory.
         sync_names(&site.directory)?;
         return open(site, &path);
     }
@@ -198,7 +198,7 @@ fn make(site: &Site, wanted: Wanted, zeros: &[u8], desk: &Desk) -> Answer {
     if let Some(oldest) = freed.iter().find(|info| info.bytes == site.segment_bytes) {
         assert!(oldest.segment < wanted.segment, "what is wanted is needed");
         let from = site.directory.join(segment::file_name(oldest.segment));
-        // One that cannot be secured is taken as it is: a write that finds no room is made again.
+        // If unsharing its blocks fails, reuse it anyway: a write that finds no space is retried.
         let _ = room::secure(&from);
         give_name(&from, &path)?;
         return open(site, &path);
@@ -206,7 +206,7 @@ fn make(site: &Site, wanted: Wanted, zeros: &[u8], desk: &Desk) -> Answer {
     let aside = path.with_extension("seg.tmp");
     let made = pre_write(site, &aside, zeros, desk).and_then(|()| give_name(&aside, &path));
     if let Err(why) = made {
-        // Gone is gone; a leftover that cannot be removed goes at the next start.
+        // A leftover that cannot be removed now is removed at the next start.
         let _ = std::fs::remove_file(&aside);
         return Err(why);
     }
@@ -223,7 +223,7 @@ fn freed(site: &Site, free_below: SegmentNo) -> Result<Vec<SegmentInfo>, StoreFa
     Ok(listed)
 }
 
-/// Removes what is more than worth keeping, and what cannot be taken for another.
+/// Removes obsolete segments beyond `freed_segments_max`, and those of the wrong size for reuse.
 fn remove_freed(site: &Site, free_below: SegmentNo) -> Result<(), StoreFault> {
     let freed = freed(site, free_below)?;
     let is_whole = |info: &&SegmentInfo| info.bytes == site.segment_bytes;
@@ -238,7 +238,7 @@ fn remove_freed(site: &Site, free_below: SegmentNo) -> Result<(), StoreFault> {
     Ok(())
 }
 
-/// Opens a segment that is there, if it is what it should be.
+/// Opens an existing segment for writing, and checks its size.
 pub(super) fn open(site: &Site, path: &Path) -> Answer {
     let file = segment::open_for_writing(path, site.direct)
         .map_err(|e| fault("opening for writing", path, &e))?;
@@ -284,7 +284,7 @@ fn pre_write(site: &Site, aside: &Path, zeros: &[u8], desk: &Desk) -> Result<(),
     faults::call(Step::Sync, aside, || file.sync_all()).map_err(|e| fault("syncing", aside, &e))
 }
 
-/// Takes all the space at once: a full disk says so now, and the extents are long.
+/// Allocates the whole file at once, so that a full disk fails early and extents are long.
 fn reserve(file: &File, bytes: u64) -> io::Result<()> {
     let bytes = libc::off_t::try_from(bytes).map_err(io::Error::other)?;
     // SAFETY: the descriptor is open for the call; no memory is named.
@@ -293,7 +293,7 @@ fn reserve(file: &File, bytes: u64) -> io::Result<()> {
     }
     let error = io::Error::last_os_error();
     match error.raw_os_error() {
-        // The filesystem cannot; writing every byte takes the space as well.
+        // The file system lacks fallocate; pre-writing allocates the space anyway.
         Some(libc::EOPNOTSUPP | libc::ENOSYS) => Ok(()),
         _ => Err(error),
     }
@@ -304,7 +304,7 @@ fn give_name(from: &Path, path: &Path) -> Result<(), StoreFault> {
     faults::call(Step::Rename, path, || std::fs::rename(from, path))
         .map_err(|e| fault("naming", path, &e))?;
     sync_names(path.parent().expect("a segment lies in a directory")).inspect_err(|_| {
-        // Not durable, so not there.
+        // The new name may not be durable, so remove the file.
         let _ = std::fs::remove_file(path);
     })
 }
@@ -324,7 +324,7 @@ mod tests {
     const SEGMENT_BYTES: u64 = 64 << 20;
 
     #[test]
-    fn one_that_is_wanted_soon_is_written_without_pauses() {
+    fn a_segment_that_is_needed_soon_is_written_without_pauses() {
         let place = tempfile::tempdir().unwrap();
         let site = Site {
             directory: place.path().into(),

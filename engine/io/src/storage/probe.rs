@@ -23,7 +23,7 @@ use std::time::{Duration, Instant};
 
 const NAME: &str = "probe.tmp";
 
-/// True if the log can be written past the page cache: asked of a segment, if there is one.
+/// True if the log can use direct I/O. Probes an existing segment if there is one.
 pub(super) fn direct(directory: &Path, notes: &mut Vec<String>) -> Result<bool, StoreFault> {
     let there = segment::list(directory)?.pop();
     let path = directory.join(there.map_or(NAME.to_owned(), |i| segment::file_name(i.segment)));
@@ -54,7 +54,7 @@ pub(super) fn direct(directory: &Path, notes: &mut Vec<String>) -> Result<bool, 
     Ok(obstacle.is_none())
 }
 
-/// What stands in the way of direct writes, though the file was opened for them.
+/// The reason why direct writes do not work on a file opened with O_DIRECT, if any.
 fn obstacle(file: &File, path: &Path, is_new: bool) -> Option<String> {
     if is_new {
         room::write_in_place(file);
@@ -65,7 +65,7 @@ fn obstacle(file: &File, path: &Path, is_new: bool) -> Option<String> {
     if room::is_copied_on_write(file) {
         return Some("btrfs uses copy-on-write for it (chattr +C is refused)".to_owned());
     }
-    // A system that does not say what it asks for is tried, behind the first unit.
+    // The system may not report its alignment, so try a 4 KiB transfer at offset 4 KiB.
     let mut unit = Buffers::new(1, ALIGNMENT_BYTES).ok()?;
     let (bytes, at) = (unit.bytes(BufferId(0)), ALIGNMENT_BYTES as u64);
     let tried = match is_new {
@@ -80,7 +80,7 @@ fn remove(path: &Path) -> io::Result<()> {
     faults::call(Step::Remove, path, || std::fs::remove_file(path))
 }
 
-/// The engine asked for, tried out by a durable write; else the thread.
+/// Returns the configured engine if a trial write succeeds, otherwise the writer thread.
 pub(super) fn choose_engine(
     directory: &Path,
     options: &StoreOptions,
@@ -97,14 +97,14 @@ pub(super) fn choose_engine(
         }
     }
     if options.mode != DurableMode::Thread && !direct {
-        // A failed write-back is told once per open file: of two syncs under way one could hear of
-        // the other's write, and its own be taken for durable.
+        // A failed write-back is reported once per open file. With two syncs in flight, one could
+        // consume the other's error, and the failed write would be taken for durable.
         notes.push(format!(
             "{:?} needs O_DIRECT; the log is written by a thread, one block at a time",
             options.mode
         ));
     } else if options.mode != DurableMode::Thread {
-        // A ring of its own: one made for a single thread would belong to this one.
+        // The trial uses a separate io_uring: a single-issuer ring would stay bound to this thread.
         let tried = try_out(directory, options.mode, options, direct, notes)
             .and_then(|()| build(options.mode, options, buffers, notes));
         match tried {
@@ -174,8 +174,8 @@ fn build(
     Ok(Engine::Uring(Box::new(uring)))
 }
 
-/// Writes one page durably in the given mode, and takes it away again. A full disk is no objection:
-/// there the mode is taken to do what it would do with room.
+/// Writes one page durably in the given mode, then removes the file. On a full disk the mode is
+/// assumed to work.
 fn try_out(
     directory: &Path,
     mode: DurableMode,
@@ -213,7 +213,7 @@ fn write_page(
     options: &StoreOptions,
 ) -> io::Result<()> {
     let mut buffers = Buffers::new(1, ALIGNMENT_BYTES)?;
-    // What is less than was asked for is said of the engine that will serve.
+    // Discard the trial's notes: the real engine reports the same limitations.
     let mut engine = build(mode, options, &buffers, &mut Vec::new())?;
     faults::call(Step::Write, path, || engine.install(0, file.as_raw_fd()))?;
     engine.submit(Job {
@@ -231,7 +231,7 @@ fn write_page(
         }
         if since.elapsed() > PATIENCE {
             buffers.leak();
-            // Whatever still hangs in it keeps its file.
+            // Leak the engine: the hung write may still use its file.
             std::mem::forget(engine);
             return Err(io::Error::other("a durable write of one page took more than 5 s"));
         }
@@ -249,7 +249,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_forbids_io_uring_is_named() {
+    fn the_advice_names_what_forbids_io_uring() {
         let advice = |errno, disabled, status| {
             advice(&io::Error::from_raw_os_error(errno), disabled, status)
         };

@@ -24,7 +24,7 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 
-/// ioctl_iflags(2): the file is packed.
+/// ioctl_iflags(2): the file is compressed.
 const FS_COMPR_FL: libc::c_int = 0x0000_0004;
 /// ioctl_iflags(2): the file is written in place.
 const FS_NOCOW_FL: libc::c_int = 0x0080_0000;
@@ -37,21 +37,21 @@ pub(super) fn is_copied_on_write(file: &File) -> bool {
     is_btrfs(file) && flags(file).is_ok_and(|flags| flags & FS_NOCOW_FL == 0)
 }
 
-/// Has a file written in place from now on, if its file system knows the difference. The file must
-/// be empty. A file system that refuses has the file all the same: see [`is_copied_on_write`].
+/// Turns copy-on-write off for an empty file on btrfs. A refusal is ignored; check the result with
+/// [`is_copied_on_write`].
 pub(super) fn write_in_place(file: &File) {
     if !is_btrfs(file) {
         return;
     }
     if let Ok(flags) = flags(file) {
-        // A packed file is always written elsewhere: it has to be plain before.
+        // A compressed file is always copied on write, so turn compression off first.
         let plain = flags & !FS_COMPR_FL;
         let _ = set_flags(file, plain).and_then(|()| set_flags(file, plain | FS_NOCOW_FL));
     }
 }
 
-/// Has a segment that was found written in place from now on. True if another file has its name
-/// now: the directory is to be synced. A fault leaves it as it was, and as good as it was.
+/// Makes an existing segment overwrite in place. Returns true if it was replaced by a copy; the
+/// caller must then sync the directory. On an error the segment is unchanged and still usable.
 pub(super) fn secure(path: &Path) -> Result<bool, StoreFault> {
     let open = || OpenOptions::new().read(true).write(true).open(path);
     let file = faults::call(Step::Open, path, open).map_err(|e| fault("opening", path, &e))?;
@@ -74,7 +74,7 @@ fn unshare(file: &File) -> io::Result<()> {
         unsafe { libc::fallocate(file.as_raw_fd(), libc::FALLOC_FL_UNSHARE_RANGE, 0, bytes) };
     match io::Error::last_os_error() {
         _ if failed == 0 => Ok(()),
-        // Where it is not known, nothing is shared.
+        // A file system without this operation has no shared blocks.
         e if matches!(e.raw_os_error(), Some(libc::EOPNOTSUPP | libc::ENOSYS | libc::EINVAL)) => {
             Ok(())
         }
@@ -82,7 +82,7 @@ fn unshare(file: &File) -> io::Result<()> {
     }
 }
 
-/// Puts a copy that is written in place where the file is.
+/// Replaces the file with a copy that has copy-on-write turned off.
 fn rewrite(file: &File, path: &Path) -> Result<(), StoreFault> {
     let aside = path.with_extension("seg.tmp");
     let copied = copy(file, &aside).map_err(|e| fault("copying to", &aside, &e));
@@ -91,7 +91,7 @@ fn rewrite(file: &File, path: &Path) -> Result<(), StoreFault> {
             .map_err(|e| fault("naming", path, &e))
     });
     if let Err(why) = named {
-        // Gone is gone; a leftover that cannot be removed goes at the next start.
+        // A leftover that cannot be removed now is removed at the next start.
         let _ = std::fs::remove_file(&aside);
         return Err(why);
     }
@@ -104,7 +104,7 @@ fn copy(from: &File, aside: &Path) -> io::Result<()> {
     let to = faults::call(Step::Create, aside, || how.open(aside))?;
     write_in_place(&to);
     if is_copied_on_write(&to) {
-        // A copy would be no better.
+        // The copy would be copy-on-write too.
         return Err(io::Error::from_raw_os_error(libc::ENOSPC));
     }
     let mut piece = vec![0; COPIED_BYTES];

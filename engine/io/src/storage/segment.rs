@@ -46,7 +46,7 @@ pub(super) fn list(directory: &Path) -> Result<Vec<SegmentInfo>, StoreFault> {
         let Some(segment) = entry.file_name().to_str().and_then(number_of) else { continue };
         let path = entry.path();
         let meta = match faults::call(Step::Look, &path, || entry.metadata()) {
-            // Taken for a newer segment, or removed, since the directory was read.
+            // The segment was recycled or removed after the directory was read.
             Err(e) if e.kind() == io::ErrorKind::NotFound => continue,
             other => other.map_err(|e| fault("looking at", &path, &e))?,
         };
@@ -61,7 +61,7 @@ pub(super) fn list(directory: &Path) -> Result<Vec<SegmentInfo>, StoreFault> {
 pub(super) fn open_for_writing(path: &Path, direct: bool) -> io::Result<File> {
     let flags = if direct { libc::O_DIRECT } else { 0 };
     let file = faults::call(Step::Open, path, || {
-        // Read as well: over NFS a shared lock asks for that, and an exclusive one for writing.
+        // Open for reading too: NFS needs read access for a shared lock.
         OpenOptions::new().read(true).write(true).custom_flags(flags).open(path)
     })?;
     if faults::call(Step::Lock, path, || try_lock(&file, libc::LOCK_SH))? {
@@ -80,16 +80,16 @@ pub(super) fn try_lock(file: &File, kind: libc::c_int) -> io::Result<bool> {
     if error.raw_os_error() == Some(libc::EWOULDBLOCK) { Ok(false) } else { Err(error) }
 }
 
-/// How long writes of an earlier process may take to land.
+/// How long to wait for an earlier process's writes to complete.
 const SETTLE_WITHIN: Duration = Duration::from_secs(10);
 
-/// Waits until no write of an earlier process can land any more, and makes durable what it wrote,
-/// the segments' names among it.
+/// Waits until no write of an earlier process is in flight, then syncs the segments and the
+/// directory.
 ///
-/// A killed process lets go of its descriptors before its io_uring requests have ended, but a
-/// request holds its file open, and so the lock that [`open_for_writing`] took. And a block that
-/// was under way may have reached the device's cache only: recovery will find it and count it, so
-/// it must not be lost after that.
+/// A killed process closes its descriptors before its io_uring requests end. But a request keeps
+/// its file open, and with it the lock that [`open_for_writing`] took. A block that was in flight
+/// may have reached only the device's cache. Recovery will find and count it, so it must not be
+/// lost afterwards.
 ///
 /// # Errors
 /// If a segment cannot be opened or synced, or is still written to after [`SETTLE_WITHIN`].
@@ -112,7 +112,7 @@ pub(super) fn settle(directory: &Path) -> Result<(), StoreFault> {
 /// that may write (flock(2)).
 fn open_for_lock(path: &Path) -> io::Result<File> {
     match OpenOptions::new().read(true).write(true).open(path) {
-        // A segment that was put back read-only is read, and not written again.
+        // A segment that was restored read-only will only be read.
         Err(e) if e.kind() == io::ErrorKind::PermissionDenied => File::open(path),
         other => other,
     }
@@ -159,7 +159,7 @@ impl SegmentReader {
     }
 }
 
-/// Direct writes go past the page cache; what an earlier process left in it must not be read.
+/// Drops stale pages that an earlier process left in the page cache, which direct writes bypass.
 fn forget_cached_pages(file: &File) {
     // SAFETY: the descriptor is open for the call; the call names no memory of ours. It is advice,
     // and the kernel drops the pages of a direct write itself: a failure loses nothing.
@@ -201,7 +201,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_start_waits_for_whoever_still_writes_a_segment() {
+    fn a_start_waits_for_writes_in_flight_to_a_segment() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join(file_name(SegmentNo(1)));
         std::fs::write(&path, [0; 4_096]).unwrap();
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_locks_a_segment_may_read_and_write_it() {
+    fn a_segment_is_opened_read_write_for_locking() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join(file_name(SegmentNo(1)));
         std::fs::write(&path, [0; 4_096]).unwrap();
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn names_go_both_ways_and_nothing_else_is_a_segment() {
+    fn segment_names_round_trip_and_other_names_are_refused() {
         for number in [1, 0xabc, u64::MAX] {
             assert_eq!(number_of(&file_name(SegmentNo(number))), Some(SegmentNo(number)));
         }

@@ -1,8 +1,8 @@
 //! The log store over files: buffers, open segments, and one of two engines underneath.
 //!
 //! Inputs -> outputs: `LogStore` as the journal sees it.
-//! Invariants: a write lands once; its buffer and its file stay until then; less than the whole
-//! length is a failure, and "no room" is an answer that leaves the write as it was.
+//! Invariants: a write completes once, and its buffer and file stay valid until then. A short write
+//! is a failure. After "no room" the buffer is unchanged, so the write can be retried.
 //! Limits: [`super::StoreOptions`].
 //! Not here: how bytes become durable (uring.rs, writer.rs), how segments come to be (prepare.rs).
 
@@ -47,8 +47,8 @@ pub(super) struct Job {
 unsafe impl Send for Job {}
 
 impl Job {
-    /// What is left of a write that was cut short after so many bytes, which are whole units. A
-    /// system that stops within a write says why when it is asked for the rest.
+    /// The remainder of a short write after `bytes`, a multiple of 4 KiB. Submitting the remainder
+    /// either makes progress or returns the error that caused the short write.
     pub(super) fn behind(&self, bytes: u32) -> Self {
         assert!(bytes.is_multiple_of(ALIGNMENT_BYTES as u32), "a write goes on at a whole unit");
         assert!(bytes < self.len_bytes, "a write that is done has no rest");
@@ -61,11 +61,11 @@ impl Job {
     }
 }
 
-/// What an engine asked the system for.
+/// The operation that a result belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Deed {
     Write,
-    /// What was written before is not known to be on the device, nor to be written again.
+    /// After a failed sync the data may not be on the device, and the kernel may not retry it.
     Sync,
     Enter,
 }
@@ -79,9 +79,8 @@ pub(super) struct Landed {
 }
 
 impl Landed {
-    /// True if there was no room for the write. Its bytes are still in their buffer: written again
-    /// and synced again they are as durable as if nothing had happened. A sync that failed is
-    /// another matter, whatever its reason.
+    /// True if the write failed for lack of space. Its bytes are still in the buffer, so it can
+    /// safely be written and synced again. A failed sync is never retried, whatever its cause.
     fn found_no_room(&self) -> bool {
         self.deed == Deed::Write && matches!(-self.result, libc::ENOSPC | libc::EDQUOT)
     }
@@ -129,9 +128,9 @@ pub struct FileLogStore {
     preparer: Preparer,
     preparing: Option<SegmentNo>,
     open: [Option<OpenSegment>; OPEN_SEGMENTS_MAX],
-    /// By buffer: the write in flight and its segment's slot.
+    /// For each buffer, the write in flight and its segment's slot.
     writes: Box<[Option<(LogWrite, usize)>]>,
-    /// Writes that came to nothing before they reached an engine.
+    /// Writes that failed before they reached an engine.
     failed: VecDeque<LogDone>,
     engine: ManuallyDrop<Engine>,
     buffers: Buffers,
@@ -139,7 +138,7 @@ pub struct FileLogStore {
 }
 
 impl FileLogStore {
-    /// `lock` is the directory's, held as long as something may write.
+    /// `lock` is the directory's lock file. The store holds it for as long as it may write.
     pub(super) fn open(
         directory: &Path,
         lock: File,
@@ -198,8 +197,8 @@ impl FileLogStore {
         self.mode
     }
 
-    /// Readable when a write has completed, for as long as the store lives. None where a thread
-    /// writes: that rings the doorbell.
+    /// A descriptor that is readable when a write has completed; valid while the store lives.
+    /// `None` with the writer thread, which rings the doorbell instead.
     #[must_use]
     pub fn readiness(&self) -> Option<RawFd> {
         match &*self.engine {
@@ -230,7 +229,7 @@ impl FileLogStore {
         self.open.iter().position(holds)
     }
 
-    /// Puts an open file into a slot: a free one, or that of the oldest segment at rest.
+    /// Puts an open file into a free slot, or evicts the oldest segment without writes in flight.
     fn install(&mut self, segment: SegmentNo, file: File) -> Result<usize, StoreFault> {
         assert!(self.slot_of(segment).is_none(), "a segment is open once");
         let at_rest = |open: &Option<OpenSegment>| match open {
@@ -249,7 +248,7 @@ impl FileLogStore {
         Ok(slot)
     }
 
-    /// The slot of a segment that a write goes to. One that was there at the start is opened now.
+    /// Returns the slot of a segment, and opens the segment if it has none.
     fn open_for(&mut self, segment: SegmentNo) -> Result<usize, StoreFault> {
         if let Some(slot) = self.slot_of(segment) {
             return Ok(slot);
@@ -260,7 +259,7 @@ impl FileLogStore {
         self.install(segment, file)
     }
 
-    /// What a test wants to go wrong with a write.
+    /// The error that a test injects into this step of a write, if any.
     fn failpoint(&self, step: Step, segment: SegmentNo) -> Option<io::Error> {
         if !faults::armed() {
             return None;
@@ -281,7 +280,7 @@ impl FileLogStore {
         if no_room.unwrap_or(landed.found_no_room()) {
             return LogDone::NoRoom(write);
         }
-        // The process ends of this; what to tell the operator takes memory.
+        // This failure ends the process. Allow allocation, to build the message.
         crate::hot_alloc::mark_cold();
         let error = match failed {
             Some(error) => error,
@@ -299,7 +298,7 @@ impl FileLogStore {
 
     fn prepared(&mut self, segment: SegmentNo, file: Result<File, StoreFault>) -> LogDone {
         assert_eq!(self.preparing.take(), Some(segment), "the answer is to what was asked");
-        // It may have been there, and open, before it was asked for.
+        // The segment may have existed and been open before it was requested.
         let open = self.slot_of(segment);
         match file.and_then(|file| open.map_or_else(|| self.install(segment, file), Ok)) {
             Ok(_) => LogDone::Prepared(segment),
@@ -315,7 +314,7 @@ fn newest(directory: &Path, segment_bytes: u64) -> Result<Vec<SegmentNo>, StoreF
     Ok(whole.take(OPEN_SEGMENTS_MAX - 1).map(|info| info.segment).collect())
 }
 
-/// Sees to it that segments which were made elsewhere, or copied since, are written in place.
+/// Makes the newest segments overwrite in place, in case they were copied or restored.
 fn secure_newest(
     directory: &Path,
     segment_bytes: u64,
@@ -400,7 +399,7 @@ impl LogStore for FileLogStore {
     fn prepare(&mut self, segment: SegmentNo, free_below: SegmentNo) {
         assert!(self.preparing.is_none(), "at most one segment is prepared at a time");
         self.preparing = Some(segment);
-        // A segment that is open here is not taken for another.
+        // Never recycle a segment that is still open.
         let open = self.open.iter().flatten().map(|open| open.segment).min();
         let free_below = open.map_or(free_below, |open| open.min(free_below));
         self.preparer.ask(Wanted { segment, free_below });
@@ -430,7 +429,7 @@ impl Drop for FileLogStore {
             }
         }
         if self.buffers.any_in_flight() {
-            // A hung device. Its memory and its ring are left to it for the life of the process.
+            // The device hangs. Leak the buffers, because the kernel may still read them.
             self.buffers.leak();
             if let Engine::Writer(writer) = &mut *self.engine {
                 writer.abandon();

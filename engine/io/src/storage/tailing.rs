@@ -1,4 +1,4 @@
-//! Reads segments past the page cache, while they are written past it.
+//! Reads segments with direct I/O while the journal writes them with direct I/O.
 //!
 //! Inputs -> outputs: `gavel_contract::LogReader` over a directory; bytes as the device has them.
 //! Invariants: what a completed write wrote is read, never an older page. Where the filesystem
@@ -44,7 +44,7 @@ impl TailingReader {
         Ok(Self { directory: directory.to_owned(), direct: true, open: None, piece })
     }
 
-    /// True if the page cache is passed by, as far as is known.
+    /// True unless direct I/O has turned out not to work here.
     #[must_use]
     pub fn direct(&self) -> bool {
         self.direct
@@ -90,7 +90,7 @@ impl TailingReader {
             match faults::call(Step::Read, &path, || file.read_at(into, at)) {
                 Ok(bytes) => return Ok(bytes),
                 Err(e) if e.kind() == io::ErrorKind::Interrupted => {}
-                // Larger sectors, of which the system did not tell.
+                // The device has larger sectors, and statx did not report that.
                 Err(e) if self.direct && access::is_misaligned(&e) => {
                     (self.direct, self.open) = (false, None);
                 }
@@ -117,7 +117,7 @@ impl LogReader for TailingReader {
         let mut done = 0;
         while done < into.len() {
             let from = offset_bytes + done as u64;
-            // What is asked for lies in the middle of what can be read.
+            // Direct reads must be aligned: read a larger range, and copy out the requested part.
             let before = (from % ALIGNMENT_BYTES as u64) as usize;
             let wanted = (before + into.len() - done).next_multiple_of(ALIGNMENT_BYTES);
             let len = wanted.min(CHUNK_BYTES);

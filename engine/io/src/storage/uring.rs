@@ -1,11 +1,11 @@
 //! Durable writes through io_uring: RWF_DSYNC, or a write linked to an fdatasync.
 //!
 //! Inputs -> outputs: jobs in; the system's result for each, once, out.
-//! Invariants: a job is landed only when every completion of its chain has come, so its buffer is
-//! ours again; one job of one buffer at a time (the store sees to it). A write that is cut short
-//! goes on where it stopped.
+//! Invariants: a job is reported only after every completion of its chain, when the kernel no
+//! longer uses its buffer; a buffer has one job at a time (the store ensures it). A short write is
+//! resumed where it stopped.
 //! Limits: as many jobs as buffers; the completion queue holds all of them. Linux 5.6 is enough;
-//! what came later is asked for, and done without where the kernel refuses it.
+//! newer features are used if the kernel has them.
 //! Not here: what an error means (the store judges results).
 //! Source: io_uring_setup(2), io_uring_register(2).
 
@@ -18,20 +18,20 @@ use io_uring::{IoUring, Probe, opcode, squeue, types};
 use std::io;
 use std::os::fd::{AsRawFd, RawFd};
 
-/// user_data of a chain's second half; the rest is the buffer's number.
+/// Set in the user_data of a chain's fdatasync. The low bits are the buffer's number.
 const SYNC_HALF: u64 = 1 << 32;
 
-/// user_data of what only makes a thread known to the kernel.
+/// user_data of the no-op that registers the submitting thread with the kernel.
 const GREETING: u64 = 1 << 33;
 
-/// What is under way for a buffer.
+/// The state of a buffer's write and its linked fdatasync.
 #[derive(Clone, Copy, Debug, Default)]
 struct Chain {
     /// Completions to come; 0 when idle.
     waiting: u8,
-    /// What the write said.
+    /// The write's result.
     write: i32,
-    /// What the sync said.
+    /// The fdatasync's result.
     sync: i32,
     /// Bytes that were written before a write was cut short.
     before: u32,
@@ -42,22 +42,22 @@ pub(super) struct Uring {
     linked: bool,
     flavour: UringFlavour,
     registered_buffers: bool,
-    /// The thread that submits has introduced itself.
+    /// True once the submitting thread has run `greet`.
     greeted: bool,
     /// Where the kernel's workers are to run; empty: anywhere.
     worker_cpus: Vec<usize>,
-    /// Entries that the kernel has not taken yet.
+    /// True if the submission queue has entries that the kernel has not taken yet.
     queued: bool,
     chains: Box<[Chain]>,
-    /// By buffer: what was submitted last.
+    /// The job last submitted for each buffer.
     jobs: Box<[Option<Job>]>,
-    /// Set when the ring itself failed: every job in flight lands with it.
+    /// The errno if the ring itself failed. Every job in flight then fails with it.
     broken: Option<i32>,
 }
 
 impl Uring {
-    /// Sets a ring up for `buffers`. An error means that io_uring does not write here: the caller
-    /// knows another way. What is only less than was asked for is told in `notes`.
+    /// Sets up a ring for `buffers`. An error means that io_uring is unusable here, and the caller
+    /// falls back. Optional features that are missing are reported in `notes`.
     pub(super) fn new(
         mode: DurableMode,
         flavour: UringFlavour,
@@ -82,7 +82,7 @@ impl Uring {
             );
         }
         let mut worker_cpus = worker_cpus.to_vec();
-        // Asked here for the answer only: it holds for the workers of the thread that asks.
+        // This only tests for support: the affinity applies to the calling thread's workers.
         if !worker_cpus.is_empty()
             && let Err(e) = ring.submitter().register_iowq_aff(&cpu::set_of(&worker_cpus))
         {
@@ -106,7 +106,7 @@ impl Uring {
         })
     }
 
-    /// Readable while a completion waits.
+    /// A descriptor that is readable while a completion is pending.
     pub(super) fn readiness(&self) -> RawFd {
         self.ring.as_raw_fd()
     }
@@ -159,7 +159,7 @@ impl Uring {
         self.enter();
     }
 
-    /// The next job that is over. Costs two loads when there is nothing.
+    /// The next completed job. Costs two loads when there is none.
     pub(super) fn poll(&mut self) -> Option<Landed> {
         if let Some(errno) = self.broken {
             return self.land_broken(errno);
@@ -214,20 +214,20 @@ impl Uring {
 
     fn enter(&mut self) {
         match self.ring.submit() {
-            // Half a chain: its sync would run by itself, perhaps before its write has landed.
+            // The kernel took half a chain: its sync would run unlinked, perhaps before its write.
             Ok(taken) if self.linked && taken % 2 == 1 => self.broken = Some(libc::EIO),
             Ok(_) => self.queued = !self.ring.submission().is_empty(),
             Err(e) => match e.raw_os_error() {
-                // Taken later: the next poll enters again.
+                // A transient failure: the next poll submits again.
                 Some(libc::EAGAIN | libc::EBUSY | libc::EINTR) => self.queued = true,
                 errno => self.broken = Some(errno.unwrap_or(libc::EIO)),
             },
         }
     }
 
-    /// The first thing that the submitting thread does. A ring made for one thread is switched on
-    /// by it. The kernel keeps workers by thread, and knows a thread from its first submission on:
-    /// so that is one of nothing, and then it is said where its workers are to run.
+    /// Runs once on the submitting thread, before its first write. Enables a single-issuer ring.
+    /// Then submits a no-op and sets the workers' affinity: the kernel keeps workers per thread,
+    /// and knows a thread only after its first submission.
     fn greet(&mut self) -> io::Result<()> {
         if self.flavour == UringFlavour::Defer {
             self.ring.submitter().register_enable_rings()?;
@@ -244,18 +244,18 @@ impl Uring {
         }
         let answer = self.ring.completion().next().map(|done| done.user_data());
         assert_eq!(answer, Some(GREETING), "nothing is in flight before the greeting");
-        // It was taken when the ring was made. Elsewhere the workers are as right, and in the way.
+        // This call succeeded at setup. Wrong affinity costs only latency.
         let _ = self.ring.submitter().register_iowq_aff(&cpu::set_of(&self.worker_cpus));
         Ok(())
     }
 }
 
 impl Chain {
-    /// Bytes after which the write stopped, if it did and can go on there.
+    /// The aligned number of bytes written, if the write was short and can be resumed.
     fn cut_short(&self, len_bytes: u32) -> Option<u32> {
         let bytes = u32::try_from(self.write).ok()?;
         let whole = bytes - bytes % ALIGNMENT_BYTES as u32;
-        // A sync that failed is final. One that did not run comes behind the rest.
+        // A failed sync is final. A cancelled one is submitted again with the remainder.
         let may_go_on = self.sync == 0 || self.sync == -libc::ECANCELED;
         (may_go_on && whole > 0 && whole < len_bytes).then_some(whole)
     }
@@ -276,7 +276,7 @@ impl Chain {
     }
 }
 
-/// A ring that tells of completions as asked, or in the plain way if the kernel knows no other.
+/// Builds a ring of the requested flavour, or a plain one if the kernel does not support that.
 fn ring(
     entries: u32,
     flavour: UringFlavour,

@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 /// Most jobs in one system call.
 const GATHER_MAX: usize = 16;
 
-/// How the thread lives.
+/// The writer thread's settings.
 #[derive(Clone, Debug)]
 pub(super) struct Habits {
     pub(super) cpus: Vec<usize>,
@@ -45,7 +45,7 @@ struct Shared {
 }
 
 impl Writer {
-    /// Starts the thread. The second value is what of its habits the system refused.
+    /// Starts the thread. Also returns a note if the system refused its policy or affinity.
     pub(super) fn start(jobs_max: usize, habits: Habits) -> io::Result<(Self, Option<String>)> {
         let (jobs, their_jobs) = rtrb::RingBuffer::new(jobs_max);
         let (their_landed, landed) = rtrb::RingBuffer::new(jobs_max);
@@ -54,7 +54,7 @@ impl Writer {
         let (tell, told) = std::sync::mpsc::channel();
         let thread =
             std::thread::Builder::new().name("gavel-writer".to_owned()).spawn(move || {
-                // The maker waits for this one message.
+                // `start` waits for this message.
                 let _ = tell.send(settle(&habits));
                 work(their_jobs, their_landed, &theirs, &habits);
             })?;
@@ -76,7 +76,7 @@ impl Writer {
         self.landed.pop().ok()
     }
 
-    /// Leaves the thread to itself: it hangs in a write.
+    /// Detaches the thread without joining it, because it hangs in a write.
     pub(super) fn abandon(&mut self) {
         self.shared.stop.store(true, Ordering::Release);
         self.thread = None;
@@ -93,13 +93,13 @@ impl Drop for Writer {
         self.shared.stop.store(true, Ordering::Release);
         if let Some(thread) = self.thread.take() {
             thread.thread().unpark();
-            // A panic over there was printed there.
+            // If the thread panicked, the message has already been printed.
             let _ = thread.join();
         }
     }
 }
 
-/// The thread inherits its maker's pin and policy; this gives it its own.
+/// Replaces the affinity and policy that the thread inherited. Returns a note on failure.
 fn settle(habits: &Habits) -> Option<String> {
     let policy = habits.fifo.map_or(cpu::Policy::Normal, cpu::Policy::Fifo);
     let mut refused = cpu::set_policy(policy).err();
@@ -157,7 +157,7 @@ fn sync(file: RawFd) -> Result<(), i32> {
     }
 }
 
-/// Takes the next job, and those behind it that go on where it ends.
+/// Takes the next job, and the following jobs that are contiguous with it in the file.
 fn gather(jobs: &mut rtrb::Consumer<Job>, batch: &mut Vec<Job>) {
     while batch.len() < GATHER_MAX {
         let Ok(next) = jobs.peek() else { break };
@@ -171,8 +171,8 @@ fn gather(jobs: &mut rtrb::Consumer<Job>, batch: &mut Vec<Job>) {
     }
 }
 
-/// Writes jobs that lie behind each other; returns how many bytes of them are durable, and the
-/// errno that stopped it. A write that is cut short goes on where it stopped.
+/// Writes contiguous jobs. Returns how many bytes are durable, and the errno that stopped the
+/// write, if any. A short write is resumed where it stopped.
 fn write_all(batch: &[Job]) -> (u64, Option<i32>) {
     let mut jobs = [batch[0]; GATHER_MAX];
     let jobs = &mut jobs[..batch.len()];
@@ -221,7 +221,7 @@ fn write(batch: &[Job]) -> Result<u32, i32> {
             return Ok(u32::try_from(bytes).expect("one call writes less than 4 GiB"));
         }
         let errno = io::Error::last_os_error().raw_os_error().unwrap_or(libc::EIO);
-        // Nothing was written yet: not a retry of a failed write.
+        // After EINTR nothing was written, so repeating the call does not retry a failed write.
         if errno != libc::EINTR {
             return Err(errno);
         }

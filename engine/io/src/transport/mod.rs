@@ -1,8 +1,7 @@
 //! TCP for clients: the kernel's, read through epoll or io_uring, and a stack over AF_XDP.
 //!
 //! Inputs -> outputs: `gavel_contract::Ingress` and `Egress`.
-//! Invariants: a connection's name is never used again; no byte reaches a client that it was not
-//! meant for.
+//! Invariants: a `ConnId` is never reused; no byte reaches a client that it was not meant for.
 //! Limits: fixed when a transport is made.
 //! Not here: frames, sessions.
 

@@ -1,10 +1,10 @@
-//! Which connection is behind which slot: what the two halves of a transport share.
+//! The table of connection slots that a transport's reading and writing halves share.
 //!
-//! Inputs -> outputs: the reading half opens and closes slots; the writing half turns a name into a
-//! descriptor for the length of one call.
-//! Invariants: a descriptor is not closed while the writing half uses it, and a name that was
-//! closed never leads to a descriptor again. That holds even if the writing half breaks the
-//! protocol and sends after it said that it never would.
+//! Inputs -> outputs: the reading half opens and closes slots; the writing half turns a [`ConnId`]
+//! into a descriptor for the length of one call.
+//! Invariants: a descriptor is not closed while the writing half uses it, and a closed id never
+//! maps to a descriptor again. That holds even if the writing half breaks the protocol and sends on
+//! a connection that it has finished.
 //! Limits: slots are fixed; a slot that was used 2^32 - 1 times is retired.
 //! Not here: system calls.
 
@@ -38,7 +38,7 @@ pub(super) fn slots(count: u32) -> (SlotOwner, SlotUser) {
     (owner, SlotUser { table })
 }
 
-/// Slot of a connection's name.
+/// The slot index in a connection id.
 pub(super) fn slot_of(conn: ConnId) -> usize {
     (conn.0 & u64::from(u32::MAX)) as usize
 }
@@ -56,7 +56,8 @@ impl SlotOwner {
         !self.free.is_empty()
     }
 
-    /// Names a connection. The first generation is 1, so no name is [`NO_CONN`].
+    /// Takes a slot and returns the new connection's id. Generations start at 1, so no id is
+    /// [`NO_CONN`].
     pub(super) fn open(&mut self, fd: RawFd) -> ConnId {
         let slot = self.free.pop().expect("a free slot is checked before accept");
         let used = &mut self.used[slot as usize];
@@ -68,17 +69,17 @@ impl SlotOwner {
         conn
     }
 
-    /// Takes the name away. The slot and the descriptor are still taken: see
+    /// Invalidates the connection's id. The slot and the descriptor stay taken until
     /// [`SlotOwner::reclaim`].
     pub(super) fn close(&mut self, conn: ConnId) {
-        // SeqCst with the pair in `with`: either the writing half sees the slot closed, or this
-        // half sees it at work.
+        // SeqCst pairs with the store and load in `with`: either the writing half sees the slot
+        // closed, or this half sees it in use.
         let was = self.table.slots[slot_of(conn)].open.swap(NO_CONN, Ordering::SeqCst);
         assert_eq!(was, conn.0, "a connection is closed once");
     }
 
-    /// Closes a connection that has no descriptor, and frees its slot. A call of the writing half
-    /// on it, if there is one, has a few instructions left.
+    /// Closes a connection that has no descriptor, and frees its slot. Spins while the writing half
+    /// uses the connection, which takes only a few instructions.
     pub(super) fn free(&mut self, conn: ConnId) {
         self.close(conn);
         while !self.reclaim(conn) {
@@ -102,14 +103,15 @@ impl SlotOwner {
     }
 }
 
-/// The writing half's side. One, and not Clone: `in_use` has room for one.
+/// The writing half's side. Not `Clone`, because `in_use` tracks only one user.
 pub(super) struct SlotUser {
     table: Arc<Table>,
 }
 
 impl SlotUser {
     /// Calls `act` with the connection's descriptor, which stays open meanwhile; `None` if the
-    /// connection is no more. Costs one locked instruction (6 ns) beside a call of 200 and more.
+    /// connection is closed. Costs one locked instruction (6 ns); a system call takes 200 ns or
+    /// more.
     pub(super) fn with<T>(&mut self, conn: ConnId, act: impl FnOnce(RawFd) -> T) -> Option<T> {
         let slot = self.table.slots.get(slot_of(conn))?;
         if conn.0 == NO_CONN {
@@ -129,7 +131,7 @@ mod tests {
     use std::sync::atomic::AtomicBool;
 
     #[test]
-    fn a_name_is_never_used_again() {
+    fn a_connection_id_is_never_reused() {
         let (mut owner, mut user) = slots(1);
         let first = owner.open(10);
         assert_eq!(user.with(first, |fd| fd), Some(10));
@@ -171,9 +173,10 @@ mod tests {
         assert!(owner.any_free());
     }
 
-    /// The writing half sends to whatever it last heard of, protocol or not. A descriptor is
-    /// "closed" by marking it, and says whose it is. Each of these makes it fail within a second:
-    /// no look at `in_use`, no mark in `in_use`, a slot freed by `close` already.
+    /// The writing half keeps sending to the last id it saw, ignoring the protocol. Fake
+    /// descriptors record their owner and whether they are closed. Each of these bugs fails the
+    /// test within a second: not checking `in_use`, not setting `in_use`, freeing the slot in
+    /// `close`.
     #[test]
     fn no_descriptor_is_used_after_it_was_closed_or_for_another() {
         const ROUNDS: i32 = 30_000;

@@ -98,7 +98,7 @@ impl Queues {
     }
 }
 
-/// Takes IP packets.
+/// A link on which IP packets can be transmitted.
 pub(crate) trait Link {
     fn mtu(&self) -> usize;
 

@@ -26,7 +26,7 @@ use std::time::Duration;
 const MESSAGE_BYTES: usize = 512;
 const CONTROL_BYTES: usize = rustix::cmsg_space!(ScmRights(QUEUES_MAX));
 const PATIENCE: Duration = Duration::from_secs(15);
-/// Begins a message that ends the exchange.
+/// The prefix of a message with which the loader refuses a node.
 pub(super) const REFUSED: &str = "refused: ";
 
 /// An interface whose redirected frames reach this process.

@@ -19,11 +19,12 @@ use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-/// The kernel frees the last node's queue in the background, after that node's memory.
+/// How long to retry binding to a busy queue. The kernel frees the previous node's queue in the
+/// background, after that node's memory.
 const BUSY_PATIENCE: Duration = Duration::from_secs(10);
 const BUSY_RETRY: Duration = Duration::from_millis(5);
 
-/// Needs CAP_BPF, CAP_NET_ADMIN and CAP_NET_RAW.
+/// Attaches the XDP programs and hands out sockets. Needs CAP_BPF, CAP_NET_ADMIN and CAP_NET_RAW.
 pub struct Loader {
     listener: UnixListener,
     redirects: Vec<Redirect>,
@@ -125,7 +126,7 @@ fn listen(path: &Path) -> io::Result<UnixListener> {
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
     let listener = socket(AddressFamily::UNIX, SocketType::STREAM)?;
     rustix::net::bind(&listener, &SocketAddrUnix::new(path)?)?;
-    // Before it listens, so that no other user connects in between.
+    // Set the permissions before listening, so that no other user can connect in between.
     fs::set_permissions(path, Permissions::from_mode(0o660))?;
     rustix::net::listen(&listener, libc::SOMAXCONN)?;
     Ok(listener.into())

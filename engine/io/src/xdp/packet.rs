@@ -44,12 +44,13 @@ impl<'a> Packet<'a> {
         is_good.then_some(tcp)
     }
 
-    /// Its checksum is not verified: peers authenticate every datagram.
+    /// The UDP payload. The checksum is not verified, because peers authenticate every datagram.
     pub(crate) fn udp_payload(&self) -> Option<&'a [u8]> {
         Some(UdpPacket::new_checked(self.ip.payload()).ok()?.payload())
     }
 
-    /// What a sender with checksum offload leaves in the field. Virtual links deliver it as it is.
+    /// The partial checksum that a sender with checksum offload writes. Virtual links deliver it as
+    /// is.
     fn pseudo_header_sum(&self) -> u16 {
         let fold = |sum: u32| (sum >> 16) + (sum & 0xFFFF);
         let addresses = fold(self.ip.src_addr().to_bits()) + fold(self.ip.dst_addr().to_bits());

@@ -42,7 +42,7 @@ const _: () = assert!(cfg!(target_endian = "little"));
 pub(super) struct Program {
     map: OwnedFd,
     _link: OwnedFd,
-    /// It runs in the driver, before the kernel allocates a socket buffer.
+    /// True if the program runs in the driver, before the kernel allocates a socket buffer.
     pub(super) is_native: bool,
 }
 

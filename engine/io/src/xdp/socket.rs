@@ -116,7 +116,7 @@ impl Socket {
     }
 }
 
-/// This process is either the ring's only producer or its only consumer.
+/// A ring shared with the kernel. This process is either its only producer or its only consumer.
 struct Ring<T> {
     memory: Mapping,
     offsets: xdp_ring_offset,

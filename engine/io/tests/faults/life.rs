@@ -1,4 +1,5 @@
-//! Lives of one log: a start, a journal, a tail that frees segments, an end.
+//! Runs one log through several process lifetimes ("lives"). Each life recovers, appends through
+//! the journal, tails the log to free segments, and ends.
 
 use gavel_contract::{Agent, JournalPlan, LogStore, Now, SegmentNo};
 use gavel_io::faults::{Failed, Failpoints, Failure};
@@ -18,20 +19,20 @@ const PLAN: JournalPlan = JournalPlan {
     full_retry_ms: 20,
 };
 
-/// How long a life may stand still: nothing in it waits for anything but the disk.
+/// How long a run may make no progress. It waits only for the disk.
 const WITHIN: Duration = Duration::from_secs(60);
 
-/// What a node says by its intake, which is stopped.
+/// The outcome of a run in which a full disk stopped intake.
 pub(crate) const NO_ROOM: &str = "intake stopped";
 
-/// How a life ended.
+/// How a run ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum End {
     /// All records were written.
     Done,
-    /// It could not start.
+    /// The start failed.
     Refused(String),
-    /// It had to end.
+    /// A fault ended the run.
     Failed(String),
 }
 
@@ -41,13 +42,13 @@ pub(crate) struct World {
     directory: PathBuf,
     mode: DurableMode,
     lives: u64,
-    /// By index - 1: the life that appended the record.
+    /// The number of the run that appended each record, at position index - 1.
     appended: Vec<u64>,
     /// How far the log was reported durable.
     durable: u64,
-    /// Snapshots that are kept, oldest first: here nothing but their points.
+    /// The log positions of simulated snapshots, oldest first.
     points: Vec<LogPoint>,
-    /// What was made to fail in the last life.
+    /// The step that was made to fail in the last run.
     pub(crate) failed: Option<Failed>,
 }
 
@@ -70,8 +71,8 @@ fn record(index: u64, life: u64) -> LogRecord {
 
 impl World {
     pub(crate) fn new(mode: DurableMode) -> Self {
-        // In memory if that can be: thousands of syncs are made, and what is failed is not the
-        // device but what it says.
+        // Prefer tmpfs: the tests make thousands of syncs, and failures are injected above the
+        // device.
         let memory = PathBuf::from("/dev/shm");
         let disk = PathBuf::from(env!("CARGO_TARGET_TMPDIR"));
         let place = tempfile::tempdir_in(&memory).or_else(|_| tempfile::tempdir_in(disk)).unwrap();
@@ -157,8 +158,8 @@ impl World {
         let names = segments.map(|entry| entry.unwrap().file_name().into_string().unwrap());
         let segments = names.filter(|name| name.ends_with(".seg")).count() as u64;
         let needed = ends[0].end.segment.0 - self.points[0].end.segment.0 + 1;
-        // The next one; what is kept; what was open when it was freed; what came after the last
-        // that was made.
+        // Extra segments: the next one, one kept for reuse, three that were open when they became
+        // obsolete, and one that became obsolete after the last cleanup.
         assert!(segments <= needed + 1 + 1 + 3 + 1, "{segments} segments, {needed} are needed");
     }
 
@@ -168,7 +169,7 @@ impl World {
         while self.durable < last {
             let counts = life.journal.counts();
             assert!(moved.elapsed() < WITHIN, "it hangs: {last}, {}, {counts:?}", self.durable);
-            // Small blocks, one or two under way.
+            // Append few records at a time, so that blocks are small and one or two are in flight.
             let waiting = self.appended.len() as u64 - self.durable;
             for index in self.appended.len() as u64 + 1..=last.min(self.durable + waiting + 7) {
                 if waiting <= 7 {
@@ -224,7 +225,7 @@ impl World {
     }
 }
 
-/// What runs in one life.
+/// The components of one run.
 struct Life<S: LogStore> {
     journal: Journal<S>,
     records: gavel_link::Writer<LogRecord>,

@@ -1,6 +1,6 @@
-//! A journal over real files, of which every operation fails once: at start, while it writes, when
-//! it goes over to the next segment, when segments are used again, when the log is read back. After
-//! each the next start finds all that was reported durable, and nothing that was never written.
+//! Runs a journal over real files and fails each file operation in turn: at start, while writing,
+//! at a segment change, while recycling and while reading back. After each failure the next start
+//! must find all that was reported durable, and nothing that was never written.
 
 #![allow(clippy::unwrap_used)]
 
@@ -12,21 +12,21 @@ use gavel_io::storage::{DurableMode, LogDirectory, StoreOptions};
 use life::{End, World};
 use std::collections::BTreeMap;
 
-/// Records of a life without faults: about ten segments of them.
+/// Records written per run: about ten segments.
 const RECORDS: u64 = 320;
 
-/// What came of having one operation after the other fail.
+/// The outcomes of failing one operation after another.
 #[derive(Default)]
 struct Tally {
     runs: u64,
-    /// Lives that went on to their end all the same.
+    /// Runs that completed despite the failure.
     unharmed: u64,
-    /// By step: how often it was the one that failed.
+    /// How often each kind of step was made to fail.
     steps: BTreeMap<Step, u64>,
     texts: Vec<String>,
 }
 
-/// Has each operation of a life fail, `stride` apart, until a life needs fewer than that.
+/// Fails every `stride`th operation, one per run, until a run ends before the chosen operation.
 fn every_operation_fails(mode: DurableMode, failure: Failure, stride: u64) -> Tally {
     let mut tally = Tally::default();
     for at in (0..).step_by(stride as usize) {
@@ -56,7 +56,7 @@ fn every_operation_fails(mode: DurableMode, failure: Failure, stride: u64) -> Ta
     unreachable!("a life has an end");
 }
 
-/// What a failure of any operation leads to, whatever it was.
+/// Fails operations with `errno` in four variants: once or permanently, with or without effect.
 fn storm(mode: DurableMode, errno: i32, strides: [u64; 4]) -> Tally {
     let mut all = Tally::default();
     let kinds = [(false, false), (false, true), (true, false), (true, true)];
@@ -116,7 +116,7 @@ fn nothing_is_lost_when_io_uring_writes() {
     storm(DurableMode::UringFdatasync, libc::EIO, [5, 11, 7, 11]);
 }
 
-/// Prepares a segment while a failure waits; returns the answer and the steps taken.
+/// Prepares a segment with `failure` injected; returns the result and the steps taken.
 fn prepared(failure: Option<Failure>) -> (LogDone, Vec<Failed>) {
     let place = tempfile::tempdir().unwrap();
     let mut directory = LogDirectory::open(place.path()).unwrap();
@@ -133,7 +133,7 @@ fn prepared(failure: Option<Failure>) -> (LogDone, Vec<Failed>) {
 }
 
 #[test]
-fn room_is_waited_for_but_a_failed_sync_of_names_is_final_whatever_the_reason() {
+fn a_full_disk_is_retried_but_a_failed_directory_sync_is_final() {
     let (done, steps) = prepared(None);
     assert_eq!(done, LogDone::Prepared(SegmentNo(1)));
     let mut met = 0;
@@ -151,7 +151,7 @@ fn room_is_waited_for_but_a_failed_sync_of_names_is_final_whatever_the_reason() 
 }
 
 #[test]
-fn every_new_level_of_the_way_to_a_log_is_synced() {
+fn every_new_parent_directory_of_a_log_is_synced() {
     let place = tempfile::tempdir().unwrap();
     let root = place.path().canonicalize().unwrap();
     let log = root.join("a/b/c");
@@ -165,8 +165,8 @@ fn every_new_level_of_the_way_to_a_log_is_synced() {
     }
 }
 
-/// A disk whose sectors are larger than the log's units, and a kernel that does not say so: what is
-/// tried is refused.
+/// Simulates a disk with sectors larger than 4 KiB that the kernel does not report: the probe's I/O
+/// fails with EINVAL.
 #[test]
 fn a_disk_that_refuses_the_logs_units_is_written_through_the_page_cache() {
     let place = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();

@@ -40,15 +40,15 @@ macro_rules! for_each_transport {
 for_each_transport! {
     bytes_go_both_ways_in_order,
     the_halves_serve_many_clients_from_two_threads,
-    a_half_closed_client_still_hears_the_answer,
+    a_half_closed_client_still_receives_the_answer,
     a_fin_is_seen_however_it_comes,
     a_reset_closes_both_halves,
     a_client_that_does_not_read_makes_the_connection_full_and_loses_nothing,
     the_last_bytes_arrive_although_the_client_goes_on_sending,
     nothing_leaves_after_its_deadline,
     one_client_too_many_is_closed_and_counted_and_room_made_is_used,
-    a_stale_name_never_reaches_the_next_client,
-    two_thousand_idle_clients_cost_nothing_and_are_heard_when_they_speak,
+    a_stale_connection_id_never_reaches_the_next_client,
+    two_thousand_idle_clients_cost_nothing_and_are_read_when_they_send,
     a_client_that_is_not_read_is_held_back_and_holds_back_no_other,
 }
 
@@ -132,7 +132,7 @@ fn the_halves_serve_many_clients_from_two_threads(kind: Kind) {
     assert_eq!(counters.accepted, u64::from(CLIENTS));
 }
 
-fn a_half_closed_client_still_hears_the_answer(kind: Kind) {
+fn a_half_closed_client_still_receives_the_answer(kind: Kind) {
     let mut server = Server::new(kind, 1);
     let mut client = server.connect();
     let conn = server.opened();
@@ -150,7 +150,7 @@ fn a_half_closed_client_still_hears_the_answer(kind: Kind) {
     assert_eq!(server.egress.send(conn, b"x", Deadline::Never), Sent::Closed);
 }
 
-/// A FIN that comes with bytes, or while the connection is busy, is no edge of its own to epoll.
+/// A FIN that arrives with data, or while the connection is busy, causes no separate epoll event.
 fn a_fin_is_seen_however_it_comes(kind: Kind) {
     let mut server = Server::new(kind, 1);
     for round in 0..100u64 {
@@ -232,7 +232,7 @@ fn the_last_bytes_arrive_although_the_client_goes_on_sending(kind: Kind) {
         while let Ok(bytes @ 1..) = client.read(&mut buffer) {
             read += bytes;
         }
-        // As a client does that has heard the end. The other half may be gone already.
+        // Close, as a client does at end of file. The server's side may be gone already.
         let _ = client.shutdown(Shutdown::Both);
         read
     });
@@ -245,7 +245,7 @@ fn the_last_bytes_arrive_although_the_client_goes_on_sending(kind: Kind) {
     }
     assert_eq!(reader.join().unwrap(), sent);
     flood.join().unwrap();
-    // Its slot is there for the next one.
+    // The slot is free for the next client.
     let _next = server.connect();
     server.opened();
 }
@@ -290,8 +290,8 @@ fn one_client_too_many_is_closed_and_counted_and_room_made_is_used(kind: Kind) {
     assert_eq!(renewed.0 as u32, conn.0 as u32, "the slot is used again, the name is not");
 }
 
-/// Planted bug in mind: an egress that keeps a slot's descriptor instead of asking for the name.
-fn a_stale_name_never_reaches_the_next_client(kind: Kind) {
+/// Catches an egress that caches a slot's descriptor instead of looking up the connection id.
+fn a_stale_connection_id_never_reaches_the_next_client(kind: Kind) {
     let mut server = Server::new(kind, 1);
     let mut stale = Vec::new();
     for round in 0..50u8 {
@@ -316,9 +316,9 @@ fn a_stale_name_never_reaches_the_next_client(kind: Kind) {
     }
 }
 
-fn two_thousand_idle_clients_cost_nothing_and_are_heard_when_they_speak(kind: Kind) {
+fn two_thousand_idle_clients_cost_nothing_and_are_read_when_they_send(kind: Kind) {
     const CLIENTS: usize = 2_000;
-    // Room for as many again: the clients' descriptors count against this process too.
+    // Ask for twice the connections: the clients' descriptors count against this process too.
     let mut server = Server::new(kind, 2 * CLIENTS as u32);
     let mut clients = Vec::new();
     let mut conns = Vec::new();
@@ -328,7 +328,7 @@ fn two_thousand_idle_clients_cost_nothing_and_are_heard_when_they_speak(kind: Ki
     }
     let names: HashSet<ConnId> = conns.iter().copied().collect();
     assert_eq!(names.len(), CLIENTS, "every name is different");
-    // One client is busy; the others speak in between, each only once.
+    // One client is busy; the others send in between, each only once.
     let mut said: HashMap<ConnId, Vec<u8>> = HashMap::new();
     let mut speakers = 0;
     for speaker in (1..CLIENTS).rev().step_by(7) {

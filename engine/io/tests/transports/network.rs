@@ -10,7 +10,7 @@ use std::thread::{self, JoinHandle};
 
 pub(crate) const CLIENT: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 2);
 pub(crate) const ORDERS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(198, 18, 0, 1), 9_010);
-/// From the client to the server.
+/// The Ethernet header of frames from the client to the server.
 pub(crate) const ETHERNET: [u8; 14] = [2, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, 2, 8, 0];
 
 pub(crate) fn can_bypass() -> bool {

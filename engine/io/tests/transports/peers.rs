@@ -28,7 +28,7 @@ fn node(place: usize) -> PeerNet {
 
 struct Pair {
     nodes: [PeerNet; 2],
-    /// It shares the first node's device.
+    /// An order port that shares the first node's device.
     orders: TcpIngress,
     clock: SystemClock,
     room: Vec<u8>,
@@ -51,7 +51,7 @@ impl Pair {
         })
     }
 
-    /// Short frames with long ones between them.
+    /// Sends a mix of short and long frames, and checks that they arrive in order.
     fn stream(&mut self) {
         for batch in 0..20 {
             let frames = [1, 1_200, 70, 1_201, 9].map(|bytes| vec![batch; bytes]);

@@ -1,4 +1,4 @@
-//! What only AF_XDP has to bear: raw frames, loss, and its loader.
+//! Tests specific to AF_XDP: raw frames, packet loss, and the loader.
 
 use crate::network::{CLIENT, ETHERNET, Network, ORDERS, can_bypass, kernel_count, run};
 use crate::server::{Kind, Server, connect, send_all};
@@ -103,7 +103,7 @@ fn malformed_frames_and_a_flood_of_handshakes_take_no_slot_and_end_no_connection
         // Sequence numbers that wrap.
         let far = segment(absent(port), port as u8, |tcp| tcp[4..12].fill(0x7F + (port % 2) as u8));
         for frame in [&flipped, &syn[..at], &syn, &options, &random, &far] {
-            // A full queue drops it.
+            // The write fails if the queue is full, which is fine.
             let _ = raw.write(frame);
         }
         if port % 20 == 0 {
@@ -134,7 +134,7 @@ fn a_reset_outside_the_window_or_with_a_bad_checksum_is_ignored() {
     assert_eq!(server.read(conn, 1), (vec![], false), "a true reset ends it");
 }
 
-/// By TCP_REPAIR, tcp(7).
+/// Reads the client's next sequence number through TCP_REPAIR; see tcp(7).
 fn next_sequence_number(client: &TcpStream) -> i32 {
     const SEND_QUEUE: i32 = 2;
     let fd = std::os::fd::AsRawFd::as_raw_fd(client);
@@ -185,7 +185,7 @@ fn a_loader_serves_one_node_after_another_and_names_what_is_wrong() {
     let refusal = |name| Loader::start(&path, &on(name)).err().unwrap().to_string();
     assert!(refusal("absent").starts_with("interface absent: finding it"));
     assert!(refusal("lo").contains("not an Ethernet interface"));
-    // It leaves its socket behind, as one that was killed.
+    // Leave a stale socket behind, as a killed loader does.
     let earlier = std::os::unix::net::UnixListener::bind(&path).unwrap();
     rustix::net::shutdown(&earlier, rustix::net::Shutdown::Both).unwrap();
     let loader = Loader::start(&path, &on("wire")).unwrap();

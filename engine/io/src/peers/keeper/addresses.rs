@@ -1,4 +1,4 @@
-//! Which nodes are dialled, and where. It changes while the process runs.
+//! The address book: which nodes are dialled, and where. It can change while the process runs.
 //!
 //! Inputs -> outputs: addresses -> a dialling thread and buffers for each node.
 //! Invariants: the hot half has a node's buffers before any connection of that node; both are made
@@ -18,17 +18,17 @@ use std::thread::{self, Thread};
 /// What the threads share about one node id.
 #[derive(Default)]
 pub(super) struct Slot {
-    /// Connections that are wanted: one more each time that one broke.
+    /// Counts requests to dial; incremented whenever the connection breaks.
     pub(super) dials: AtomicU32,
-    /// Questions whether the process lives.
+    /// Counts requests to check whether the node's process is alive.
     pub(super) probes: AtomicU32,
     /// Connections that were accepted from the node.
     pub(super) accepts: AtomicU32,
     /// None while the node is not dialled.
     pub(super) address: Mutex<Option<Address>>,
-    /// Why its name cannot be looked up, while it does not answer.
+    /// The DNS error for the node's host name, kept while the node is unreachable.
     pub(super) lookup_failure: Mutex<Option<String>>,
-    /// Whether datagrams from it, and to it, are dropped.
+    /// Whether datagrams are dropped: from the node, and to the node.
     pub(super) udp_lost: [AtomicBool; 2],
     pub(super) has_buffers: Mutex<bool>,
     pub(super) last_dial: Mutex<Option<DialResult>>,
@@ -38,7 +38,6 @@ pub(super) struct Slot {
 /// How an attempt to connect to a node ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DialResult {
-    /// It succeeded.
     Connected,
     /// The host answered that no process listens.
     PortClosed,

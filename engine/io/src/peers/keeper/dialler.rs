@@ -1,8 +1,9 @@
 //! The thread that dials one node, and tells when that node's port refuses a connection.
 //!
 //! Invariants: a refusal is reported only for an attempt that began after the probe was requested
-//! (SAFETY 12). A host name may lead to an address that the node has left, so there a refusal
-//! counts only if the process that last connected to this node has proved itself at that address.
+//! (SAFETY 12). A host name may resolve to an address that the node has left. For a named node, a
+//! refusal therefore counts only at an address where the process that last connected to this node
+//! has authenticated.
 //! Limits: [`DIAL`], [`LOOKUP_EVERY`].
 
 use super::super::lookup::Lookup;
@@ -17,7 +18,7 @@ use std::sync::atomic::Ordering;
 use std::thread;
 use std::time::Duration;
 
-/// How long a connection may take to come about.
+/// The connect timeout.
 const DIAL: Duration = Duration::from_millis(250);
 /// The pause between attempts doubles from this to [`PAUSE`]: a process that dies closes its port
 /// within milliseconds, and that is what failover waits for.
@@ -37,12 +38,12 @@ struct Asked {
 struct Dialler<'a> {
     shared: &'a Shared,
     node: NodeId,
-    /// What has been carried out.
+    /// The requests that have been carried out.
     done: Asked,
     /// The last probe that was answered with a refusal.
     refused: u32,
     connected_to: Option<Address>,
-    /// Where the node last proved itself.
+    /// The address at which the node last authenticated.
     proved_at: Option<SocketAddr>,
 }
 
@@ -96,7 +97,8 @@ impl Dialler<'_> {
             if is_refused || is_dialling {
                 note(if is_refused { DialResult::PortClosed } else { DialResult::NoAnswer });
             }
-            // Also after a connection: a dying process may close its port last.
+            // Report a refusal even if this probe connected earlier: a dying process may close its
+            // port last.
             if is_refused
                 && is_its_own
                 && asked.probes != self.refused

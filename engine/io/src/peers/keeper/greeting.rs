@@ -1,8 +1,8 @@
 //! Both sides of the handshake on a socket, and the thread that accepts.
 //!
-//! Invariants: connections that prove nothing cannot keep a member out. A greeting ends after
-//! [`GREETING`] however slowly its bytes come, and at [`GREETINGS_MAX`] the host with the most
-//! greetings loses its oldest.
+//! Invariants: unauthenticated connections cannot keep a member out. A handshake (greeting) ends
+//! after [`GREETING`] however slowly its bytes come. At [`GREETINGS_MAX`], the host with the most
+//! pending handshakes loses its oldest.
 //! Not here: the messages and their proofs (seal.rs).
 
 use super::super::NODES_MAX;
@@ -20,12 +20,12 @@ use std::thread;
 use std::time::{Duration, Instant};
 use zerocopy::{FromZeros, IntoBytes};
 
-/// Greetings at one time.
+/// Most concurrent handshakes.
 pub(in crate::peers) const GREETINGS_MAX: usize = 32;
-/// How long a whole greeting may take.
+/// The time limit of a whole handshake.
 const GREETING: Duration = Duration::from_secs(2);
 
-/// A socket during its greeting.
+/// A socket whose reads fail after the handshake's deadline.
 struct Timed<'a> {
     stream: &'a TcpStream,
     until: Instant,
@@ -46,7 +46,7 @@ impl Read for Timed<'_> {
     }
 }
 
-/// The sockets of accepted connections that have proved nothing yet, oldest first.
+/// Accepted connections that have not authenticated yet, oldest first.
 type Unproven = Mutex<Vec<(SocketAddr, TcpStream)>>;
 
 /// The thread that accepts.
@@ -54,13 +54,13 @@ pub(super) fn accept(shared: &Arc<Shared>, listener: &TcpListener) {
     let unproven = Arc::new(Unproven::default());
     while !shared.is_over() {
         let Ok((stream, address)) = listener.accept() else {
-            // Too many open files, or the end.
+            // Too many open files, or the listener was shut down.
             thread::park_timeout(PAUSE);
             continue;
         };
         let Ok(handle) = stream.try_clone() else { continue };
         make_room(&mut lock(&unproven));
-        // Each greeting's thread holds one reference: those that were cut short must end first.
+        // Each handshake thread holds one reference. Wait until evicted ones have exited.
         while Arc::strong_count(&unproven) > 2 * GREETINGS_MAX {
             thread::park_timeout(PAUSE / 20);
         }
@@ -94,7 +94,7 @@ fn make_room(unproven: &mut Vec<(SocketAddr, TcpStream)>) {
     let host = |at: usize| unproven[at].0.ip();
     let from_host = |at| unproven.iter().filter(|(other, _)| other.ip() == host(at)).count();
     let oldest = (0..unproven.len()).min_by_key(|at| Reverse(from_host(*at))).unwrap_or(0);
-    // It may have ended by itself.
+    // The connection may have closed already.
     let _ = unproven.remove(oldest).1.shutdown(Shutdown::Both);
 }
 
@@ -103,7 +103,7 @@ fn answer(shared: &Shared) -> io::Result<Answer> {
     Ok(Answer { configuration, nonce, version: *VERSIONS.end() })
 }
 
-/// Holds a member's configuration against this node's.
+/// Compares a member's configuration digest with this node's.
 fn compare(shared: &Shared, node: NodeId, theirs: u64) -> Result<(), Stranger> {
     let ours = shared.configuration;
     if theirs == ours { Ok(()) } else { Err(Stranger::Configuration { node, ours, theirs }) }
@@ -153,7 +153,7 @@ pub(super) fn challenge(
     let proofs = size_of::<Answer>()..welcome.answer.welcome_bytes();
     timed.read_exact(&mut welcome.as_mut_bytes()[proofs])?;
     let accepted = hello.accept(&lock(&shared.keys), &welcome);
-    // A refused acceptor gets a proof all the same, so that it names this node too.
+    // Send a proof even to a refused acceptor, so that it reports the mismatch too.
     let proof = accepted.as_ref().map_or(Proof::default(), |(proof, _)| *proof);
     let theirs = welcome.answer.configuration.get();
     accepted.and_then(|both| compare(shared, node, theirs).map(|()| both)).map_err(|why| {

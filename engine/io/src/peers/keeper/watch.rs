@@ -1,4 +1,4 @@
-//! The peer network as housekeeping threads see it: its troubles, and its keys.
+//! Lets housekeeping threads read the peer network's problems and change its keys.
 //!
 //! Not here: findings and events (the node).
 
@@ -19,7 +19,7 @@ pub enum PeerTrouble {
     Refused(Refusal),
     /// The node's host name cannot be looked up, and the node does not answer.
     Unresolved { node: NodeId, address: Address, error: String },
-    /// Its stream works, and datagrams from it or to it are dropped.
+    /// The TCP connection works, but datagrams from or to the node are dropped.
     UdpDropped { node: NodeId, inbound: bool, outbound: bool },
 }
 
@@ -53,8 +53,8 @@ impl PeerWatch {
         found
     }
 
-    /// How often this node and that one have connected. Each time, its name may have got another
-    /// address.
+    /// The number of connections accepted from `node`. With each new one, its host name may resolve
+    /// to another address.
     #[must_use]
     pub fn connections(&self, node: NodeId) -> u32 {
         self.0.slot(node).accepts.load(Ordering::Relaxed)
@@ -77,7 +77,7 @@ impl PeerWatch {
 pub(super) fn tick(shared: &Shared) {
     while !shared.is_over() {
         std::thread::park_timeout(TICK);
-        // A hot half that stands still is owed one tick, not all.
+        // Queue at most one tick, so that ticks do not pile up while the hot half is stalled.
         if !shared.is_tick_due.swap(true, Ordering::AcqRel) && shared.tell(News::Tick).is_err() {
             shared.is_tick_due.store(false, Ordering::Release);
         }

@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: frames -> events and bytes of connections; bytes -> frames.
 //! Invariants: the cost of a segment does not depend on the number of connections. A connection
-//! gets a name only after its handshake.
+//! gets an id only after its handshake.
 //! Limits: [`FRAMES_PER_ROUND`], [`HANDSHAKE_NS`], [`LINGER_NS`]. No congestion control: at most
 //! one buffer of a connection is in flight.
 //! Not here: connections that the kernel accepts on the same port (tcp/).
@@ -37,7 +37,7 @@ const TICK_NS: u64 = 1_000_000;
 const NS_PER_STACK_US: u64 = 200;
 /// Segments further from the window are dropped: smoltcp can panic on one that is 2^31 away.
 const DISTANCE_MAX: u32 = 1 << 30;
-/// What every host accepts (RFC 9293).
+/// The segment size that every host accepts (RFC 9293).
 const SEGMENT_BYTES_MIN: usize = 536;
 const NEVER: Nanos = Nanos(u64::MAX);
 
@@ -61,7 +61,7 @@ struct Tcp {
     interface: Interface,
     port: u16,
     table: Table,
-    /// By entry: its next timer.
+    /// The next timer of each table entry.
     due: Box<[Nanos]>,
     events: VecDeque<IngressEvent>,
     now: Nanos,
@@ -85,7 +85,8 @@ impl SharedStack {
 }
 
 impl Stack {
-    /// Takes frames and fires timers. `admit` names a new connection, or refuses it.
+    /// Processes frames and fires timers. `admit` returns an id for a new connection, or refuses
+    /// it.
     pub(super) fn begin_round(&mut self, now: Nanos, mut admit: impl FnMut() -> Option<ConnId>) {
         let (tcp, queues) = (&mut self.tcp, &mut *self.device.lock());
         tcp.now = now.max(tcp.now);
@@ -113,7 +114,8 @@ impl Stack {
         self.tcp.events.pop_front()
     }
 
-    /// None, here and below, if the connection is not this stack's.
+    /// This and the following methods return `None` if the connection does not belong to this
+    /// stack.
     pub(super) fn recv(&mut self, conn: ConnId, into: &mut [u8]) -> Option<Received> {
         let at = self.tcp.table.named(conn)?;
         let entry = &mut self.tcp.table.entries[at];
@@ -269,7 +271,7 @@ impl Tcp {
         let mut wire = Wire { link, route: entry.route, received: None };
         // Bounded: smoltcp can repeat a window probe without end. The next tick sends what is left.
         for _ in 0..2 + entry.socket().send_queue() / SEGMENT_BYTES_MIN {
-            // Without a frame smoltcp would forget a fast retransmission.
+            // Check for a free transmit frame first, or smoltcp would drop a fast retransmission.
             if !wire.link.can_transmit()
                 || self.interface.poll_egress(clock, &mut wire, &mut entry.set) == PollResult::None
             {

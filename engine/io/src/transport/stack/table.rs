@@ -1,4 +1,4 @@
-//! The connections of the stack, by client address and by name.
+//! The connections of the stack, by client address and by id.
 //!
 //! smoltcp searches a socket set linearly, so each connection has a set of its own.
 //!
@@ -31,7 +31,7 @@ pub(super) struct Connection {
     handle: SocketHandle,
     client: Option<SocketAddrV4>,
     pub(super) route: Route,
-    /// About the sequence number of the client's next byte.
+    /// The approximate sequence number of the client's next byte.
     pub(super) expected: TcpSeqNumber,
     pub(super) phase: Phase,
     /// A Readable event was given, and no read has returned Empty since.
@@ -40,7 +40,7 @@ pub(super) struct Connection {
 
 impl Connection {
     fn new(buffer_bytes: usize) -> Self {
-        // Written once, so that no page is touched first on the hot path.
+        // A non-zero fill touches every page now, so the hot path takes no page faults.
         let buffer = || SocketBuffer::new(vec![0xA5; buffer_bytes]);
         let mut socket = Socket::new(buffer(), buffer());
         socket.set_nagle_enabled(false);
@@ -118,7 +118,7 @@ impl Table {
         self.by_slot[slot_of(conn)] = at;
     }
 
-    /// The client may use its address for a new connection.
+    /// Unmaps the client's address, so that a new connection can use it.
     pub(super) fn forget_client(&mut self, at: usize) {
         if let Some(client) = self.entries[at].client.take() {
             self.by_client.remove(&client);

@@ -14,7 +14,7 @@ const FIN: u8 = 1;
 const SYN: u8 = 2;
 const ACK: u8 = 16;
 
-/// What the server's last segment said.
+/// A fake client. It tracks the sequence numbers and window of the server's last segment.
 #[derive(Default)]
 struct Client {
     seq: i32,

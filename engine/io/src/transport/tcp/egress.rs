@@ -1,4 +1,4 @@
-//! The writing half.
+//! The writing half of the TCP transport.
 
 use super::super::slots::SlotUser;
 use super::super::stack::SharedStack;
@@ -35,8 +35,8 @@ impl Egress for TcpEgress {
         if self.stack.as_ref().and_then(|stack| stack.lock().finish(conn)).is_some() {
             return;
         }
-        // SAFETY: the descriptor stays open for the call; no memory is named. A connection that the
-        // peer reset is finished already: the result tells nothing that the reading half will not.
+        // SAFETY: the descriptor stays open for the call; no memory is passed. The result is
+        // ignored: if the peer has reset the connection, the reading half will see that.
         self.slots.with(conn, |fd| unsafe { libc::shutdown(fd, libc::SHUT_WR) });
     }
 }

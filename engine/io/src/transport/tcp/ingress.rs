@@ -1,4 +1,4 @@
-//! The reading half: accepts, reads, closes.
+//! The reading half of the TCP transport: accepts, reads, closes.
 
 use super::super::slots::{SlotOwner, slot_of};
 use super::super::stack::SharedStack;
@@ -14,31 +14,32 @@ use std::net::SocketAddr;
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::time::Duration;
 
-/// Most epoll events taken in one look; the rest come with the next.
+/// Most events taken in one epoll call; the rest come with the next.
 const EVENTS_MAX: usize = 256;
 
 /// Most connections accepted or refused in a round: a storm of them must not hold up the rest.
 const ACCEPTS_MAX: usize = 16;
 
-/// Most bytes of a dying connection that are thrown away at one time, so that its end is no reset.
+/// Most input bytes of a closing connection discarded in one call. Unread input would turn the
+/// close into a reset.
 const DISCARD_BYTES: usize = 1 << 20;
 
-/// How long a connection that is over may take to hand its last bytes to the peer (ns).
+/// How long a released connection may take to deliver its last bytes (ns).
 const LINGER_NS: u64 = 500_000_000;
 
-/// Dying connections that are looked at in a round: each look is two system calls.
+/// Lingering connections checked per round. Each check takes two system calls.
 const LINGERING_LOOKS: usize = 4;
 
-/// Most connections that may linger without a slot; others are closed as they are.
+/// Most connections that may linger without a slot; further ones are closed at once.
 pub(super) const LINGERING_MAX: usize = 32;
 
-/// No connection has this name: slots are numbered from 0, and a name's low half is its slot.
+/// The listener's epoll token. No connection id equals it: an id's low half is a slot index.
 const LISTENER: Token = Token(usize::MAX);
 
-/// Stands in the slot of a connection of the stack.
+/// The descriptor stored in the slot of a connection of the AF_XDP stack.
 const NO_DESCRIPTOR: RawFd = -1;
 
-/// What happened since the start.
+/// Connection counts since the start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct IngressCounters {
     /// Connections that got a slot.
@@ -53,17 +54,17 @@ pub struct IngressCounters {
 struct Client {
     conn: ConnId,
     socket: OwnedFd,
-    /// Emptied by a short read, and busy: this round reads it no more.
+    /// A short read emptied this busy connection, so it is not read again in this round.
     emptied: bool,
     /// The peer will send no more.
     over: bool,
 }
 
-/// A connection that is over, and not closed yet.
+/// A released connection whose socket is not closed yet.
 struct Lingering {
-    /// It has its slot still: the writing half is in a call on it at this moment.
+    /// Set while the slot cannot be reclaimed, because the writing half is using the connection.
     holds: Option<ConnId>,
-    /// What was sent last may be on its way.
+    /// Kept open while the last bytes sent may be unacknowledged.
     socket: OwnedFd,
     until: Nanos,
 }
@@ -74,7 +75,7 @@ pub struct TcpIngress {
     address: SocketAddr,
     poll: Poll,
     events: Events,
-    /// Readable connections that epoll named and that were not told yet, newest last.
+    /// Connections that epoll reported readable and that `poll` has not returned yet, newest last.
     told: Vec<ConnId>,
     /// There may be more to accept.
     accepting: bool,
@@ -140,19 +141,19 @@ impl TcpIngress {
         self.clients.len() as u32
     }
 
-    /// Where it listens.
+    /// The listen address.
     #[must_use]
     pub fn local_address(&self) -> SocketAddr {
         self.address
     }
 
-    /// What happened since the start.
     #[must_use]
     pub fn counters(&self) -> IngressCounters {
         self.counters
     }
 
-    /// Readable when a client has connected or sent something, for as long as this value lives.
+    /// A descriptor that is readable when a client has connected or sent something. Valid while
+    /// `self` lives.
     #[must_use]
     pub fn readiness(&self) -> RawFd {
         self.poll.as_raw_fd()
@@ -163,7 +164,7 @@ impl TcpIngress {
     }
 
     fn ask_epoll(&mut self) {
-        // A failure is EINTR; the next look sees what this one missed.
+        // The only failure is EINTR; the next poll gets the missed events.
         let _ = self.poll.poll(&mut self.events, Some(Duration::ZERO));
         for event in &self.events {
             match event.token() {
@@ -189,11 +190,11 @@ impl TcpIngress {
             self.accepts_left -= 1;
             match self.listener.accept() {
                 Ok((socket, _)) if self.slots.any_free() => return self.admit(socket),
-                // Dropped, so closed.
+                // No free slot: dropping the socket closes it.
                 Ok(_) => self.counters.refused += 1,
                 Err(e) if e.kind() == io::ErrorKind::WouldBlock => self.accepting = false,
-                // Too many files, or a client that gave up. There may be more behind it, and no
-                // edge will tell of them: look again next round.
+                // Too many open files, or an aborted connection. More may be pending, and epoll
+                // will not signal them again, so retry in the next round.
                 Err(_) => {
                     self.counters.accept_faults += 1;
                     return None;
@@ -204,7 +205,7 @@ impl TcpIngress {
     }
 
     fn admit(&mut self, socket: mio::net::TcpStream) -> Option<ConnId> {
-        // Refused only for a connection that is gone already; then a read will say so.
+        // This fails only if the connection is gone already, which the next read detects.
         let _ = socket.set_nodelay(true);
         let socket = OwnedFd::from(socket);
         let conn = self.slots.open(socket.as_raw_fd());
@@ -227,7 +228,7 @@ impl TcpIngress {
         Some(conn)
     }
 
-    /// Closes what has come to its end meanwhile.
+    /// Checks some lingering connections, and closes those that are done.
     fn close_lingering(&mut self) {
         for _ in 0..self.lingering.len().min(LINGERING_LOOKS) {
             let Some(dying) = self.lingering.pop_front() else { return };
@@ -235,9 +236,8 @@ impl TcpIngress {
         }
     }
 
-    /// Closes the connection, or keeps it for another look. A socket that is closed while there is
-    /// something to read is reset, and what the peer's window had no room for is lost with it: so
-    /// what comes is thrown away until all that was sent has arrived.
+    /// Closes the connection, or keeps it lingering. Closing a socket with unread input resets it
+    /// and loses unsent output, so input is discarded until the peer has acknowledged all output.
     fn let_die(&mut self, mut dying: Lingering) {
         dying.holds = dying.holds.filter(|conn| !self.slots.reclaim(*conn));
         let fd = dying.socket.as_raw_fd();

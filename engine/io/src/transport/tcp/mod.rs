@@ -30,37 +30,27 @@ pub enum ListenFault {
         "{address} is taken by another process (see `ss -ltnp 'sport = :{}'`); stop it, or change \
          the listen address", .address.port()
     )]
-    Taken {
-        /// What was asked for.
-        address: SocketAddr,
-    },
+    Taken { address: SocketAddr },
     /// No interface of this machine has the address.
     #[error(
         "{address} is not an address of this machine (see `ip address`); listen on one that is, \
          or on all with 0.0.0.0 or [::]"
     )]
-    NotOurs {
-        /// What was asked for.
-        address: SocketAddr,
-    },
+    NotOurs { address: SocketAddr },
     /// The port is for privileged processes.
     #[error(
         "{address}: this user may not listen on port {}; take one from 1024 on, or give the process \
          CAP_NET_BIND_SERVICE", .address.port()
     )]
-    Denied {
-        /// What was asked for.
-        address: SocketAddr,
-    },
+    Denied { address: SocketAddr },
     /// The process may not open as many descriptors as it may have connections.
     #[error(
         "{connections_max} connections need {needed} open files and the limit is {limit}; raise \
          LimitNOFILE (ulimit -n), or lower connections_max"
     )]
     TooFewFiles {
-        /// What was asked for.
         connections_max: u32,
-        /// With what the rest of the node needs.
+        /// Descriptors needed, including those for the rest of the node.
         needed: u64,
         /// The hard limit.
         limit: u64,
@@ -68,11 +58,9 @@ pub enum ListenFault {
     /// A system call failed.
     #[error("listening on {address}: {doing}: {error}")]
     System {
-        /// What was asked for.
         address: SocketAddr,
-        /// What was being done.
+        /// The operation that failed.
         doing: &'static str,
-        /// What the system said.
         error: io::Error,
     },
 }

@@ -52,7 +52,8 @@ impl Multishot {
         let mut builder = IoUring::builder();
         builder.setup_coop_taskrun().setup_taskrun_flag().setup_cqsize(completions).setup_clamp();
         let ring = builder.build(SUBMISSIONS)?;
-        // It came with multishot receive, for which there is no probe.
+        // Detects multishot receive, which has no probe: synchronous cancel came in the same
+        // kernel.
         cancel(&ring, CancelBuilder::any())?;
         // SAFETY: takes no memory.
         let page_bytes = unsafe { libc::sysconf(libc::_SC_PAGESIZE) } as usize;
@@ -73,7 +74,7 @@ impl Multishot {
         self.ring.as_raw_fd()
     }
 
-    /// False if the kernel takes no request.
+    /// Starts receiving on a connection. Returns false if the request cannot be queued.
     pub(super) fn open(&mut self, conn: ConnId, fd: RawFd) -> bool {
         self.groups[slot_of(conn)].conn = Some(conn);
         self.arm(conn, fd)
@@ -96,7 +97,8 @@ impl Multishot {
             let (conn, bytes) = (ConnId(done.user_data()), done.result().max(0) as usize);
             let group = &mut self.groups[slot_of(conn)];
             let is_open = group.conn == Some(conn);
-            // Whatever ended the request, a direct read finds it again.
+            // If the request has ended, a direct read will find the cause (end of file or an
+            // error).
             group.is_armed &= !is_open || cqueue::more(done.flags());
             match cqueue::buffer_select(done.flags()) {
                 Some(buffer) if is_open && bytes > 0 => group.filled.push_back((buffer, 0..bytes)),
@@ -135,12 +137,13 @@ impl Multishot {
         }
     }
 
-    /// Call it before the descriptor is closed.
+    /// Cancels the connection's request and returns its buffers. Call it before closing the
+    /// descriptor.
     pub(super) fn release(&mut self, conn: ConnId) {
         let slot = slot_of(conn);
         self.groups[slot].conn = None;
         if std::mem::take(&mut self.groups[slot].is_armed) {
-            // A request that is still queued would name the next owner of the descriptor.
+            // Submit first: a request that is still queued could apply to a reused descriptor.
             while !self.ring.submission().is_empty() && self.ring.submit().is_ok() {}
             // If it stays armed, its completions are discarded until the client closes.
             let _ = cancel(&self.ring, CancelBuilder::user_data(conn.0));
@@ -155,7 +158,7 @@ impl Multishot {
             self.begin_round();
         }
         let request = opcode::RecvMulti::new(Fd(fd), slot_of(conn) as u16).build();
-        // SAFETY: it names only the group's buffers, which outlive it (`drop`).
+        // SAFETY: the request uses only the group's buffers, which outlive it (`drop`).
         let is_armed = unsafe { self.ring.submission().push(&request.user_data(conn.0)) }.is_ok();
         self.groups[slot_of(conn)].is_armed = is_armed;
         is_armed
@@ -174,7 +177,7 @@ impl Multishot {
         entry.set_len(BUFFER_BYTES as u32);
         entry.set_bid(buffer);
         self.groups[slot].tail = tail.wrapping_add(1);
-        // SAFETY: it is mapped, and the kernel only loads it.
+        // SAFETY: the tail field is mapped, and the kernel only reads it.
         let shared = unsafe { AtomicU16::from_ptr(self.pages.at(page + TAIL_OFFSET)) };
         shared.store(self.groups[slot].tail, Ordering::Release);
     }

@@ -1,9 +1,9 @@
-//! Which connections to look at, and how: the few that are busy by reading them each round, the
-//! many that are not through epoll.
+//! Chooses the connections to read. The few busy ones are read every round; all others are left to
+//! epoll.
 //!
 //! Inputs -> outputs: reads and their outcomes in; the connections to read next out.
-//! Invariants: a connection is *dry* when a read said so after its last edge. Only a dry connection
-//! is left to epoll, whose edges tell of changes only; so nothing is ever forgotten.
+//! Invariants: a connection is *dry* once a read has returned no data since its last epoll event.
+//! Only dry connections are left to edge-triggered epoll, so no data is ever overlooked.
 //! Limits: [`BUSY_MAX`] busy connections.
 //! Not here: system calls.
 //!
@@ -15,11 +15,11 @@ use gavel_types::{ConnId, Nanos};
 /// Most connections read each round.
 pub(super) const BUSY_MAX: usize = 4;
 
-/// A connection is busy for so long after bytes came. Longer than the pauses within a burst, short
-/// beside a person's.
+/// How long a connection counts as busy after it received bytes: longer than the pauses within a
+/// burst, shorter than a human's pauses.
 pub(super) const BUSY_NS: u64 = 1_000_000;
 
-/// Where bytes come through rings, epoll is asked every so many rounds.
+/// With io_uring or AF_XDP, epoll is polled only once in this many rounds.
 pub(super) const EPOLL_EVERY: u32 = 16;
 
 #[derive(Clone, Copy, Debug)]
@@ -53,15 +53,17 @@ impl Readiness {
         None
     }
 
-    /// Begins a round. True if epoll is to be asked in it. `has_rings`: most bytes come past epoll.
+    /// Begins a round, and returns true if epoll is to be polled in it. `has_rings` means that
+    /// io_uring or AF_XDP delivers most data.
     pub(super) fn begin_round(&mut self, has_rings: bool) -> bool {
         self.cursor = 0;
         self.rounds = self.rounds.wrapping_add(1);
         !has_rings || self.rounds.is_multiple_of(EPOLL_EVERY)
     }
 
-    /// Bytes came; `short` if fewer than there was room for. True if the socket need not be read
-    /// again this round: it was emptied, and the next round reads it anyway.
+    /// Records a read that returned bytes; `short` if it did not fill the buffer. Returns true if
+    /// the socket need not be read again this round: it is empty, and the next round reads it
+    /// anyway.
     pub(super) fn bytes(&mut self, conn: ConnId, short: bool, now: Nanos) -> bool {
         let busy = Busy { conn, last_bytes: now, dry: false };
         let Some(place) = self.place_of(conn).or_else(|| self.place_for_another(now)) else {
@@ -71,7 +73,7 @@ impl Readiness {
         short
     }
 
-    /// A read said that there is nothing.
+    /// Records a read that returned no data.
     pub(super) fn dry(&mut self, conn: ConnId) {
         if let Some(place) = self.place_of(conn)
             && let Some(busy) = &mut self.busy[place]
@@ -80,7 +82,7 @@ impl Readiness {
         }
     }
 
-    /// The connection is over, or will bring no more bytes.
+    /// Forgets a connection that is closed or will deliver no more bytes.
     pub(super) fn forget(&mut self, conn: ConnId) {
         if let Some(place) = self.place_of(conn) {
             self.busy[place] = None;
