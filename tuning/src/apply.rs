@@ -1,7 +1,7 @@
-//! From findings to changes, and the changes made: all of them, or none.
+//! Turns findings into changes, and applies all of them or none.
 //!
-//! Invariants: what stood there is on the disk before anything is written; after a failure the host
-//! is as it was, or what is not is named.
+//! Invariants: the previous values are on disk before anything is written. After a failure the host
+//! is restored, and any file that could not be restored is reported.
 
 use crate::boot_line::{self, BootLine, DROP_IN};
 use crate::files::{Files, is_on_disk};
@@ -15,14 +15,14 @@ use std::io;
 /// One file to be written.
 #[derive(Clone, Debug)]
 pub struct Change {
-    /// What stands there, and what will.
+    /// The file's previous and new values.
     pub entry: Entry,
     /// True if the kernel may refuse it.
     pub may_be_refused: bool,
 }
 
 impl Change {
-    /// What will stand there.
+    /// The value to write.
     #[must_use]
     pub fn value(&self) -> &str {
         self.entry.ours.last().map_or("", String::as_str)
@@ -53,7 +53,7 @@ fn told(left: &[(String, io::Error)]) -> String {
     )
 }
 
-/// What has to be written so that `findings` are in order.
+/// The writes that bring the knobs of `findings` to their wanted values.
 ///
 /// # Errors
 /// If the host cannot be read.
@@ -86,7 +86,7 @@ pub fn changes(host: &impl Files, findings: &[Finding<'_>]) -> Result<Vec<Change
     Ok(changes)
 }
 
-/// All words of the command line are one file.
+/// One change for all boot parameters, because they share one GRUB file.
 fn boot_change(
     host: &impl Files,
     findings: &[Finding<'_>],
@@ -119,8 +119,8 @@ fn boot_change(
 /// Makes the changes.
 ///
 /// # Errors
-/// [`Undone`] if one fails; what was done is taken back then. Another error if the record cannot be
-/// written: then nothing was done.
+/// [`Undone`] if a change fails; the earlier ones are then rolled back. Another error if the record
+/// cannot be written; nothing is changed then.
 pub fn apply(host: &impl Files, changes: &[Change]) -> Result<()> {
     if changes.is_empty() {
         return Ok(());
@@ -140,10 +140,10 @@ pub fn apply(host: &impl Files, changes: &[Change]) -> Result<()> {
                 record.refuse(&change.entry.path, &boot);
             }
             Err(why) => {
-                // The failed one, too: it may have been written, and read otherwise.
+                // Roll back the failed change too: it may have been written, but read back wrong.
                 let left = take_back(host, &changes[..=done]);
                 left.iter().for_each(|(path, _)| record.own(host, path));
-                // If this fails, the record that is there names values that are back: no harm.
+                // A failure is harmless: the saved record then lists values already restored.
                 let _ = if left.is_empty() { old.save(host) } else { record.save(host) };
                 let Entry { knob, path, .. } = change.entry.clone();
                 let value = change.value().to_owned();
@@ -152,7 +152,7 @@ pub fn apply(host: &impl Files, changes: &[Change]) -> Result<()> {
         }
     }
     record.settle(&boot);
-    // If this fails, the record that is there serves as well: it only says more than is needed.
+    // A failure is harmless: the saved record only has more entries than needed.
     let _ = record.save(host);
     Ok(())
 }
@@ -170,14 +170,14 @@ fn put(host: &impl Files, change: &Change) -> io::Result<()> {
     }
 }
 
-/// An IRQ or a queue that the kernel manages answers so.
+/// True for the errors that the kernel returns for an IRQ or a queue that it manages itself.
 fn is_refusal(why: &io::Error) -> bool {
     const EPERM: i32 = 1;
     const EIO: i32 = 5;
     matches!(why.raw_os_error(), Some(EPERM | EIO))
 }
 
-/// Puts back what stood there, the last first. Returns what could not be.
+/// Restores the previous values in reverse order. Returns the files that could not be restored.
 fn take_back(host: &impl Files, changes: &[Change]) -> Vec<(String, io::Error)> {
     let mut left = Vec::new();
     for change in changes.iter().rev() {

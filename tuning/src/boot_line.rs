@@ -6,11 +6,11 @@ use crate::files::Files;
 use std::collections::BTreeMap;
 use std::io;
 
-/// What this boot was given.
+/// The command line of the running kernel.
 const BOOTED_WITH: &str = "/proc/cmdline";
-/// The file that is ours.
+/// The GRUB drop-in file that gavel-tune writes.
 pub const DROP_IN: &str = "/etc/default/grub.d/gavel-tune.cfg";
-/// What the operator runs after it has changed.
+/// What the operator must do after the drop-in file has changed.
 pub const THEN: &str = "update-grub, and restart the host";
 
 const GRUB: &str = "/etc/default/grub";
@@ -22,16 +22,16 @@ pub type Words = BTreeMap<String, String>;
 /// Both command lines of a host.
 #[derive(Clone, Debug, Default)]
 pub struct BootLine {
-    /// In force.
+    /// The parameters of the running kernel.
     pub now: Words,
-    /// In our file, for the next boot.
+    /// The parameters in the drop-in file, for the next boot.
     pub next: Words,
-    /// True if there is a GRUB that would read our file.
+    /// True if the host has a GRUB that reads the drop-in file.
     pub has_grub: bool,
 }
 
 impl BootLine {
-    /// Reads both.
+    /// Reads the current command line and the drop-in file.
     ///
     /// # Errors
     /// If a file is there and cannot be read.
@@ -43,7 +43,7 @@ impl BootLine {
     }
 }
 
-/// What our file adds to the command line, from its text.
+/// Extracts the added parameters from the drop-in file's text.
 #[must_use]
 pub fn added(text: &str) -> &str {
     let line = text.lines().find_map(|line| line.strip_prefix(OPENING)?.strip_suffix('"'));
@@ -51,13 +51,13 @@ pub fn added(text: &str) -> &str {
 }
 
 fn words(line: &str) -> Words {
-    // What stands behind `--` is for the first process.
+    // Words after `--` are for init, not for the kernel.
     let ours = line.split_whitespace().take_while(|word| *word != "--");
     let pairs = ours.map(|word| word.split_once('=').unwrap_or((word, "")));
     pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
-/// One word as it is written.
+/// Formats one parameter as `name` or `name=value`.
 #[must_use]
 pub fn word(name: &str, value: &str) -> String {
     match value {
@@ -66,7 +66,7 @@ pub fn word(name: &str, value: &str) -> String {
     }
 }
 
-/// The text of our file.
+/// The text of the drop-in file for these parameters.
 #[must_use]
 pub fn drop_in(words: &Words) -> String {
     let words: String =

@@ -28,7 +28,7 @@ const AFTER_HELP: &str = "\
 Exit status: 0 in order, 1 something is not as it should be, 2 error, 3 the host has to be \
 restarted, 4 this host has none of the knobs that were asked for.";
 
-/// What is looked at.
+/// Options that select the host and the knobs.
 #[derive(Debug, Args)]
 struct Asked {
     /// A folder that stands for / (its /sys, /proc, /etc and /var).
@@ -52,7 +52,7 @@ struct Asked {
     /// The network cards that carry orders and replication. ethtool is used only on these.
     #[arg(long, global = true, value_name = "NAME", value_delimiter = ',')]
     card: Vec<String>,
-    /// Leave knobs out that risk more.
+    /// Leave out knobs with a higher risk than this.
     #[arg(long, global = true, value_enum, default_value = "medium")]
     max_risk: Risk,
     /// Print JSON.
@@ -66,23 +66,23 @@ enum Verb {
     Plan,
     /// Say what is not as it should be.
     Check,
-    /// Change it: all, or nothing. What stood there before is kept on the disk.
+    /// Apply all changes or none. The previous values are saved on disk.
     Apply,
-    /// Put back what stood there before `apply`, also after a restart of the host.
+    /// Restore the values from before `apply`, also after a restart of the host.
     Revert {
         /// Keep values that were changed since by another program, and revert the rest.
         #[arg(long)]
         leave_changed: bool,
     },
-    /// Say everything: CPUs, every knob, what was changed.
+    /// Show the CPUs, every knob, and what was changed.
     Report,
     /// Explain a knob: why it matters, the source, its cost, and when it takes effect.
     Explain {
-        /// Its name; without one all are listed.
+        /// The knob's name; without one, all knobs are listed.
         knob: Option<String>,
     },
-    /// Measure each CPU's jitter with its causes, and the latency from core to core. It takes one
-    /// CPU after the other for itself: not while orders flow.
+    /// Measure each CPU's jitter with its causes, and the latency from core to core. It occupies
+    /// one CPU after another, so do not run it while orders flow.
     Measure(measure::Asked),
     /// Measure the effect of each knob that is not yet set, by applying and reverting it in turn.
     /// Not while orders flow.
@@ -155,7 +155,7 @@ fn answer(cli: &Cli) -> Result<(String, u8)> {
     }
 }
 
-/// The commands that hold the host against the checklist.
+/// Runs the commands that compare the host with the checklist.
 fn looked(cli: &Cli, host: &Rooted) -> Result<(String, u8)> {
     let asked = &cli.asked;
     let knobs = asked.knobs()?;
@@ -224,7 +224,8 @@ fn status(found: &[Finding<'_>]) -> u8 {
     }
 }
 
-/// Held while the host is changed: two at one time would each record what the other has written.
+/// Takes the lock that is held while the host is changed. Without it, two runs would each record
+/// the other's values as the previous ones.
 fn alone(host: &Rooted) -> Result<File> {
     let place = host.place(RECORD).with_extension("lock");
     let name = place.display();

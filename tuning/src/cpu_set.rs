@@ -6,7 +6,7 @@ use std::fmt;
 /// Bits of one group of a mask; groups are parted by commas.
 const GROUP_BITS: usize = 32;
 
-/// Most CPUs that a text may name: beyond it a range is a slip, and not a host.
+/// Most CPUs that a list may name. A larger number is taken for a typing error.
 const CPUS_MAX: usize = 8_192;
 
 /// CPUs, each once, ascending.
@@ -53,25 +53,24 @@ impl CpuSet {
         texts.join(",")
     }
 
-    /// True if `other` has them all.
+    /// True if this set is a subset of `other`.
     #[must_use]
     pub fn is_within(&self, other: &Self) -> bool {
         self.0.is_subset(&other.0)
     }
 
-    /// Those that `other` lacks.
+    /// The CPUs of this set that are not in `other`.
     #[must_use]
     pub fn without(&self, other: &Self) -> Self {
         Self(self.0.difference(&other.0).copied().collect())
     }
 
-    /// True if there is none.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Each, ascending.
+    /// The CPUs in ascending order.
     pub fn iter(&self) -> impl Iterator<Item = usize> + '_ {
         self.0.iter().copied()
     }

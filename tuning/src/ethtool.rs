@@ -45,12 +45,12 @@ impl<'a> Setting<'a> {
         Some(Self { card, show, set, name })
     }
 
-    /// The command that sets it, without the value.
+    /// The ethtool command that changes this setting, without the value.
     pub(crate) fn command(&self) -> String {
         format!("ethtool {} CARD {}", self.set, self.name)
     }
 
-    /// Its value; `None` if the card is gone, lacks the setting, or cannot change it.
+    /// The current value; `None` if the card is gone, lacks the setting, or cannot change it.
     pub(crate) fn read(&self) -> io::Result<Option<String>> {
         let output = ethtool(&[self.show, self.card])?;
         Ok(value(&String::from_utf8_lossy(&output.stdout), self.name))

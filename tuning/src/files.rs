@@ -28,7 +28,7 @@ pub trait Files {
     /// # Errors
     /// If the kernel refuses.
     fn write(&self, path: &str, text: &str) -> io::Result<()>;
-    /// Puts a file on the disk: whole and durable when it returns, or as it was.
+    /// Replaces a file on disk atomically and durably.
     ///
     /// # Errors
     /// If the disk refuses.
@@ -40,7 +40,7 @@ pub trait Files {
     fn remove(&self, path: &str) -> io::Result<()>;
 }
 
-/// True of files that live on the disk, and not in the kernel.
+/// True for files on disk; false for kernel files and ethtool settings.
 #[must_use]
 pub fn is_on_disk(path: &str) -> bool {
     !["/sys/", "/proc/", ethtool::FOLDER].iter().any(|folder| path.starts_with(folder))
@@ -135,7 +135,7 @@ impl Files for Rooted {
             // An empty CPU list: a write of no bytes would not reach the kernel.
             text.push('\n');
         }
-        // No file is made: where the kernel has none, there is nothing to set.
+        // Never create the file: if the kernel has none, there is nothing to set.
         let mut file = File::options().write(true).truncate(true).open(self.place(path))?;
         file.write_all(text.as_bytes())
     }

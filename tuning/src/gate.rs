@@ -1,6 +1,6 @@
-//! What a node asks before it starts: is this host tuned?
+//! The check, at a node's start, that the host is tuned.
 //!
-//! Limits: knobs of high risk are not asked for: they are an operator's own decision.
+//! Limits: high-risk knobs are not required: they are the operator's decision.
 
 use crate::files::Rooted;
 use crate::knob::{Knob, Risk, checklist};

@@ -10,17 +10,15 @@ use std::sync::LazyLock;
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Knob {
-    /// What people call it.
     pub name: String,
-    /// Where it is set.
     pub place: Place,
     /// The value to have; `{isolated}` and `{housekeeping}` stand for sets of CPUs.
     #[serde(default)]
     pub want: String,
-    /// When another value is in order, too.
+    /// How the current value is compared with `want`.
     #[serde(default)]
     pub rule: Rule,
-    /// Further values that are in order.
+    /// Other acceptable values.
     #[serde(default)]
     pub also: Vec<String>,
     /// How the file shows its value.
@@ -28,23 +26,23 @@ pub struct Knob {
     pub format: Format,
     /// Another file for the same setting: writing to either sets the other to 0.
     pub twin: Option<String>,
-    /// A file or folder without which the host has no use for it.
+    /// A file or folder that must exist for the knob to apply to a host.
     pub needs: Option<String>,
-    /// The kernel keeps some files of this kind to itself, and refuses to have them written.
+    /// True if the kernel manages some of the knob's files itself, and refuses writes to them.
     #[serde(default)]
     pub may_be_refused: bool,
-    /// A node does not check it at its start.
+    /// If true, a node does not check this knob at its start.
     #[serde(default)]
     pub advisory: bool,
-    /// The workload with which `gavel-tune effect` measures it.
+    /// The workload with which `gavel-tune effect` measures the knob.
     pub probe: Option<Probe>,
-    /// What it does for latency.
+    /// How the knob affects latency.
     pub why: String,
-    /// The document that recommends it.
+    /// The document that recommends the setting.
     pub source: String,
     /// How much can go wrong.
     pub risk: Risk,
-    /// What it costs, or what can go wrong.
+    /// The setting's cost, or what can go wrong.
     pub cost: String,
 }
 
@@ -52,9 +50,9 @@ pub struct Knob {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Place {
-    /// A file of the kernel, or several: at once, until the next boot.
+    /// One or more kernel files. Takes effect at once, and lasts until the next boot.
     File(String),
-    /// A word of the kernel's command line: from the next boot on.
+    /// A kernel command-line parameter. Takes effect at the next boot.
     Boot(String),
 }
 
@@ -72,13 +70,13 @@ pub enum Risk {
     High,
 }
 
-/// A program that sets the same things.
+/// A program that changes the same settings as gavel-tune.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Rival {
     /// The name of its process.
     pub process: String,
-    /// What it does, and what helps.
+    /// What the program does, and what to do about it.
     pub does: String,
 }
 
@@ -94,7 +92,7 @@ static CHECKLIST: LazyLock<Checklist> = LazyLock::new(|| {
         .unwrap_or_else(|error| panic!("knobs.toml is part of this program: {error}"))
 });
 
-/// Every knob, those first that matter most.
+/// Every knob, the most important first.
 #[must_use]
 pub fn checklist() -> &'static [Knob] {
     &CHECKLIST.knob
@@ -109,7 +107,7 @@ pub fn known(name: &str) -> Result<&'static Knob> {
     knob.with_context(|| format!("there is no knob {name:?}; `gavel-tune explain` lists them"))
 }
 
-/// Every rival that is known.
+/// Every known program that changes the same settings.
 #[must_use]
 pub fn rivals() -> &'static [Rival] {
     &CHECKLIST.rival

@@ -1,7 +1,7 @@
-//! What a host needs for low latency: looked at, set, and taken back.
+//! Checks, applies and reverts a host's settings for low latency.
 //!
 //! Inputs -> outputs: the list of knobs, a node's configuration, a host's /sys, /proc and /etc ->
-//! findings, changes, and a record of what stood there before.
+//! findings, changes, and a record of the previous values.
 //! Invariants: nothing is written before its prior value is on disk; a revert never overwrites a
 //! value that another program has changed since.
 //! Limits: Linux; boot parameters by way of GRUB.

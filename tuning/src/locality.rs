@@ -1,4 +1,4 @@
-//! What lies near a tile's CPU, and what should.
+//! Checks the tiles' CPUs for shared cores, separate caches and remote NUMA devices.
 //!
 //! Inputs -> outputs: the tiles' CPUs, the host's caches, cores and nodes -> remarks for an
 //! operator.
@@ -8,7 +8,7 @@ use crate::cpu_set::CpuSet;
 use crate::files::Files;
 use crate::placement::{Placement, numa_node};
 
-/// What is far that should be near, and near that should be away. Nothing, if no tile is pinned.
+/// Warnings about shared cores, separate L3 caches and remote devices. Empty if no tile is pinned.
 #[must_use]
 pub fn remarks(host: &impl Files, cpus: &Placement) -> Vec<String> {
     let mut remarks = Vec::new();
@@ -34,12 +34,12 @@ pub fn remarks(host: &impl Files, cpus: &Placement) -> Vec<String> {
     let home = numa_node(host, *first);
     for (folder, kind) in [("/sys/class/net", "network card"), ("/sys/block", "disk")] {
         for name in host.names(folder) {
-            // A disk's own node is that of its controller.
+            // A disk's NUMA node is that of its controller.
             let places = ["device/numa_node", "device/device/numa_node"];
             let text = places
                 .iter()
                 .find_map(|place| host.read(&format!("{folder}/{name}/{place}")).ok().flatten());
-            // -1 says that there is no telling.
+            // -1 means that the node is unknown.
             let node = text.and_then(|text| text.trim().parse::<usize>().ok());
             if let Some(node) = node.filter(|node| *node != home) {
                 remarks.push(format!(

@@ -16,7 +16,7 @@ pub struct Placement {
     pub topology: String,
     /// CPUs that one tile has for itself.
     pub isolated: CpuSet,
-    /// All others.
+    /// All online CPUs that are not isolated.
     pub housekeeping: CpuSet,
     /// All CPUs of the node, for its cgroup partition. Empty unless the topology pins every
     /// thread and leaves a CPU to the system.

@@ -1,8 +1,9 @@
-//! What stood on the host before, on the disk: what a revert goes by.
+//! The on-disk record of a host's previous values, which `revert` restores.
 //!
-//! Invariants: an entry is durable before its file is written; it holds all that is needed to go
-//! back, so that another version of the checklist takes nothing from it.
-//! Limits: one entry a file; of several changes it keeps the last value that was not ours.
+//! Invariants: an entry is durable before its file is written. It holds all that a revert needs, so
+//! a revert does not depend on the checklist's version.
+//! Limits: one entry per file. After several changes it keeps the last value that gavel-tune did
+//! not write.
 
 use crate::files::{Files, is_on_disk};
 use crate::value::Format;
@@ -10,9 +11,9 @@ use anyhow::{Context, Result, ensure};
 use serde::{Deserialize, Serialize};
 use std::io;
 
-/// Where it lies.
+/// The path of the record.
 pub const RECORD: &str = "/var/lib/gavel-tune/record.json";
-/// Another for each start of the kernel.
+/// A random id that changes with each boot.
 const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 const VERSION: u32 = 1;
 
@@ -22,36 +23,36 @@ pub struct Record {
     version: u32,
     /// What was changed.
     pub entries: Vec<Entry>,
-    /// Files that the kernel refused to have written, with the boot in which it did.
+    /// Files that the kernel refused to write, each with the boot id at that time.
     refused: Vec<(String, String)>,
 }
 
 /// One file that was changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
-    /// For which knob.
+    /// The name of the knob.
     pub knob: String,
     pub path: String,
     /// How the file shows its value.
     pub format: Format,
-    /// The text that stood there; `None` if there was no file.
+    /// The file's previous text; `None` if there was no file.
     pub before: Option<String>,
-    /// What we have put there, or were about to.
+    /// The values that gavel-tune wrote, or was about to write.
     pub ours: Vec<String>,
     /// The other file for the same setting, and its text.
     pub twin: Option<(String, String)>,
-    /// The boot in which it was.
+    /// The boot id at the time of the change.
     pub boot: String,
 }
 
-/// Where a file stands, seen from its entry.
+/// A file's current value, compared with its entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Standing {
-    /// As it was before us.
+    /// The file has its previous value.
     AsBefore,
-    /// As we have left it.
+    /// The file has a value that gavel-tune wrote.
     Ours,
-    /// Not ours, and another boot: the kernel began anew, and there is nothing to take back.
+    /// A reboot has reset the value, so there is nothing to revert.
     Rebooted,
     /// The file is gone, and its setting with it.
     Gone,
@@ -65,16 +66,16 @@ impl Default for Record {
     }
 }
 
-/// The name of this boot.
+/// The id of the current boot.
 ///
 /// # Errors
-/// If it is there and cannot be read.
+/// If the kernel's file exists but cannot be read.
 pub fn boot_id(host: &impl Files) -> io::Result<String> {
     Ok(host.read(BOOT_ID)?.unwrap_or_default().trim().to_owned())
 }
 
 impl Record {
-    /// Reads it; an empty one if there is none.
+    /// Reads the record; an empty one if there is no file.
     ///
     /// # Errors
     /// If it cannot be read or understood.
@@ -92,7 +93,7 @@ impl Record {
         Ok(record)
     }
 
-    /// Puts it on the disk. One that holds nothing is removed.
+    /// Writes the record to disk, or removes its file if the record is empty.
     ///
     /// # Errors
     /// If the disk refuses.
@@ -107,7 +108,8 @@ impl Record {
         }
     }
 
-    /// Takes a change in. What was ours already keeps the value from before us.
+    /// Adds a change. If the file still has a value from gavel-tune, the original previous value is
+    /// kept.
     pub fn add(&mut self, entry: Entry) {
         let now = entry.value_before();
         let old = self.entries.iter_mut().find(|old| old.path == entry.path);
@@ -122,7 +124,8 @@ impl Record {
         }
     }
 
-    /// Notes that what a file reads now is our doing: it took a value, and shows another.
+    /// Records the file's current value as written by gavel-tune. Used when the kernel accepted a
+    /// write but shows another value.
     pub fn own(&mut self, host: &impl Files, path: &str) {
         let Some(entry) = self.entries.iter_mut().find(|entry| entry.path == path) else { return };
         if let Ok(Some(now)) = entry.value_now(host) {
@@ -130,7 +133,7 @@ impl Record {
         }
     }
 
-    /// Forgets what was ours for a while, and what was refused in other boots.
+    /// Keeps only the last written value of each entry, and drops refusals from earlier boots.
     pub fn settle(&mut self, boot: &str) {
         for entry in &mut self.entries {
             entry.ours.drain(..entry.ours.len().saturating_sub(1));
@@ -138,7 +141,7 @@ impl Record {
         self.refused.retain(|(_, when)| when == boot);
     }
 
-    /// Notes that the kernel keeps a file to itself.
+    /// Records that the kernel refuses writes to a file.
     pub fn refuse(&mut self, path: &str, boot: &str) {
         self.entries.retain(|entry| entry.path != path);
         self.refused.push((path.to_owned(), boot.to_owned()));
@@ -155,7 +158,8 @@ impl Record {
 }
 
 impl Entry {
-    /// The value of a text. Where it is 0 and has a twin, the twin's is in force, and counts.
+    /// The comparable value of a file's text. If it is 0 and there is a twin file, the twin's value
+    /// is in force and is included.
     fn value(&self, raw: &str, twin: Option<&str>) -> String {
         let value = self.format.value(raw);
         match twin {
@@ -177,7 +181,7 @@ impl Entry {
         Ok(host.read(&self.path)?.map(|raw| self.value(&raw, twin.as_deref())))
     }
 
-    /// Where its file stands now.
+    /// Compares the file's current value with this entry.
     ///
     /// # Errors
     /// If it cannot be read.
@@ -191,7 +195,7 @@ impl Entry {
         })
     }
 
-    /// Puts back what stood there before, and reads it back.
+    /// Restores the previous value, and verifies it by reading it back.
     ///
     /// # Errors
     /// If the kernel or the disk refuses.
@@ -201,7 +205,7 @@ impl Entry {
             Some(before) if is_on_disk(&self.path) => host.replace(&self.path, before),
             Some(before) => {
                 let reads_again = || io::Result::Ok(self.value_now(host)? == self.value_before());
-                // While the twin was in force this file read 0, which it does not take.
+                // The kernel refuses a write of 0 here. Restoring the twin resets this file to 0.
                 if let Some((twin, text)) = &self.twin
                     && self.format.value(before) == "0"
                 {

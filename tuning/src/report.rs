@@ -84,7 +84,7 @@ fn written(changes: &[Change]) -> String {
     table + &next_boot
 }
 
-/// For `report`.
+/// For `report`: the CPUs, every finding, and the recorded changes.
 #[must_use]
 pub fn whole(
     cpus: &Placement,
@@ -117,7 +117,7 @@ pub fn whole(
     text
 }
 
-/// For `revert`.
+/// For `revert`: what was restored.
 ///
 /// # Errors
 /// If it cannot be written as JSON.
@@ -148,7 +148,7 @@ pub fn reverted(reverted: &Reverted, as_json: bool) -> Result<String> {
     Ok(text)
 }
 
-/// For `explain`.
+/// For `explain`: the description of one knob.
 ///
 /// # Errors
 /// If it cannot be written as JSON.

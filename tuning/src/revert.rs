@@ -1,4 +1,4 @@
-//! Everything back to what stood there before.
+//! Restores the values that the host had before `apply`.
 //!
 //! Invariants: a value that another program has changed is never overwritten. If there is one,
 //! nothing is reverted, unless `leave_changed` is set.
@@ -29,8 +29,8 @@ impl Reverted {
 /// kept and dropped from the record.
 ///
 /// # Errors
-/// If there are such values otherwise; if a file does not take its old value. The record keeps what
-/// is still to be done.
+/// If there are such values and `leave_changed` is false, or if a file refuses its old value. The
+/// record keeps what is still to be done.
 pub fn revert(host: &impl Files, leave_changed: bool) -> Result<Reverted> {
     let boot = boot_id(host)?;
     let mut record = Record::read(host)?;
@@ -41,7 +41,7 @@ pub fn revert(host: &impl Files, leave_changed: bool) -> Result<Reverted> {
         let path = &entry.path;
         match entry.standing(host, &boot).with_context(|| format!("{path} cannot be read"))? {
             Standing::AsBefore => {}
-            // What is gone may come back with another file: a CPU's settings with the CPU.
+            // A missing file may reappear during the revert, as a CPU's settings do with the CPU.
             Standing::Ours | Standing::Gone => ours.push(entry.clone()),
             Standing::Rebooted => {
                 reverted.remarks.push(format!("{path} was set anew by the last boot"));

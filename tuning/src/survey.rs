@@ -1,4 +1,4 @@
-//! A host held against the checklist.
+//! Compares a host with the checklist.
 //!
 //! Inputs -> outputs: knobs, the host's files, the sets of CPUs -> one finding a knob.
 //! Limits: one `*` in each part of a path.
@@ -13,17 +13,17 @@ use anyhow::{Context, Result};
 use serde::Serialize;
 use std::io::ErrorKind;
 
-/// How a knob stands.
+/// The state of a knob on a host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum State {
-    /// This host has no such thing, or its topology needs none.
+    /// The host lacks the setting, or the topology does not need it.
     NotHere,
-    /// As it should be.
+    /// The setting has an acceptable value.
     InOrder,
     /// Set, and in force from the next boot on.
     AfterReboot,
-    /// Something else.
+    /// The setting differs from the wanted value.
     Drift,
 }
 
@@ -31,12 +31,12 @@ pub enum State {
 #[derive(Clone, Debug, Serialize)]
 pub struct Reading {
     pub path: String,
-    /// As the file shows it.
+    /// The file's text.
     #[serde(skip)]
     pub raw: String,
-    /// What is in force.
+    /// The value in force.
     pub now: String,
-    /// True if that is in order.
+    /// True if the value is acceptable.
     pub is_in_order: bool,
 }
 
@@ -44,17 +44,16 @@ pub struct Reading {
 #[derive(Clone, Debug)]
 pub struct Finding<'a> {
     pub knob: &'a Knob,
-    /// Its value on this host, with the CPUs filled in.
+    /// The wanted value on this host, with the CPUs filled in.
     pub want: String,
-    /// How it stands.
     pub state: State,
-    /// Each file of it.
+    /// One reading for each of the knob's files.
     pub readings: Vec<Reading>,
-    /// What an operator should know of it; often nothing.
+    /// A note for the operator; often empty.
     pub remark: String,
 }
 
-/// Holds the host against `knobs`.
+/// Compares the host with `knobs`.
 ///
 /// # Errors
 /// If a file is there and this user may not read it.
@@ -118,7 +117,7 @@ fn precondition(host: &impl Files, place: &str, cpus: &Placement) -> Option<&'st
 
 const NONE: &str = "this host has none";
 
-/// What the files of a knob say together. Those that the kernel keeps to itself do not count.
+/// Combines the readings of a knob's files. Files that the kernel refuses to write do not count.
 fn judge(
     readings: Vec<Reading>,
     is_refused: impl Fn(&str) -> bool,

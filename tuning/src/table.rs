@@ -69,7 +69,7 @@ pub fn findings(findings: &[&Finding<'_>]) -> String {
     columns(&["knob", "now", "wanted", "state"], &findings.iter().map(row).collect::<Vec<_>>())
 }
 
-/// One line for all of them.
+/// A one-line summary of all findings.
 #[must_use]
 pub fn summary(findings: &[Finding<'_>]) -> String {
     let count = |state| findings.iter().filter(|finding| finding.state == state).count();

@@ -73,23 +73,23 @@ pub fn choose(raw: &str, wanted: &str) -> Option<String> {
     Some(marked.collect::<Vec<_>>().join(" "))
 }
 
-/// When a value is in order.
+/// How a value is compared with the wanted one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Rule {
-    /// It is the wanted one.
+    /// The value equals the wanted one.
     #[default]
     Is,
-    /// It is a number, and not less.
+    /// The value is a number, at least the wanted one.
     AtLeast,
-    /// It is a number, and not more.
+    /// The value is a number, at most the wanted one.
     AtMost,
-    /// It names no CPU that the wanted one lacks.
+    /// The value is a subset of the wanted CPUs.
     Within,
 }
 
 impl Rule {
-    /// Holds a value against the wanted one.
+    /// True if `now` satisfies this rule for `want`.
     #[must_use]
     pub fn holds(self, now: &str, want: &str) -> bool {
         let numbers = || Some((now.parse::<i64>().ok()?, want.parse::<i64>().ok()?));

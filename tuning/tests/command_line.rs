@@ -15,7 +15,7 @@ cpu = 3
 idle = \"spin\"
 ";
 
-/// Exit status, and what it said on both streams.
+/// Runs gavel-tune. Returns its exit status, and its standard output and error.
 fn tune(root: &Path, words: &str) -> (i32, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_gavel-tune"));
     let topology = root.join("one.toml");
@@ -52,7 +52,7 @@ fn host() -> tempfile::TempDir {
 }
 
 #[test]
-fn the_way_from_a_check_over_a_restart_and_back() {
+fn check_plan_apply_and_revert_work_across_a_reboot() {
     let folder = host();
     let root = folder.path();
     let read = |path: &str| fs::read_to_string(root.join(path)).unwrap();
@@ -69,7 +69,7 @@ fn the_way_from_a_check_over_a_restart_and_back() {
     let line = read(DROP_IN);
     assert!(line.contains("isolcpus=managed_irq,domain,3") && line.contains("irqaffinity=0-2"));
 
-    // The host restarts: the kernel's files begin anew, and the command line is in force.
+    // Simulate a reboot: kernel files are reset, and the new command line is in force.
     let words = line.lines().last().unwrap().split(" ").skip(1).collect::<Vec<_>>().join(" ");
     let booted = words.trim_end_matches('"').to_owned() + "\n";
     let anew = [
@@ -132,7 +132,7 @@ fn each_exit_status_has_its_cause() {
 }
 
 #[test]
-fn two_at_one_time_and_a_damaged_record_are_refused_and_nothing_is_changed() {
+fn concurrent_runs_and_a_damaged_record_are_refused_and_nothing_is_changed() {
     let folder = host();
     let root = folder.path();
     let record = root.join("var/lib/gavel-tune/record.json");

@@ -19,7 +19,7 @@ fn knobs() -> Vec<&'static Knob> {
     checklist().iter().collect()
 }
 
-/// Looks, and applies what is found.
+/// Surveys the host and applies the changes. Returns their number.
 fn tune(host: &impl Files, made_up: &MadeUp) -> anyhow::Result<usize> {
     let found = survey(host, &knobs(), &made_up.cpus, &Record::read(host)?)?;
     let changes = changes(host, &found)?;
@@ -58,7 +58,7 @@ impl Files for TwoThreads<'_> {
 const SMT: &str = "/sys/devices/system/cpu/smt/control";
 
 #[test]
-fn a_change_by_way_of_the_other_file_for_a_setting_is_somebody_elses_too() {
+fn a_foreign_change_through_the_twin_file_stops_a_revert() {
     let made_up = MadeUp::new(&[1]);
     let [bytes, ratio] = ["/proc/sys/vm/dirty_bytes", "/proc/sys/vm/dirty_ratio"];
     made_up.files.replace(bytes, "0\n").unwrap();
@@ -90,7 +90,7 @@ fn settings_of_a_cpu_that_was_switched_off_come_back_with_it() {
     assert_eq!(made_up.files_and_texts(), before);
 }
 
-/// A knob that is neither in order nor waits for a boot, but for those that the host cannot have.
+/// The knobs that still drift, except those with a remark that explains why.
 fn left_over(host: &impl Files, made_up: &MadeUp) -> Vec<String> {
     let found = survey(host, &knobs(), &made_up.cpus, &Record::read(host).unwrap()).unwrap();
     let drift = found.into_iter().filter(|f| f.state == State::Drift && f.remark.is_empty());
@@ -138,8 +138,7 @@ proptest! {
         let before = made_up.files_and_texts();
         let _ = tune(&Kernel::new(&made_up, Trouble::Crash, first), &made_up);
         if is_again {
-            // Another life, for another topology, goes on where this one ended, and crashes as
-            // well.
+            // A second run, for another topology, continues from there and crashes too.
             made_up.cpus.housekeeping = [0].into_iter().collect();
             let _ = tune(&Kernel::new(&made_up, Trouble::Crash, second), &made_up);
         } else {

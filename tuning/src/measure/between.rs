@@ -16,21 +16,18 @@ use std::time::{Duration, Instant};
 const ROUNDS: u64 = 64;
 const BATCHES: usize = 301;
 const PAIR_TIME_MAX: Duration = Duration::from_millis(200);
-/// Told to the follower at the end.
+/// The value that tells the responding thread to stop.
 const OVER: u64 = u64::MAX;
 
-/// One pair.
+/// The latency between two CPUs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Between {
-    /// The one CPU.
     pub(super) first: usize,
-    /// The other.
     pub(super) second: usize,
-    /// From either to the other.
     pub(super) one_way_ns: u64,
 }
 
-/// A line of its own: two, since processors fetch them in pairs.
+/// A counter alone in two cache lines, because processors prefetch lines in pairs.
 #[repr(align(128))]
 struct Line(AtomicU64);
 
@@ -40,7 +37,7 @@ struct Line(AtomicU64);
 /// If this process may not run on one of them.
 pub(super) fn every_pair(cpus: &[usize]) -> Result<Vec<Between>> {
     for &cpu in cpus {
-        // Before two threads wait for each other on one CPU.
+        // Check each pin first: two threads on one CPU would spin waiting for each other.
         joined(thread::spawn(move || cpu::pin_current(cpu)).join())?;
     }
     let mut pairs = Vec::new();
@@ -74,7 +71,7 @@ fn pair(first: usize, second: usize) -> Result<u64> {
     times.get(times.len() / 2).copied().context("the median of some is one of them")
 }
 
-/// Writes the odd numbers; returns the time of one way in each batch.
+/// Writes the odd numbers and waits for the even ones. Returns each batch's one-way latency.
 fn lead(line: &Line) -> Vec<u64> {
     let begin = Instant::now();
     let mut times = Vec::with_capacity(BATCHES);

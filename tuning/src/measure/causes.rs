@@ -1,4 +1,4 @@
-//! What happened on a CPU meanwhile, as far as the kernel counts it.
+//! The kernel's counts of what interrupted a CPU during a measurement.
 //!
 //! Inputs -> outputs: /proc/interrupts, softirqs, stat, and the thread's own counters, before and
 //! after -> what went up.
@@ -9,15 +9,14 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fs;
 
-/// Nanoseconds of one step of /proc/stat.
+/// Nanoseconds per tick of /proc/stat.
 const STEP_NS: u64 = 10_000_000;
 
-/// One cause, and how often or how long.
+/// One kind of interrupt, and its count.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Cause {
-    /// In the kernel's words.
+    /// The kernel's name for the interrupt.
     pub(super) what: String,
-    /// How often it happened.
     pub(super) count: u64,
 }
 
@@ -32,7 +31,8 @@ pub(super) struct Counters {
 }
 
 impl Counters {
-    /// Reads them for a CPU and the calling thread. What this host does not count is left out.
+    /// Reads the counters of a CPU and of the calling thread. Those that the host lacks are left
+    /// out.
     #[must_use]
     pub(super) fn read(cpu: usize) -> Self {
         let text = |path: &str| fs::read_to_string(path).unwrap_or_default();
@@ -44,7 +44,7 @@ impl Counters {
         Self { counts, steal_ns, waited_ns: waited_ns.unwrap_or(0) }
     }
 
-    /// What went up since `before`, the most frequent first.
+    /// The counters that rose since `before`, the most frequent first.
     #[must_use]
     pub(super) fn since(&self, before: &Self) -> Vec<Cause> {
         let rise = |(what, now): (&String, &u64)| {
@@ -57,7 +57,8 @@ impl Counters {
     }
 }
 
-/// Lines of a table whose head names the CPUs: the name of each line, its count, and its end.
+/// Parses a table with one column per CPU. Returns each row's name, count for `cpu`, and
+/// description.
 fn rows(text: &str, cpu: usize) -> Vec<(&str, u64, String)> {
     let mut lines = text.lines();
     let heads: Vec<_> = lines.next().unwrap_or_default().split_whitespace().collect();
@@ -66,7 +67,7 @@ fn rows(text: &str, cpu: usize) -> Vec<(&str, u64, String)> {
     let mut rows = Vec::new();
     for (name, rest) in lines.filter_map(|line| line.split_once(':')) {
         let words: Vec<_> = rest.split_whitespace().collect();
-        // Lines of one number for the whole machine are of no use here.
+        // Skip rows that have a single total for the whole machine.
         let Some(counts) = words.get(..heads.len()) else { continue };
         if let Ok(count) = counts[column].parse() {
             rows.push((name.trim(), count, words[heads.len()..].join(" ")));

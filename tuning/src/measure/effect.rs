@@ -29,7 +29,7 @@ pub struct EffectArgs {
     dir: PathBuf,
 }
 
-/// Time with the knob over time without it.
+/// The time with the knob set, divided by the time without it.
 #[derive(Debug, PartialEq, Serialize)]
 struct Ratio {
     median: f64,

@@ -1,4 +1,4 @@
-//! How much of its time a thread loses on one CPU, and to whom.
+//! Measures how much time a thread loses to interruptions on one CPU, and their causes.
 //!
 //! Inputs -> outputs: a CPU, how long, what counts as a gap -> the gaps, and what happened
 //! meanwhile.
@@ -18,21 +18,21 @@ use std::time::Duration;
 /// Longest gap that is told apart from longer ones.
 const GAP_NS_MAX: u64 = 10_000_000_000;
 
-/// What one CPU took from the thread that ran on it.
+/// The interruptions (gaps) that a spinning thread saw on one CPU.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Jitter {
     pub(super) cpu: usize,
-    /// How long it was watched.
+    /// The duration of the measurement.
     pub(super) watched_ns: u64,
     /// Gaps at or above the threshold.
     pub(super) gaps: u64,
-    /// Their sum.
+    /// The total length of the gaps.
     pub(super) lost_ns: u64,
-    /// Half of the gaps are no longer.
+    /// The median gap.
     pub(super) p50_ns: u64,
-    /// 99 of 100 gaps are no longer.
+    /// The 99th percentile of the gaps.
     pub(super) p99_ns: u64,
-    /// The longest.
+    /// The longest gap.
     pub(super) max_ns: u64,
     /// How many gaps there were from each power of two nanoseconds to the next.
     pub(super) by_length: Vec<(u64, u64)>,
@@ -88,7 +88,7 @@ fn spin(duration: Duration, threshold_ns: u64, gaps: &mut Histogram<u64>) -> (u6
         if gap >= threshold_ns {
             gaps.saturating_record(gap);
             lost_ns += gap;
-            // What recording took is not the CPU's doing.
+            // Do not count the time spent recording as a gap.
             last = clock.mono().0;
         } else {
             last = now;

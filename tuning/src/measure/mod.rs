@@ -1,4 +1,4 @@
-//! What this machine does to a thread: each CPU's jitter with its causes, and the way between CPUs.
+//! Measures each CPU's jitter with its causes, and the latency between CPUs.
 //!
 //! Inputs -> outputs: which CPUs, how long -> a table, JSON, a picture.
 //! Invariants: one CPU is watched after the other, so that measuring does not disturb itself.
@@ -26,16 +26,16 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// Causes that are told for each CPU.
+/// Most causes shown for each CPU.
 const CAUSES_TOLD: usize = 4;
 const VERSION: u32 = 1;
 
-/// What a thread returned; its panic goes on here.
+/// Returns a joined thread's result, or resumes its panic.
 fn joined<T>(ended: std::thread::Result<T>) -> T {
     ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
-/// What is measured.
+/// Options of `measure`.
 #[derive(Debug, Args)]
 pub struct Asked {
     /// Only these CPUs, such as 0-3,8.
@@ -50,7 +50,7 @@ pub struct Asked {
     /// Draw the map of core-to-core latency into this file.
     #[arg(long, value_name = "FILE")]
     svg: Option<PathBuf>,
-    /// Show what an earlier `measure --json` has printed beside it.
+    /// Also show the results of an earlier `measure --json`, read from this file.
     #[arg(long, value_name = "FILE")]
     before: Option<PathBuf>,
 }

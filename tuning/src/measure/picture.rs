@@ -7,7 +7,7 @@ use std::fmt::Write;
 const CELL: usize = 44;
 const MARGIN: usize = 60;
 
-/// A blue, from light (0) to dark (100). As numbers: not every viewer knows other ways to say it.
+/// A shade of blue, from light (0) to dark (100). In hex RGB, which every SVG viewer supports.
 fn blue(dark: u64) -> String {
     let [red, green, blue] =
         [(226, 21), (236, 62), (248, 125)].map(|(light, deep)| light - (light - deep) * dark / 100);
@@ -49,7 +49,7 @@ pub(super) fn text(pairs: &[Between]) -> String {
     text + "\n"
 }
 
-/// The same as a picture.
+/// The latency table as an SVG heat map.
 #[must_use]
 pub(super) fn svg(pairs: &[Between]) -> String {
     let cpus = cpus(pairs);
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_pair_stands_in_both_of_its_places() {
+    fn each_pair_appears_on_both_sides_of_the_diagonal() {
         let pair = |first, second, one_way_ns| Between { first, second, one_way_ns };
         let pairs = [pair(0, 1, 50), pair(0, 4, 210), pair(1, 4, 90)];
         let expected = "\

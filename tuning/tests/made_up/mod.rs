@@ -1,5 +1,4 @@
-//! Hosts that do not exist: files in a folder, and a kernel that behaves as the real one where it
-//! is peculiar.
+//! Fake hosts: files in a folder, and a fake kernel that imitates the real one's quirks.
 
 use gavel_tuning::files::{Files, Rooted};
 use gavel_tuning::knob::{Knob, Place, checklist};
@@ -11,18 +10,18 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
-/// One host, from numbers.
+/// A random host, generated from seeds.
 pub(crate) struct MadeUp {
     folder: tempfile::TempDir,
     pub(crate) files: Rooted,
     pub(crate) cpus: Placement,
-    /// Files that the kernel keeps to itself.
+    /// Files that the kernel refuses to write.
     kept: BTreeSet<String>,
 }
 
 impl MadeUp {
     pub(crate) fn new(seeds: &[u32]) -> Self {
-        // In memory where there is such a place: each case syncs several times.
+        // Prefer tmpfs, because each case syncs several times.
         let memory = tempfile::tempdir_in("/dev/shm");
         let folder = memory.or_else(|_| tempfile::tempdir()).unwrap();
         let mut next = seeds.iter().cycle().zip(1_u32..);
@@ -127,7 +126,7 @@ fn text(knob: &Knob, cpus: usize, pick: &mut impl FnMut(usize) -> usize) -> Stri
             format!("{:08x}", (first..=last).fold(0_u32, |mask, cpu| mask | 1 << cpu))
         }
     };
-    // The pairs of which one is always 0 hold numbers.
+    // Knobs with a twin file hold numbers.
     let is_word = text.bytes().any(|byte| byte.is_ascii_alphabetic());
     if knob.twin.is_some() && is_word { "0\n".to_owned() } else { text + "\n" }
 }
@@ -148,11 +147,11 @@ fn gather(root: &Path, folder: &Path, found: &mut BTreeMap<String, String>) {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Trouble {
     None,
-    /// It is refused, once.
+    /// The write fails once.
     Fails,
-    /// It is taken, and another value is in force.
+    /// The write succeeds, but another value takes effect.
     Bends,
-    /// The process dies before it, and does nothing more.
+    /// The process dies before the write, and does nothing more.
     Crash,
 }
 
@@ -160,7 +159,7 @@ pub(crate) enum Trouble {
 pub(crate) struct Kernel<'a> {
     host: &'a MadeUp,
     trouble: Trouble,
-    /// Writes until then.
+    /// Writes left until the trouble occurs.
     left: Cell<usize>,
     is_dead: Cell<bool>,
 }
@@ -170,7 +169,7 @@ impl<'a> Kernel<'a> {
         Self { host, trouble, left: Cell::new(at), is_dead: Cell::new(false) }
     }
 
-    /// Counts a write; true if it is to be bent.
+    /// Counts a write. Returns true if it is to store a wrong value.
     fn count(&self) -> io::Result<bool> {
         let left = self.left.get();
         self.left.set(left.wrapping_sub(1));
@@ -218,7 +217,7 @@ impl Files for Kernel<'_> {
             }
         }
         let is_number = text.parse::<u64>().is_ok();
-        // As wide as the kernel would show it.
+        // A wrong mask has the width that the kernel would show.
         let bent = if text.len() == 8 { "00000008" } else { "3" };
         self.host.files.write(path, if is_bent && is_number { bent } else { text })
     }
