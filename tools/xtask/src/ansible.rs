@@ -13,7 +13,7 @@ pub(crate) struct Ansible {
 }
 
 impl Ansible {
-    /// Installs them into the target directory, unless they are there.
+    /// Installs the programs into the target directory, unless they are there already.
     pub(crate) fn install(workspace: &Workspace) -> Result<Self> {
         let folder = workspace.target()?.join("ansible-venv");
         venv::ensure(workspace, &folder, "ansible/requirements.txt")?;

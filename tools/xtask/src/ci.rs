@@ -18,20 +18,20 @@ struct SystemRun {
     name: &'static str,
     /// What a person types to run it alone.
     command: &'static str,
-    /// It reads recorded data, and is SKIPPED without.
+    /// True if the run reads recorded data. It is SKIPPED without that data.
     needs_data: bool,
-    /// It needs root and features of the kernel, and is SKIPPED if it could not run (status 2).
+    /// True if the run needs root and kernel features. It is SKIPPED if it exits with status 2.
     needs_host: bool,
 }
 
-/// The operator's command line, as the step `build-gavel` made it.
+/// A command line for the `gavel` program that the step `build-gavel` built.
 macro_rules! gavel {
     ($words:literal) => {
         concat!("{RELEASE}/gavel ", $words)
     };
 }
 
-/// A recorded day through one node.
+/// A command line that replays a recorded trading day.
 macro_rules! day {
     ($words:literal) => {
         concat!(
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn the_folder_of_data_takes_its_place() {
+    fn the_data_folder_replaces_its_placeholder() {
         let workspace = Workspace::find().expect("tests run inside the checkout");
         let here = workspace.root.to_string_lossy();
         assert_eq!(WITH_DATA.run(&workspace, Some(&here)).expect("ran"), Outcome::Passed);

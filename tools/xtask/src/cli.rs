@@ -7,7 +7,7 @@ use clap::builder::RangedU64ValueParser;
 use clap::{Args, CommandFactory, Parser, Subcommand};
 use std::process::ExitCode;
 
-/// The one door for developers of Gavel.
+/// Commands for developers of Gavel.
 ///
 /// A newcomer starts with `cargo xtask doctor` and then `cargo xtask test`. Before a commit:
 /// `cargo xtask check`. What CI runs: `cargo xtask ci`.
@@ -32,7 +32,7 @@ enum Command {
     ///
     /// Layers against `cargo metadata`, no_std and forbid(unsafe_code), sizes, words, module heads,
     /// documents against the tree, banned crates and licences. Every finding names the file, the
-    /// line, the rule, and how to mend it.
+    /// line, the rule, and how to fix it.
     Tidy,
     /// The clauses that the consensus core cites, and the tests that check them.
     ///
@@ -53,7 +53,7 @@ enum Command {
     Package(package::PackageArgs),
     /// Run whole nodes in virtual time under faults: hands over to `gavel-sim`.
     ///
-    /// `cargo xtask sim --list` names the kinds of world and the bugs that can be planted.
+    /// `cargo xtask sim --list` names the simulation profiles and the bugs that can be planted.
     Sim(Rest),
     /// Debian hosts on this machine, with systemd and ssh, in a network of their own. Needs root.
     Hosts(hosts::HostsArgs),
@@ -112,14 +112,14 @@ pub(crate) struct FuzzArgs {
     pub(crate) list: bool,
 }
 
-/// From a second to a day.
+/// Parses a number of seconds, from one second to a day.
 fn seconds() -> RangedU64ValueParser {
     clap::value_parser!(u64).range(1..=86_400)
 }
 
 #[derive(Debug, Args)]
 struct Rest {
-    /// Handed over as they are.
+    /// Arguments that are passed on unchanged.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_name = "ARGS")]
     rest: Vec<String>,
 }

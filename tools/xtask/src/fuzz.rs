@@ -48,8 +48,8 @@ pub(crate) fn run(workspace: &Workspace, args: &FuzzArgs) -> Result<bool> {
 }
 
 fn one(workspace: &Workspace, target: &Target, seconds: u64) -> Result<bool> {
-    // The profile and the features of the tests, which are those of the workspace: so it is built
-    // already (a package alone would be built once more), and it checks overflows.
+    // Use the tests' profile and the whole workspace's features. That build exists already (a
+    // single package would be rebuilt), and it checks overflows.
     let mut cargo = workspace.cargo(["test", "--workspace", "--lib", "--bins", "--tests"]);
     cargo.args(["--", &target.name, "--nocapture"]);
     cargo.env("BOLERO_RANDOM_TEST_TIME_MS", (seconds * 1_000).to_string());
@@ -94,7 +94,7 @@ fn targets(tree: &Tree, packages: &[Package]) -> Vec<Target> {
     targets
 }
 
-/// The name, if a test whose name begins with `fuzz_` stands here.
+/// The test's name, if these tokens declare a test whose name begins with `fuzz_`.
 fn target_name(window: &[crate::source::Token<'_>]) -> Option<String> {
     let head = window[..5].iter().map(|token| token.text);
     let name = window[5].text;

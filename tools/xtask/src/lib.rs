@@ -1,4 +1,4 @@
-//! The one door for developers: `cargo xtask ...`. What a person runs here, CI runs too.
+//! Commands for developers: `cargo xtask ...`. CI runs the same commands.
 //!
 //! Inputs -> outputs: a command line and the checkout -> child processes, findings for people, and
 //! an exit status: 0 all is well, 1 something falls short, 2 it could not be tried.

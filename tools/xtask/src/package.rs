@@ -99,7 +99,7 @@ pub(crate) fn run(workspace: &Workspace, args: &PackageArgs) -> Result<bool> {
     Ok(true)
 }
 
-/// Rises from commit to commit, so that apt takes a newer build for an upgrade.
+/// A version that rises with each commit, so that apt treats a newer build as an upgrade.
 fn version_of_checkout(workspace: &Workspace) -> String {
     let mut git = workspace.tool("git");
     git.env("TZ", "UTC").args([
@@ -212,7 +212,7 @@ impl Stage<'_> {
 
 impl Drop for Stage<'_> {
     fn drop(&mut self) {
-        // It does not exist if the first step failed.
+        // The folder does not exist if the first step failed.
         let _ = fs::remove_dir_all(&self.root);
     }
 }

@@ -1,5 +1,5 @@
-//! Rust source, taken apart just enough for the house rules: what is code, what is comment, what is
-//! in quotes, and which lines are tests.
+//! Lexes Rust source just enough for tidy's rules: which text is code, comment or quoted, and which
+//! lines are tests.
 //!
 //! Inputs -> outputs: text -> two texts of the same lines and columns, in which everything that is
 //! not code (or not comment) is blank.
@@ -10,7 +10,7 @@
 use ra_ap_rustc_lexer::{FrontmatterAllowed, TokenKind, tokenize};
 use std::ops::Range;
 
-/// One file, taken apart.
+/// One lexed file.
 #[derive(Clone, Debug)]
 pub(crate) struct Source {
     /// Code; comments and the insides of quotes are blank.
@@ -21,17 +21,15 @@ pub(crate) struct Source {
     pub(crate) is_test: Vec<bool>,
 }
 
-/// A word or mark of the code, and where it stands.
+/// An identifier, number or punctuation mark of the code, with its line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Token<'a> {
-    /// An identifier or number as a whole, or one mark.
     pub(crate) text: &'a str,
-    /// From 1.
+    /// The line number, from 1.
     pub(crate) line: usize,
 }
 
 impl Source {
-    /// Takes a file apart.
     pub(crate) fn new(text: &str) -> Self {
         let (mut code, mut comments, mut rest) = (String::new(), String::new(), text);
         for lexed in tokenize(text, FrontmatterAllowed::No) {
@@ -51,7 +49,7 @@ impl Source {
         Self { code, comments, is_test }
     }
 
-    /// The code's words and marks.
+    /// The tokens of the code.
     pub(crate) fn tokens(&self) -> Vec<Token<'_>> {
         tokens(&self.code)
     }
@@ -125,7 +123,8 @@ fn test_lines(code: &str) -> Vec<bool> {
     is_test
 }
 
-/// If `#[cfg(test)]` or `#![cfg(test)]` begins at `at`: is it the inner form, and what follows it.
+/// If `#[cfg(test)]` or `#![cfg(test)]` begins at `at`, returns whether it is the inner form, and
+/// the index of the next token.
 fn test_attribute(tokens: &[Token<'_>], at: usize) -> Option<(bool, usize)> {
     let text = |ahead: usize| tokens.get(at + ahead).map_or("", |token| token.text);
     if text(0) != "#" {

@@ -4,7 +4,7 @@
 //! Inputs -> outputs: comments of `raft` -> a table; a clause that no test names is a failure.
 //! Invariants: a clause is cited in one form only: `Raft 5.4.2`, `Thesis 6.4.1`, `SAFETY 12`, and
 //! more numbers behind commas or `and`.
-//! Limits: text: whether a test checks what it cites is for planted bugs to show.
+//! Limits: only citations are matched. Planted bugs show whether a test checks what it cites.
 //! Not here: whether a rule of safety exists (tidy).
 
 use crate::source::Source;
@@ -19,7 +19,7 @@ const WORKS: &[&str] = &["Raft", "Thesis", "SAFETY"];
 /// Where the core's code lies.
 const CODE: &str = "raft/src/";
 
-/// Beside unit tests: what lies here is a test. The checkers run in all of them.
+/// Folders whose files count as tests, in addition to unit tests. The checkers run in all of them.
 const TESTS: &[&str] = &["raft/tests/", "raft/testdata/", "raft/src/memory/"];
 
 /// Where a clause is cited.

@@ -11,12 +11,12 @@ use std::time::{Duration, Instant};
 pub(crate) enum Outcome {
     Passed,
     Failed,
-    /// Could not run here, and why.
+    /// The step could not run here, for this reason.
     Skipped(String),
 }
 
 impl Outcome {
-    /// Of a step that either passed or failed.
+    /// `Passed` or `Failed`.
     pub(crate) fn of(passed: bool) -> Self {
         if passed { Self::Passed } else { Self::Failed }
     }
@@ -58,12 +58,12 @@ impl Steps {
         Ok(go_on)
     }
 
-    /// True if none failed.
+    /// True if no step failed.
     pub(crate) fn all_passed(&self) -> bool {
         self.rows.iter().all(|row| row.outcome != Outcome::Failed)
     }
 
-    /// The table.
+    /// Formats the steps with their times and outcomes.
     pub(crate) fn table(&self) -> String {
         let width = self.rows.iter().map(|row| row.name.len()).max().unwrap_or(0).max(4);
         let mut table = format!("{:width$}  {:>8}  outcome\n", "step", "seconds");

@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: the environment -> a root folder; `cargo metadata` -> packages.
 //! Invariants: every child process runs in the root folder, and is printed before it starts.
-//! Not here: what any rule or step makes of it.
+//! Not here: the rules and steps that use this information.
 
 use anyhow::{Context, Result, bail};
 use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, TargetKind};
@@ -48,19 +48,19 @@ pub(crate) enum RootKind {
     Binary,
 }
 
-/// An arrow from one package to another.
+/// A dependency of a package.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Dependency {
     pub(crate) name: String,
     pub(crate) kind: Arrow,
 }
 
-/// Which builds an arrow belongs to.
+/// The kind of a dependency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Arrow {
-    /// The crate itself, or its build script.
+    /// A dependency of the crate itself, or of its build script.
     Normal,
-    /// Its tests, examples and benches only.
+    /// A dependency of tests, examples and benches only.
     Dev,
 }
 
@@ -215,7 +215,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_workspace_knows_its_own_door() {
+    fn the_workspace_lists_the_xtask_package() {
         let workspace = Workspace::find().expect("tests run inside the checkout");
         let packages = workspace.packages().expect("the manifests can be read");
         let own = packages.iter().find(|package| package.name == "gavel-xtask");

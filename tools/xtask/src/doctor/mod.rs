@@ -3,8 +3,8 @@
 //! Inputs -> outputs: the machine -> a table or one line of JSON.
 //! Invariants: nothing is changed, but for one scratch file that is gone at the end; only what
 //! building and testing cannot do without makes the exit status 1.
-//! Limits: Linux; what Debian calls things.
-//! Not here: whether a host is tuned for trading; that is for a tool that can change it back.
+//! Limits: Linux; package names are Debian's.
+//! Not here: whether a host is tuned for trading (gavel-tune).
 
 mod probe;
 
@@ -12,29 +12,29 @@ use crate::workspace::Workspace;
 use anyhow::Result;
 use serde_json::json;
 
-/// How much a thing is needed.
+/// How much a prerequisite is needed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Need {
-    /// Building or testing is impossible without.
+    /// Building or testing is impossible without it.
     Required,
-    /// Something is slower, or is left out.
+    /// Without it, something is slower or is skipped.
     Optional,
 }
 
-/// What was found of one thing.
+/// The result of checking one prerequisite.
 #[derive(Clone, Debug)]
 struct Finding {
     name: &'static str,
     need: Need,
     ok: bool,
     found: String,
-    /// What it is for.
+    /// What the prerequisite is needed for.
     why: &'static str,
     /// What to do if it is missing.
     fix: &'static str,
 }
 
-/// Looks at everything and prints it.
+/// Checks every prerequisite and prints the results.
 ///
 /// # Errors
 /// Never for something missing; only if the workspace's manifest cannot be read.

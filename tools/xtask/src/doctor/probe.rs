@@ -8,13 +8,13 @@ use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
-/// Bytes that O_DIRECT wants aligned, and written at once.
+/// The alignment and size of a test write with O_DIRECT.
 const DIRECT_BYTES: usize = 4_096;
 
 /// Locked memory that one small node asks for, in bytes.
 const MEMLOCK_BYTES: u64 = 1 << 30;
 
-/// Looks at everything, what matters most first.
+/// Checks every prerequisite, the most important first.
 pub(super) fn all(workspace: &Workspace) -> Result<Vec<Finding>> {
     let mut findings = vec![rustc(workspace)?];
     findings.extend(programs(workspace));

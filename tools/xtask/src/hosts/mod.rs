@@ -85,9 +85,9 @@ pub(crate) fn run(args: &HostsArgs) -> Result<bool> {
 
 /// One group of hosts, up or not.
 pub(crate) struct Hosts {
-    /// Name of its cgroup and of the controller's network namespace.
+    /// The name of the group's cgroup and of the controller's network namespace.
     name: String,
-    /// Holds its keys and disks while it is up.
+    /// Holds the group's keys and disks while it is up.
     pub(crate) folder: PathBuf,
 }
 

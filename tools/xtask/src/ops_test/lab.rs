@@ -16,7 +16,7 @@ use std::time::Instant;
 /// The hosts of the inventory `three-nodes`.
 pub(super) const NODES: RangeInclusive<u8> = 1..=3;
 pub(super) const CONFIRM: &str = "-e gavel_confirm=three-nodes";
-/// The hosts share this machine's kernel, so they tune a made-up one.
+/// Creates fake /proc and /sys files for tuning, because the hosts share this machine's kernel.
 const MADE_UP_KERNEL: &str = "mkdir /srv/kernel && cd /srv/kernel &&
     mkdir -p proc/sys/vm sys/devices/system/cpu &&
     echo skew_tick=1 rcupdate.rcu_normal_after_boot=1 >proc/cmdline &&
@@ -37,7 +37,7 @@ pub(super) struct Lab {
     pub(super) log: PathBuf,
     ansible: Ansible,
     examples: PathBuf,
-    /// Today's programs, for the controller.
+    /// The folder of the newer package's programs, for the controller.
     binaries: PathBuf,
 }
 
@@ -204,7 +204,7 @@ impl Lab {
         self.on_nodes("systemctl show --property=MainPID --value gavel")
     }
 
-    /// Changes when a package, a file in /etc or a node's process does.
+    /// A fingerprint of each node that changes with its packages, files in /etc or process id.
     pub(super) fn fingerprint(&self) -> Result<Vec<String>> {
         self.on_nodes(
             "find /etc /var/lib/dpkg/status /srv/kernel -type f -printf '%p %T@\\n' | sort | md5sum

@@ -46,7 +46,7 @@ pub(crate) struct OpsTestArgs {
     only: Vec<String>,
 }
 
-/// A name, whether the short form has it, and the test.
+/// A scenario's name, whether `--short` includes it, and its function.
 type Scenario = (&'static str, bool, fn(&Lab) -> Result<()>);
 
 const SCENARIOS: &[Scenario] = &[

@@ -147,7 +147,7 @@ fn note_data(notes: &mut Vec<String>) -> Result<()> {
     Ok(())
 }
 
-/// The interpreter for the foreign tests, in a virtual environment that is made if it is not there.
+/// The Python interpreter for tests. Creates its virtual environment if necessary.
 fn python(workspace: &Workspace, notes: &mut Vec<String>) -> Result<Option<PathBuf>> {
     if let Some(python) = std::env::var_os(PYTHON_VARIABLE) {
         notes.push(format!("{PYTHON_VARIABLE} as set"));

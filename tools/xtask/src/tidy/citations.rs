@@ -1,4 +1,4 @@
-//! What comments in the code cite can be read in the tree: rules of safety, documents.
+//! Checks that the safety rules and documents that comments cite exist.
 //!
 //! Inputs -> outputs: comments of Rust files, docs/internals/safety.md -> findings.
 //! Limits: a citation on one line: `SAFETY 3`, `SAFETY 1 to 4`, `SAFETY 8, 17-20`.
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn rules_that_nobody_can_read_are_found() {
+    fn citations_of_missing_rules_are_found() {
         let rules = (RULES, "| SAFETY 1 | x |\n| SAFETY 2 | y |\n");
         let code = "//! Source: SAFETY 1 and 2.\nfn a() {}\n// SAFETY 3\n";
         let findings = check(&Tree::of(&[rules, ("a/src/x.rs", code)]));

@@ -30,7 +30,7 @@ pub(super) fn check(
     tree: &Tree,
     metadata: impl FnOnce() -> Result<Metadata>,
 ) -> Result<Vec<Finding>> {
-    // That deny.toml exists is a rule of documents.
+    // A missing deny.toml is reported by documents.rs.
     let (Some(deny), Some(lock)) = (tree.file(DENY), tree.file(LOCK)) else {
         return Ok(Vec::new());
     };

@@ -1,4 +1,4 @@
-//! The prose says what the tree holds.
+//! Checks that the paths, links and commands that documents name exist.
 //!
 //! Inputs -> outputs: README, ARCHITECTURE, CHANGELOG, CI's script, the tree, the packages ->
 //! findings.
@@ -21,7 +21,7 @@ const REQUIRED: &[&str] =
 /// The code map's heading.
 const CODE_MAP: &str = "code map";
 
-/// True of the first parts of paths that prose may name only if they exist.
+/// True if `first` is a top-level folder whose paths are checked when a document names them.
 fn is_top(first: &str) -> bool {
     FOLDERS.contains(&first) || matches!(first, ".ci" | ".cargo")
 }
@@ -240,7 +240,7 @@ mod tests {
     const LOG: &str = "# C\n\n## Unreleased\n\n- x\n";
     const START: &str = "# R\n\n```\ncargo run --release   # one node\ncargo xtask test\n```\n";
 
-    /// A sound tree, but for what is given, which replaces or adds a file.
+    /// Checks a valid tree in which the `planted` files are replaced or added.
     fn findings(planted: &[(&str, &str)]) -> Vec<Finding> {
         let sound = [
             ("Cargo.toml", MANIFEST),
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sound_tree_has_nothing_to_mend() {
+    fn a_valid_tree_has_no_findings() {
         assert_eq!(findings(&[]), []);
     }
 
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn ci_that_goes_its_own_way_is_found() {
+    fn a_ci_script_that_does_not_call_xtask_is_found() {
         assert_one(&findings(&[(CI, "cargo test\n")]), "documents", CI, 0);
     }
 }

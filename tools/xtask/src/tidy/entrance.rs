@@ -1,5 +1,4 @@
-//! What may lie at the top of the repository: documents, settings, and the folders of its rooms,
-//! those to come as well.
+//! Checks which files and folders may be at the top of the repository.
 //!
 //! Inputs -> outputs: the files that git knows -> findings.
 //! Limits: files and folders that begin with a dot are settings, and not looked at.
@@ -7,7 +6,7 @@
 use super::{Finding, Tree};
 
 const RULE: &str = "entrance";
-/// Folders of rooms.
+/// The allowed top-level folders.
 pub(super) const FOLDERS: [&str; 8] =
     ["engine", "replication", "raft", "tools", "tuning", "benches", "ansible", "docs"];
 const FILES: [&str; 9] = [
@@ -22,7 +21,7 @@ const FILES: [&str; 9] = [
     "rustfmt.toml",
 ];
 
-/// Nothing lies at the top that has no place there: no notes, no output of a run.
+/// Reports every other top-level file or folder, such as notes or the output of a run.
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     let strays = tree.files().iter().filter(|file| {
         let known = match file.path.split_once('/') {
@@ -48,7 +47,7 @@ mod tests {
     }
 
     #[test]
-    fn so_is_a_folder_that_nobody_named() {
+    fn an_unlisted_top_level_folder_is_found() {
         let tree = Tree::of(&[("engine/book/RULES.md", ""), ("scratch/a.rs", "")]);
         assert_one(&check(&tree), RULE, "scratch/a.rs", 0);
     }

@@ -1,4 +1,4 @@
-//! Which crate may know which: the arrows of ARCHITECTURE.md, as a table.
+//! The allowed dependencies between crates: the layers of ARCHITECTURE.md, as a table.
 //!
 //! Inputs -> outputs: packages -> findings.
 //! Invariants: a crate that is not in the table is refused, so that a new one gets its place first.
@@ -6,17 +6,17 @@
 use super::Finding;
 use crate::workspace::{Arrow, Package};
 
-/// One crate's place.
+/// One crate's entry in the layer table.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Room {
-    /// Where it lies; the package is `gavel-` and the last part.
+    /// The crate's folder. Its package is named `gavel-` plus the folder's last part.
     pub(super) folder: &'static str,
     pub(super) layer: Layer,
-    /// Rooms that it may know, by the last part of their folders.
+    /// The crates that it may depend on, by the last part of their folders.
     may_know: &'static [&'static str],
 }
 
-/// How far from the core.
+/// The layers, from the core outwards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Layer {
     Vocabulary,
@@ -70,14 +70,14 @@ const NODE: &[&str] = &[
 const DIRECTORY_SERVER: &[&str] =
     &["contract", "directory", "pipeline", "config", "io", "admin", "node"];
 const TUNING: &[&str] = &["types", "contract", "text", "config", "io"];
-/// Tools and benches may know every room, and each other.
+/// Tools and benches may depend on every crate, including each other.
 const ANYTHING: &[&str] = &["*"];
 
 const fn room(folder: &'static str, layer: Layer, may_know: &'static [&'static str]) -> Room {
     Room { folder, layer, may_know }
 }
 
-/// Every crate that there may be.
+/// Every crate that the workspace may have.
 const ROOMS: &[Room] = &[
     room("engine/types", Layer::Vocabulary, &[]),
     room("engine/contract", Layer::Parts, &["types"]),
@@ -110,7 +110,7 @@ const ROOMS: &[Room] = &[
     room("benches", Layer::Tool, ANYTHING),
 ];
 
-/// What the core may use from outside, and why: no_std, small, and read.
+/// The external crates that the core may use, with reasons. Each is no_std, small and reviewed.
 const OUTSIDE: &[(&str, &str)] = &[
     ("zerocopy", "fixed layouts without unsafe of our own"),
     ("rtrb", "the one ring"),
@@ -120,7 +120,7 @@ const OUTSIDE: &[(&str, &str)] = &[
     ("xxhash-rust", "state digests; fixed specification, no dependency"),
 ];
 
-/// The room of a package, if it has one.
+/// The package's entry in the layer table, if it has one.
 pub(super) fn room_of(package: &Package) -> Option<Room> {
     ROOMS.iter().copied().find(|room| room.folder == package.folder)
 }
@@ -129,7 +129,7 @@ fn short(folder: &str) -> &str {
     folder.rsplit('/').next().unwrap_or(folder)
 }
 
-/// Checks every package's place and arrows.
+/// Checks every package's entry and dependencies.
 pub(super) fn check(packages: &[Package]) -> Vec<Finding> {
     packages.iter().flat_map(check_package).collect()
 }
@@ -164,7 +164,7 @@ fn check_package(package: &Package) -> Vec<Finding> {
     findings
 }
 
-/// What is wrong with an arrow, and how to mend it.
+/// What is wrong with a dependency, and how to fix it.
 fn objection(from: Room, to: &str, arrow: Arrow) -> Option<(String, String)> {
     let own = to.strip_prefix("gavel-");
     let target = own.and_then(|own| ROOMS.iter().find(|room| short(room.folder) == own));
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn arrows_against_the_layers_are_refused() {
+    fn dependencies_against_the_layers_are_refused() {
         refused("engine/types", "gavel-contract", Arrow::Normal);
         refused("engine/book", "gavel-wire", Arrow::Normal);
         refused("engine/book", "gavel-link", Arrow::Normal);
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn arrows_along_the_layers_are_allowed() {
+    fn dependencies_along_the_layers_are_allowed() {
         allowed("engine/book", "gavel-contract", Arrow::Normal);
         allowed("engine/pipeline", "gavel-wire", Arrow::Normal);
         allowed("engine/node", "gavel-io", Arrow::Normal);
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn tests_are_freer_but_never_know_a_tool() {
+    fn tests_may_depend_on_any_crate_but_a_tool() {
         allowed("engine/io", "gavel-journal", Arrow::Dev);
         allowed("engine/book", "proptest", Arrow::Dev);
         refused("engine/node", "gavel-client", Arrow::Dev);

@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn one_way_in_is_enough_for_or_and_all_are_needed_for_and() {
+    fn or_needs_one_allowed_licence_and_and_needs_all() {
         assert!(allowed("MIT"));
         assert!(allowed("GPL-3.0 OR MIT"));
         assert!(allowed("Unlicense/MIT"));

@@ -7,13 +7,13 @@
 use super::{File, Finding, Tree};
 
 const RULE: &str = "manual";
-/// Where each measured figure stands.
+/// The only page that may state measured figures, apart from README's headlines.
 const FIGURES: &str = "docs/concepts/performance.md";
 const README: &str = "README.md";
 /// The heading of README's headline figures.
 const SPEED: &str = "## Speed";
 
-/// Words by which a text tells of its own past.
+/// Phrases that describe the project's history instead of its present state.
 const DIARY: &[&str] = &[
     "(it was",
     "which was that",
@@ -30,7 +30,7 @@ const VAGUE: &[&str] = &["nobody", "whoever", "somebody", "everybody", "anybody"
 /// Units that make a number a measured figure.
 const UNITS: &[&str] = &["ns", "us", "p50", "p99", "a second"];
 
-/// True of the pages that people read.
+/// True for the pages of the manual.
 pub(super) fn is_page(path: &str) -> bool {
     matches!(path, README | "ARCHITECTURE.md" | "CHANGELOG.md" | "engine/book/RULES.md")
         || path.starts_with("docs/") && path.ends_with(".md")
@@ -91,7 +91,7 @@ fn check_pronouns(file: &File, findings: &mut Vec<Finding>) {
     }
 }
 
-/// A day, as 2001-02-03.
+/// Finds a date such as 2001-02-03.
 fn date(prose: &str) -> Option<String> {
     let is_day = |word: &&str| {
         let parts: Vec<&str> = word.split('-').collect();

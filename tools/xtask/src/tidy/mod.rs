@@ -1,8 +1,8 @@
 //! `tidy`: the house rules that rustc and clippy do not know.
 //!
 //! Inputs -> outputs: the files that git knows, `cargo metadata` -> findings.
-//! Invariants: a finding names file, line, rule and mend; an exception stands in a table with its
-//! reason; every rule has a test with the violation planted.
+//! Invariants: a finding names file, line, rule and fix; each exception is listed in a table with
+//! its reason; every rule has a test with a planted violation.
 //! Limits: text and tokens, no types.
 //! Not here: what clippy finds (functions over 70 lines: `clippy.toml`), formatting.
 
@@ -31,7 +31,7 @@ use std::fmt;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Finding {
     path: String,
-    /// From 1; 0 if the file as a whole is meant.
+    /// The line number, from 1; 0 for the file as a whole.
     line: usize,
     rule: &'static str,
     what: String,

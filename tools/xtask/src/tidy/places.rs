@@ -1,4 +1,4 @@
-//! The repository names no machine: no path of the one it was written on, no package registry.
+//! Checks that no file names a path of a developer's machine, or a package registry.
 //!
 //! Inputs -> outputs: every file, this machine's own paths -> findings.
 //! Limits: Cargo.lock is written by cargo and names the default registry; its sources are checked
@@ -7,7 +7,7 @@
 use super::{Finding, Tree};
 use std::path::Path;
 
-/// Where people's files lie on some machine. In pieces, so that this file is clean itself.
+/// Prefixes of home folders. Split up, so that this file passes its own check.
 const HOMES: &[&str] = &[concat!("/ho", "me/"), concat!("/Us", "ers/"), concat!("/ro", "ot/")];
 
 /// Hosts that serve packages, and settings that choose one.
@@ -24,7 +24,7 @@ const REGISTRIES: &[&str] = &[
     concat!("replace", "-with"),
 ];
 
-/// Folders that lie around a checkout without naming a machine.
+/// Parent folders of a checkout that are common to all machines.
 const SHARED_GROUND: &[&str] = &["/", "/tmp", "/var/tmp", "/usr/src", "/opt", "/srv", "/mnt"];
 
 /// Paths of this machine that must not stand in any file: the checkout's own place.
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn ground_that_all_machines_share_is_no_place() {
+    fn folders_that_every_machine_has_are_allowed() {
         assert_eq!(of_this_machine(Path::new("/tmp/gavel")), ["/tmp/gavel/"]);
         assert_eq!(of_this_machine(Path::new("/")), Vec::<String>::new());
     }

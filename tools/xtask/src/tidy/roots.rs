@@ -11,10 +11,10 @@ use crate::workspace::{Package, RootKind};
 const UNSAFE_ROOMS: &[(&str, &str)] =
     &[("engine/io", "system calls"), ("engine/simd", "intrinsics"), ("tuning", "system calls")];
 
-/// Fewest lines of a library's head.
+/// Fewest lines of a library's header comment.
 const HEAD_LINES_MIN: usize = 4;
 
-/// What a library's head must speak of, in any case of letters.
+/// Phrases that a library's header comment must contain, ignoring case.
 const HEAD_WORDS: &[(&str, &str)] = &[
     ("inputs -> outputs", "what goes in and what comes out"),
     ("not here", "what one would look for here in vain"),
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sound_root_has_nothing_to_mend() {
+    fn a_valid_crate_root_has_no_findings() {
         let text = format!("{HEAD}#![no_std]\n#![forbid(unsafe_code)]\n");
         assert!(findings("engine/book", RootKind::Library, &text).is_empty());
         let tests = format!("{HEAD}#![cfg_attr(not(test), no_std)]\n#![forbid(unsafe_code)]\n");
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn a_thin_head_is_found() {
+    fn an_incomplete_crate_header_is_found() {
         let text = format!("{}#![forbid(unsafe_code)]\n", HEAD.replace("Not here", "Elsewhere"));
         let found = findings("engine/node", RootKind::Library, &text);
         assert_one(&found, "head", "engine/node/src/lib.rs", 1);
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn a_module_without_a_word_is_found() {
+    fn a_module_without_a_header_is_found() {
         let tree = Tree::of(&[
             ("a/src/mute.rs", "use x;\n//! late\n"),
             ("a/src/said.rs", "//! It is this.\n"),

@@ -1,4 +1,4 @@
-//! A file tells one story: 500 lines without its tests, 800 with them; 100 columns.
+//! Limits on file size: 500 lines without tests, 800 with them; 100 columns.
 //!
 //! Inputs -> outputs: Rust, Python and shell files -> findings.
 //! Not here: the length of functions (clippy.toml); the layout of code (rustfmt).
@@ -64,7 +64,7 @@ fn check_length(tree: &Tree, file: &File, findings: &mut Vec<Finding>) {
     }
 }
 
-/// Lines that are too wide. What lies in quotes may be: it is data.
+/// Reports lines that are too wide. String literals are exempt, because they are data.
 fn check_width(file: &File, findings: &mut Vec<Finding>) {
     let wide = |line: &str| line.chars().skip(COLUMNS_MAX).any(|c| !c.is_whitespace());
     if !file.text.lines().any(wide) {
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_story_is_found_and_tests_do_not_count() {
+    fn a_long_file_is_found_and_tests_do_not_count() {
         let tree = Tree::of(&[("a/src/long.rs", &lines(501))]);
         assert_one(&check(&tree), "sizes", "a/src/long.rs", 0);
         let tested = format!("{}#[cfg(test)]\nmod tests {{\n{}}}\n", lines(500), lines(200));

@@ -15,12 +15,12 @@ use std::process::Command;
 pub(crate) struct File {
     /// Relative to the root, with forward slashes.
     pub(crate) path: String,
-    /// Empty if it is not UTF-8.
+    /// The contents; empty if the file is not UTF-8.
     pub(crate) text: String,
 }
 
 impl File {
-    /// Its last name.
+    /// The file name without its folders.
     pub(crate) fn name(&self) -> &str {
         self.path.rsplit('/').next().unwrap_or(&self.path)
     }
@@ -80,7 +80,7 @@ impl Tree {
         tree
     }
 
-    /// For tests: a tree that exists nowhere.
+    /// For tests: a tree made from paths and texts in memory.
     #[cfg(test)]
     pub(crate) fn of(files: &[(&str, &str)]) -> Self {
         let file = |(path, text): &(&str, &str)| File {
@@ -95,7 +95,7 @@ impl Tree {
         &self.files
     }
 
-    /// Those with Rust in them.
+    /// The Rust files.
     pub(crate) fn rust_files(&self) -> impl Iterator<Item = &File> {
         self.files.iter().filter(|file| file.path.ends_with(".rs"))
     }

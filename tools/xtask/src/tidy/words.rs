@@ -13,7 +13,7 @@ const MACROS: &[(&str, &str)] = &[
     ("dbg", "take it out"),
 ];
 
-/// Marks of unfinished work in comments. In pieces, so that a search finds only true ones.
+/// Markers of unfinished work in comments. Split up, so that a search does not find this list.
 const MARKS: &[&str] = &[concat!("TO", "DO"), concat!("FIX", "ME"), concat!("XX", "X")];
 
 /// Parts of names that say nothing.
@@ -22,7 +22,7 @@ const HOLLOW_PARTS: &[&str] = &["mgr", "util", "utils", "common", "helper", "hel
 /// Names of modules and types that say nothing when they stand alone.
 const HOLLOW_NAMES: &[&str] = &["data", "info"];
 
-/// Words after which a name is given.
+/// Keywords that are followed by the name of a new item.
 const NAMING: &[&str] = &["fn", "struct", "enum", "union", "trait", "mod", "type"];
 
 /// Files and folders that may put a thread to sleep, each with its reason.
@@ -76,7 +76,7 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     findings
 }
 
-/// Tokens from one place on.
+/// A view of the tokens from index `at` on.
 #[derive(Clone, Copy)]
 struct Window<'a> {
     tokens: &'a [Token<'a>],
@@ -98,7 +98,7 @@ impl<'a> Window<'a> {
 }
 
 fn check_macro(file: &File, window: Window<'_>, findings: &mut Vec<Finding>) {
-    // `a != b` is two marks too, but no macro's name is compared.
+    // `a != b` also has a `!` after a name, but is not a macro call.
     if window.text(1) != "!" || window.text(2) == "=" {
         return;
     }
@@ -146,7 +146,7 @@ fn check_ignored(file: &File, window: Window<'_>, findings: &mut Vec<Finding>) {
     }
 }
 
-/// Code that does what other libraries' traits ask for, by the names that those give.
+/// Paths exempt from the naming rule, because they implement other libraries' traits.
 const FOREIGN: &[&str] =
     &["benches/peers/", "engine/directory-server/src/http", "engine/directory-server/src/grpc.rs"];
 
@@ -172,7 +172,7 @@ fn check_file_name(file: &File, findings: &mut Vec<Finding>) {
     }
 }
 
-/// What is wrong with a name, and how to mend it.
+/// What is wrong with a name, and how to fix it.
 fn objection(name: &str) -> Option<(String, &'static str)> {
     if name.starts_with("get_") {
         return Some((format!("{name} begins with get_"), "name it after what it returns"));
@@ -183,7 +183,7 @@ fn objection(name: &str) -> Option<(String, &'static str)> {
     hollow.then(|| (format!("{name} says nothing"), "name it after what it holds or does"))
 }
 
-/// The words of a name, in either style of joining them.
+/// Splits a snake_case or CamelCase name into lower-case words.
 fn parts(name: &str) -> Vec<String> {
     let mut parts = vec![String::new()];
     let mut before = '_';
@@ -267,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn hollow_names_are_found() {
+    fn meaningless_names_are_found() {
         for name in ["fn get_price", "mod util", "struct OrderMgr", "trait CommonThing", "mod data"]
         {
             found(&format!("\n{name} {{}}\n"), "names", 2);
