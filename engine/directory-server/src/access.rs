@@ -90,7 +90,7 @@ impl Credential {
 pub(crate) struct Caller {
     pub(crate) peer: Rc<Peer>,
     pub(crate) credential: Credential,
-    /// Under the access in force.
+    /// The caller's role under the current [`Access`], or the reason for refusing it.
     pub(crate) role: Result<Arc<Role>, Error>,
 }
 
@@ -101,7 +101,7 @@ pub(crate) struct Access {
     /// Stays true when a reload removes the last user: only a restart opens the port.
     pub(crate) requires_user: bool,
     generation: u64,
-    /// By the digests of tokens and of passwords.
+    /// Roles, keyed by the digests of tokens and of passwords.
     by_secret: BTreeMap<Digest, Arc<Role>>,
     by_certificate: BTreeMap<String, Arc<Role>>,
     admin: Arc<Role>,
@@ -126,7 +126,7 @@ impl Access {
         Self { files, acceptor, requires_user, generation: 0, by_secret, by_certificate, admin }
     }
 
-    /// The same, as the successor of `old`.
+    /// Makes this the successor of `old` after a reload: it keeps `requires_user` if that was set.
     pub(crate) fn after(self, old: &Self) -> Self {
         let requires_user = self.requires_user || old.requires_user;
         Self { requires_user, generation: old.generation + 1, ..self }

@@ -15,7 +15,7 @@ use tokio::io::{AsyncRead, ReadBuf};
 
 const PREFACE_BYTES: usize = 24;
 const FRAME_HEAD_BYTES: usize = 9;
-/// HTTP/2's default, which the server does not raise.
+/// Largest frame payload: HTTP/2's default, which the server does not raise.
 const PAYLOAD_BYTES_MAX: usize = 16 << 10;
 const BLOCK_BYTES_MAX: usize = 128 << 10;
 const HEADERS: u8 = 1;
@@ -87,7 +87,7 @@ impl Filter {
         }
     }
 
-    /// True once the frame has so many bytes.
+    /// Moves input into `frame`. Returns true once `frame` has at least `len` bytes.
     fn fill(&mut self, len: usize, input: &mut &[u8]) -> bool {
         let (taken, rest) = input.split_at(len.saturating_sub(self.frame.len()).min(input.len()));
         self.frame.extend_from_slice(taken);
@@ -174,7 +174,7 @@ fn take_integer(bytes: &mut &[u8], mask: u8) -> Option<usize> {
     None
 }
 
-/// The string as it is encoded.
+/// Takes an HPACK string from `bytes` without decoding it.
 fn take_string<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
     let len = take_integer(bytes, 0x7f)?;
     bytes.split_off(..len)

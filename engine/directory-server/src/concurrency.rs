@@ -82,7 +82,7 @@ struct Withdrawal<'a> {
 impl Drop for Withdrawal<'_> {
     fn drop(&mut self) {
         if let Some(candidate) = self.candidate.take() {
-            // If it fails, the key stays until its lease ends.
+            // If the withdrawal fails, the key stays until its lease ends.
             tokio::task::spawn_local(withdraw(Rc::clone(self.hub), candidate, self.owns_lease));
         }
     }
@@ -95,7 +95,8 @@ async fn withdraw(hub: Rc<Hub>, candidate: LeaderKey, owns_lease: bool) -> Resul
     }
     let delete = Op::Delete(DeleteRequest::key(&key));
     if rev == 0 {
-        // The delete never runs. It makes this a write, which follows the call's own in the log.
+        // The delete never runs. It makes the transaction a write, so that it is ordered after the
+        // cancelled call's put in the log.
         let (success, failure) = (vec![Op::Range(RangeRequest::key(&key))], vec![delete.clone()]);
         let read = Call::Txn(TxnRequest { compare: Vec::new(), success, failure });
         let Some(own) = hub.call::<TxnResponse>(read).await?.into_kvs().pop() else {
@@ -116,7 +117,7 @@ async fn withdraw(hub: Rc<Hub>, candidate: LeaderKey, owns_lease: bool) -> Resul
 }
 
 async fn acquire(hub: &Rc<Hub>, request: Candidacy) -> Result<CampaignResponse, Error> {
-    /// For a candidate without a lease, as in etcd (s).
+    /// TTL of the lease granted to a candidate that has none, as in etcd (s).
     const DEFAULT_TTL: i64 = 60;
     let Candidacy { name, mut lease, value } = request;
     let owns_lease = lease == 0;
@@ -142,7 +143,7 @@ async fn acquire(hub: &Rc<Hub>, request: Candidacy) -> Result<CampaignResponse, 
                 let watches = [&own.key, &ahead.key].map(WatchCreate::key);
                 next_change(hub, &watches, header.revision).await?;
             }
-            // The call that this one repeats has withdrawn the key that they shared.
+            // This call is a retry, and the first attempt has withdrawn their shared key.
             _ if is_repeat => {
                 let entered = enter(hub, &mut leader, &value).await;
                 is_repeat = entered.map_err(|error| match error {

@@ -1,4 +1,4 @@
-//! One call of etcd's API, whichever way it came: requests in, frames of response messages out.
+//! One call of etcd's API, over gRPC or JSON: requests in, frames of response messages out.
 
 use crate::access::Caller;
 use crate::hub::Hub;
@@ -12,7 +12,7 @@ use tokio::task::{JoinHandle, spawn_local};
 
 /// A stream takes no further requests while so many bytes of its responses are unread.
 const BACKLOG_BYTES_MAX: usize = 1 << 20;
-/// These need no user. etcdctl and Patroni list the members before they log in.
+/// Methods that need no authentication. etcdctl and Patroni list the members before they log in.
 const OPEN_METHODS: [&str; 4] =
     ["auth/authenticate", "cluster/member/list", "health/check", "health/watch"];
 

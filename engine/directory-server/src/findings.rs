@@ -21,11 +21,12 @@ const UNPROTECTED: &str = "port_unprotected";
 const EXPIRING: &str = "certificate_expiring";
 const FORWARDING_FAILS: &str = "forwarding_fails";
 const OWN: [&str; 5] = [NOT_JOINED, STORE_FULL, UNPROTECTED, EXPIRING, FORWARDING_FAILS];
-/// In the data directory, from a start with an empty store until the node has caught up once.
+/// Marker file in the data directory. It exists from a start with an empty store until the node has
+/// caught up once.
 const JOINING_FILE: &str = "joining";
-/// Between two looks at the node.
+/// Interval between two checks of the node's status.
 const PERIOD: Duration = Duration::from_millis(100);
-/// A certificate is reported so long before it expires (s).
+/// How long before its expiry a certificate is reported (s).
 const CERTIFICATE_NOTICE_S: f64 = 14.0 * 86_400.0;
 
 /// The node's findings. Those of this module are current; the others may be half a second old.
@@ -121,7 +122,7 @@ pub(crate) fn mark_joining(
     Ok(path.try_exists()?.then_some(path))
 }
 
-/// Follows the node's place in the cluster, for ever.
+/// Polls the node's role and membership in the cluster, for ever.
 pub(crate) async fn monitor(hub: Rc<Hub>, mut joining_file: Option<PathBuf>) {
     let mut ticks = tokio::time::interval(PERIOD);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);

@@ -25,9 +25,9 @@ use tokio_rustls::rustls::pki_types::ServerName;
 
 const RETRY: Duration = Duration::from_millis(5);
 const CONNECT: Duration = Duration::from_millis(REQUEST_TIMEOUT_MS / 4);
-/// Forwarding is reported as failing once it has for so long. A change of leader takes less.
+/// Forwarding is reported as failing once it has failed for this long. A leader change takes less.
 const FAILING: Duration = Duration::from_secs(1);
-/// It is no longer reported after so long without a write.
+/// A forwarding failure is cleared after this long without a write.
 const FORGET: Duration = Duration::from_secs(60);
 /// Longest response that is read from the leader.
 const REFUSAL_BYTES_MAX: u32 = 256;
@@ -40,7 +40,8 @@ type Failure = (String, &'static str);
 pub(crate) struct Uplink {
     /// The leader and its term.
     target: Option<(SocketAddr, u64)>,
-    /// The connection's first frame, which gets the proof, and the frames after it.
+    /// The connection's first frame, which will carry the proof of the cluster key. `bytes` holds
+    /// the frames after it.
     first: Option<Forward>,
     bytes: Vec<u8>,
     /// The connection was made under certificates or a key that a reload has replaced.
@@ -79,7 +80,7 @@ async fn until<T>(hub: &Hub, look: impl Fn(&mut Uplink) -> Option<T>) -> T {
 pub(crate) async fn run(hub: Rc<Hub>) {
     let mut failing_since = None;
     loop {
-        // A failure is reported while writes keep meeting it.
+        // A failure is reported only while new writes keep failing.
         let Ok(target) = timeout(FORGET, until(&hub, |uplink| uplink.target)).await else {
             (failing_since, *hub.forward_failure.borrow_mut()) = (None, None);
             continue;
@@ -157,7 +158,7 @@ async fn send(hub: &Hub, (leader, term): (SocketAddr, u64)) -> Failure {
     })
 }
 
-/// `None` if its client address is an IP address.
+/// The host name in the leader's client address; `None` if that is an IP address.
 fn host_name_of_leader(hub: &Hub) -> Option<String> {
     let (leader, _) = hub.service.borrow_mut().log().leadership().leader?;
     let status = hub.member.borrow();
@@ -166,7 +167,7 @@ fn host_name_of_leader(hub: &Hub) -> Option<String> {
     Some(text.rsplit_once(':')?.0.into())
 }
 
-/// Returns the connection, and the proof that belongs to it.
+/// Connects to the leader. Also returns the proof of the cluster key for this connection.
 async fn connect(hub: &Hub, leader: SocketAddr) -> io::Result<(Reader, Writer, Bytes)> {
     let dial = || async {
         let stream = TcpStream::connect(leader).await?;

@@ -75,7 +75,7 @@ pub(crate) struct JsonCall {
     tag: u32,
     input: Vec<u8>,
     partial: Partial,
-    /// Each is sent as a chunk or frame of its own, because some clients parse one at a time.
+    /// Output lines. Each is sent as its own chunk or frame, as some clients parse one at a time.
     lines: VecDeque<String>,
 }
 

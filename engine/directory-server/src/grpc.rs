@@ -35,7 +35,7 @@ static GRPC_TIMEOUT: HeaderName = HeaderName::from_static("grpc-timeout");
 static HAS_LEADER: HeaderName = HeaderName::from_static("hasleader");
 /// tonic's buffers begin small, because every call allocates two.
 const BUFFER_BYTES: usize = 256;
-/// Messages that are ready together are sent together, up to this.
+/// Messages that are ready together are sent in one batch, up to this size.
 const BATCH_BYTES: usize = 32 << 10;
 
 fn content_type(headers: &HeaderMap) -> &[u8] {
@@ -72,7 +72,8 @@ fn refusal(status: Status) -> Headers {
     response.into()
 }
 
-/// A refusal of what is no gRPC request, which a plain HTTP client must not take for a success.
+/// Refuses a request that is not valid gRPC with an HTTP error status, so that a plain HTTP client
+/// does not take the response for a success.
 fn http_refusal(status: StatusCode, why: &str) -> Headers {
     let mut response = refusal(Status::internal(why));
     *response.status_mut() = status;
@@ -161,7 +162,7 @@ pub(crate) struct Responses {
     exchange: Exchange,
     /// `None` once the client has sent all.
     requests: Option<Streaming<Call>>,
-    /// The request of a method that takes one. It runs when it is known to be the only one.
+    /// The request of a single-request method. It runs once the request stream has ended.
     only: Option<Call>,
     /// The first response, which [`respond`] has waited for.
     first: Option<Bytes>,
@@ -222,7 +223,7 @@ impl Stream for Responses {
     }
 }
 
-/// A request's body, with the bytes that wait in tonic for the rest of their message counted.
+/// A request body that counts the bytes of incomplete messages buffered in tonic.
 struct Counted {
     body: Received,
     partial: Arc<Partial>,
@@ -268,7 +269,8 @@ impl Decoder for Calls {
     }
 }
 
-/// Responses are encoded when they enter their mailbox, where their bytes are counted.
+/// A pass-through encoder: responses were already encoded on entering their mailbox, where their
+/// bytes are counted.
 struct Encoded;
 
 impl Encoder for Encoded {

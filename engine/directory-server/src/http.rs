@@ -117,7 +117,8 @@ fn text<B>(status: StatusCode, body: &str) -> Response<Output<B>> {
 }
 
 fn refuse<B: Input>(refusal: &Refusal, mut body: B) -> Response<Output<B>> {
-    // A client that is still sending would see a broken connection instead of its refusal.
+    // Drain the body: a client that is still sending would otherwise see a broken connection
+    // instead of its refusal.
     spawn_local(tokio::time::timeout(GREETING, async move {
         while let Some(Ok(_)) = poll_fn(|cx| Pin::new(&mut body).poll_frame(cx)).await {}
     }));

@@ -158,7 +158,8 @@ impl Body for Received {
 }
 
 impl Drop for Received {
-    /// A client that is still sending would see a reset stream instead of its refusal.
+    /// Drains the body: a client that is still sending would otherwise see a reset stream instead
+    /// of its refusal.
     fn drop(&mut self) {
         let Some(mut stream) = self.stream.take().filter(|it| !it.is_end_stream()) else { return };
         let discard = tokio::time::timeout(GREETING, async move {

@@ -1,4 +1,4 @@
-//! What the service's thread shares: the service, the mailboxes, and the access in force.
+//! State shared by the service thread's tasks: the service, the mailboxes and the access rules.
 //!
 //! Invariants: no borrow is held across an await.
 
@@ -45,9 +45,9 @@ pub(crate) struct Hub {
     pub(crate) mailboxes: RefCell<Mailboxes>,
     pub(crate) access: RefCell<Access>,
     pub(crate) address: SocketAddr,
-    /// Asks the replicator. It blocks.
+    /// Sends a control request to the replicator, and blocks for the answer.
     pub(crate) control: Arc<dyn Fn(control::Request) -> control::Answer + Send + Sync>,
-    /// Its last answer about this node.
+    /// The replicator's latest status of this node.
     pub(crate) member: RefCell<Option<control::Status>>,
     pub(crate) diagnosis: Arc<Diagnosis>,
     pub(crate) is_removed: Cell<bool>,
@@ -55,7 +55,7 @@ pub(crate) struct Hub {
     /// Why writes do not reach the leader, and what to do about it.
     pub(crate) forward_failure: RefCell<Option<(String, &'static str)>>,
     pub(crate) connections: Cell<usize>,
-    /// Connections that a node that stops waits for.
+    /// Number of open connections that a graceful shutdown waits for.
     pub(crate) draining: Cell<usize>,
     /// Bytes of requests that have arrived in part.
     pub(crate) receiving: Arc<AtomicUsize>,
@@ -118,7 +118,7 @@ impl Hub {
         self.service.borrow_mut().log().leadership().leader.is_some()
     }
 
-    /// Puts reloaded files in force, on open connections too.
+    /// Applies reloaded certificates, users and settings, to open connections too.
     pub(crate) fn reload(&self, access: Access) {
         let access = access.after(&self.access.borrow());
         crate::configure(&mut self.service.borrow_mut(), &access.files.settings);
@@ -128,7 +128,8 @@ impl Hub {
         self.wake();
     }
 
-    /// A removed member hears of no further change, so its watches and waits would never end.
+    /// Ends watches and waiting calls when this member is removed: it receives no further changes,
+    /// so they would never end.
     pub(crate) fn set_removed(&self, is_removed: bool) {
         if !self.is_removed.replace(is_removed) && is_removed {
             self.mailboxes.borrow_mut().end_lasting(Error::Removed, true);
@@ -188,7 +189,7 @@ impl Hub {
         (work, service.next_timer_ms().clamp(1, IDLE_MS))
     }
 
-    /// A call of the server itself. `R` is the type of its reply.
+    /// Makes a call on the server's own behalf. `R` is the type of the reply.
     pub(crate) async fn call<R: Message>(self: &Rc<Self>, call: Call) -> Result<R, Error> {
         let port = self.open(Framing::Messages, None);
         port.submit(call.into());

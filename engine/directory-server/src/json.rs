@@ -23,7 +23,7 @@ pub(crate) fn fields_of(parent: &[Descriptor], tag: u32) -> &'static [Descriptor
     }
 }
 
-/// `range_end` and `rangeEnd` are the same name.
+/// Normalises a field name, so that `range_end` and `rangeEnd` compare equal.
 fn letters(name: &str) -> impl Iterator<Item = u8> {
     name.bytes().filter(|byte| *byte != b'_').map(|byte| byte.to_ascii_lowercase())
 }
@@ -84,7 +84,8 @@ fn put(value: &Value, field: &Descriptor, out: &mut Vec<u8>) -> Result<(), Strin
     Ok(())
 }
 
-/// A number or a string. `1.0` and `1e3` are integers too, as far as a double is exact.
+/// Parses a JSON number or string as an integer. `1.0` and `1e3` count, as far as a double is
+/// exact.
 fn integer(value: &Value) -> Option<i128> {
     const EXACT: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
     let (whole, real) = match value {

@@ -23,7 +23,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::{LocalSet, spawn_local};
 use tokio::time::{Instant, interval, sleep_until, timeout};
 
-/// Further connections are closed at once.
+/// Most client connections. Further ones are closed at once.
 const CONNECTIONS_MAX: usize = 65_536;
 /// Descriptors that clients must leave for the journal, snapshots and peers.
 const OTHER_FILES: usize = 256;
@@ -32,7 +32,7 @@ pub(crate) const GREETING: Duration = Duration::from_secs(30);
 /// Pause after a failed accept, as when there is no file descriptor left.
 const ACCEPT_RETRY: Duration = Duration::from_millis(20);
 const BACKLOG: u32 = 4_096;
-/// Longest time for which a node that stops completes the calls that it has taken.
+/// How long a stopping node waits for the calls in progress.
 const DRAIN: Duration = Duration::from_secs(1);
 /// The first byte of a TLS handshake.
 const TLS_HANDSHAKE: u8 = 0x16;
@@ -47,9 +47,9 @@ pub(crate) struct Connection {
     pub(crate) peer: Rc<Peer>,
 }
 
-/// What the node's main thread asks of the service's.
+/// A command from the node's main thread to the service's thread.
 pub(crate) enum Order {
-    /// The files as they are now.
+    /// Apply reloaded certificates, users and settings.
     Reload(Box<Access>),
     /// Send clients elsewhere, and complete their calls.
     Drain,
@@ -59,7 +59,7 @@ pub(crate) enum Order {
 pub(crate) struct Running {
     pub(crate) address: SocketAddr,
     pub(crate) waker: Waker,
-    /// The second part is dropped when the order has been carried out.
+    /// Each order comes with a sender that is dropped when the order has been carried out.
     orders: UnboundedSender<(Order, mpsc::Sender<()>)>,
 }
 
@@ -73,7 +73,8 @@ impl Running {
     }
 }
 
-/// `joining_file` is there until a node with a new disk has caught up.
+/// Binds the port and starts the service's thread. `joining_file` exists until a node with a new
+/// disk has caught up.
 pub(crate) fn start(
     (address, access): (SocketAddr, Access),
     hosted: Hosted,

@@ -21,7 +21,7 @@ fn done(hub: &Hub) -> Done {
     Done { header: hub.service.borrow_mut().header() }
 }
 
-/// None if the call is the service's.
+/// Answers a call about the node; `None` if the call is for the service.
 pub(crate) fn answer(hub: &Hub, call: &Call) -> Option<Result<Reply, Error>> {
     Some(match call {
         Call::Status(_) => Ok(Reply::Status(status(hub))),

@@ -24,12 +24,12 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll, Waker};
 use std::time::Instant;
 
-/// A channel with so many unsent bytes gets no further reads or events.
+/// A channel with this many unsent bytes gets no further reads or events.
 const MAILBOX_BYTES: usize = 64 << 10;
 /// Unsent bytes of all channels. Past it large reads are refused; past twice as much, a channel
 /// that is sent a large response is closed.
 const BUFFERED_BYTES_MAX: usize = 512 << 20;
-/// Bytes of all requests that have arrived in part. Past it only small ones are waited for.
+/// Limit on the bytes of all incomplete requests. Above it, only small requests are accepted.
 const RECEIVING_BYTES_MAX: usize = 256 << 20;
 const SMALL_REQUEST_BYTES: usize = 16 << 10;
 /// etcd's words for a watch that its user may not have. Go clients parse them.
@@ -39,7 +39,7 @@ const WATCH_DENIED: &str =
 /// What the frames of a channel's mailbox hold.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Framing {
-    /// A [`Response`] each.
+    /// Each frame holds a [`Response`].
     Binary,
     /// The message inside a reply. An error ends the channel.
     Messages,
@@ -56,7 +56,7 @@ struct Mailbox {
     count: u64,
     error: Option<Error>,
     needs_leader: bool,
-    /// A stream, or a wait for a lock: a node that stops does not wait for its end.
+    /// True for a stream or a wait for a lock. A stopping node does not wait for these to end.
     may_last: bool,
     /// The id and arrival of the request whose latency is being measured.
     timed: Option<(u64, Instant)>,
@@ -243,7 +243,7 @@ impl Port {
                 all.of(self.channel).timed.get_or_insert_with(|| (request.id, Instant::now()));
                 return Some(request);
             }
-            // The other watches of the stream go on.
+            // Refuse only this watch; the stream's other watches go on.
             (Err(Error::PermissionDenied), Call::Watch(WatchRequest::Create(_))) => {
                 let denied = WatchResponse {
                     header: self.hub.service.borrow_mut().header(),
@@ -286,7 +286,7 @@ impl Port {
         (mailbox.bytes.len(), mailbox.count)
     }
 
-    /// The next bytes to write. Calling it says that the last ones are written.
+    /// The next bytes to write. A call implies that the previous bytes have been written.
     pub(crate) fn poll_take(&self, cx: &Context<'_>) -> Poll<Result<Vec<u8>, Error>> {
         let all = &mut *self.hub.mailboxes.borrow_mut();
         let mailbox = all.by_channel.get_mut(&self.channel).expect("a port has its mailbox");
@@ -316,8 +316,8 @@ impl Drop for Port {
     }
 }
 
-/// Counts the start of a request whose rest is still to come. Only one thread uses it: the counts
-/// are atomic because tonic requires bodies that could move.
+/// Counts the buffered bytes of an incomplete request. Only one thread uses it: the counts are
+/// atomic because tonic requires `Send` bodies.
 pub(crate) struct Partial {
     own: AtomicUsize,
     all: Arc<AtomicUsize>,

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 /// A node is healthy if it can answer a linearizable read in this time.
 const READ_TIMEOUT: Duration = Duration::from_secs(1);
-/// Between two looks of a watch of gRPC's health service.
+/// The polling interval of a watch on gRPC's health service.
 const WATCH_PERIOD: Duration = Duration::from_millis(100);
 const READY_CHECKS: [&str; 4] =
     ["data_corruption", "serializable_read", "linearizable_read", "non_learner"];
@@ -83,7 +83,7 @@ pub(crate) async fn checks(hub: &Rc<Hub>, path: &str, query: &str) -> Option<(St
     let (mut report, mut passes) = (String::new(), true);
     for name in names.iter().filter(|it| [**it, ""].contains(&only) && !is_excluded(query, it)) {
         let refusal = match *name {
-            // The thread that answers this is the one that serves reads.
+            // Answering at all proves liveness: this thread also serves the reads.
             _ if probe == "livez" => None,
             "data_corruption" => findings::corruption(hub),
             "non_learner" => hub.is_learner.get().then_some("learner"),

@@ -12,7 +12,7 @@ use gavel_directory::protocol::Call;
 /// The keys that a user may read and write, as prefixes.
 #[derive(Debug)]
 pub(crate) struct Role {
-    /// Includes those of `writes`.
+    /// The readable prefixes, including those in `writes`.
     reads: Vec<Bytes>,
     writes: Vec<Bytes>,
     pub(crate) is_admin: bool,
@@ -59,7 +59,7 @@ impl Role {
         holds(&self.reads, one(&[]))
     }
 
-    /// `keys_of` lists the keys of a lease.
+    /// True if the role permits the call. `keys_of` lists the keys of a lease.
     pub(crate) fn allows(&self, call: &Call, keys_of: impl FnOnce(i64) -> Vec<Bytes>) -> bool {
         let reads = |key: &[u8]| holds(&self.reads, one(key));
         let writes = |key: &[u8]| holds(&self.writes, one(key));

@@ -32,7 +32,7 @@ pub enum Kind {
 #[derive(Clone, Copy, Debug)]
 pub struct Descriptor {
     pub tag: u32,
-    /// As in the .proto file.
+    /// The field's name in the .proto file.
     pub name: &'static str,
     pub kind: Kind,
     pub is_repeated: bool,

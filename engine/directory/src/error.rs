@@ -11,13 +11,12 @@ macro_rules! errors {
             /// Every refusal.
             pub const ALL: &[Self] = &[$(Self::$name),+];
 
-            /// Its gRPC status code.
             #[must_use]
             pub const fn grpc_code(self) -> u16 {
                 match self { $(Self::$name => $grpc),+ }
             }
 
-            /// Its message.
+            /// The error message.
             #[must_use]
             pub const fn text(self) -> &'static str {
                 match self { $(Self::$name => $text),+ }

@@ -25,7 +25,7 @@ messages! {
     pub struct Header { 1 cluster_id: u64, 2 member_id: u64, 3 revision: i64, 4 raft_term: u64 }
     /// A response that has only a header.
     pub struct Done { 1 header: Header }
-    /// The same where etcd leaves the header out: Defragment, and MoveLeader to the leader.
+    /// A response whose header etcd may leave out: Defragment, and MoveLeader to the leader.
     pub struct Bare { 1 header: Option<Header> }
     pub struct KeyValue {
         1 key: Bytes,
@@ -89,7 +89,7 @@ messages! {
     pub struct WatchCreate {
         1 key: Bytes,
         2 range_end: Bytes,
-        /// Inclusive; 0 for what happens from now on.
+        /// The first revision to watch, inclusive; 0 for changes from now on.
         3 start_revision: i64,
         4 progress_notify: bool,
         5 filters: Vec<Filter>,
@@ -197,19 +197,19 @@ oneofs! {
 macro_rules! ranged {
     ($($name:ident),+) => {$(
         impl $name {
-            /// For one key.
+            /// A request for one key.
             pub fn key(key: impl AsRef<[u8]>) -> Self {
                 Self { key: Bytes::new(key), ..Self::default() }
             }
 
-            /// For all keys with this prefix.
+            /// A request for all keys with this prefix.
             pub fn prefix(prefix: impl AsRef<[u8]>) -> Self {
                 let prefix = prefix.as_ref();
                 let key = if prefix.is_empty() { &[0] } else { prefix };
                 Self { range_end: prefix_end(prefix), ..Self::key(key) }
             }
 
-            /// The keys that it names.
+            /// The range of keys that the request names.
             #[must_use]
             pub fn span(&self) -> Span<'_> {
                 Span { key: &self.key, end: &self.range_end }
@@ -253,7 +253,7 @@ impl TxnRequest {
         })
     }
 
-    /// 1 if it holds no other transaction.
+    /// The nesting depth: 1 if the transaction holds no other.
     pub(crate) fn depth(&self) -> usize {
         let depth = |op: &Op| if let Op::Txn(txn) = op { txn.depth() } else { 0 };
         1 + self.success.iter().chain(&self.failure).map(depth).max().unwrap_or(0)
@@ -285,7 +285,7 @@ impl Header {
 }
 
 impl KeyValue {
-    /// About what it takes in a reply.
+    /// The approximate size in a reply.
     #[must_use]
     pub fn size_bytes(&self) -> usize {
         self.key.len() + self.value.len() + 32

@@ -2,7 +2,8 @@
 
 /// Largest encoded request, as in etcd.
 pub const REQUEST_BYTES_MAX: usize = 3 << 19;
-/// Largest key and value that appends may make, or a shard may have: it still fits a request.
+/// Largest key plus value that an append may produce or a shard may hold, so that it fits a
+/// request.
 pub const MOVABLE_BYTES_MAX: usize = 1 << 20;
 /// Largest frame or gRPC message that a node reads.
 pub const FRAME_BYTES_MAX: usize = 2 << 20;

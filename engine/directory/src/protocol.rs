@@ -52,7 +52,7 @@ messages! {
     pub struct KeptReply {
         1 id: u64,
         2 reply: Bytes,
-        /// If not 0, it stands for `reply`: that of a put, with only this revision.
+        /// If not 0, replaces `reply`: the reply is that of a plain put at this revision.
         3 put_revision: i64,
     }
     pub struct SessionState { 1 session: u64, 2 first_unanswered: u64, 3 replies: Vec<KeptReply> }
@@ -84,7 +84,7 @@ pub struct Method {
     /// Its field number in [`Call`] and [`Reply`].
     pub tag: u32,
     pub grpc_path: &'static str,
-    /// After `/v3/`.
+    /// The JSON gateway's path, after `/v3/`.
     pub json_path: &'static str,
 }
 
@@ -173,7 +173,7 @@ methods! {
     25 MoveLeader(MoveLeaderRequest) -> Bare,
         "/etcdserverpb.Maintenance/MoveLeader", "maintenance/transfer-leadership";
     26 Members(Empty) -> MembersResponse, "/etcdserverpb.Cluster/MemberList", "cluster/member/list";
-    // Always refused. Released programs name it with this type; etcd's Authenticate is `LogIn`.
+    // Always refused; kept for released programs that use it. etcd's Authenticate is `LogIn`.
     27 Authenticate(Empty) -> Done;
     28 AuthStatus(Empty) -> AuthStatusResponse, "/etcdserverpb.Auth/AuthStatus", "auth/status";
     30 Lock(Candidacy) -> LockResponse, "/v3lockpb.Lock/Lock", "lock/lock";
@@ -234,7 +234,7 @@ impl Response {
         }
     }
 
-    /// The refusal that it carries.
+    /// The error in this response, if any.
     #[must_use]
     pub fn refusal(&self) -> Option<Error> {
         let known = || Error::ALL.iter().find(|error| **error as u64 == self.error);

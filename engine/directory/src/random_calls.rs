@@ -44,7 +44,7 @@ impl RandomCalls {
         (key, end)
     }
 
-    /// 0, or once in so many calls a revision.
+    /// A revision near the current one, with a probability of 1 in `chances`; otherwise 0.
     pub fn near(&mut self, chances: u64) -> i64 {
         if self.one_in(chances) { (self.revision + 3 - self.below(20) as i64).max(1) } else { 0 }
     }

@@ -1,5 +1,5 @@
-//! The store's naive twin: a whole copy of all keys for every revision, and a transaction that
-//! runs on a copy. Tests and the simulator hold the real store against it.
+//! A naive reference model of the store: it copies all keys for every revision, and runs a
+//! transaction on a copy. Tests and the simulator compare the real store with it.
 //!
 //! Not here: time (the caller revokes what expires), quotas, and the checks that need no state.
 

@@ -35,9 +35,9 @@ use xxhash_rust::xxh3::Xxh3Default;
 messages! {
     /// The memory that the store may use. Each leader logs its own.
     pub struct Quota {
-        /// Of live keys and leases. Past it puts and grants are refused.
+        /// Limit on live keys and leases. Above it, puts and grants are refused.
         1 live_bytes: u64,
-        /// Of older versions. Past it the oldest revisions are compacted.
+        /// Limit on older versions. Above it, the oldest revisions are compacted.
         2 history_bytes: u64,
     }
     /// One entry of the log: a client's request, or the leader's clock.
@@ -60,7 +60,7 @@ impl Quota {
 pub(crate) enum Notice {
     /// The entry with this number was applied.
     Applied(u64, Result<Reply, Error>),
-    /// It is in the log, and waits for cache holds.
+    /// The entry with this number is in the log, and waits for cache holds.
     Parked(u64),
     /// A write waits for this holder to release this key.
     Recalled(u64, Bytes),

@@ -19,7 +19,7 @@ use alloc::vec::Vec;
 
 /// Memory of a session, and of a reply beside its bytes.
 const OVERHEAD_BYTES: usize = 128;
-/// Deadlines are multiples of this, so that a busy session seldom moves among them (ms).
+/// Deadlines are rounded up to this, so that a busy session's deadline seldom changes (ms).
 const DEADLINE_STEP_MS: u64 = 10_000;
 const PAGE_BYTES: usize = 512 << 10;
 
@@ -87,7 +87,7 @@ pub(crate) struct Sessions {
 }
 
 impl Sessions {
-    /// The session, made if need be, and the count of all sessions' bytes.
+    /// Creates the session if necessary and sets its deadline. Also returns the total byte count.
     fn touch(&mut self, name: Name, deadline_ms: u64) -> (&mut Session, &mut usize) {
         let session = self.by_name.entry(name).or_insert_with(|| {
             self.bytes += OVERHEAD_BYTES;

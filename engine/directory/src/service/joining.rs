@@ -23,15 +23,16 @@ pub(super) struct Joining {
     pub(super) has_caught_up: bool,
     ticket: Option<u64>,
     index: Option<Index>,
-    /// Each with its size.
+    /// Watch requests that wait, each with its size.
     watches: VecDeque<(Caller, WatchRequest, usize)>,
-    /// The channels that have had a request among them.
+    /// The channels that have had a request in `watches`.
     channels: BTreeSet<Channel>,
     bytes: usize,
 }
 
 impl Joining {
-    /// A copy that has caught up once is only old, which matters to a watch from "now" alone.
+    /// True if a watch request must wait until the node has caught up. A trusted copy is merely
+    /// stale, so on it only a watch from "now", and later requests of its channel, wait.
     pub(super) fn must_wait(
         &self,
         from: Channel,

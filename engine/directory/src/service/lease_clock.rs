@@ -3,7 +3,7 @@
 //!
 //! Invariants: it never runs faster than the monotonic clock, so no lease ends early.
 
-/// Of the time between two polls at most so much counts (ms). An idle service polls more often.
+/// Most time that counts between two polls (ms). An idle service polls more often than this.
 const STEP_MS_MAX: u64 = 50;
 
 #[derive(Clone, Copy)]

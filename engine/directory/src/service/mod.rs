@@ -36,13 +36,13 @@ pub struct Channel(pub u64);
 
 /// Where a service's output goes.
 pub trait Outlet {
-    /// Takes a response, with or without room.
+    /// Takes a response, even if [`Outlet::has_room`] is false.
     fn send(&mut self, to: Channel, response: Response);
 
     /// False while the client is behind with reading: its reads and events wait.
     fn has_room(&self, to: Channel) -> bool;
 
-    /// Bytes that a large reply may take now, of what all clients share.
+    /// Bytes that a large reply may take now from the buffer budget that all clients share.
     fn spare_bytes(&self) -> usize;
 
     /// Sends a write to the leader, in order. After a loss, call [`Service::resend`].
@@ -111,7 +111,7 @@ pub struct Service<L> {
     writes: Writes,
     proposer: Proposer,
     watches: Watches,
-    /// A channel has one name as a holder of cached keys.
+    /// The channel of each holder id for cached keys. A channel has at most one holder id.
     holders: BTreeMap<u64, Channel>,
     holder_of: BTreeMap<Channel, u64>,
 }
@@ -243,12 +243,12 @@ impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
         self.proposer.accept(forward, &mut self.log)
     }
 
-    /// Forwarded writes may have been lost.
+    /// Sends the unanswered writes again, because forwarded ones may have been lost.
     pub fn resend(&mut self) {
         self.writes.rewind();
     }
 
-    /// The client is gone.
+    /// Drops the state of a channel whose client is gone.
     pub fn close(&mut self, channel: Channel) {
         self.joining.close(channel);
         self.watches.close(channel);
@@ -268,7 +268,8 @@ impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
         self.now_ms = now.mono.0 / 1_000_000;
         let mut work = self.log.poll(now);
         if self.log.machine().origin.replace(self.identity.origin).is_none() {
-            // A repair has put the shadow's copy in its place, and results may have been skipped.
+            // A repair replaced the machine with the shadow's copy, so results may have been
+            // skipped.
             self.writes.mark_all_logged();
         }
         let out = &mut Responder { outlet, header: self.header() };

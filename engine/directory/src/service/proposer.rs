@@ -26,14 +26,14 @@ const REQUEST_TAG: u32 = 3;
 pub(super) struct Proposer {
     /// The term in which this node leads.
     term: Option<Term>,
-    /// From when the term's first record was applied.
+    /// The lease clock. It starts once the term's first record is applied.
     clock: Option<LeaseClock>,
     logged_ms: u64,
     /// The quota that this node has logged in its term.
     quota: Option<Quota>,
     /// By origin: the lowest number that was not taken in this term.
     expected: BTreeMap<u64, u64>,
-    /// Frames that have no clock before them yet.
+    /// Entries that have arrived, and still need a clock entry in front of them.
     arrived: Vec<u8>,
     /// Frames on their way to the log, of which `appended` bytes are there.
     stream: Vec<u8>,
@@ -99,7 +99,7 @@ impl Proposer {
             self.stream.clear();
             self.appended = 0;
             let machine = log.machine();
-            // For timers alone, one clock entry is under way at a time.
+            // When only timers are due, at most one clock entry is in flight.
             let is_due = machine.due_ms() <= clock_ms && machine.store.clock_ms >= self.logged_ms;
             if clock_ms > self.logged_ms && (is_due || !self.arrived.is_empty()) {
                 self.logged_ms = clock_ms;

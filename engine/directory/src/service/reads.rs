@@ -159,7 +159,7 @@ impl Reads {
         };
         match scan.step(&machine.store, KEYS_PER_POLL) {
             Ok(None) => self.scan = Some((read, scan)),
-            // The revision that it chose is gone: it is read again, in one piece.
+            // The scan's revision was compacted meanwhile: read the range again, in one piece.
             Err(Error::Compacted) => _ = self.serve(&read, machine, out),
             Ok(Some(found)) => self.finish(&read, Ok(Reply::Range(found)), out),
             Err(error) => self.finish(&read, Err(error), out),

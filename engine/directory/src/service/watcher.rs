@@ -11,7 +11,7 @@ use crate::store::Store;
 use alloc::vec::Vec;
 use gavel_types::planted;
 
-/// A turn ends with the revision in which it passes so many changes, or bytes of events.
+/// A watcher's turn ends after the revision in which it exceeds this many changes, or bytes.
 const CHANGES_PER_TURN: usize = 1_000;
 const BYTES_PER_TURN: usize = 1 << 20;
 
@@ -20,11 +20,11 @@ pub(super) type Name = (Channel, i64);
 
 pub(super) struct Watcher {
     pub(super) request: WatchCreate,
-    /// The first revision that it has not seen.
+    /// The first revision that the watcher has not seen.
     pub(super) next: i64,
-    /// The last revision that may concern it. It is behind while this is at least `next`.
+    /// The last revision that may concern the watcher. It is behind while this is at least `next`.
     pub(super) last: i64,
-    /// Revisions up to this are history, and share messages. Each later one has its own.
+    /// The revision at creation. Events up to it share messages; each later revision has its own.
     pub(super) created_at: i64,
     /// No event was sent since the last periodic progress report.
     pub(super) is_quiet: bool,

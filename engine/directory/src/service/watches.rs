@@ -28,7 +28,7 @@ const NO_WATCH: i64 = -1;
 #[derive(Default)]
 struct Stream {
     watchers: BTreeMap<i64, Watcher>,
-    /// May also name watchers that were cancelled.
+    /// Ids of the watchers that have events to catch up on. May include cancelled ones.
     behind: VecDeque<i64>,
     next_id: i64,
     wants_progress: bool,

@@ -70,7 +70,7 @@ impl Writes {
         }
     }
 
-    /// None of them is sent again.
+    /// Marks all pending writes as logged, so that none is sent again.
     pub(super) fn mark_all_logged(&mut self) {
         self.pending.iter_mut().flatten().for_each(|pending| pending.is_logged = true);
     }

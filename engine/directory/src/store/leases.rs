@@ -94,7 +94,8 @@ impl Store {
         }
     }
 
-    /// A client that outlives a directory must not renew a lease of the next one by the same id.
+    /// Starts lease ids at a random offset, so that a client of an earlier directory cannot renew a
+    /// lease of this one by the same id.
     pub(crate) fn seed_lease_ids(&mut self, random: u64) {
         if self.leases.picked == 0 {
             self.leases.picked = (random >> 16) as i64;

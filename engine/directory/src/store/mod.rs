@@ -28,16 +28,16 @@ use gavel_types::planted;
 use leases::Leases;
 use versions::{Version, Versions};
 
-/// Compacted changes stay so long for the watchers that are still reading them (ms).
+/// How long compacted changes are kept for the watchers that are still reading them (ms).
 const TRIM_DELAY_MS: u64 = 1_000;
-/// One log entry trims whole revisions until it has dropped so many changes.
+/// One log entry trims whole revisions until it has dropped this many changes.
 const TRIMS_PER_ENTRY: usize = 1_024;
 
 /// What a store holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Usage {
     pub revision: i64,
-    /// -1 before the first compaction.
+    /// The compacted revision; -1 before the first compaction.
     pub compacted: i64,
     pub keys: usize,
     pub leases: usize,
@@ -57,7 +57,7 @@ pub(crate) struct Store {
     pub(crate) quota: Quota,
     leases: Leases,
     trim_at_ms: u64,
-    /// Not replicated: the room that was left at the last refusal, until there is more.
+    /// Not replicated: the free bytes when a write was last refused. Reset once more are free.
     refused_at_free_bytes: u64,
     #[cfg(feature = "sim")]
     pub(crate) mutation: Option<crate::Mutation>,

@@ -36,7 +36,7 @@ fn sort(request: &RangeRequest, found: &mut [(&Bytes, &Version)]) {
 }
 
 impl Store {
-    /// The revision that a read means.
+    /// Resolves a requested revision (0 means the current one), and checks that it is readable.
     fn readable(&self, revision: i64) -> Result<i64, Error> {
         if revision <= 0 {
             return Ok(self.revision);

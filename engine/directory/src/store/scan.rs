@@ -7,7 +7,7 @@ use crate::etcd::{RangeRequest, RangeResponse};
 pub(crate) struct Scan {
     /// What is left of the range.
     rest: RangeRequest,
-    /// With one key beyond the limit, if there is one.
+    /// The result so far, with one key beyond the limit if there is one.
     found: RangeResponse,
     room: usize,
 }

@@ -87,7 +87,7 @@ impl Store {
             match op {
                 Op::Range(range) => {
                     self.range(range, &mut plan.room)?;
-                    // It may also see what the transaction has put by then.
+                    // The range may also return what the transaction has put before it.
                     let room = plan.room.checked_sub(plan.added_bytes);
                     plan.room = room.ok_or(Error::ReplyTooLarge)?;
                 }

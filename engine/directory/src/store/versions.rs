@@ -40,7 +40,7 @@ impl Version {
 #[derive(Debug)]
 struct History {
     newest: Version,
-    /// Ascending.
+    /// Older versions, in ascending order.
     #[expect(clippy::box_collection, reason = "most keys have none: 8 bytes instead of 32")]
     older: Option<Box<VecDeque<Version>>>,
 }
@@ -68,7 +68,7 @@ pub(crate) struct Versions {
     pub(crate) trimmed: i64,
     pub(super) live_keys: usize,
     pub(super) live_bytes: usize,
-    /// Of replaced versions and deletions.
+    /// Bytes of replaced versions and deletions.
     pub(super) history_bytes: usize,
 }
 
@@ -94,7 +94,7 @@ impl Versions {
         one.into_iter().chain(many).filter_map(move |(key, it)| Some((key, it.live_at(revision)?)))
     }
 
-    /// The key of a range that follows so many others. Deleted keys count too.
+    /// The key at index `count` in a range. Deleted keys count too.
     pub(super) fn nth_key(&self, span: Span<'_>, count: usize) -> Option<&Bytes> {
         if span.end.is_empty() || self.keys.len() <= count {
             return None;
