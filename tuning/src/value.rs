@@ -59,7 +59,7 @@ fn chosen(raw: &str) -> Option<&str> {
     rest.split_once(']').map(|(word, _)| word)
 }
 
-/// The same choices with another one in force; `None` if it is not among them.
+/// Moves the brackets in a list of choices to `wanted`; `None` if it is not in the list.
 #[must_use]
 pub fn choose(raw: &str, wanted: &str) -> Option<String> {
     let old = chosen(raw)?;

@@ -40,7 +40,7 @@ pub(crate) fn binding_of<D>(tls: &ConnectionCommon<D>) -> Digest {
 /// The other end of a connection.
 #[derive(Default)]
 pub(crate) struct Peer {
-    /// `None` without TLS; see [`binding_of`].
+    /// The TLS channel binding from [`binding_of`]; `None` without TLS.
     binding: Option<Digest>,
     chain: Vec<CertificateDer<'static>>,
     /// The certificate's common name, if it was valid under the [`Access`] of this generation.

@@ -73,7 +73,7 @@ async fn first(hub: &Rc<Hub>, name: &[u8], revision: i64) -> Result<RangeRespons
 /// Takes a candidate out of the queue when its call ends without the lock.
 struct Withdrawal<'a> {
     hub: &'a Rc<Hub>,
-    /// `None` once the lock is granted.
+    /// The candidate to withdraw; `None` once the lock is granted.
     candidate: Option<LeaderKey>,
     /// The call has granted the lease itself, so no client knows of it.
     owns_lease: bool,

@@ -160,7 +160,7 @@ fn deadline(headers: &HeaderMap) -> Result<Option<Instant>, Status> {
 /// The response messages of a call. Polling it also takes the call's requests.
 pub(crate) struct Responses {
     exchange: Exchange,
-    /// `None` once the client has sent all.
+    /// The request stream; `None` once it has ended.
     requests: Option<Streaming<Call>>,
     /// The request of a single-request method. It runs once the request stream has ended.
     only: Option<Call>,

@@ -133,7 +133,7 @@ type Discard = JoinHandle<()>;
 
 /// A request's body.
 pub(crate) struct Received {
-    /// `None` after the body's end.
+    /// The body's stream; `None` once it has ended.
     stream: Option<RecvStream>,
     /// Set if the request states its length. A gRPC client states none, and may never end its body.
     on_discard: Option<oneshot::Sender<Discard>>,

@@ -81,7 +81,7 @@ messages! {
 /// A method's place in etcd's API.
 #[derive(Clone, Copy, Debug)]
 pub struct Method {
-    /// Its field number in [`Call`] and [`Reply`].
+    /// The method's field number in [`Call`] and [`Reply`].
     pub tag: u32,
     pub grpc_path: &'static str,
     /// The JSON gateway's path, after `/v3/`.

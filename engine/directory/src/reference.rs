@@ -55,13 +55,13 @@ impl Reference {
     /// What a call on keys would have answered when the store was at this revision.
     ///
     /// # Errors
-    /// As the store.
+    /// The same errors as the real store.
     pub fn answer_at(&self, revision: i64, call: &Call) -> Result<Reply, Error> {
         self.draft(revision).call(call)
     }
 
     /// # Errors
-    /// As the store. Leases need an id.
+    /// The same errors as the real store. A lease grant must name its id.
     pub fn execute(&mut self, call: &Call) -> Result<Reply, Error> {
         validate(call)?;
         let header = Header::at(self.revision());

@@ -31,7 +31,7 @@ pub(super) struct Proposer {
     logged_ms: u64,
     /// The quota that this node has logged in its term.
     quota: Option<Quota>,
-    /// By origin: the lowest number that was not taken in this term.
+    /// For each origin, the lowest entry number not yet accepted in this term.
     expected: BTreeMap<u64, u64>,
     /// Entries that have arrived, and still need a clock entry in front of them.
     arrived: Vec<u8>,

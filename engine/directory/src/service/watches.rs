@@ -224,7 +224,7 @@ impl Watches {
         if from > store.revision || self.index.count == 0 {
             return;
         }
-        // By the group's first watcher: the group, and its first and last revision.
+        // Each affected group with its first and last revision, keyed by its first watcher.
         let mut touched = BTreeMap::new();
         if from <= store.versions.trimmed {
             let all = self.index.by_key.values().chain(self.index.by_prefix.values());

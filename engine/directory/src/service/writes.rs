@@ -30,7 +30,7 @@ struct Pending {
 #[derive(Default)]
 pub(super) struct Writes {
     origin: u64,
-    /// By number, from `first`; None once answered.
+    /// The writes in order of their numbers, starting at `first`; `None` once answered.
     pending: VecDeque<Option<Pending>>,
     first: u64,
     /// The first number that was not sent for `term`.

@@ -29,7 +29,7 @@ pub(super) struct Leases {
 }
 
 impl SavedLease {
-    /// One tick later than the sum, because the clock was rounded down at the renewal.
+    /// The lease's expiry time. One ms is added, because the clock was rounded down at the renewal.
     fn deadline_ms(&self) -> u64 {
         self.renewed_ms + self.ttl_ms + 1
     }

@@ -69,7 +69,8 @@ pub(super) struct Hello {
 pub(super) struct Answer {
     /// Digest of the matching configuration.
     pub(super) configuration: U64,
-    /// From version 4 on, an acceptor's first four bytes are the generation of its history.
+    /// A random nonce. From version 4 on, the first four bytes of an acceptor's nonce hold the
+    /// generation of its history.
     pub(super) nonce: [u8; 32],
     /// The newest version that this side speaks; in a Welcome, that both do.
     pub(super) version: u8,

@@ -1,8 +1,8 @@
 //! Makes segments overwrite in place, so that log writes need no free space.
 //!
 //! ```text
-//! btrfs    writes elsewhere than before, unless the file was told not to while it was empty
-//! XFS      writes elsewhere where blocks are shared with a copy (`cp`), unless they are unshared
+//! btrfs    copies on write, unless that was turned off while the file was empty
+//! XFS      copies on write the blocks shared with a copy (`cp`), until they are unshared
 //! others   write in place
 //! ```
 //!

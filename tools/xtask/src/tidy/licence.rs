@@ -4,7 +4,7 @@
 //! Limits: AND, OR, WITH and parentheses; the old `A/B` means OR. Anything else is refused.
 //! Source: the SPDX specification, annex D.
 
-/// True if what the expression asks for is on the list.
+/// True if the licence expression can be satisfied with the `allowed` licences.
 pub(super) fn is_allowed(expression: &str, allowed: &[String]) -> bool {
     let spaced = expression.replace('(', " ( ").replace(')', " ) ").replace('/', " OR ");
     let words: Vec<_> = spaced.split_whitespace().collect();

@@ -24,7 +24,7 @@ pub(super) struct Slot {
     pub(super) probes: AtomicU32,
     /// Connections that were accepted from the node.
     pub(super) accepts: AtomicU32,
-    /// None while the node is not dialled.
+    /// The address to dial; `None` while the node is not dialled.
     pub(super) address: Mutex<Option<Address>>,
     /// The DNS error for the node's host name, kept while the node is unreachable.
     pub(super) lookup_failure: Mutex<Option<String>>,

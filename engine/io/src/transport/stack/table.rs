@@ -61,7 +61,7 @@ impl Connection {
         self.set.get_mut(self.handle)
     }
 
-    /// True if it is released and the client has all of its bytes.
+    /// True if the connection is released and the client has acknowledged all of its bytes.
     pub(super) fn is_spent(&mut self) -> bool {
         matches!(self.phase, Phase::Closing { .. }) && self.socket().send_queue() == 0
     }

@@ -1,4 +1,4 @@
-//! Receives through io_uring: a multishot request and a ring of provided buffers a connection.
+//! Receives through io_uring, with a multishot request and a provided-buffer ring per connection.
 //!
 //! With one ring for all, a client that is not being read would use up the others' buffers. A
 //! connection that fills its own is read by recv(2) until it is empty, and then armed again.
