@@ -2,10 +2,10 @@
 //!
 //! `cargo run --release -p gavel-book --example state [orders] [rounds]`
 //!
-//! The book has `orders` live orders of 64 sessions at 4,096 prices, and had as many again that
-//! came and went at random, so that neighbours in a queue or a list are far apart in memory. Bytes
-//! go to memory that was touched before: what is measured is the book, not the kernel's handing out
-//! of pages. Building the empty book, which takes all its memory, is printed beside.
+//! The book has `orders` live orders of 64 sessions at 4,096 prices. As many again were entered and
+//! cancelled at random, so that neighbours in a queue or list are far apart in memory. The output
+//! buffer is touched beforehand, so page faults are not measured. The time to create an empty book,
+//! which allocates all its memory, is printed too.
 
 use gavel_book::Book;
 use gavel_contract::{
@@ -67,7 +67,7 @@ fn session_of(name: u64) -> SessionSlot {
     SessionSlot((name.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 32) as u32 % SESSIONS as u32)
 }
 
-/// A book with so many orders, well mixed.
+/// A book with `orders` live orders, scattered in memory.
 fn mixed(plan: &BookPlan, orders: usize) -> Book {
     let mut book = Book::new(plan);
     let mut random = Random::new(1);

@@ -1,10 +1,10 @@
 //! All-or-none aggressors: find partners for the whole quantity first, then trade with all of them.
 //!
-//! Inputs -> outputs: an order that trades whole or not at all -> trades, or it comes to rest.
+//! Inputs -> outputs: an all-or-none order -> trades for its whole quantity, or the order rests.
 //! Invariants: an order that starts to trade fills completely.
-//! Limits: [`ROW_MAX`] orders give before the one that closes the walk: trying whether they can is
-//! quadratic in it.
-//! Not here: all-or-none orders that rest and are met (matching.rs), second chances (aon_retry.rs).
+//! Limits: at most [`ROW_MAX`] resting orders (the *row*) trade before the one that completes the
+//! fill (the *closer*), because the search takes quadratic time.
+//! Not here: trades against resting all-or-none orders (matching.rs), retries (aon_retry.rs).
 //! Source: the behaviour of Liquibook's tests of all-or-none orders.
 
 use crate::aon_retry::AonRetry;
@@ -15,28 +15,29 @@ use crate::terms::Terms;
 use gavel_contract::Outbox;
 use gavel_types::Qty;
 
-/// Most orders in a row.
+/// Maximum number of counterparties before the one that completes the fill.
 const ROW_MAX: u32 = 256;
 
-/// Partners of an aggressor, trading one by one.
+/// Progress of an all-or-none aggressor through its counterparties.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct AonMatch {
     slot: Slot,
     terms: Terms,
-    /// The order that trades what the row does not give.
+    /// The last counterparty, which fills whatever the earlier ones leave.
     closer: Slot,
-    /// What is still needed of the row.
+    /// Quantity still to take from the orders before `closer`.
     left: u64,
-    /// The next order of the row that is looked at.
+    /// The next resting order to examine.
     at: Slot,
-    /// The last one of its level: what is behind it by the time displays anew, and gave already.
+    /// The original tail of the current level. Orders behind it are refilled icebergs that have
+    /// already traded.
     level_end: Slot,
-    /// What goes on after it.
+    /// The retry pass to resume after this match, if any.
     retry: Option<AonRetry>,
 }
 
 impl Book {
-    /// An all-or-none order that is at no level becomes an aggressor, or comes to rest.
+    /// Fills an incoming all-or-none order completely, or else rests or cancels it.
     pub(crate) fn aggress_aon(
         &mut self,
         slot: Slot,
@@ -46,12 +47,12 @@ impl Book {
         match self.find_partners(slot, terms, None) {
             Some(row) => self.continue_with(Task::AonMatch(row)),
             None if self.orders.order(slot).may_rest() => self.come_to_rest(slot, emit),
-            // A replace made it Ioc.
+            // A replace changed the order to Ioc, so it cannot rest.
             None => self.end_rest(slot, emit),
         }
     }
 
-    /// The partners of an order for all that is left of it, if there are enough.
+    /// Finds counterparties for the order's whole remaining quantity; `None` if there are too few.
     pub(crate) fn find_partners(
         &self,
         slot: Slot,
@@ -87,7 +88,8 @@ impl Book {
         None
     }
 
-    /// What an order could give to one that wants so much, if it could give anything.
+    /// The quantity that a resting order offers to an aggressor for `wanted`; `None` if the two
+    /// cannot trade.
     fn could_give(&self, terms: &Terms, slot: Slot, wanted: u64) -> Option<u64> {
         let node = self.orders.node(slot);
         let qty = node.order.leaves.0;
@@ -97,12 +99,12 @@ impl Book {
         may.then_some(qty)
     }
 
-    /// What an order of the row gives while so much is still needed.
+    /// The quantity to take from a resting order that offers `qty`, when `left` is still needed.
     fn share(&self, slot: Slot, qty: u64, left: u64) -> u64 {
         if qty > left && self.orders.order(slot).is(flag::ALL_OR_NONE) { 0 } else { qty.min(left) }
     }
 
-    /// What the orders from the first up to the last, not included, give of so much.
+    /// How much of the quantity `of` the orders in `first..end` can fill.
     fn given(&self, terms: &Terms, (first, end): (Slot, Slot), wanted: u64, of: u64) -> u64 {
         let (mut at, mut left) = (first, of);
         while at != end && left > 0 {
@@ -114,12 +116,12 @@ impl Book {
         of - left
     }
 
-    /// The last order at the price of another.
+    /// The last order in the queue that holds `slot`.
     fn level_end(&self, slot: Slot) -> Slot {
         self.levels.level(self.orders.node(slot).level).tail
     }
 
-    /// Looks at the order behind next.
+    /// Advances `row.at` to the next order, skipping refilled icebergs.
     fn go_on(&self, row: &mut AonMatch) {
         let level = self.levels.level(self.orders.node(row.at).level);
         if row.at != row.level_end {
@@ -133,7 +135,7 @@ impl Book {
         (row.at, row.level_end) = (self.levels.level(after).head, self.levels.level(after).tail);
     }
 
-    /// Trades with the partners, as long as there is room.
+    /// Trades with the counterparties; pauses when the outbox is full.
     pub(crate) fn trade_aon_match(
         &mut self,
         mut row: AonMatch,

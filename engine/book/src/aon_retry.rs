@@ -1,9 +1,9 @@
 //! Retries resting all-or-none orders when new liquidity may fill them.
 //!
-//! Inputs -> outputs: an order that came to rest, one that wants less, or trading that begins ->
-//! trades of all-or-none orders for which there is enough now.
-//! Invariants: each is tried once, in priority order.
-//! Limits: [`RETRIES_MAX`] of them; orders on the way that are not all-or-none are walked past.
+//! Inputs -> outputs: a newly resting order, a reduced all-or-none order, or the start of
+//! continuous trading -> trades of the all-or-none orders that can now be filled.
+//! Invariants: each order is tried once, in priority order.
+//! Limits: [`RETRIES_MAX`] orders per pass; orders that are not all-or-none are skipped.
 //! Not here: how partners are found (aon_match.rs).
 
 use crate::book::{Book, Step, Task};
@@ -13,27 +13,27 @@ use crate::symbol::BookIndex;
 use gavel_contract::Outbox;
 use gavel_types::Side;
 
-/// Most orders that try again.
+/// Maximum number of all-or-none orders retried in one pass.
 const RETRIES_MAX: u32 = 64;
 
-/// Orders that try again, one by one.
+/// Progress of a retry pass over one side of a book.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct AonRetry {
-    /// Place of the symbol's book.
     book: BookIndex,
-    /// Side of the orders that try again.
+    /// The side whose orders are retried.
     side: Side,
-    /// Price, in ticks, that theirs must reach: there is the other, or the best of the other side.
+    /// The price, in ticks, that a retried order must reach: that of the newly resting order, or
+    /// the opposite side's best.
     ticks: u64,
-    /// The order that is looked at next.
+    /// The next order to examine.
     at: Slot,
     tried: u32,
-    /// The other side's orders come next.
+    /// True if the opposite side is retried after this pass.
     then_others: bool,
 }
 
 impl Book {
-    /// An order came to rest: all-or-none orders of the other side try again.
+    /// Retries the opposite side's all-or-none orders after the order in `slot` came to rest.
     pub(crate) fn retry_aon_after_rest(&mut self, slot: Slot) -> Step {
         let order = self.orders.order(slot);
         let (book, side) = (order.book, order.side.opposite());
@@ -49,7 +49,7 @@ impl Book {
         }))
     }
 
-    /// An all-or-none order wants less than it did: it alone tries again.
+    /// Retries a single all-or-none order after its quantity was reduced.
     pub(crate) fn retry_one_aon(&mut self, slot: Slot) -> Step {
         let order = self.orders.order(slot);
         let (book, side) = (order.book, order.side);
@@ -65,7 +65,7 @@ impl Book {
         self.continue_with(Task::AonRetry(AonRetry { then_others: true, ..bids }))
     }
 
-    /// Orders of a side that reach the best of the other.
+    /// Builds a retry pass over the orders of `side` that cross the opposite best price.
     fn crossed(&self, book: BookIndex, side: Side) -> AonRetry {
         let best = self.books[book.index()].other(side).first();
         let none = AonRetry { book, side, ticks: 0, at: Slot::NIL, tried: 0, then_others: false };
@@ -76,7 +76,7 @@ impl Book {
         })
     }
 
-    /// Goes on with second chances.
+    /// Continues a retry pass until an order can be filled or the pass ends.
     pub(crate) fn retry_aon(&mut self, retry: AonRetry, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let AonRetry { book, side, ticks, mut at, mut tried, .. } = retry;
         while at != Slot::NIL && tried < RETRIES_MAX && self.reaches(at, side, ticks) {
@@ -102,7 +102,7 @@ impl Book {
         self.finish_symbol(book, emit)
     }
 
-    /// True if the price of a resting order of this side reaches so far.
+    /// True if the resting order's limit price allows a trade at `ticks`.
     fn reaches(&self, slot: Slot, side: Side, ticks: u64) -> bool {
         let own = self.levels.level(self.orders.node(slot).level).ticks;
         match side {

@@ -1,11 +1,11 @@
 //! Call auctions: finds the price with the highest volume, and uncrosses at it.
 //!
-//! Inputs -> outputs: a symbol's book as it was collected -> the price, how much would trade and
-//! what would be left over; then trades, one by one.
+//! Inputs -> outputs: a symbol's book after a call phase -> the auction price, volume and
+//! imbalance; then the trades, one at a time.
 //! Invariants: nothing is allocated; the price depends on the book, the reference and the last
 //! trade alone.
 //! Limits: a walk over the levels between the lowest ask and the highest bid.
-//! Not here: when an auction ends (phases.rs), when it is shown (market_events.rs).
+//! Not here: when an auction ends (phases.rs), publishing its indicative price (market_events.rs).
 //! Source: RULES.md, *Phases*; the order of criteria is that of most venues (volume, imbalance,
 //! reference).
 
@@ -18,18 +18,18 @@ use core::cmp::Ordering;
 use gavel_contract::Outbox;
 use gavel_types::{Event, EventKind, Price, Qty};
 
-/// What an auction would do.
+/// Demand and supply at one candidate auction price.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Auction {
     pub(crate) ticks: u64,
-    /// Bids at the price or above.
+    /// Total bid quantity at or above the price.
     pub(crate) demand: u64,
-    /// Asks at the price or below.
+    /// Total ask quantity at or below the price.
     pub(crate) supply: u64,
 }
 
 impl Auction {
-    /// What trades.
+    /// The quantity that trades at this price.
     pub(crate) fn volume(&self) -> u64 {
         self.demand.min(self.supply)
     }
@@ -39,17 +39,17 @@ impl Auction {
         self.demand.cmp(&self.supply)
     }
 
-    /// What is left over at the price.
+    /// The quantity left unmatched at this price.
     pub(crate) fn imbalance(&self) -> u64 {
         self.demand.abs_diff(self.supply)
     }
 }
 
-/// The trades of an auction, under way.
+/// Progress of an uncross.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Uncross {
     ticks: u64,
-    /// The bid and the ask that are looked at next; none yet, at the beginning.
+    /// The next bid and ask to examine; `None` before the first trade.
     at: Option<(Slot, Slot)>,
 }
 
@@ -60,7 +60,7 @@ impl Uncross {
 }
 
 impl Book {
-    /// What an auction would do now, if anything.
+    /// The best auction price for the current book; `None` if nothing would trade.
     pub(crate) fn auction(&self, place: BookIndex) -> Option<Auction> {
         let book = &self.books[place.index()];
         let market = book.reference_first();
@@ -103,12 +103,13 @@ impl Book {
         best
     }
 
-    /// True if the first is to be preferred; it is at the lower price.
+    /// True if the candidate at the lower price is better than the one at the higher price.
     fn is_better(&self, place: BookIndex, lower: &Auction, higher: &Auction) -> bool {
         let book = &self.books[place.index()];
         let gain = (lower.volume(), higher.imbalance()).cmp(&(higher.volume(), lower.imbalance()));
         let surplus = if self.conventions.surplus_before_reference {
-            // As much is left over at both, of one side or of either: bids at the lower then.
+            // With equal imbalance, a bid surplus at both prices favours the higher one and an ask
+            // surplus the lower. Mixed surpluses do not decide.
             match (lower.surplus(), higher.surplus()) {
                 (Ordering::Greater, Ordering::Greater) => Ordering::Less,
                 (Ordering::Less, Ordering::Less) => Ordering::Greater,
@@ -119,7 +120,7 @@ impl Book {
         };
         gain.then(surplus)
             .then_with(|| match book.reference_first() {
-                // Nearer; of two equally near the higher.
+                // Prefer the price nearer to the reference; on a tie, the higher one.
                 Some(market) => {
                     let far =
                         |auction: &Auction| book.rules.price(auction.ticks).0.abs_diff(market.0);
@@ -130,7 +131,7 @@ impl Book {
             .is_gt()
     }
 
-    /// The first level from one on that an auction sees, and what it sees there.
+    /// Ticks and quantity of the first level, from `level` on, that takes part in an auction.
     fn collected(
         &self,
         place: BookIndex,
@@ -149,7 +150,7 @@ impl Book {
         }
     }
 
-    /// What an auction sees of a level: hidden quantity too, all-or-none orders not.
+    /// A level's auction quantity: includes hidden quantity, excludes all-or-none orders.
     fn seen(&self, place: BookIndex, id: LevelId) -> u64 {
         let book = &self.books[place.index()];
         if book.all_or_none == 0 && book.icebergs == 0 {
@@ -171,7 +172,7 @@ impl Book {
         supply
     }
 
-    /// The highest asks below a price that an auction sees: those come before it in their ladder.
+    /// Ticks and auction quantity of the highest ask level below `ticks` that takes part.
     fn ask_below(&self, book: BookIndex, ticks: u64) -> Option<(u64, u64)> {
         let ladder = &self.books[book.index()].ladders[ASKS.index()];
         let mut level = ladder.before(&self.pages, ticks);
@@ -186,7 +187,7 @@ impl Book {
         }
     }
 
-    /// One trade of an auction; false if there was none left.
+    /// Executes the next auction trade; returns false if none is left.
     pub(crate) fn uncross(
         &mut self,
         book: BookIndex,
@@ -235,8 +236,7 @@ impl Book {
         slot
     }
 
-    /// So much of what was collected of an order is filled; what remains displays anew in its
-    /// place.
+    /// Applies an auction fill to an order. An iceberg refills without losing its queue position.
     fn fill_collected(&mut self, slot: Slot, matched: Match, emit: &mut Emit<'_, impl Outbox>) {
         let displayed = self.orders.order(slot).leaves;
         let executed = displayed.min(matched.qty);
@@ -266,7 +266,7 @@ impl Book {
         }
     }
 
-    /// An iceberg of which so much is left displays anew in its place.
+    /// Refills an iceberg with `left` open quantity, keeping its queue position.
     fn show_rest(&mut self, slot: Slot, left: Qty, emit: &mut Emit<'_, impl Outbox>) {
         let before = self.orders.order(slot).leaves;
         if before > Qty(0) {

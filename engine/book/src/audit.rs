@@ -10,9 +10,9 @@ use core::ops::Range;
 use gavel_contract::AuditedOrder;
 use gavel_types::{Qty, SymbolId};
 
-/// Members of different builds compare these: the function must not change.
+/// Hashes an order. Nodes of different builds compare the result, so the function must not change.
 ///
-/// A product folded, in the manner of wyhash: every bit of either factor reaches the result.
+/// A folded multiplication, as in wyhash: every bit of either factor affects the result.
 #[inline(always)]
 fn order_hash(symbol: SymbolId, order: &Order, hidden: Qty) -> u64 {
     const A: u64 = 0x9E37_79B9_7F4A_7C15;
@@ -28,7 +28,7 @@ fn order_hash(symbol: SymbolId, order: &Order, hidden: Qty) -> u64 {
 }
 
 impl crate::Book {
-    /// As [`gavel_contract::Machine::audit`].
+    /// Implements [`gavel_contract::Machine::audit`].
     pub(crate) fn audit_slots(
         &self,
         slots: Range<u32>,

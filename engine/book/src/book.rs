@@ -3,8 +3,8 @@
 //! Inputs -> outputs: [`LogRecord`] -> reports and events.
 //! Invariants: those of the crate; a paused record is finished before another one enters.
 //! Limits: all in [`BookPlan`]; everything is allocated by [`Book::new`].
-//! Not here: the rules themselves (a file each), the form in which the state is saved (state.rs),
-//! where orders live and how they end (lifecycle.rs).
+//! Not here: the rules themselves (one file each), the snapshot format (state.rs), adding and
+//! removing orders (lifecycle.rs).
 
 use crate::aon_match::AonMatch;
 use crate::aon_retry::AonRetry;
@@ -36,51 +36,51 @@ use gavel_types::{
 };
 use zerocopy::IntoBytes;
 
-/// What a record is in the middle of.
+/// The unfinished work of the current record.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Task {
-    /// The record itself: what was due before it has ended.
+    /// Expire the orders that are due, then run the record's command.
     Begin,
     /// An aggressor trades.
     Sweep(Sweep),
-    /// An all-or-none aggressor trades with the partners that it found.
+    /// An all-or-none aggressor trades with its counterparties.
     AonMatch(AonMatch),
-    /// All-or-none orders try again after an order of the other side came to rest.
+    /// Resting all-or-none orders are retried.
     AonRetry(AonRetry),
-    /// Many orders of a session, or of all, end.
+    /// A mass cancel runs over one session or over all sessions.
     MassCancel(MassCancel),
     /// A symbol moves to another phase.
     Leaving(Leaving),
     /// A symbol arrives from another cluster, or leaves for one.
     Handover(Handover),
-    /// Stop orders of a symbol are elected.
+    /// A symbol's stop orders are checked and triggered.
     Elect(BookIndex),
     /// Best prices that changed are published.
     PublishMarket,
 }
 
-/// How a step of a task ended. What goes on is in the book: most records are done at once, and a
-/// task is large.
+/// The result of one step of a task. The task itself is stored in the book, because it is large and
+/// most records finish in one step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 pub(crate) enum Step {
-    /// There was no room, or it was long enough: [`Book::task`] is where to go on.
+    /// The outbox is full or the step reached its work limit; resume with [`Book::task`].
     Paused,
     /// [`Book::task`] comes next.
     Continue,
-    /// That was all.
+    /// The record is complete.
     Done,
 }
 
-/// Machine #1, fast.
+/// The fast implementation of the matching state machine.
 #[derive(Debug)]
 pub struct Book {
-    /// In the order in which they were defined.
+    /// One book per symbol, in order of definition.
     pub(crate) books: Vec<SymbolBook>,
     pub(crate) places: Places,
-    /// The limits and rules that records are answered under now.
+    /// The limits and the rules version currently in force.
     pub(crate) regime: Regime,
-    /// The limits that memory was taken for.
+    /// The limits for which memory was allocated.
     pub(crate) made_for: VenueLimits,
     pub(crate) conventions: Conventions,
     pub(crate) pages: Pages,
@@ -93,29 +93,28 @@ pub struct Book {
     pub(crate) risk: Risk,
     pub(crate) receipt: Option<crate::Receipt>,
     pub(crate) counters: Counters,
-    /// Entries of orders that expire.
+    /// Number of orders entered with an ExpireTime; breaks ties between equal ExpireTimes.
     pub(crate) entries: u64,
     /// Time of the last record.
     pub(crate) now: Nanos,
     /// Books whose best prices may have changed in this record; kept only if events are on.
     pub(crate) touched: Vec<BookIndex>,
     pub(crate) prefetch_from: PrefetchThresholds,
-    /// False in tests of the general path: it answers every record then.
+    /// False in tests that send every record through the general path.
     pub(crate) has_fast_path: bool,
-    /// What comes next in the record that is applied.
+    /// The next task of the current record.
     task: Task,
-    /// Where and when the record that paused was.
+    /// The stamp of the paused record, if there is one.
     paused: Option<Stamp>,
-    /// The record that waits until what was due before it has ended.
+    /// A record whose command is deferred until the due orders have expired.
     held: Option<LogRecord>,
 }
 
 impl Book {
-    /// Takes all the memory that the machine will ever use.
+    /// Allocates all the memory that the book will ever use.
     ///
     /// # Panics
-    /// If the plan is not valid: symbols ascend strictly and are no more than `symbols_max`; each
-    /// is one that a DefineSymbol command could define.
+    /// If the plan's symbols are not strictly ascending, or DefineSymbol would refuse one of them.
     #[must_use]
     pub fn new(plan: &BookPlan) -> Self {
         let ascend = plan.symbols.windows(2).all(|pair| pair[0].symbol < pair[1].symbol);
@@ -153,26 +152,26 @@ impl Book {
         book
     }
 
-    /// A task comes next.
+    /// Schedules `task` to run next.
     #[inline]
     pub(crate) fn continue_with(&mut self, task: Task) -> Step {
         self.task = task;
         Step::Continue
     }
 
-    /// A task goes on when there is room.
+    /// Pauses the record; `task` runs when it is resumed.
     pub(crate) fn pause(&mut self, task: Task) -> Step {
         self.task = task;
         Step::Paused
     }
 
-    /// The record is done, but for market events where the outbox keeps them.
+    /// Ends the record, after publishing market data events if the outbox keeps them.
     #[inline]
     pub(crate) fn finish<O: Outbox>(&mut self, _emit: &Emit<'_, O>) -> Step {
         if O::KEEPS_EVENTS { self.continue_with(Task::PublishMarket) } else { Step::Done }
     }
 
-    /// A command on a symbol is done: its stop orders may be elected next.
+    /// Ends a command on a symbol, after checking the symbol's stop orders for triggers.
     #[inline]
     pub(crate) fn finish_symbol<O: Outbox>(&mut self, book: BookIndex, emit: &Emit<'_, O>) -> Step {
         if self.books[book.index()].has_stops() {
@@ -182,7 +181,7 @@ impl Book {
         }
     }
 
-    /// The path that answers every record.
+    /// Applies a record on the general path, which handles every command.
     #[inline(never)]
     pub(crate) fn apply_general(
         &mut self,
@@ -199,7 +198,7 @@ impl Book {
         self.run(step, &mut emit)
     }
 
-    /// Takes steps until all is done or there is a pause.
+    /// Runs tasks until the record is complete or pauses.
     #[inline]
     pub(crate) fn run(&mut self, mut step: Step, emit: &mut Emit<'_, impl Outbox>) -> StepResult {
         while step == Step::Continue {
@@ -230,7 +229,7 @@ impl Book {
         if self.expire(emit) == StepResult::Paused {
             return self.pause(Task::Begin);
         }
-        // The record itself wants room as if it came alone.
+        // Expiries used outbox space, and the command needs room for a full burst.
         if self.held.is_some() && !emit.has_room(BURST) {
             return self.pause(Task::Begin);
         }
@@ -240,7 +239,7 @@ impl Book {
         }
     }
 
-    /// Does what a record asks for, or begins to.
+    /// Dispatches the record's command; the returned step says whether work remains.
     #[inline(always)]
     fn command(&mut self, record: &LogRecord, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let command = &record.command;
@@ -271,12 +270,12 @@ impl Book {
         }
     }
 
-    /// True if nothing ever happened here.
+    /// True if the book has not applied any record yet.
     pub(crate) fn is_new(&self) -> bool {
         self.counters == Counters::default() && self.paused.is_none() && self.now == Nanos(0)
     }
 
-    /// True between two records.
+    /// True if no record is paused.
     pub(crate) fn is_between_records(&self) -> bool {
         self.paused.is_none()
     }

@@ -4,7 +4,7 @@
 //! Canceled or CancelReject.
 //! Invariants: a refused request changes nothing; another session's order is reported as unknown; a
 //! reduced order keeps its priority.
-//! Not here: replaces (replace.rs), which name their order by the same rule.
+//! Not here: replaces (replace.rs), which identify their order in the same way.
 
 use crate::book::{Book, Step};
 use crate::ended::Sought;
@@ -17,20 +17,20 @@ use gavel_types::{
     ReduceOrder, RulesVersion, SessionSlot, Side, SymbolId,
 };
 
-/// What a cancel or replace says of the order it means.
+/// The fields by which a cancel, reduce or replace identifies its order.
 #[derive(Clone, Copy)]
 pub(crate) struct Target {
-    /// Tag 11 of the request.
+    /// The request's own ClOrdID (tag 11).
     pub(crate) cl_ord_id: ClOrdId,
     pub(crate) orig_cl_ord_id: ClOrdId,
     pub(crate) order_id: OrderId,
     pub(crate) symbol: SymbolId,
     pub(crate) side: Side,
-    /// Tag 434: what a refusal answers.
+    /// CxlRejResponseTo (tag 434), for use in a CancelReject.
     pub(crate) response_to: u8,
 }
 
-/// What a request says of the order it means: all three kinds have these fields.
+/// Builds a [`Target`] from a cancel, reduce or replace request.
 macro_rules! target {
     ($asked:expr, $response_to:literal) => {
         $crate::cancel::Target {
@@ -89,7 +89,7 @@ impl Book {
         self.finish_symbol(order.book, emit)
     }
 
-    /// Less is left of an order that rests or waits, hidden quantity first; it keeps its place.
+    /// Reduces a live order by `by`, hidden quantity first. The order keeps its queue position.
     pub(crate) fn decrease(&mut self, slot: Slot, by: Qty, emit: &mut Emit<'_, impl Outbox>) {
         let from_hidden = self.orders.hidden(slot).min(by);
         if from_hidden > Qty(0) {
@@ -112,7 +112,7 @@ impl Book {
         self.orders.extra_mut(slot).hidden.0 -= by.0;
     }
 
-    /// The order that the request means; refuses the request if there is none.
+    /// Finds the live order that the request identifies; refuses the request if there is none.
     #[inline]
     pub(crate) fn target(
         &self,

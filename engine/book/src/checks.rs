@@ -1,7 +1,7 @@
 //! Builds the risk check's input for new orders and replaces.
 //!
-//! Inputs -> outputs: an order as it would be -> nothing, or the reason against it.
-//! Not here: limits and switches (risk.rs).
+//! Inputs -> outputs: a proposed order -> acceptance, or a reject reason.
+//! Not here: risk limits and kill switches (risk.rs).
 
 use crate::book::Book;
 use crate::orders::{Order, Slot, flag};
@@ -11,7 +11,8 @@ use gavel_types::{
 };
 
 impl Book {
-    /// Whether risk allows a new order; the flags that it has if its account was named.
+    /// Runs the risk checks on a new order. Returns `RISK_TRACKED` if its account is tracked, else
+    /// 0.
     pub(crate) fn check_new(
         &mut self,
         order: &Order,
@@ -22,7 +23,7 @@ impl Book {
         Ok(if is_tracked { flag::RISK_TRACKED } else { 0 })
     }
 
-    /// Whether risk allows an order to become `new`.
+    /// Runs the risk checks on a replace that would turn the order into `new`.
     pub(crate) fn check_replace(
         &mut self,
         slot: Slot,
@@ -39,7 +40,7 @@ impl Book {
         self.check_wish(new, &wish).map(|_| ()).map_err(of_replace)
     }
 
-    /// True if the order's account was named.
+    /// Runs the risk checks; on success, returns whether the order's account is tracked.
     #[inline(always)]
     fn check_wish(&mut self, order: &Order, wish: &Wish) -> Result<bool, OrderRejectReason> {
         let Order { account, book, .. } = *order;
@@ -80,7 +81,7 @@ impl Book {
     }
 }
 
-/// The same reason, as a replace is refused for it.
+/// Maps a new order's risk reject reason to that of a replace.
 fn of_replace(reason: OrderRejectReason) -> CancelRejectReason {
     use OrderRejectReason as No;
     match reason {
@@ -89,7 +90,7 @@ fn of_replace(reason: OrderRejectReason) -> CancelRejectReason {
         No::RiskNotional => CancelRejectReason::RiskNotional,
         No::RiskPosition => CancelRejectReason::RiskPosition,
         No::RiskCollar => CancelRejectReason::RiskCollar,
-        // Nothing else is asked of a replace.
+        // The only other risk check that applies to a replace is the kill switch.
         _ => CancelRejectReason::Killed,
     }
 }

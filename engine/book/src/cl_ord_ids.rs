@@ -1,14 +1,14 @@
 //! ClOrdIDs of live orders: (session, ClOrdID) -> slot.
 //!
-//! Inputs -> outputs: a name in, the slot of the order out.
+//! Inputs -> outputs: a session and a ClOrdID -> the order's slot.
 //! Invariants: a ClOrdID is in the table exactly while its order is live. A bucket counts the ids
 //! that overflowed past it, so a search ends at the first bucket with a count of zero.
 //! Limits: `orders_max` ids, with at least two lanes for each. A lane is 6 bytes: 15 bits of the
 //! hash, and the slot. The id itself is in the order, which the caller reads next anyway.
 //! Not here: a hash with a secret key. A client that picks its ClOrdIDs to collide slows the probes
 //! (its own and its neighbours'); it cannot change a report.
-//! Source: buckets of one cache line whose lanes are compared at one time, and whose passers-by are
-//! counted instead of tombstones, in the manner of F14 (Facebook, 2019).
+//! Source: F14 (Facebook, 2019): buckets of one cache line whose lanes are compared at once, and
+//! overflow counts instead of tombstones.
 
 use crate::orders::{Orders, Slot};
 use crate::simd_tags::{LANES, equal};
@@ -20,15 +20,15 @@ use gavel_types::{ClOrdId, SessionSlot};
 /// Average ids per bucket when the book is full: then one bucket in fifty overflows.
 const IDS_PER_BUCKET: usize = 4;
 
-/// Ids that differ only in this many low bits have neighbouring homes. Clients count their ids up,
-/// so a session walks through one memory page instead of missing the cache with every order.
+/// Ids that differ only in this many low bits hash to adjacent buckets. Clients usually increment
+/// their ids, so a session stays in one memory page instead of missing the cache on every order.
 const RUN_BITS: u32 = 6;
 
-/// Buckets between two probes: odd, so that a search visits all, and far, because the neighbours of
-/// a full bucket hold the same runs.
+/// Distance between probed buckets. It is odd so that a search visits every bucket, and large
+/// because the neighbours of a full bucket hold the same runs of ids and tend to be full too.
 const PROBE_STRIDE: usize = 0x1E37_79B1;
 
-/// The tag of an empty lane: no name has it.
+/// The tag of an empty lane; no id hashes to it.
 const EMPTY: u16 = 0;
 
 /// One cache line.
@@ -36,9 +36,9 @@ const EMPTY: u16 = 0;
 #[repr(C, align(64))]
 struct Bucket {
     tags: [u16; LANES],
-    /// Entries that are further on because this bucket was full.
+    /// Number of entries that overflowed past this bucket because it was full.
     passed: u32,
-    /// Of an empty lane, any slot.
+    /// The order slot of each lane; meaningless for an empty lane.
     slots: [Slot; LANES],
 }
 
@@ -46,21 +46,21 @@ const _: () = assert!(size_of::<Bucket>() == 64);
 
 const VACANT: Bucket = Bucket { tags: [EMPTY; LANES], passed: 0, slots: [Slot::NIL; LANES] };
 
-/// What is looked for: where, and under which tag.
+/// A hashed ClOrdID: its home bucket (the first one probed) and its tag.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Key {
     home: usize,
     tag: u16,
 }
 
-/// Where a name stands.
+/// The bucket and lane of a stored ClOrdID.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Spot {
     at: u32,
     lane: u32,
 }
 
-/// Where a name that is free would be put.
+/// The free lane in which an unused ClOrdID would be stored.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Vacancy {
     home: u32,
@@ -69,10 +69,10 @@ pub(crate) struct Vacancy {
     tag: u16,
 }
 
-/// The map.
+/// A hash table from (session, ClOrdID) to order slot.
 #[derive(Debug)]
 pub(crate) struct ClOrdIds {
-    /// A power of two of them.
+    /// The number of buckets is a power of two.
     buckets: Vec<Bucket>,
     mask: usize,
 }
@@ -87,11 +87,11 @@ impl ClOrdIds {
     fn key(&self, session: SessionSlot, cl_ord_id: ClOrdId) -> Key {
         let hash = hash(session, cl_ord_id.0 >> RUN_BITS);
         let home = (hash >> 16).wrapping_add(cl_ord_id.0) as usize & self.mask;
-        // Odd, so that it is not EMPTY.
+        // The tag is odd, so it never equals EMPTY.
         Key { home, tag: (hash >> 48).wrapping_add(cl_ord_id.0 << 1) as u16 | 1 }
     }
 
-    /// The slot of the live order with this name.
+    /// The slot of the session's live order with this ClOrdID.
     #[inline]
     pub(crate) fn find(
         &self,
@@ -119,7 +119,8 @@ impl ClOrdIds {
         }
     }
 
-    /// The slot of the live order with this name, and where that stands, if it is where most are.
+    /// Like `find`, but tries only the first matching lane of the home bucket, and also returns
+    /// that lane.
     #[inline(always)]
     pub(crate) fn find_at_home(
         &self,
@@ -136,7 +137,7 @@ impl ClOrdIds {
         is_it.then_some((slot, Spot { at: home as u32, lane }))
     }
 
-    /// Where the name of a live order stands, if it is where most are.
+    /// The lane of a live order's ClOrdID, if it is the first match in its home bucket.
     #[inline(always)]
     pub(crate) fn spot_at_home(
         &self,
@@ -151,17 +152,17 @@ impl ClOrdIds {
         is_it.then_some(Spot { at: home as u32, lane })
     }
 
-    /// Forgets a name that is at its home.
+    /// Removes a ClOrdID that is stored in its home bucket.
     #[inline(always)]
     pub(crate) fn clear(&mut self, spot: Spot) {
         self.buckets[spot.at as usize].tags[spot.lane as usize] = EMPTY;
     }
 
-    /// The place where a name would be put, or nothing if it is taken. Good until another is put
-    /// there.
+    /// The lane in which this ClOrdID would be stored, or `None` if the id is in use. The result is
+    /// valid until another id takes that lane.
     ///
     /// # Panics
-    /// If there are more names than orders.
+    /// If the table is full, which takes more ids than `orders_max`.
     #[inline]
     pub(crate) fn vacancy(
         &self,
@@ -200,7 +201,7 @@ impl ClOrdIds {
         is_free.then_some(Vacancy { home: home as u32, at: home as u32, lane, tag })
     }
 
-    /// Fetches a name's home.
+    /// Prefetches a ClOrdID's home bucket.
     #[inline(always)]
     pub(crate) fn prefetch(&self, session: SessionSlot, cl_ord_id: ClOrdId) -> Key {
         let key = self.key(session, cl_ord_id);
@@ -208,7 +209,8 @@ impl ClOrdIds {
         key
     }
 
-    /// What stands at a name's home: most often the name's slot, if it is there.
+    /// The slot in the first matching lane of the home bucket, or NIL. A guess for prefetching: the
+    /// ClOrdID itself is not compared.
     #[inline(always)]
     pub(crate) fn at_home(&self, Key { home, tag }: Key) -> Slot {
         let bucket = &self.buckets[home];
@@ -216,7 +218,7 @@ impl ClOrdIds {
         bucket.slots.get(lane).map_or(Slot::NIL, |slot| *slot)
     }
 
-    /// Enters a live order, at a place that [`ClOrdIds::vacancy`] gave.
+    /// Stores a live order's slot in a lane returned by [`ClOrdIds::vacancy`].
     #[inline(always)]
     pub(crate) fn insert(&mut self, vacancy: Vacancy, slot: Slot) {
         let mut at = vacancy.home;
@@ -231,10 +233,10 @@ impl ClOrdIds {
         bucket.slots[lane] = slot;
     }
 
-    /// Forgets the name of an order.
+    /// Removes an order's ClOrdID.
     ///
     /// # Panics
-    /// If it is not there.
+    /// If the id is not in the table.
     #[inline]
     pub(crate) fn remove(&mut self, session: SessionSlot, cl_ord_id: ClOrdId, slot: Slot) {
         let Key { home, tag } = self.key(session, cl_ord_id);
@@ -266,7 +268,7 @@ impl ClOrdIds {
     }
 }
 
-/// A 64 x 64 -> 128 bit product, folded: every bit of the name reaches every bit kept.
+/// A folded 64 x 64 -> 128 bit multiplication: every input bit affects every output bit.
 #[inline]
 fn hash(session: SessionSlot, run: u64) -> u64 {
     let salted = run ^ u64::from(session.0).wrapping_mul(0x9E37_79B9_7F4A_7C15);
@@ -281,8 +283,8 @@ mod tests {
     use std::collections::HashMap;
 
     #[test]
-    fn agrees_with_the_standard_map_while_names_come_and_go() {
-        // More than there is a lane for at home: two buckets of eight.
+    fn agrees_with_a_hash_map_under_random_inserts_and_removes() {
+        // The table has two buckets of eight lanes, so 14 ids often overflow a bucket.
         const ORDERS_MAX: u32 = 14;
         let mut names = ClOrdIds::new(8);
         assert_eq!(names.buckets.len(), 2);
@@ -314,9 +316,9 @@ mod tests {
     }
 
     #[test]
-    fn sequential_names_of_many_sessions_spread() {
-        // Two, and then four, of 16 sessions for each of 4,096 buckets of eight. By chance 138
-        // names would pass a full bucket in the second case.
+    fn sequential_ids_of_many_sessions_rarely_overflow_buckets() {
+        // 16 sessions put an average of two, then four, ids into each of 4,096 buckets. With random
+        // hashing, 138 ids would overflow in the second case.
         for (of_session, most) in [(1 << 9, 3), (1 << 10, 138)] {
             let mut names = ClOrdIds::new(1 << 14);
             let mut orders = Orders::new(1 << 14);
@@ -335,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn names_in_strides_spread() {
+    fn ids_with_a_fixed_stride_rarely_overflow_buckets() {
         const TIMESTAMP: u64 = 1_798_190_171_000_000_000;
         let strides = (0..48).map(|bits| 1 << bits).chain((1..13).map(|digits| 10_u64.pow(digits)));
         for stride in strides {
@@ -350,8 +352,9 @@ mod tests {
     }
 
     #[test]
-    fn a_search_ends_though_every_bucket_was_passed() {
-        // Entries of one home fill it and the next; then all go but those that passed.
+    fn a_search_ends_even_if_every_bucket_has_overflowed() {
+        // For each bucket: insert one id more than it holds, then remove all but that overflowed
+        // id.
         let mut names = ClOrdIds::new(8);
         let mut orders = Orders::new(64);
         assert_eq!(names.buckets.len(), 2);

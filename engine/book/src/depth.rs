@@ -1,9 +1,9 @@
-//! MarketDataRequest: the top of one book, in parts.
+//! MarketDataRequest: the best price levels of one book, split over several reports.
 //!
 //! Inputs -> outputs: [`MarketDataQuery`] -> adjacent MarketData parts, or a BusinessReject.
 //! Invariants: nothing changes; bids best first, then asks best first; at least one part.
 //! Limits: MD_DEPTH_MAX levels a side, so at most MD_PARTS_MAX parts, which is less than BURST.
-//! Not here: subscriptions, increments (the feed's).
+//! Not here: subscriptions and incremental updates (the market data feed).
 
 use crate::MARKET_DATA_REQUEST_TEMPLATE;
 use crate::book::Book;

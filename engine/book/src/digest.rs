@@ -1,11 +1,10 @@
 //! The book digest: a hash of all live orders, equal for equal books whatever their history.
 //!
-//! Inputs -> outputs: live orders in canonical order -> XXH3-64 over 48 bytes an order,
-//! and 16 more of one that hides or waits.
-//! Invariants: nothing that differs between two runs of the same commands goes in. The canonical
-//! order is: symbols ascending; of each, bids, asks, stops of buys, stops of sells; of each, best
-//! price first (of stops: the one elected first); at each, the queue's order. So the digest covers
-//! priority without a field for it.
+//! Inputs -> outputs: live orders in canonical order -> XXH3-64 over 48 bytes per order, plus 16
+//! bytes for an order with hidden quantity or an untriggered stop.
+//! Invariants: only data that is equal in every run of the same commands is hashed. Orders are
+//! sorted by symbol, then ladder (bids, asks, buy stops, sell stops), then price (best or first to
+//! trigger first), then queue position. So the digest covers priority without a field for it.
 //! Limits: time in proportion to the live orders.
 //! Not here: the node digest, over all state.
 //! Source: XXH3, seed 0, of the xxHash specification.
@@ -15,26 +14,26 @@ use crate::symbol::LadderIndex;
 use gavel_types::{ClOrdId, Price, Qty, SessionSlot, Side, SymbolId};
 use xxhash_rust::xxh3::Xxh3Default;
 
-/// One live order, as far as it is the same in every run of the same commands.
+/// The fields of a live order that are equal in every run of the same commands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LiveOrder {
-    /// Session that owns it.
+    /// The session that owns the order.
     pub session: SessionSlot,
-    /// Tag 48.
+    /// SecurityID (tag 48).
     pub symbol: SymbolId,
-    /// Tag 11.
+    /// ClOrdID (tag 11).
     pub cl_ord_id: ClOrdId,
-    /// Tag 44.
+    /// Price (tag 44).
     pub price: Price,
-    /// Tag 151.
+    /// LeavesQty (tag 151).
     pub leaves_qty: Qty,
-    /// Tag 14.
+    /// CumQty (tag 14).
     pub cum_qty: Qty,
-    /// What of the leaves is hidden.
+    /// The hidden part of `leaves_qty`.
     pub hidden_qty: Qty,
-    /// Tag 99 of a stop order that waits, else [`Price::NULL`].
+    /// StopPx (tag 99) of an untriggered stop order, else [`Price::NULL`].
     pub stop_px: Price,
-    /// Tag 54.
+    /// Side (tag 54).
     pub side: Side,
 }
 
@@ -47,7 +46,7 @@ impl StateDigest {
         Self { hash: Xxh3Default::new() }
     }
 
-    /// Takes the next order in canonical order.
+    /// Adds an order to the hash. Orders must be added in canonical order.
     pub(crate) fn order(&mut self, order: &LiveOrder, session_key: u64) {
         let mut row = [0; 48];
         row[0..8].copy_from_slice(&session_key.to_le_bytes());
@@ -72,12 +71,11 @@ impl StateDigest {
 }
 
 impl crate::Book {
-    /// Shows every live order in canonical order: symbols ascending; of each, bids, asks, stops of
-    /// buys, stops of sales; of each, the first level first; of each, the order in which they
-    /// trade.
+    /// Visits every live order in canonical order: by symbol, then ladder (bids, asks, buy stops,
+    /// sell stops), then price priority, then queue position.
     ///
     /// # Panics
-    /// If a record is paused: the aggressor is nowhere then.
+    /// If a record is paused, because its aggressor is then in no ladder.
     pub fn for_each_live(&self, mut show: impl FnMut(&LiveOrder)) {
         assert!(self.is_between_records(), "live orders are shown between records");
         for place in self.by_symbol() {

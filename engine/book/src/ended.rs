@@ -1,14 +1,15 @@
 //! Recently ended orders, kept for OrderStatusRequest.
 //!
-//! Inputs -> outputs: how an order ended, as its last report said; a name or an OrderID in, the
-//! newest order that had it out.
-//! Invariants: of each session the newest [`ENDED_MAX`] are known, and whether there were more.
-//! Limits: memory for that many of every session, taken at construction.
-//! Not here: what is answered (status.rs, cancel.rs).
+//! Inputs -> outputs: the final state of each order in; a ClOrdID or an OrderID -> the newest order
+//! that had it.
+//! Invariants: each session keeps its newest [`ENDED_MAX`] entries, and knows if older ones
+//! existed.
+//! Limits: memory for that many entries per session is allocated at construction.
+//! Not here: the replies to clients (status.rs, cancel.rs).
 //!
-//! Each session has a ring of entries, and beside it two rows of 16-bit tags, of the ClOrdID and of
-//! the OrderID. A search scans one row with SIMD, newest first. Not chosen: an index, which every
-//! order that ends would pay for, though few are asked about.
+//! Each session has a ring of entries and two parallel arrays of 16-bit tags, hashed from the
+//! ClOrdID and the OrderID. A search scans one array with SIMD, newest first. There is no index,
+//! because every ending order would have to update it although few are ever queried.
 
 use crate::reports::OrderView;
 use crate::simd_tags::{WIDE, equal_wide};
@@ -19,12 +20,12 @@ use gavel_types::{
 };
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
 
-/// Ended orders, and names that orders gave up, that are known of one session.
+/// Number of ended orders and replaced ClOrdIDs kept per session.
 pub const ENDED_MAX: usize = 512;
 
 const _: () = assert!(ENDED_MAX.is_power_of_two());
 
-/// An order that ended, or a name that an order had before a replace.
+/// An ended order, or a ClOrdID that a replace superseded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout)]
 #[repr(C)]
 pub(crate) struct EndedOrder {
@@ -36,7 +37,7 @@ pub(crate) struct EndedOrder {
     pub(crate) symbol: SymbolId,
     /// A [`Side`] code.
     pub(crate) side: u8,
-    /// An [`OrdStatus`] code; 0 if the order went on under another name.
+    /// An [`OrdStatus`] code; 0 if the order continued under a new ClOrdID.
     pub(crate) status: u8,
     pub(crate) reserved: [u8; 2],
 }
@@ -44,7 +45,8 @@ pub(crate) struct EndedOrder {
 const _: () = assert!(size_of::<EndedOrder>() == 48);
 
 impl EndedOrder {
-    /// The order as it was when it ended so; without a status, when it was renamed.
+    /// Records an order that ended with `status`, or that changed its ClOrdID if `status` is
+    /// `None`.
     #[inline(always)]
     pub(crate) fn of(shown: OrderView<'_>, status: Option<OrdStatus>) -> Self {
         Self {
@@ -60,10 +62,10 @@ impl EndedOrder {
         }
     }
 
-    /// What reports say of it, under a name that it had.
+    /// The order's final state for a report, shown under `cl_ord_id`.
     ///
     /// # Panics
-    /// If it did not end, but went on under another name.
+    /// If the entry records a replaced ClOrdID rather than an ended order.
     pub(crate) fn state(&self, cl_ord_id: ClOrdId) -> OrderState {
         OrderState {
             order_id: self.order_id,
@@ -80,12 +82,12 @@ impl EndedOrder {
         }
     }
 
-    /// How it ended; none if it went on under another name.
+    /// The final status; `None` if the order continued under a new ClOrdID.
     pub(crate) fn end(&self) -> Option<OrdStatus> {
         OrdStatus::from_code(self.status)
     }
 
-    /// True if it can be one: whatever the bytes.
+    /// True if the fields are valid and consistent. Used on untrusted bytes.
     pub(crate) fn is_sound(&self) -> bool {
         let ends = [OrdStatus::Filled, OrdStatus::Canceled, OrdStatus::Expired];
         let is_end = self.status == 0 || ends.iter().any(|end| end.code() == self.status);
@@ -99,10 +101,10 @@ impl EndedOrder {
     }
 }
 
-/// What a request says of the order that it means.
+/// The fields by which a request identifies an order.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sought {
-    /// Looked at unless it is 0.
+    /// If not 0, the search uses this instead of `cl_ord_id`.
     pub(crate) order_id: OrderId,
     pub(crate) cl_ord_id: ClOrdId,
     pub(crate) symbol: SymbolId,
@@ -125,7 +127,7 @@ impl Sought {
 struct Ring {
     /// Entries ever pushed.
     count: u64,
-    /// There were others before the first.
+    /// True if the session has older history that was never pushed into this ring.
     began_late: bool,
     name_tags: [u16; ENDED_MAX],
     id_tags: [u16; ENDED_MAX],
@@ -133,7 +135,7 @@ struct Ring {
 }
 
 impl Ring {
-    /// Numbers of the entries that are still there.
+    /// The numbers of the entries that have not been overwritten.
     fn kept(&self) -> core::ops::Range<u64> {
         self.count.saturating_sub(ENDED_MAX as u64)..self.count
     }
@@ -143,7 +145,7 @@ impl Ring {
 #[derive(Debug)]
 pub(crate) struct Ended {
     rings: Vec<Ring>,
-    /// Rules that know no trading days remember nothing.
+    /// False under rules versions before `TRADING_DAYS`, which keep no history.
     is_kept: bool,
 }
 
@@ -169,7 +171,7 @@ impl Ended {
         Self { rings: vec![empty; sessions_max as usize], is_kept: true }
     }
 
-    /// The session's newest, if the rules remember any.
+    /// Appends an entry to the session's history, if the current rules keep one.
     #[inline(always)]
     pub(crate) fn push(&mut self, session: SessionSlot, order: EndedOrder) {
         if !self.is_kept {
@@ -181,11 +183,11 @@ impl Ended {
         ring.name_tags[at] = tag(order.cl_ord_id.0);
         ring.id_tags[at] = tag(order.order_id.0);
         ring.entries[at] = order;
-        // A ring is as large as a first-level cache, so the next entries have left it.
+        // A ring is as large as an L1 cache, so the next entries to overwrite have been evicted.
         gavel_simd::prefetch(&ring.entries, at + 2);
     }
 
-    /// The newest that is meant.
+    /// The session's newest entry that matches `sought`.
     pub(crate) fn find(&self, session: SessionSlot, sought: &Sought) -> Option<&EndedOrder> {
         let ring = self.rings.get(session.0 as usize)?;
         let (tags, wanted) = match sought.order_id {
@@ -207,7 +209,7 @@ impl Ended {
         None
     }
 
-    /// True if there were others before those that are known.
+    /// True if the session's history is incomplete because older entries were lost.
     pub(crate) fn has_forgotten(&self, session: SessionSlot) -> bool {
         let ring = self.rings.get(session.0 as usize);
         ring.is_some_and(|ring| ring.began_late || ring.kept().start > 0)
@@ -218,8 +220,8 @@ impl Ended {
         self.rings[session.0 as usize].began_late = true;
     }
 
-    /// The next rules remember orders that end, or do not. When they begin to, nothing is known of
-    /// any session; `began_late` says whether there was anything.
+    /// Turns the history on or off when the rules change. Turning it on empties every ring;
+    /// `began_late` says whether orders may have ended before then.
     pub(crate) fn keep(&mut self, is_kept: bool, began_late: bool) {
         if is_kept && !self.is_kept {
             for ring in &mut self.rings {
@@ -229,7 +231,7 @@ impl Ended {
         self.is_kept = is_kept;
     }
 
-    /// The slot is another session's from here on.
+    /// Clears the history of a session slot that is reused for a new session.
     pub(crate) fn begin(&mut self, session: SessionSlot) {
         if let Some(ring) = self.rings.get_mut(session.0 as usize) {
             (ring.count, ring.began_late) = (0, false);
@@ -255,7 +257,7 @@ impl Ended {
         }
     }
 
-    /// What is known of a session, oldest first.
+    /// The session's retained entries, oldest first.
     pub(crate) fn known(&self, session: SessionSlot) -> impl Iterator<Item = &EndedOrder> {
         let ring = &self.rings[session.0 as usize];
         ring.kept().map(|number| &ring.entries[place(number)])
@@ -266,7 +268,7 @@ impl Ended {
     }
 }
 
-/// An ended order with its session, as states and digests have it.
+/// An ended order with its session, as stored in snapshots and digests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout)]
 #[repr(C)]
 pub(crate) struct EndedRow {
@@ -305,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_of_each_session_are_known_and_whether_there_were_more() {
+    fn each_session_keeps_its_newest_entries_and_notes_lost_ones() {
         let mut ended = Ended::new(2);
         let most = ENDED_MAX as u64;
         for n in 1..=most {

@@ -3,7 +3,7 @@
 //! Inputs -> outputs: [`NewOrder`] -> Rejected, or New and what follows.
 //! Invariants: a rejected order changes only the ExecID counter, the rate tokens that it took, and
 //! the phase if its price breached a halting band.
-//! Not here: what an order may ask for (order_kinds.rs), what happens then (matching.rs).
+//! Not here: valid field combinations (order_kinds.rs), matching (matching.rs).
 //! The order of the checks is that of RULES.md, *A new order*.
 
 use crate::book::{Book, Step};
@@ -18,14 +18,14 @@ use gavel_types::{
     TimeInForce, TradingPhase, exec_inst,
 };
 
-/// What was found out about an order that may come in.
+/// The results of validating a new order, needed to insert it.
 struct Admitted {
     vacancy: Vacancy,
     book: BookIndex,
     flags: u8,
 }
 
-/// Why an order may not come in, and at which price it was by then.
+/// A reject reason and the price to report, which a post-only slide may have changed.
 struct Refusal {
     reason: OrderRejectReason,
     price: Price,
@@ -44,7 +44,7 @@ impl Book {
         self.after_reject(asked, reason, emit)
     }
 
-    /// The way of every order.
+    /// The general path of a new order.
     #[inline(never)]
     pub(crate) fn enter(
         &mut self,
@@ -68,7 +68,8 @@ impl Book {
         }
     }
 
-    /// A live order that is at no level goes to where it belongs.
+    /// Routes a live order that is at no level: matches it in continuous trading, otherwise queues
+    /// it. An untriggered stop is always queued.
     #[inline]
     pub(crate) fn go_in(&mut self, slot: Slot, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let order = self.orders.order(slot);
@@ -85,7 +86,7 @@ impl Book {
         self.finish_symbol(book, emit)
     }
 
-    /// A price that left its band may halt trading.
+    /// Ends a rejected order's record. A price outside the static band may halt trading.
     fn after_reject(
         &mut self,
         asked: &NewOrder,
@@ -101,7 +102,7 @@ impl Book {
         self.finish_symbol(book, emit)
     }
 
-    /// A price left the static band.
+    /// Halts continuous trading after a static band breach, if the band's action is Halt.
     pub(crate) fn halt_if_asked(&mut self, book: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
         let halts = self.books[book.index()].bands.action == BandAction::Halt;
         if halts && self.is_continuous(book) {
@@ -109,7 +110,7 @@ impl Book {
         }
     }
 
-    /// The order that was asked for, or the first reason against it.
+    /// Runs all checks on a new order; returns the order, or the first reject reason.
     fn admit(
         &mut self,
         session: SessionSlot,
@@ -128,7 +129,7 @@ impl Book {
         Ok((admitted.vacancy, order))
     }
 
-    /// The checks up to that of risk.
+    /// Runs the first group of checks, from the symbol lookup through the risk checks.
     fn admit_form(
         &mut self,
         session: SessionSlot,
@@ -173,7 +174,7 @@ impl Book {
         Ok(admitted)
     }
 
-    /// A post-only order must not trade, and one that slides gives way.
+    /// Rejects a post-only order that would trade, or reprices it if it asked to slide.
     fn check_post_only(&self, order: &mut Order) -> Result<(), OrderRejectReason> {
         let is_shy = order.is(flag::POST_ONLY | flag::SLIDES);
         if !is_shy || !self.is_continuous(order.book) || !self.would_trade(order) {
@@ -191,7 +192,7 @@ impl Book {
         book.other(order.side).reaches(book.rules.ticks(order.price))
     }
 
-    /// One tick less good than the other side's best, if that is legal.
+    /// The price one tick short of the opposite best, if that price is legal.
     fn slid(&self, order: &Order) -> Option<Price> {
         let book = &self.books[order.book.index()];
         let best = self.levels.level(book.side(order.side.opposite()).first()?).ticks;
@@ -202,7 +203,7 @@ impl Book {
         Some(book.rules.price(ticks)).filter(|&price| book.rules.is_legal_price(price))
     }
 
-    /// True if there is room where the order would rest or wait, if it may.
+    /// True if the order's price or stop level exists or can be added, or the order needs none.
     #[inline]
     fn has_place(&self, order: &Order, stop_px: Price) -> bool {
         if order.is(flag::WAITS) {
@@ -211,14 +212,14 @@ impl Book {
         !order.may_rest() || self.has_level(order, 0)
     }
 
-    /// True if the order could rest: its level is there, or there is room for it once `freed`
-    /// levels of its side are gone.
+    /// True if the order's price level exists, or can be added once `freed` levels of its side are
+    /// removed.
     #[inline]
     pub(crate) fn has_level(&self, order: &Order, freed: u32) -> bool {
         self.has_level_at(order.book, resting(order.side), order.price, freed)
     }
 
-    /// The same of any ladder.
+    /// Like `has_level`, for any ladder and price.
     #[inline]
     pub(crate) fn has_level_at(
         &self,
@@ -233,7 +234,7 @@ impl Book {
             || ladder.find(&self.pages, book.rules.ticks(price)).is_some()
     }
 
-    /// What trades at once or not at all finds enough.
+    /// Checks that there is enough liquidity for a market, fill-or-kill, MinQty or budget order.
     #[inline]
     fn check_reach(&self, order: &Order, asked: &NewOrder) -> Result<(), OrderRejectReason> {
         use OrderRejectReason as No;
@@ -264,7 +265,7 @@ impl Book {
         if asked.budget == 0 || is_kept { Ok(()) } else { Err(No::FillOrKill) }
     }
 
-    /// Where the convention asks for it, a stop price lies ahead.
+    /// Rejects a stop whose price the last trade has already reached, if the convention says so.
     fn check_stop(&self, order: &Order, asked: &NewOrder) -> Result<(), OrderRejectReason> {
         let last = self.books[order.book.index()].last;
         let is_reached = last != Price::NULL
@@ -279,7 +280,7 @@ impl Book {
     }
 }
 
-/// True if a phase that collects takes the order.
+/// True if the symbol is in a call phase and that phase accepts this kind of order.
 fn may_collect(book: &SymbolBook, order: &Order) -> bool {
     let instructions = flag::POST_ONLY | flag::SLIDES | flag::ALL_OR_NONE;
     book.phase.is_collecting()
@@ -287,7 +288,7 @@ fn may_collect(book: &SymbolBook, order: &Order) -> bool {
         && !order.is(instructions)
 }
 
-/// The order as it would be.
+/// Builds the stored form of a new order.
 #[inline]
 pub(crate) fn order_of(
     session: SessionSlot,

@@ -1,7 +1,7 @@
 //! Expires orders at their ExpireTime.
 //!
 //! Inputs -> outputs: the time of a record -> a Canceled (Expired) for each order that is due.
-//! Invariants: each record ends what is due before it does anything else.
+//! Invariants: each record expires the due orders before it does anything else.
 //! Limits: pauses when the outbox has no room.
 //! Not here: the end of day orders (phases.rs).
 
@@ -11,11 +11,11 @@ use gavel_contract::{Outbox, StepResult};
 use gavel_types::CancelReason;
 
 impl Book {
-    /// Ends what is due.
+    /// Cancels the orders whose ExpireTime has passed.
     pub(crate) fn expire(&mut self, emit: &mut Emit<'_, impl Outbox>) -> StepResult {
         while let Some(slot) = self.timers.first().filter(|_| self.timers.due() <= self.now) {
             if self.is_moving(slot) {
-                // The timer is set again where the symbol opens.
+                // The symbol is moving between clusters; the timer is set again when it reopens.
                 self.timers.remove(&mut self.orders, slot);
                 continue;
             }

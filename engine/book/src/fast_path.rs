@@ -37,17 +37,18 @@ fn body_of<T: TryFromBytes + Immutable + KnownLayout>(command: &Command) -> Opti
     T::try_ref_from_prefix(&command.body).ok().map(|(body, _)| body)
 }
 
-/// An order on the fast path, and what is at hand of it.
+/// An incoming order on the fast path.
 struct Incoming {
     slot: Slot,
-    /// Its price.
+    /// The limit price, in ticks.
     ticks: u64,
-    /// Where its ClOrdID goes, until it is indexed.
+    /// The lane reserved for the ClOrdID; `None` once the order is indexed.
     vacancy: Option<Vacancy>,
 }
 
 impl SymbolBook {
-    /// True if plain orders do nothing here but trade and rest.
+    /// True if plain orders can use the fast path: trading is continuous, and there are no
+    /// all-or-none orders, stops or dynamic band.
     #[inline(always)]
     fn is_quiet(&self) -> bool {
         self.all_or_none == 0
@@ -56,7 +57,7 @@ impl SymbolBook {
             && self.bands.dynamic == Price(0)
     }
 
-    /// The price in ticks, if an order is legal here, whatever it is otherwise.
+    /// The price in ticks, if quantity and price are legal and the price is in the static band.
     #[inline(always)]
     fn legal(&self, qty: Qty, price: Price) -> Option<u64> {
         let is_legal = qty.0.wrapping_sub(1) < self.rules.qty_max
@@ -73,7 +74,7 @@ impl Book {
         self.has_fast_path = false;
     }
 
-    /// Applies a record at whose time nothing is due.
+    /// Applies a record on the fast path. No order may be due to expire.
     #[inline(always)]
     pub(crate) fn apply_fast(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         match (record.command.kind, self.risk.is_armed) {
@@ -87,7 +88,8 @@ impl Book {
         }
     }
 
-    /// One function for each kind, with and without risk checks: each has the registers to itself.
+    /// Compiled once per command kind, with and without risk checks, so that each copy gets its own
+    /// register allocation.
     #[inline(never)]
     fn apply_kind<const KIND: u8, const RISK: bool>(
         &mut self,
@@ -123,8 +125,8 @@ impl Book {
         }
     }
 
-    /// The fast path of a new order; None, and nothing has changed, if the general path has to
-    /// answer.
+    /// The fast path of a new order. Returns `None`, with nothing changed, if the general path is
+    /// needed.
     #[inline(always)]
     fn enter_fast<const RISK: bool>(
         &mut self,
@@ -190,7 +192,7 @@ impl Book {
         self.finish(emit)
     }
 
-    /// Takes an order out of its queue, where it counted with `leaves`; its links stay as they are.
+    /// Unlinks an order that added `leaves` to its level's quantity; its own links stay stale.
     #[inline(always)]
     fn remove_from_level_fast(&mut self, slot: Slot, place: BookIndex, leaves: Qty) {
         let (level, is_empty) = self.levels.take_out(&mut self.orders, slot, leaves);
@@ -207,7 +209,7 @@ impl Book {
             StpInstruction::Default => self.books[book.index()].rules.stp,
             chosen => chosen,
         };
-        // What is counted of accounts that were named asks for orders by their slots.
+        // Risk tracking counts an account's live orders, so index this one before it trades.
         if flags & flag::RISK_TRACKED != 0 {
             self.index_incoming(incoming);
         }
@@ -230,7 +232,7 @@ impl Book {
         self.settle_fast(incoming, emit)
     }
 
-    /// The general path goes on.
+    /// Hands the incoming order over to the general path's sweep.
     #[cold]
     fn leave_to_sweep(
         &mut self,
@@ -242,7 +244,7 @@ impl Book {
         self.sweep(Sweep::begin(incoming.slot, terms), emit)
     }
 
-    /// One match with the first order of a level, a plain one.
+    /// Executes one trade against `maker`, a plain order at the head of its level.
     #[inline(always)]
     fn match_first(
         &mut self,
@@ -282,7 +284,7 @@ impl Book {
         }
     }
 
-    /// One side of a match.
+    /// Applies a fill to one of the two orders of a trade, and reports it.
     #[inline(always)]
     fn fill_fast(
         &mut self,
@@ -297,7 +299,8 @@ impl Book {
         emit.trade(self.counters.exec(), shown, matched, aggressor);
     }
 
-    /// The fast path of a cancel; None, and nothing has changed, if the general path has to answer.
+    /// The fast path of a cancel. Returns `None`, with nothing changed, if the general path is
+    /// needed.
     #[inline(always)]
     fn cancel_fast<const RISK: bool>(
         &mut self,
@@ -329,8 +332,8 @@ impl Book {
         Some(self.finish_symbol(place, emit))
     }
 
-    /// The fast path of a replace that moves an order; None, and nothing has changed, if
-    /// the general path has to answer.
+    /// The fast path of a replace that requeues the order. Returns `None`, with nothing changed, if
+    /// the general path is needed.
     #[inline(always)]
     fn replace_fast<const RISK: bool>(
         &mut self,
@@ -366,7 +369,7 @@ impl Book {
         if RISK {
             let ReplaceOrder { price, qty, time_in_force, .. } = *asked;
             let new = Order { price, qty, leaves: Qty(qty.0 - filled), time_in_force, ..*old };
-            // A refusal takes nothing: the general path comes to it again, and says so.
+            // A failed check takes no rate token, so the general path can repeat and report it.
             self.check_replace(slot, &new, asked).ok()?;
         }
         if let Some(vacancy) = vacancy {
@@ -378,7 +381,7 @@ impl Book {
         Some(self.move_fast::<RISK>(slot, asked, ticks, emit))
     }
 
-    /// An order leaves its place and goes in again.
+    /// Removes a replaced order from its queue, then matches or rests it at the new price.
     #[inline(always)]
     fn move_fast<const RISK: bool>(
         &mut self,
@@ -409,8 +412,8 @@ impl Book {
         self.rest_fast(slot, (place, side, ticks), leaves, emit)
     }
 
-    /// The live order of this session that a cancel or replace names, and where the name stands, if
-    /// that is where most do.
+    /// Finds the live order that a cancel or replace identifies, and the lane of its ClOrdID. Looks
+    /// only in the ClOrdID's home bucket.
     #[inline(always)]
     fn named_at_home(
         &self,
@@ -427,7 +430,7 @@ impl Book {
         (order.session == session).then_some((slot, spot))
     }
 
-    /// Nothing more trades: what is left rests, or ends.
+    /// After matching, rests the incoming order's remainder or ends the order.
     #[inline(always)]
     fn settle_fast(&mut self, incoming: &mut Incoming, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let order = self.orders.order(incoming.slot);
@@ -461,7 +464,7 @@ impl Book {
     #[inline(always)]
     fn index_incoming(&mut self, incoming: &mut Incoming) {
         let Some(vacancy) = incoming.vacancy.take() else { return };
-        // No name was added meanwhile: the place is as good as it was.
+        // No ClOrdID was inserted since the lane was found, so it is still free.
         self.cl_ord_ids.insert(vacancy, incoming.slot);
         let order = *self.orders.order(incoming.slot);
         self.index_live(incoming.slot, &order);

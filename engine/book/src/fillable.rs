@@ -1,8 +1,8 @@
 //! Computes an order's immediately fillable quantity and its cost, before it is accepted.
 //!
-//! Inputs -> outputs: terms and a quantity -> how much of it is there, and at what cost.
+//! Inputs -> outputs: an aggressor's terms and quantity -> the fillable quantity and its cost.
 //! Invariants: no state changes; the sweep fills what is computed here.
-//! Limits: bounded by the orders on the way.
+//! Limits: time is linear in the resting orders visited.
 
 use crate::book::Book;
 use crate::levels::LevelId;
@@ -10,7 +10,7 @@ use crate::orders::flag;
 use crate::terms::Terms;
 use gavel_types::{Price, Qty, StpInstruction};
 
-/// What a walk found.
+/// The quantity that an order could fill now, and its cost.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Fillable {
     pub(crate) qty: u64,
@@ -27,7 +27,7 @@ impl Fillable {
 }
 
 impl Book {
-    /// Walks the other side for so much. See RULES.md, *Reach*.
+    /// Sums the opposite side's liquidity, up to `wanted`. See RULES.md, *Reach*.
     pub(crate) fn fillable(&self, terms: &Terms, wanted: Qty) -> Fillable {
         let mut fillable = Fillable::default();
         let book = &self.books[terms.book.index()];
@@ -46,7 +46,8 @@ impl Book {
         fillable
     }
 
-    /// Walks one level; false if the walk ends there.
+    /// Adds one level's liquidity. Returns false if self-trade prevention would stop the order
+    /// here.
     fn fillable_at_level(
         &self,
         terms: &Terms,

@@ -1,35 +1,34 @@
 //! One symbol's sorted price levels for bids, asks or untriggered stops, with the best one cached.
 //!
-//! Inputs -> outputs: a price in ticks in, its level out; the level that is first, the one after
-//! another.
-//! Invariants: one level a price; `first` is the level that trades (or is elected) first.
-//! Limits: `levels_max` levels; pages of the venue (pages.rs).
-//! Not here: what a level holds (levels.rs).
+//! Inputs -> outputs: a price in ticks -> its level, or the next level; the best level.
+//! Invariants: one level per price; `first` is the level that trades (or triggers) first.
+//! Limits: `levels_max` levels, and the pages shared by all ladders (pages.rs).
+//! Not here: the orders in a level (levels.rs).
 
 use crate::levels::LevelId;
 use crate::pages::{PAGES_PER_KEY_MAX, Pages, Tree};
 
-/// Which prices come first.
+/// The sort direction of a ladder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum First {
-    /// High ones: bids, and stops of sales.
+    /// Highest price first: bids and sell stops.
     High,
-    /// Low ones: asks, and stops of buys.
+    /// Lowest price first: asks and buy stops.
     Low,
 }
 
 /// Keys have 63 bits.
 const KEYS: u64 = u64::MAX >> 1;
 
-/// The levels of one row.
+/// Price levels in priority order.
 #[derive(Debug)]
 pub(crate) struct Ladder {
     tree: Tree,
-    /// Turns the first price into the highest key: all ones, or all zeros.
+    /// XOR mask (all ones or all zeros) that maps prices to keys, so the best has the highest key.
     flip: u64,
     /// The level that comes first, NIL if there is none.
     first: LevelId,
-    /// Its key, -1 if there is none.
+    /// The key of `first`, -1 if the ladder is empty.
     first_key: i64,
     len: u32,
 }
@@ -49,13 +48,13 @@ impl Ladder {
         pages.find(&self.tree, ticks ^ self.flip).map(LevelId)
     }
 
-    /// The level at a price, if it is found without a walk down the tree.
+    /// The level at a price, if its leaf page is cached.
     #[inline(always)]
     pub(crate) fn find_recent(&self, pages: &Pages, ticks: u64) -> Option<LevelId> {
         pages.find_recent(&self.tree, ticks ^ self.flip).map(LevelId)
     }
 
-    /// Fetches what tells whether there is a level at a price.
+    /// Prefetches the memory that a lookup of this price reads first.
     #[inline(always)]
     pub(crate) fn prefetch(&self, pages: &Pages, ticks: u64) {
         pages.prefetch(&self.tree, ticks ^ self.flip);
@@ -67,8 +66,7 @@ impl Ladder {
         (self.first != LevelId::NIL).then_some(self.first)
     }
 
-    /// True if the first level is at a price, or before it: an order of the other side with this
-    /// limit meets it.
+    /// True if an opposite order with the limit `ticks` would cross the first level.
     #[inline]
     pub(crate) fn reaches(&self, ticks: u64) -> bool {
         self.first_key >= (ticks ^ self.flip).cast_signed()
@@ -85,10 +83,10 @@ impl Ladder {
         pages.above(&self.tree, ticks ^ self.flip).map(LevelId)
     }
 
-    /// The level at a price; `make` gives one if there is none.
+    /// The level at a price, created with `make` if it is missing.
     ///
     /// # Panics
-    /// If there is no room: callers look first.
+    /// If no page is free. Callers check `has_room` first.
     #[inline(always)]
     pub(crate) fn find_or_insert(
         &mut self,
@@ -115,7 +113,7 @@ impl Ladder {
     /// Removes the level at a price.
     ///
     /// # Panics
-    /// If there is none.
+    /// If there is no level at that price.
     #[inline(always)]
     pub(crate) fn remove(
         &mut self,
@@ -131,7 +129,7 @@ impl Ladder {
         }
     }
 
-    /// The first level is gone: the next one takes its place.
+    /// Updates the cached first level after the previous one was removed.
     #[cold]
     #[inline]
     fn advance(&mut self, pages: &Pages, price_ticks: impl Fn(LevelId) -> u64) {
@@ -140,24 +138,24 @@ impl Ladder {
         self.first_key = next.map_or(-1, |next| (price_ticks(next) ^ self.flip).cast_signed());
     }
 
-    /// Levels there are.
+    /// The number of levels.
     #[inline]
     pub(crate) fn len(&self) -> u32 {
         self.len
     }
 
-    /// True if a level could be added once `freed` of those there are gone.
+    /// True if a level could be added after `freed` existing levels are removed.
     #[inline]
     pub(crate) fn has_room(&self, pages: &Pages, levels_max: u32, freed: u32) -> bool {
         self.len - freed < levels_max && pages.free_count() >= PAGES_PER_KEY_MAX
     }
 
-    /// True if there are pages for just this level.
+    /// True if the free pages suffice for a level at exactly this price.
     pub(crate) fn fits(&self, pages: &Pages, ticks: u64) -> bool {
         pages.free_count() >= pages.needed(&self.tree, ticks ^ self.flip)
     }
 
-    /// Pages that it uses; checks what they must be.
+    /// Checks the ladder's invariants and returns the number of pages that it uses.
     pub(crate) fn verify(&self, pages: &Pages) -> u32 {
         let highest = pages.highest(&self.tree).map(LevelId);
         assert!(highest == self.first(), "the first level is the first");

@@ -1,4 +1,4 @@
-//! Price levels: a queue of orders each, first in first out, and their sum.
+//! Price levels: each is a FIFO queue of orders with their total displayed quantity.
 //!
 //! Inputs -> outputs: slots of orders in; the head of the queue out.
 //! Invariants: a level's sum and count are those of its orders; a level with no order is free.
@@ -12,7 +12,7 @@ use core::hint::select_unpredictable;
 use gavel_simd::prefetch;
 use gavel_types::Qty;
 
-/// Where a level is in the slab.
+/// The index of a level in the slab.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(transparent)]
 pub(crate) struct LevelId(pub(crate) u32);
@@ -26,7 +26,7 @@ impl LevelId {
         self.0 as usize
     }
 
-    /// The next free level, as the `head` of a free one has it.
+    /// Decodes the free list link, which a free level stores in `head`.
     #[inline(always)]
     const fn of_link(head: Slot) -> Self {
         Self(head.0)
@@ -38,15 +38,15 @@ impl LevelId {
     }
 }
 
-/// Half a cache line.
+/// One price level; fills half a cache line.
 #[derive(Clone, Copy, Debug)]
 #[repr(align(32))]
 pub(crate) struct Level {
-    /// Its price, or stop price, in ticks.
+    /// The price, or stop price, in ticks.
     pub(crate) ticks: u64,
-    /// Sum of what its orders display.
+    /// Total displayed quantity of the level's orders.
     pub(crate) qty: Qty,
-    /// The order that trades first; of a free level, the next free one.
+    /// The order that trades first. In a free level, the link to the next free level.
     pub(crate) head: Slot,
     pub(crate) tail: Slot,
     pub(crate) count: u32,
@@ -77,7 +77,6 @@ impl Levels {
         Self { free: if nodes.is_empty() { LevelId::NIL } else { LevelId(0) }, nodes }
     }
 
-    /// Fetches a level.
     #[inline(always)]
     pub(crate) fn prefetch(&self, id: LevelId) {
         prefetch(&self.nodes, id.index().min(self.nodes.len() - 1));
@@ -88,7 +87,7 @@ impl Levels {
         &self.nodes[id.index()]
     }
 
-    /// An empty level at a price.
+    /// Allocates an empty level at a price.
     #[inline(always)]
     pub(crate) fn take(&mut self, ladder: LadderId, ticks: u64) -> LevelId {
         let id = self.free;
@@ -98,7 +97,7 @@ impl Levels {
         id
     }
 
-    /// Gives an empty level back; shows it as it was.
+    /// Frees an empty level and returns its last contents.
     #[inline(always)]
     pub(crate) fn release(&mut self, id: LevelId) -> Level {
         let level = &mut self.nodes[id.index()];
@@ -128,8 +127,8 @@ impl Levels {
         level.tail = slot;
     }
 
-    /// Makes room for an order at the end of a level's queue. Returns the one before it, NIL if
-    /// there is none; their links are the caller's.
+    /// Appends an order to a level and returns the previous tail, NIL if there was none. The caller
+    /// must link the two orders.
     #[inline(always)]
     pub(crate) fn push(&mut self, id: LevelId, slot: Slot, qty: Qty) -> Slot {
         let level = &mut self.nodes[id.index()];
@@ -143,8 +142,8 @@ impl Levels {
         before
     }
 
-    /// Takes an order out of its queue, wherever it stands; it is at no level then. Returns it, its
-    /// level, and whether that is empty now and must be released.
+    /// Removes an order from its queue and clears its links. Returns the order, its level, and
+    /// whether the level is now empty and must be released.
     #[inline]
     pub(crate) fn unlink(&mut self, orders: &mut Orders, slot: Slot) -> (Order, LevelId, bool) {
         let order = *orders.order(slot);
@@ -170,7 +169,8 @@ impl Levels {
         if prev.0 & next.0 == Slot::NIL.0 {
             return (id, true);
         }
-        // Without a branch: at either end of the queue the order stands in for its neighbour.
+        // Branch-free: at either end of the queue, write to the removed order instead of the
+        // missing neighbour.
         let (is_first, is_last) = (prev == Slot::NIL, next == Slot::NIL);
         level.head = select_unpredictable(is_first, next, level.head);
         level.tail = select_unpredictable(is_last, prev, level.tail);
@@ -179,19 +179,19 @@ impl Levels {
         (id, false)
     }
 
-    /// Less is left of an order that keeps its place.
+    /// Decreases a level's displayed quantity.
     #[inline]
     pub(crate) fn shrink(&mut self, id: LevelId, by: Qty) {
         self.nodes[id.index()].qty.0 -= by.0;
     }
 
-    /// More of an order that keeps its place is displayed.
+    /// Increases a level's displayed quantity.
     #[inline]
     pub(crate) fn swell(&mut self, id: LevelId, by: Qty) {
         self.nodes[id.index()].qty.0 += by.0;
     }
 
-    /// An order goes to the end of its queue.
+    /// Moves an order to the end of its queue.
     pub(crate) fn requeue(&mut self, orders: &mut Orders, id: LevelId, slot: Slot) {
         let level = &mut self.nodes[id.index()];
         let (tail, node) = (level.tail, *orders.node(slot));
@@ -220,7 +220,7 @@ impl Levels {
         core::iter::successors(some(self.level(id).head), move |&slot| some(orders.node(slot).next))
     }
 
-    /// Levels that are free.
+    /// The number of free levels.
     pub(crate) fn free_count(&self) -> usize {
         let some = |id: LevelId| (id != LevelId::NIL).then_some(id);
         core::iter::successors(some(self.free), |&id| some(LevelId::of_link(self.level(id).head)))

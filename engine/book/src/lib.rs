@@ -12,10 +12,10 @@
 //! phase; a rejected command changes only what its rule says; [`Book`] allocates only when it is
 //! created, saved or restored; no command that [`gavel_types::Command::parse`] accepts causes a
 //! panic.
-//! Limits: all in `BookPlan`; `orders_max` * 2^32 orders in the life of a machine.
+//! Limits: all in `BookPlan`; `orders_max` * 2^32 orders over the whole log.
 //! Not here: sessions, report numbers, the wire format, clocks, permissions.
-//! Source: FIX 5.0 SP2 for the words; CME's conventions for priority and self-match prevention;
-//! Liquibook's tests for all-or-none orders.
+//! Source: FIX 5.0 SP2 for the terminology; CME's conventions for priority and self-match
+//! prevention; Liquibook's tests for all-or-none orders.
 //!
 #![doc = include_str!("../RULES.md")]
 #![cfg_attr(not(test), no_std)]
@@ -81,8 +81,8 @@ pub use ended::ENDED_MAX;
 pub use moves::Export;
 pub use operator::{Controls, Receipt, SymbolSettings, SymbolSummary};
 
-/// Template of OrderStatusRequest on the wire, which BusinessMessageReject names.
+/// The wire template id of OrderStatusRequest, quoted in a BusinessMessageReject.
 pub const ORDER_STATUS_REQUEST_TEMPLATE: u16 = 104;
 
-/// Template of MarketDataRequest on the wire, which BusinessMessageReject names.
+/// The wire template id of MarketDataRequest, quoted in a BusinessMessageReject.
 pub const MARKET_DATA_REQUEST_TEMPLATE: u16 = 105;

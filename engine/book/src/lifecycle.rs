@@ -1,10 +1,10 @@
-//! The lifecycle of an order: it becomes live, joins a level, changes in its place, leaves the
-//! level, is live no more.
+//! The lifecycle of an order: it becomes live, joins a level, changes quantity, leaves the level
+//! and is removed.
 //!
 //! Inputs -> outputs: orders and slots in; events out.
 //! Invariants: open and displayed quantities change here only, so that levels, positions
 //! and events follow.
-//! Not here: why (a file for each rule).
+//! Not here: the rules that cause these changes (one file each).
 
 use crate::book::Book;
 use crate::cl_ord_ids::Vacancy;
@@ -38,7 +38,7 @@ impl Book {
         }
     }
 
-    /// What is known of few orders becomes known of one that is live.
+    /// Stores a live order's rare fields, and starts its expiry timer if it has an ExpireTime.
     pub(crate) fn insert_extra(&mut self, slot: Slot, extra: &Extra) {
         *self.orders.extra_mut(slot) = *extra;
         if extra.expire_time != Nanos(0) {
@@ -48,7 +48,7 @@ impl Book {
         }
     }
 
-    /// An order that rests nowhere any more has filled: it is gone, and remembered so.
+    /// Removes a filled order that is at no level, and records it in the order history.
     #[inline]
     pub(crate) fn remove_filled(&mut self, slot: Slot) {
         let shown = self.view(slot);
@@ -72,7 +72,7 @@ impl Book {
         self.orders.release(slot);
     }
 
-    /// Forgets what is known of few orders.
+    /// Removes an order's expiry timer and its share of its account's risk counters.
     #[cold]
     fn remove_rare(&mut self, slot: Slot, flags: u8) {
         if flags & flag::EXTRA != 0 {
@@ -83,13 +83,13 @@ impl Book {
         }
     }
 
-    /// An order of an account that was named is live no more.
+    /// Subtracts an ending order from its tracked account's order count and open quantity.
     pub(crate) fn uncount_live(&mut self, slot: Slot) {
         let open = self.orders.open(slot);
         self.count_live(slot, -1, (open, Qty(0)));
     }
 
-    /// An order does not expire any more.
+    /// Removes an order's ExpireTime and its timer.
     pub(crate) fn clear_expiry(&mut self, slot: Slot) {
         if self.orders.extra(slot).timer != TimerIndex::NONE {
             self.timers.remove(&mut self.orders, slot);
@@ -97,7 +97,7 @@ impl Book {
         self.orders.extra_mut(slot).expire_time = Nanos(0);
     }
 
-    /// An order of an account that was named is live, or is no more.
+    /// Adds `by` to a tracked account's live order count, and updates its open quantity.
     fn count_live(&mut self, slot: Slot, by: i32, (from, to): (Qty, Qty)) {
         let Order { account, book, side, .. } = *self.orders.order(slot);
         let account = self.risk.account(account).expect("a tracked order's account was named");
@@ -106,7 +106,7 @@ impl Book {
         self.risk.positions.opened(account, book, side, from, to);
     }
 
-    /// There is more or less open of an order of an account that was named.
+    /// Updates a tracked account's position when an order's open quantity changes.
     pub(crate) fn opened(&mut self, slot: Slot, from: Qty, to: Qty) {
         let order = self.orders.order(slot);
         let account = self.risk.account(order.account);
@@ -114,7 +114,7 @@ impl Book {
         self.risk.positions.opened(account, order.book, order.side, from, to);
     }
 
-    /// Where an order rests, or waits: book, ladder, price.
+    /// The book, ladder and price (the stop price, for an untriggered stop) of an order's level.
     #[inline]
     pub(crate) fn home_of(&self, slot: Slot) -> (BookIndex, LadderIndex, Price) {
         let order = self.orders.order(slot);
@@ -125,8 +125,7 @@ impl Book {
         }
     }
 
-    /// Puts an order at the end of the queue at its price, or at its stop price if it waits, and
-    /// publishes it.
+    /// Appends an order to its level's queue, and publishes it unless it is an untriggered stop.
     #[inline]
     pub(crate) fn rest_and_publish(&mut self, slot: Slot, emit: &mut Emit<'_, impl Outbox>) {
         self.add_to_level(slot);
@@ -148,7 +147,7 @@ impl Book {
         self.levels.append(&mut self.orders, level, slot);
     }
 
-    /// Takes an order out of its queue, and its level with it if it was the last.
+    /// Takes an order out of its queue, and removes the level if it is now empty.
     #[inline]
     pub(crate) fn remove_from_level(&mut self, slot: Slot) -> Order {
         let (order, id, emptied) = self.levels.unlink(&mut self.orders, slot);
@@ -163,7 +162,7 @@ impl Book {
         order
     }
 
-    /// A resting or waiting order is cancelled: reported, and gone.
+    /// Cancels a resting order or an untriggered stop: reports it and removes it.
     #[inline]
     pub(crate) fn cancel_resting<O: Outbox>(
         &mut self,
@@ -186,7 +185,7 @@ impl Book {
         self.remove_live(slot);
     }
 
-    /// An order that is at no level is cancelled: reported, and gone.
+    /// Cancels an order that is at no level: reports it and removes it.
     #[inline]
     pub(crate) fn cancel_aggressor(
         &mut self,
@@ -201,14 +200,14 @@ impl Book {
         self.remove_live(slot);
     }
 
-    /// Less is displayed of an order that rests and stays where it is.
+    /// Decreases a resting order's displayed quantity without changing its queue position.
     #[inline]
     pub(crate) fn shrink(&mut self, slot: Slot, by: Qty) {
         self.orders.order_mut(slot).leaves.0 -= by.0;
         self.levels.shrink(self.orders.node(slot).level, by);
     }
 
-    /// How much of what is open is displayed, once it comes to rest.
+    /// Splits an iceberg's open quantity into its displayed and hidden parts.
     pub(crate) fn display(&mut self, slot: Slot) {
         if self.orders.order(slot).is(flag::ICEBERG) {
             let open = self.orders.open(slot);
@@ -219,7 +218,7 @@ impl Book {
         }
     }
 
-    /// A resting iceberg of which nothing is displayed any more displays anew.
+    /// Refills a resting iceberg whose displayed quantity is used up.
     pub(crate) fn display_anew(&mut self, slot: Slot, emit: &mut Emit<'_, impl Outbox>) {
         self.display(slot);
         let level = self.orders.node(slot).level;
@@ -270,7 +269,7 @@ impl Book {
         }
     }
 
-    /// OrderID of the order behind one in its queue, 0 if it is the last.
+    /// The OrderID of the next order in the same queue, 0 if `slot` is the last.
     fn handle_behind(&self, slot: Slot) -> u64 {
         match self.orders.node(slot).next {
             Slot::NIL => 0,
@@ -303,7 +302,7 @@ impl Book {
         }
     }
 
-    /// True if two orders that would trade rest, though the phase does not collect.
+    /// True if the book is crossed outside a call phase, ignoring all-or-none orders.
     pub(crate) fn is_crossed(&self, place: BookIndex) -> bool {
         let book = &self.books[place.index()];
         let first = |side| self.regular(self.first_in(place, resting(side)));
@@ -315,7 +314,7 @@ impl Book {
             && price(bid) >= price(ask)
     }
 
-    /// The best price of a side and what is displayed there, 0 at 0 if there is none.
+    /// The best price of a side and its displayed quantity; (0, 0) if the side is empty.
     pub(crate) fn best(&self, place: BookIndex, side: Side) -> (Price, Qty) {
         let book = &self.books[place.index()];
         book.side(side).first().map_or((Price(0), Qty(0)), |id| {

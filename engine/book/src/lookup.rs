@@ -17,7 +17,7 @@ impl Book {
         self.book_of(symbol).is_some()
     }
 
-    /// Where the book of a symbol is.
+    /// The index of a symbol's book.
     #[inline]
     pub(crate) fn book_of(&self, symbol: SymbolId) -> Option<BookIndex> {
         self.places.find(symbol)
@@ -35,7 +35,7 @@ impl Book {
         books
     }
 
-    /// Shows the slots of a ladder, the first level first, first in first out.
+    /// Visits a ladder's orders in price-time priority.
     pub(crate) fn for_each_in(
         &self,
         book: BookIndex,
@@ -72,22 +72,22 @@ impl Book {
         OrderView { order, id: self.orders.id(slot), symbol, open: self.orders.open(slot) }
     }
 
-    /// An order that hides nothing, as reports showed it while it was so.
+    /// The report view of `order` under the OrderID of `slot`. The order must hide no quantity.
     #[inline]
     pub(crate) fn shown_as<'a>(&self, slot: Slot, order: &'a Order) -> OrderView<'a> {
         let symbol = self.books[order.book.index()].rules.symbol;
         OrderView { order, id: self.orders.id(slot), symbol, open: order.leaves }
     }
 
-    /// The first order of a side that rests, or of the stops of a side that wait.
+    /// The first order of a ladder, NIL if the ladder is empty.
     #[inline]
     pub(crate) fn first_in(&self, book: BookIndex, ladder: LadderIndex) -> Slot {
         let first = self.books[book.index()].ladders[ladder.index()].first();
         first.map_or(Slot::NIL, |level| self.levels.level(level).head)
     }
 
-    /// The order that comes after one that rests: behind it in its queue, else the first at the
-    /// next price. NIL if it is the last.
+    /// The next order in priority: behind `slot` in its queue, else the first at the next price.
+    /// NIL if there is none.
     #[inline]
     pub(crate) fn following(&self, slot: Slot) -> Slot {
         let node = self.orders.node(slot);
@@ -100,14 +100,14 @@ impl Book {
         after.map_or(Slot::NIL, |level| self.levels.level(level).head)
     }
 
-    /// Ladder of an order: where it rests, or waits.
+    /// The ladder that an order belongs in.
     #[inline]
     pub(crate) fn ladder_of(&self, slot: Slot) -> LadderIndex {
         let order = self.orders.order(slot);
         if order.is(flag::WAITS) { waiting(order.side) } else { resting(order.side) }
     }
 
-    /// True if a symbol's stop orders may be elected, or all-or-none orders may trade.
+    /// True if the symbol is in continuous trading.
     #[inline]
     pub(crate) fn is_continuous(&self, book: BookIndex) -> bool {
         self.books[book.index()].phase == TradingPhase::Continuous

@@ -1,4 +1,4 @@
-//! Market events at the end of a record: best prices, and what an auction would do.
+//! Market data events at the end of a record: best prices and the indicative auction price.
 //!
 //! Inputs -> outputs: symbols that a record touched -> events, for what has changed.
 //! Invariants: nothing is made for an outbox that keeps no events; a pause changes no event.
@@ -12,7 +12,7 @@ use gavel_contract::Outbox;
 use gavel_types::{Event, EventKind, Price, Qty, Side, TradingPhase};
 
 impl Book {
-    /// Publishes what has changed of the symbols that were touched.
+    /// Publishes the changes in the symbols that this record touched.
     pub(crate) fn publish_market<O: Outbox>(&mut self, emit: &mut Emit<'_, O>) -> Step {
         if !O::KEEPS_EVENTS {
             return Step::Done;
@@ -21,7 +21,7 @@ impl Book {
             if !emit.has_room(1) {
                 return self.pause(Task::PublishMarket);
             }
-            // Events take room as well: the outbox knows how much.
+            // A symbol's events use the outbox space of one report.
             emit.spend(1);
             self.touched.pop();
             self.books[book.index()].is_touched = false;
@@ -47,7 +47,7 @@ impl Book {
         }
     }
 
-    /// Publishes what an auction would do, if that has changed.
+    /// Publishes the indicative auction price, volume and imbalance, if they changed.
     fn publish_indicative(&mut self, place: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
         let now = self.indicative(place);
         let book = &mut self.books[place.index()];
@@ -58,7 +58,7 @@ impl Book {
         }
     }
 
-    /// What an auction would do, while one collects: price, volume, imbalance.
+    /// The indicative price, volume and imbalance during an auction phase; otherwise zeros.
     pub(crate) fn indicative(&self, place: BookIndex) -> (Price, Qty, u64) {
         let book = &self.books[place.index()];
         let is_auction =

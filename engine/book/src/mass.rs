@@ -5,8 +5,8 @@
 //! every order in its scope, then one SteeringReport.
 //! Invariants: orders of a session end in the order in which they were entered; a refused request
 //! changes nothing but the count of reports.
-//! Limits: [`LOOKED_AT_MAX`] orders a step; then, or when the outbox has no room, it pauses.
-//! Not here: when a session's orders end with it (the session layer's), the switch (steering.rs).
+//! Limits: pauses after [`LOOKED_AT_MAX`] orders, or when the outbox is full.
+//! Not here: deciding to cancel on disconnect (the session layer), kill switch state (steering.rs).
 
 use crate::book::{Book, Step, Task};
 use crate::orders::{Order, Slot};
@@ -18,18 +18,18 @@ use gavel_types::{
     MassActionType, SessionSlot, SteeringResult, SymbolId,
 };
 
-/// Most orders that one step looks at: a session may have very many of which few are meant, and the
-/// tile's other agents want their turn.
+/// Maximum number of orders examined per step. A session may have many orders with few in scope,
+/// and the other agents on the thread must get their turn.
 const LOOKED_AT_MAX: usize = BURST;
 
 /// The origin of a mass cancel.
 #[derive(Clone, Copy, Debug)]
 enum Asked {
-    /// A request, which says what is in scope and is answered at the end.
+    /// An OrderMassActionRequest, which gives the scope and gets a final report.
     Request(MassAction),
-    /// The end of a session: everything is in scope, and nothing more is said.
+    /// The end of a session: all its orders are in scope, and there is no final report.
     Session,
-    /// A kill switch, which goes on with the next session up to one.
+    /// A kill switch, which covers the session slots up to and including `last`.
     Switch { kill: Kill, steered: Steered, last: u32 },
 }
 
@@ -37,16 +37,16 @@ enum Asked {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MassCancel {
     session: SessionSlot,
-    /// The order that is looked at next, NIL behind the last.
+    /// The next order to examine; NIL after the session's last order.
     next: Slot,
-    /// Orders that ended so far.
+    /// The number of orders cancelled so far.
     affected: u32,
     why: CancelReason,
     asked: Asked,
 }
 
 impl Book {
-    /// Begins what the request asks for, or refuses it.
+    /// Starts the mass cancel of an OrderMassActionRequest, or refuses the request.
     pub(crate) fn mass_action(
         &mut self,
         session: SessionSlot,
@@ -65,13 +65,13 @@ impl Book {
         self.continue_with(Task::MassCancel(MassCancel { asked: Asked::Request(*asked), ..whole }))
     }
 
-    /// What ends every order of a session.
+    /// Builds a mass cancel of all orders of a session.
     pub(crate) fn whole_session(&self, session: SessionSlot, why: CancelReason) -> MassCancel {
         let next = self.session_orders.first(session);
         MassCancel { session, next, affected: 0, why, asked: Asked::Session }
     }
 
-    /// What ends every order in the scope of a kill switch.
+    /// Builds a mass cancel of all orders in the scope of a kill switch.
     pub(crate) fn killed(&self, kill: &Kill, steered: Steered) -> MassCancel {
         let (first, last) = match kill.scope {
             KillScope::Session => (kill.target, kill.target),
@@ -83,7 +83,7 @@ impl Book {
         MassCancel { asked: Asked::Switch { kill: *kill, steered, last }, ..whole }
     }
 
-    /// Goes on with a mass cancel until it is done, there is no room, or it was long enough.
+    /// Continues a mass cancel until it is done, the outbox is full, or the step limit is reached.
     pub(crate) fn mass_cancel(
         &mut self,
         mut mass: MassCancel,
@@ -110,7 +110,7 @@ impl Book {
         }
     }
 
-    /// Goes on with the next session, if there is one that is meant too.
+    /// Advances a kill switch to the next session with live orders; false if there is none.
     fn next_session(&self, mass: &mut MassCancel) -> bool {
         let Asked::Switch { last, .. } = mass.asked else { return false };
         let mut later = mass.session.0 + 1..=last;
@@ -139,7 +139,7 @@ impl Book {
     }
 }
 
-/// Says how many orders ended.
+/// Sends the final report, with the number of cancelled orders.
 fn answer(mass: &MassCancel, counters: &mut Counters, emit: &mut Emit<'_, impl Outbox>) {
     match &mass.asked {
         Asked::Request(asked) => {
@@ -153,7 +153,7 @@ fn answer(mass: &MassCancel, counters: &mut Counters, emit: &mut Emit<'_, impl O
     }
 }
 
-/// True if the request means this order.
+/// True if the order is in the request's scope.
 fn is_in_scope(asked: &MassAction, symbol: SymbolId, order: &Order) -> bool {
     let symbol = match asked.scope {
         MassActionScope::AllOrders => true,
@@ -164,7 +164,7 @@ fn is_in_scope(asked: &MassAction, symbol: SymbolId, order: &Order) -> bool {
     symbol && side && account
 }
 
-/// True if the switch is for this order.
+/// True if the order is in the kill switch's scope.
 fn is_killed(kill: &Kill, symbol: SymbolId, order: &Order) -> bool {
     match kill.scope {
         KillScope::Venue => true,

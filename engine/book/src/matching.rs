@@ -1,18 +1,17 @@
 //! The sweep: an aggressor trades with the other side, best price first, first in first out.
 //!
-//! Inputs -> outputs: an order that rests nowhere -> Trade reports in pairs, then it rests or ends.
-//! Invariants: a trade is at the maker's price; both its reports are adjacent; between two steps
-//! the books are consistent, the aggressor aside, so a sweep can pause there.
-//! Limits: a sweep is bounded by the orders it meets; it pauses when the outbox has no room for the
-//! next step.
-//! Not here: whether the order is legal (entry.rs, replace.rs), orders that trade whole or not at
-//! all (aon_match.rs), what would trade (fillable.rs).
+//! Inputs -> outputs: an aggressor -> Trade reports in pairs; then its remainder rests or ends.
+//! Invariants: a trade is at the maker's price; its two reports are adjacent; between two steps the
+//! books are consistent except for the aggressor, so a sweep can pause there.
+//! Limits: a sweep is bounded by the resting orders it visits; it pauses when the outbox has no
+//! room for the next step.
+//! Not here: validation (entry.rs, replace.rs), all-or-none aggressors (aon_match.rs), computing
+//! the fillable quantity in advance (fillable.rs).
 //!
-//! **Changing a rule**: it stands in RULES.md, in the naive book (reference/), on the general path,
-//! and for plain orders on the fast path (fast_path.rs) as well. Tests are in tests/suite;
-//! twins.rs runs both paths against the naive book. docs/internals/matching-core.md has the rules
-//! without a
-//! fast path.
+//! **Changing a rule**: change it in RULES.md, in the naive book (reference/), on the general path,
+//! and for plain orders on the fast path (fast_path.rs) as well. Tests are in tests/suite; twins.rs
+//! runs both paths against the naive book. docs/internals/matching-core.md also lists the rules
+//! that have no fast path.
 //!
 //! ```text
 //! rule       RULES.md       reference/  general path       fast path               test in suite/
@@ -37,31 +36,31 @@ use gavel_types::{
     TradingPhase,
 };
 
-/// Stands for "behind the last order" as a cursor.
+/// The cursor value after the last order.
 const END: Slot = Slot(Slot::NIL.0 - 1);
 
-/// A sweep that is under way. The aggressor itself is in its slot, with what is left of it.
+/// Progress of a sweep. The aggressor's remaining quantity is stored in its slot.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sweep {
     pub(crate) slot: Slot,
     pub(crate) terms: Terms,
-    /// Where there are orders to pass over: the one that is looked at next, NIL at the beginning.
+    /// The next order to examine, NIL at the start. Used only if all-or-none orders are resting.
     at: Slot,
-    /// Price of its last trade, null if there was none.
+    /// The price of the sweep's last trade, null if there was none.
     traded_at: Price,
-    /// What is left may rest at that price though the order has none.
+    /// True if a market order's remainder may rest at `traded_at`.
     pub(crate) rests_at_last: bool,
 }
 
 impl Sweep {
-    /// That of an order with a price, before its first trade or between two.
+    /// Starts a sweep for a limit order, before its first trade or between two trades.
     pub(crate) fn begin(slot: Slot, terms: Terms) -> Self {
         Self { slot, terms, at: Slot::NIL, traded_at: Price::NULL, rests_at_last: false }
     }
 }
 
 impl Book {
-    /// An order that is at no level becomes an aggressor.
+    /// Matches an order that is at no level, then rests or cancels its remainder.
     #[inline]
     pub(crate) fn aggress(&mut self, slot: Slot, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let order = self.orders.order(slot);
@@ -91,7 +90,7 @@ impl Book {
         self.sweep(Sweep { slot, terms, at: Slot::NIL, traded_at, rests_at_last }, emit)
     }
 
-    /// Goes on with a sweep until it is done or there is no room for its next step.
+    /// Continues a sweep until it is done or the outbox has no room for its next step.
     pub(crate) fn sweep(&mut self, mut sweep: Sweep, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let (slot, book) = (sweep.slot, sweep.terms.book);
         loop {
@@ -124,7 +123,8 @@ impl Book {
         self.settle(&sweep, emit)
     }
 
-    /// The first order that an aggressor meets and does not pass over.
+    /// The next resting order within the aggressor's limit, skipping all-or-none orders that are
+    /// too large for it.
     #[inline]
     fn meet(&self, sweep: &mut Sweep) -> Option<Slot> {
         let terms = &sweep.terms;
@@ -151,8 +151,8 @@ impl Book {
         None
     }
 
-    /// What comes behind an order, and whether that is at the next price: asked before it trades.
-    /// Not looked for where nothing is passed over.
+    /// The order after `maker`, and whether `maker` is last at its price. Call this before `maker`
+    /// trades. Skips the lookup if no all-or-none orders are resting.
     #[inline]
     fn behind(&self, book: BookIndex, maker: Slot) -> (Slot, bool) {
         if self.books[book.index()].all_or_none == 0 {
@@ -165,7 +165,8 @@ impl Book {
         }
     }
 
-    /// Where a walk goes on after an order: it may be gone, or display anew behind the others.
+    /// The sweep's next position after `maker`, which may have been removed or requeued by a
+    /// refill.
     #[inline]
     fn cursor(&self, maker: Slot, (behind, is_last): (Slot, bool)) -> Slot {
         let stays = is_last || self.conventions.iceberg_keeps_place;
@@ -176,7 +177,7 @@ impl Book {
         }
     }
 
-    /// One match: the aggressor and an order that rests trade so much, at the latter's price.
+    /// Executes one trade of `qty` between the aggressor and `maker`, at the maker's price.
     #[inline]
     pub(crate) fn trade(
         &mut self,
@@ -209,7 +210,7 @@ impl Book {
         }
     }
 
-    /// So much of a resting order is filled; true if nothing is left of it: it rests no more.
+    /// Fills `qty` of a resting order. Returns true if the order is now filled and left its level.
     #[inline]
     fn fill_resting(&mut self, maker: Slot, qty: Qty) -> bool {
         let order = self.orders.order(maker);
@@ -249,7 +250,8 @@ impl Book {
         }
     }
 
-    /// The next trade would be too far from the last: the aggressor's rest is cancelled.
+    /// Cancels the aggressor's remainder because its next trade would breach the dynamic band, and
+    /// halts trading if the band says so.
     pub(crate) fn leave_band(
         &mut self,
         slot: Slot,
@@ -263,15 +265,14 @@ impl Book {
         }
     }
 
-    /// True if the aggressor must not trade with this order.
+    /// True if self-trade prevention forbids a trade with `maker`.
     #[inline]
     pub(crate) fn prevents(&self, terms: &Terms, maker: Slot) -> bool {
         terms.stp != StpInstruction::Allow
             && terms.owner == self.owner(self.orders.order(maker), self.smp_id(maker))
     }
 
-    /// What happens instead of a trade with an order of the same owner; true if the aggressor is
-    /// gone by it.
+    /// Applies the aggressor's self-trade prevention; returns true if the aggressor was cancelled.
     fn prevent(&mut self, sweep: &Sweep, maker: Slot, emit: &mut Emit<'_, impl Outbox>) -> bool {
         use StpInstruction as Stp;
         let why = CancelReason::SelfTrade;
@@ -292,7 +293,8 @@ impl Book {
         ends
     }
 
-    /// Both become less by what they would have traded; true if the aggressor is gone by it.
+    /// Reduces both orders by the quantity that they would have traded; returns true if the
+    /// aggressor was cancelled.
     fn decrement(&mut self, slot: Slot, maker: Slot, emit: &mut Emit<'_, impl Outbox>) -> bool {
         let why = CancelReason::SelfTrade;
         let (aggressor, resting) = (*self.orders.order(slot), *self.orders.order(maker));
@@ -322,7 +324,7 @@ impl Book {
         false
     }
 
-    /// Less of a resting order is left, by its displayed quantity; it keeps its place.
+    /// Reduces a resting order's total and displayed quantity; it keeps its queue position.
     pub(crate) fn lessen(&mut self, slot: Slot, by: Qty) {
         let open = self.orders.open(slot);
         if self.orders.order(slot).is(flag::RISK_TRACKED) {
@@ -334,7 +336,7 @@ impl Book {
         self.levels.shrink(self.orders.node(slot).level, by);
     }
 
-    /// Nothing more trades: what is left of the aggressor rests or ends.
+    /// After matching, rests or cancels the aggressor's remainder.
     #[inline]
     fn settle(&mut self, sweep: &Sweep, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let slot = sweep.slot;
@@ -353,14 +355,14 @@ impl Book {
         self.end_rest(slot, emit)
     }
 
-    /// What is left of an order that may not rest is cancelled.
+    /// Cancels the remainder of an order that may not rest.
     pub(crate) fn end_rest(&mut self, slot: Slot, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let order = *self.orders.order(slot);
         self.cancel_aggressor(slot, CancelReason::ImmediateOrCancel, order.cl_ord_id, emit);
         self.finish_symbol(order.book, emit)
     }
 
-    /// What is left comes to rest while trading is continuous.
+    /// Rests an order's remainder in continuous trading, then retries all-or-none orders.
     #[inline]
     pub(crate) fn come_to_rest(&mut self, slot: Slot, emit: &mut Emit<'_, impl Outbox>) -> Step {
         self.display(slot);

@@ -23,17 +23,17 @@ use gavel_contract::{MoveRefusal, MoveRow, Outbox};
 use gavel_types::limits::BURST;
 use gavel_types::{CancelReason, EventKind, MoveStep, Nanos, SessionSlot, TradingPhase};
 
-/// Which cluster answers for a symbol's orders. The values are saved.
+/// Which cluster owns a symbol's orders. The values are stored in snapshots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum Custody {
-    /// This one.
+    /// This cluster owns the orders, and no move is in progress.
     Own = 0,
-    /// This one, and they are being copied.
+    /// This cluster owns the orders, and they are being copied to another.
     Frozen = 1,
-    /// This one, and the copy is out of date.
+    /// This cluster owns the orders, and a cancel has outdated the copy.
     Changed = 2,
-    /// Another one: these are the copy.
+    /// Another cluster owns the orders; this one holds the copy.
     Staged = 3,
 }
 
@@ -52,7 +52,7 @@ impl Custody {
     }
 }
 
-/// A step that walks over a symbol's state.
+/// Progress of a move step that opens or deletes a symbol's state.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Handover {
     book: BookIndex,

@@ -1,8 +1,8 @@
 //! Commands of the admin API, and the read-only views that it shows.
 //!
 //! Inputs -> outputs: [`OperatorCommand`] -> Canceled reports and a [`Receipt`].
-//! Invariants: a refused command changes nothing; stops and kill switches are independent; the
-//! receipt is not part of the saved state, and no rule reads it.
+//! Invariants: a refused command changes nothing; stopping order entry and kill switches are
+//! independent; the receipt is not part of the saved state, and no rule reads it.
 //! Not here: kill switches and limits themselves (steering.rs), cancelling (mass.rs).
 
 use crate::book::{Book, Step, Task};
@@ -19,39 +19,37 @@ use gavel_types::{
 /// The outcome of an operator's command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Receipt {
-    /// From the command.
+    /// The request id of the command.
     pub request_id: u64,
-    /// Its log record.
+    /// The stamp of the command's log record.
     pub stamp: Stamp,
-    /// Done, or why not.
+    /// `Done`, or the reason for the refusal.
     pub result: SteeringResult,
-    /// Orders that it cancelled.
+    /// The number of orders that the command cancelled.
     pub cancelled: u32,
 }
 
 /// The risk controls of the venue, an account or a session.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Controls {
-    /// Its limits; the venue has none.
+    /// The risk limits; the venue has none.
     pub limits: RiskLimits,
-    /// Its kill switch is active.
+    /// True if the kill switch is active.
     pub is_killed: bool,
-    /// Order entry is stopped.
+    /// True if order entry is stopped.
     pub is_stopped: bool,
 }
 
-/// One symbol in figures.
+/// A symbol's status and counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SymbolSummary {
-    /// Its id.
     pub symbol: SymbolId,
-    /// Its trading phase.
     pub phase: TradingPhase,
-    /// Its kill switch is active.
+    /// True if the symbol's kill switch is active.
     pub is_killed: bool,
-    /// Live orders.
+    /// The number of live orders.
     pub orders: u32,
-    /// Price levels of both sides.
+    /// The number of price levels on both sides.
     pub levels: u32,
 }
 

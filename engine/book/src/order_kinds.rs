@@ -1,12 +1,12 @@
 //! The valid combinations of an order's fields.
 //!
-//! Inputs -> outputs: [`NewOrder`] -> whether there is such an order.
+//! Inputs -> outputs: [`NewOrder`] -> whether its combination of fields is supported.
 //! Not here: what depends on a symbol or on other orders (entry.rs).
 //! The table is that of RULES.md, *Kinds of orders*.
 
 use gavel_types::{Nanos, NewOrder, OrdType, Price, Qty, TimeInForce, exec_inst};
 
-/// True of a limit order that is Day, Gtc or Ioc, and of nothing else: most are.
+/// True for a Day, Gtc or Ioc limit order without optional fields, which is the common case.
 #[inline]
 pub(crate) fn is_plain(asked: &NewOrder) -> bool {
     let extras = asked.min_qty.0
@@ -22,7 +22,7 @@ pub(crate) fn is_plain(asked: &NewOrder) -> bool {
         && !matches!(asked.time_in_force, TimeInForce::Fok | TimeInForce::Gtd)
 }
 
-/// True if there are orders of this kind.
+/// True if the order's combination of fields is supported.
 pub(crate) fn is_supported(asked: &NewOrder) -> bool {
     use OrdType as Kind;
     use TimeInForce as Tif;

@@ -18,7 +18,7 @@ use gavel_types::{
     TimeInForce,
 };
 
-/// Where an order is in the slab.
+/// The index of an order in the slab.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(transparent)]
 pub(crate) struct Slot(pub(crate) u32);
@@ -33,48 +33,47 @@ impl Slot {
     }
 }
 
-/// Stands for "no order" as a node's level.
+/// The `level` of a node that holds no order.
 const VACATED: LevelId = LevelId(LevelId::NIL.0 - 1);
 
-/// Stands for "neither live nor free yet" as the `next` of a slot, while a slab is restored.
+/// The `next` of a slot that is neither live nor free yet, during a restore.
 const NOT_FREE: Slot = Slot(Slot::NIL.0 - 1);
 
-/// A slot whose generation has come this far is never taken again.
+/// A slot that reaches this generation is retired: it is never reused.
 const GENERATION_END: u32 = u32::MAX;
 
 /// Bits of [`Order::flags`].
 pub(crate) mod flag {
-    /// Has something in [`super::Extra`] beside zeros.
+    /// The order has non-default fields in [`super::Extra`].
     pub(crate) const EXTRA: u8 = 1;
-    /// Waits for its stop price.
+    /// An untriggered stop order.
     pub(crate) const WAITS: u8 = 2;
     /// Has a DisplayQty.
     pub(crate) const ICEBERG: u8 = 4;
-    /// Trades whole or not at all.
+    /// The order trades its whole quantity at once or not at all.
     pub(crate) const ALL_OR_NONE: u8 = 8;
-    /// Never trades on entry: refused.
+    /// Post-only: rejected if it would trade on entry.
     pub(crate) const POST_ONLY: u8 = 16;
-    /// Never trades on entry: slides.
+    /// Post-only: repriced if it would trade on entry.
     pub(crate) const SLIDES: u8 = 32;
     /// Has an SMPID.
     pub(crate) const SMP_ID: u8 = 64;
-    /// Risk counts its account, which a limit or a kill switch named.
+    /// The order's account is tracked, because a risk limit or a kill switch was set for it.
     pub(crate) const RISK_TRACKED: u8 = 128;
 }
 
-/// What is known of every order.
+/// The fields that every order has.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Order {
     pub(crate) cl_ord_id: ClOrdId,
     /// [`Price::NULL`] for a market order.
     pub(crate) price: Price,
-    /// Total, what has filled included.
+    /// The total quantity, including the filled part.
     pub(crate) qty: Qty,
-    /// What is left and not hidden.
+    /// The open quantity, excluding the hidden part.
     pub(crate) leaves: Qty,
     pub(crate) session: SessionSlot,
     pub(crate) account: Account,
-    /// Place of its symbol's book.
     pub(crate) book: BookIndex,
     pub(crate) side: Side,
     pub(crate) time_in_force: TimeInForce,
@@ -89,13 +88,13 @@ impl Order {
         self.flags & flags != 0
     }
 
-    /// True if it has nothing that the fast path does not know.
+    /// True if the order has no flag that requires the general path.
     #[inline]
     pub(crate) fn is_plain(&self) -> bool {
         self.flags & !flag::RISK_TRACKED == 0
     }
 
-    /// True if what does not trade at once stays in the book.
+    /// True if the order's unfilled remainder may rest in the book.
     #[inline]
     pub(crate) fn may_rest(&self) -> bool {
         self.price != Price::NULL
@@ -103,22 +102,22 @@ impl Order {
     }
 }
 
-/// What is known of few orders: kept apart, so that the others need one cache line.
+/// Rarely used order fields, stored apart so that a plain order fits in one cache line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Extra {
-    /// Tag 1138; 0 if the whole order is displayed.
+    /// DisplayQty (tag 1138); 0 if the whole order is displayed.
     pub(crate) display: Qty,
-    /// What is left beside [`Order::leaves`].
+    /// The hidden open quantity, in addition to [`Order::leaves`].
     pub(crate) hidden: Qty,
-    /// Tag 99; null if it was never a stop order.
+    /// StopPx (tag 99); null if the order was never a stop order.
     pub(crate) stop_px: Price,
-    /// Tag 126; 0 if none.
+    /// ExpireTime (tag 126); 0 if none.
     pub(crate) expire_time: Nanos,
-    /// Tag 2362; 0 if none.
+    /// SMPID (tag 2362); 0 if none.
     pub(crate) smp_id: u64,
     /// Entry sequence number: orders with equal ExpireTime expire in this order.
     pub(crate) entry: u64,
-    /// Place among those that expire, NIL if it does not.
+    /// The order's position in the timer heap; `NONE` if it has no timer.
     pub(crate) timer: TimerIndex,
 }
 
@@ -144,10 +143,10 @@ impl Extra {
 #[repr(align(64))]
 pub(crate) struct Node {
     pub(crate) order: Order,
-    /// Level that it rests at, NIL if at none, VACATED if there is no order.
+    /// The order's level; NIL if it is at none, VACATED if the slot holds no order.
     pub(crate) level: LevelId,
     pub(crate) prev: Slot,
-    /// The order behind it; of a free slot, the next free one.
+    /// The next order in the queue. In a free slot, the next free slot.
     pub(crate) next: Slot,
     pub(crate) generation: u32,
 }
@@ -180,22 +179,22 @@ const VACANT: Order = Order {
     stp: StpInstruction::Default,
 };
 
-/// What names the order that is the slot's so manieth.
+/// The OrderID of the order that occupies `slot` in this generation.
 #[inline]
 pub(crate) fn handle(generation: u32, slot: Slot) -> OrderId {
     OrderId(u64::from(generation) << 32 | u64::from(slot.0))
 }
 
-/// The slab.
+/// The slab of all orders.
 #[derive(Debug)]
 pub(crate) struct Orders {
     nodes: Vec<Node>,
     extras: Vec<Extra>,
     free: Slot,
-    /// Slots from here on are not taken: there are more of them than there may be orders.
+    /// The current `orders_max`. Slots from this index on are allocated but not used.
     limit: u32,
     live: u32,
-    /// Slots that are never taken again.
+    /// The number of retired slots.
     retired: u32,
 }
 
@@ -216,8 +215,8 @@ impl Orders {
         Self { free, limit: orders_max, nodes, extras, live: 0, retired: 0 }
     }
 
-    /// So many orders may be live from here on. Slots that were never taken are taken last and in
-    /// ascending order, so the same ones are taken whatever lies behind the limit.
+    /// Sets the maximum number of live orders. Unused slots are taken last and in ascending order,
+    /// so the choice of slots does not depend on the capacity beyond the limit.
     pub(crate) fn limit(&mut self, orders_max: u32) {
         assert!(orders_max <= self.capacity(), "there is a slot for every order");
         self.limit = orders_max;
@@ -232,7 +231,7 @@ impl Orders {
     /// Makes an order live, at no level yet.
     ///
     /// # Panics
-    /// If no slot is free: callers look first.
+    /// If no slot is free. Callers check `is_full` first.
     #[inline(always)]
     pub(crate) fn take(&mut self, order: &Order) -> Slot {
         let slot = self.free;
@@ -245,7 +244,7 @@ impl Orders {
         slot
     }
 
-    /// Links an order as the last of a level, behind another or NIL.
+    /// Links an order as the tail of a level, after `before` (NIL if the level was empty).
     #[inline(always)]
     pub(crate) fn link(&mut self, slot: Slot, level: LevelId, before: Slot) {
         let node = &mut self.nodes[slot.index()];
@@ -255,7 +254,7 @@ impl Orders {
         }
     }
 
-    /// The order is gone; its handle, which is returned, is stale from here on.
+    /// Frees an order's slot and returns its OrderID, which is stale from now on.
     ///
     /// # Panics
     /// If the slot holds no live order.
@@ -294,7 +293,6 @@ impl Orders {
         handle(self.nodes[slot.index()].generation, slot)
     }
 
-    /// Fetches an order.
     #[inline(always)]
     pub(crate) fn prefetch(&self, slot: Slot) {
         prefetch(&self.nodes, slot.index());
@@ -331,19 +329,19 @@ impl Orders {
         &mut self.extras[slot.index()]
     }
 
-    /// What of an order is left and hidden.
+    /// An order's hidden open quantity.
     #[inline]
     pub(crate) fn hidden(&self, slot: Slot) -> Qty {
         if self.order(slot).is(flag::ICEBERG) { self.extra(slot).hidden } else { Qty(0) }
     }
 
-    /// What is left of an order.
+    /// An order's open quantity, displayed and hidden.
     #[inline]
     pub(crate) fn open(&self, slot: Slot) -> Qty {
         Qty(self.order(slot).leaves.0 + self.hidden(slot).0)
     }
 
-    /// What has filled.
+    /// An order's filled quantity.
     #[inline]
     pub(crate) fn cum(&self, slot: Slot) -> Qty {
         Qty(self.order(slot).qty.0 - self.open(slot).0)
@@ -362,7 +360,7 @@ impl Orders {
         }
     }
 
-    /// Orders that are live.
+    /// The number of live orders.
     pub(crate) fn live(&self) -> u32 {
         self.live
     }
@@ -372,28 +370,28 @@ impl Orders {
         self.nodes.iter().zip(0..).filter(|(node, _)| node.is_live()).map(|(_, slot)| Slot(slot))
     }
 
-    /// Slots that were ever taken: they are the first ones, since a slot never taken is taken only
-    /// when no other is free, in ascending order.
+    /// The number of slots ever used. They form a prefix of the slab, because unused slots are
+    /// taken in ascending order and only when no other is free.
     pub(crate) fn used(&self) -> u32 {
         self.nodes.partition_point(|node| node.is_live() || node.generation > 1) as u32
     }
 
-    /// Those slots.
+    /// The slots that were ever used.
     pub(crate) fn used_slots(&self) -> impl Iterator<Item = Slot> + use<> {
         (0..self.used()).map(Slot)
     }
 
-    /// Slots that there are.
+    /// The number of allocated slots.
     pub(crate) fn capacity(&self) -> u32 {
         self.nodes.len() as u32
     }
 
-    /// Nodes of the first slots, in the order of slots.
+    /// The nodes of the first `slots` slots.
     pub(crate) fn nodes(&self, slots: u32) -> &[Node] {
         &self.nodes[..slots as usize]
     }
 
-    /// Slots that are never taken again.
+    /// The number of slots that are never reused because their generation is exhausted.
     pub(crate) fn retired(&self) -> u32 {
         self.retired
     }
@@ -409,10 +407,10 @@ impl Orders {
     }
 }
 
-/// A slab that comes back from its parts, in this order: the generations of the slots that were
-/// used, those of them that are free, the live orders. Each answers false if the part does not fit.
+/// Restoring a slab takes three steps, in this order: the generations of the used slots, the free
+/// list, the live orders. A method returns false if its input is inconsistent.
 impl Orders {
-    /// The generation of a slot that was used; it is neither live nor free yet.
+    /// Restores a used slot's generation, and marks the slot as neither live nor free yet.
     pub(crate) fn restore_generation(&mut self, slot: Slot, generation: u32) -> bool {
         let node = &mut self.nodes[slot.index()];
         node.generation = generation;
@@ -421,7 +419,7 @@ impl Orders {
         generation > 0
     }
 
-    /// A free slot that was used; `freed_after` is the one that is taken before it, NIL if none.
+    /// Appends a used slot to the free list, after `freed_after` (NIL for the first slot).
     pub(crate) fn restore_free(&mut self, freed_after: Slot, slot: Slot) -> bool {
         let node = &mut self.nodes[slot.index()];
         let was_freed = (2..GENERATION_END).contains(&node.generation);
@@ -437,7 +435,7 @@ impl Orders {
         true
     }
 
-    /// The slots that were never used follow the last of those that are free again.
+    /// Appends the never-used slots to the free list, after `freed_last`.
     pub(crate) fn restore_unused(&mut self, freed_last: Slot, used: u32) {
         let unused = if used as usize == self.nodes.len() { Slot::NIL } else { Slot(used) };
         if freed_last == Slot::NIL {
@@ -447,7 +445,7 @@ impl Orders {
         }
     }
 
-    /// A slot of a live order, which is still to be put there.
+    /// Marks a slot as live. The caller then stores the order in it.
     #[inline]
     pub(crate) fn restore_live(&mut self, slot: Slot) -> bool {
         let node = &mut self.nodes[slot.index()];
@@ -463,7 +461,7 @@ impl Orders {
 
 #[cfg(test)]
 impl Orders {
-    /// Makes a free slot as old as if it had been freed so often.
+    /// Sets a free slot's generation.
     pub(crate) fn age(&mut self, slot: Slot, generation: u32) {
         self.nodes[slot.index()].generation = generation;
     }
@@ -473,7 +471,7 @@ impl Orders {
 pub(crate) mod tests {
     use super::*;
 
-    /// An order of which only the name matters.
+    /// A placeholder order with the given session and ClOrdID.
     pub(crate) fn named(session: SessionSlot, cl_ord_id: ClOrdId) -> Order {
         Order { session, cl_ord_id, ..VACANT }
     }

@@ -1,12 +1,11 @@
-//! Pages of 64 neighbouring keys, and the tree that they hang in: the shape of every ladder.
+//! The radix tree behind every price ladder, built from pages of 64 adjacent keys.
 //!
-//! Inputs -> outputs: a key in, its value out; the highest key, the next one below another.
-//! Invariants: a page with keys of its own (a leaf) or with pages under it is in exactly one tree;
-//! no page is empty; a page that is no leaf has at least two pages under it. So the pages of a tree
-//! are a function of its keys, not of how they came to be there.
-//! Limits: `pages_max` pages of all trees, fixed at construction; a tree of n keys has fewer than
-//! 2n. A key has 63 bits, so a way down has at most 11 pages; where prices lie close it has one or
-//! two.
+//! Inputs -> outputs: a key -> its value; the highest key; the next key above or below another.
+//! Invariants: every page in use belongs to exactly one tree; no page is empty; an inner page has
+//! at least two children. So a tree's pages depend only on its keys, not on their history.
+//! Limits: `pages_max` pages for all trees, fixed at construction; a tree of n keys has fewer than
+//! 2n pages. A key has 63 bits, so a path from the root has at most 11 pages; with prices close
+//! together it has one or two.
 //! Not here: what a key or a value means (ladder.rs).
 //! Source: a radix tree of 6 bits a step with path compression (Morrison's PATRICIA), whose nodes
 //! are bitmaps: the highest key of a page is one instruction away.
@@ -21,7 +20,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use gavel_simd::prefetch;
 
-/// Where a page is among those of all trees.
+/// The index of a page in the pool shared by all trees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(transparent)]
 struct PageId(u32);
@@ -36,28 +35,28 @@ impl PageId {
     }
 }
 
-/// Bits of a key that a page tells apart.
+/// The number of key bits that one page indexes.
 const STEP: u32 = 6;
 
-/// Most pages on the way to a leaf.
+/// Maximum number of pages on a path from the root to a leaf.
 const DEPTH_MAX: usize = 11;
 
-/// Pages that adding one key may take: the leaf, and where it parts from the others.
+/// Maximum number of pages that adding one key takes: a leaf and an inner page.
 pub(crate) const PAGES_PER_KEY_MAX: u32 = 2;
 
-/// What tells whether a key is there comes first, for [`Pages::prefetch`].
+/// A tree node. The fields that a lookup reads first are at the start, for [`Pages::prefetch`].
 #[derive(Clone, Copy, Debug)]
 #[repr(C)]
 struct Page {
-    /// Which children there are.
+    /// Bitmap of the children that exist.
     bits: u64,
-    /// The keys' bits above those that this page tells apart.
+    /// The key bits above those that this page indexes.
     prefix: u64,
-    /// Place of the bits that it tells apart; 0 in a leaf.
+    /// The position of the key bits that this page indexes; 0 in a leaf.
     shift: u32,
-    /// Of a free page, the next free one.
+    /// In a free page, the next free page.
     next: PageId,
-    /// Pages, or in a leaf values.
+    /// Page ids in an inner page, values in a leaf.
     children: [u32; 64],
 }
 
@@ -72,7 +71,7 @@ impl Page {
         self.bits >> index & 1 == 1
     }
 
-    /// True if the key is among those that may be under this page.
+    /// True if the key has this page's prefix.
     #[inline]
     fn covers(&self, key: u64) -> bool {
         above(key, self.shift) == self.prefix
@@ -83,7 +82,7 @@ impl Page {
         63 - self.bits.leading_zeros() as usize
     }
 
-    /// The page there; this one is no leaf.
+    /// The child at `index` of an inner page.
     #[inline]
     fn under(&self, index: usize) -> PageId {
         PageId(self.children[index])
@@ -95,7 +94,7 @@ impl Page {
     }
 }
 
-/// The bits above those that a page with this shift tells apart.
+/// The key bits above those that a page with this shift indexes.
 #[inline]
 fn above(key: u64, shift: u32) -> u64 {
     key >> shift >> STEP
@@ -107,11 +106,11 @@ pub(crate) struct Pages {
     pages: Vec<Page>,
     free: PageId,
     free_count: u32,
-    /// Pages that there are and that may not be taken.
+    /// The number of allocated pages beyond the current limit, which may not be used.
     held_back: u32,
-    /// Pages that were ever used; those behind are free, and not in the list.
+    /// The number of pages ever used. Later pages are free, but not in the free list.
     touched: u32,
-    /// A direct-mapped cache of leaves, which saves the way down. An entry is never stale.
+    /// A direct-mapped cache of leaves, which avoids the descent. An entry is never stale.
     recent: Box<[RecentLeaf; RECENT_LEAVES]>,
 }
 
@@ -124,24 +123,24 @@ struct RecentLeaf {
     leaf: PageId,
 }
 
-/// No key has this prefix.
+/// An empty cache entry; no key has this prefix.
 const NO_LEAF: RecentLeaf = RecentLeaf { prefix: u64::MAX, tree: 0, leaf: PageId::NIL };
 
-/// One tree.
+/// A tree whose pages are stored in [`Pages`].
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Tree {
     root: PageId,
-    /// Its number, scrambled one to one.
+    /// A unique hash of the tree's number, used in the leaf cache.
     salt: u32,
 }
 
 impl Tree {
-    /// No two trees of the same pages may have the same number.
+    /// `number` must be unique among the trees that share one [`Pages`].
     pub(crate) const fn new(number: u32) -> Self {
         Self { root: PageId::NIL, salt: number.wrapping_mul(0x9E37_79B9) }
     }
 
-    /// Where a key's leaf is cached.
+    /// The index of the key's entry in the leaf cache.
     #[inline(always)]
     fn recent(self, key: u64) -> usize {
         ((key >> STEP) as u32).wrapping_add(self.salt) as usize % RECENT_LEAVES
@@ -161,18 +160,18 @@ impl Pages {
         }
     }
 
-    /// So many pages may be in trees from here on.
+    /// Sets the maximum number of pages in use.
     pub(crate) fn limit(&mut self, pages_max: u32) {
         self.held_back = self.pages.len() as u32 - pages_max;
     }
 
-    /// Pages that are in no tree, and may be.
+    /// The number of pages still available under the limit.
     #[inline]
     pub(crate) fn free_count(&self) -> u32 {
         self.free_count - self.held_back
     }
 
-    /// Pages that may be in trees.
+    /// The current limit on pages in use.
     pub(crate) fn capacity(&self) -> u32 {
         self.pages.len() as u32 - self.held_back
     }
@@ -195,11 +194,11 @@ impl Pages {
         page.has(index).then(|| page.children[index])
     }
 
-    /// Fetches the root, which in a narrow tree is the key's leaf.
+    /// Prefetches the root, which in a narrow tree is the key's leaf.
     #[inline(always)]
     pub(crate) fn prefetch(&self, tree: &Tree, key: u64) {
         if let Some(page) = self.pages.get(tree.root.index()) {
-            // If it is no leaf, the line of the child is asked for in vain.
+            // If the root is not a leaf, prefetching its child entry may be wasted.
             prefetch(&self.pages, tree.root.index());
             prefetch(&page.children, key as usize & 63);
         }
@@ -222,7 +221,7 @@ impl Pages {
         }
     }
 
-    /// Pages that adding a key would take.
+    /// The number of pages that adding this key would take.
     pub(crate) fn needed(&self, tree: &Tree, key: u64) -> u32 {
         let mut at = tree.root;
         while at != PageId::NIL {
@@ -245,7 +244,7 @@ impl Pages {
     /// The value of a key; a missing key is added with the value that `make` gives.
     ///
     /// # Panics
-    /// If no page is free: callers look first.
+    /// If no page is free. Callers check `free_count` first.
     #[inline(always)]
     pub(crate) fn find_or_insert(
         &mut self,
@@ -285,7 +284,7 @@ impl Pages {
         page.has(index).then(|| page.children[index])
     }
 
-    /// A new leaf for a key that none covers; it is empty.
+    /// Adds an empty leaf for a key that no leaf covers.
     #[inline]
     fn grow(&mut self, tree: &mut Tree, key: u64) -> PageId {
         let leaf = self.take(key >> STEP, 0);
@@ -293,7 +292,7 @@ impl Pages {
         while at != PageId::NIL {
             let page = self.page(at);
             if !page.covers(key) {
-                // They part above this page: at the highest bit in which they differ.
+                // Add an inner page at the highest bit where the key and this page's prefix differ.
                 let differ = 63 - (above(key, page.shift) ^ page.prefix).leading_zeros();
                 let shift = page.shift + STEP + differ / STEP * STEP;
                 let known = page.prefix >> (shift - page.shift - STEP);
@@ -315,7 +314,7 @@ impl Pages {
         leaf
     }
 
-    /// Puts a page under another, or at the top.
+    /// Makes `page` a child of `parent`, or the root if `parent` is NIL.
     #[inline]
     fn hang(&mut self, tree: &mut Tree, parent: PageId, key: u64, page: PageId) {
         if parent == PageId::NIL {
@@ -329,7 +328,7 @@ impl Pages {
     /// Removes a key.
     ///
     /// # Panics
-    /// If it is not there.
+    /// If the key is not in the tree.
     #[inline(always)]
     pub(crate) fn remove(&mut self, tree: &mut Tree, key: u64) {
         let leaf = self.recent_leaf(tree, key).unwrap_or_else(|| self.seek_leaf(tree, key));
@@ -342,7 +341,7 @@ impl Pages {
         }
     }
 
-    /// Takes an empty leaf out, and the page above it if that has only one other.
+    /// Removes an empty leaf, and its parent too if only one other child remains.
     #[cold]
     #[inline]
     fn prune(&mut self, tree: &mut Tree, key: u64, leaf: PageId) {
@@ -389,7 +388,7 @@ impl Pages {
         }
     }
 
-    /// The value of the highest key below another, which need not be there.
+    /// The value of the highest key below `key`, which need not be in the tree.
     #[inline]
     pub(crate) fn below(&self, tree: &Tree, key: u64) -> Option<u32> {
         let lower = |page: &Page, index: usize| page.bits & ((1 << index) - 1);
@@ -398,7 +397,7 @@ impl Pages {
         {
             return Some(page.children[index as usize]);
         }
-        // Everything under the page last seen that was lower: a leaf's value if its shift is 0.
+        // The deepest lower sibling seen on the way down, as (its parent's shift, child).
         let mut best = None;
         let mut at = tree.root;
         while at != PageId::NIL {
@@ -436,7 +435,7 @@ impl Pages {
         }
     }
 
-    /// The value of the lowest key above another, which need not be there.
+    /// The value of the lowest key above `key`, which need not be in the tree.
     pub(crate) fn above(&self, tree: &Tree, key: u64) -> Option<u32> {
         let mut best = None;
         let mut at = tree.root;
@@ -499,7 +498,7 @@ mod tests {
     use super::*;
     use std::collections::BTreeMap;
 
-    /// Pages that a tree of these keys has, as RULES.md counts them.
+    /// The number of pages in a tree of these keys, as RULES.md counts them.
     fn counted(keys: &BTreeMap<u64, u32>) -> usize {
         let mut groups: Vec<u64> = keys.keys().map(|key| key >> 6).collect();
         groups.dedup();
@@ -517,7 +516,7 @@ mod tests {
 
     #[test]
     fn agrees_with_a_sorted_map_while_keys_come_and_go() {
-        // Near keys, far keys, keys at both ends.
+        // Keys that are dense, sparse, and spread over the whole range.
         for (spread, base) in [(40, 0), (500, 1 << 40), (1 << 20, 7), (u64::MAX >> 1, 0)] {
             let mut pages = Pages::new(2 * 64);
             let mut tree = Tree::new(0);

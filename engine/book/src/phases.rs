@@ -22,10 +22,10 @@ use gavel_types::{
     SteeringResult, SymbolId, TimeInForce, TradingPhase,
 };
 
-/// Most orders that one step looks at: few of very many may be day orders.
+/// Maximum number of orders examined per step: a large book may have few day orders.
 const LOOKED_AT_MAX: usize = BURST;
 
-/// A symbol on its way to another phase.
+/// Progress of a symbol's phase change.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Leaving {
     book: BookIndex,
@@ -34,11 +34,11 @@ pub(crate) struct Leaving {
     stage: Stage,
     /// Day orders that expired so far.
     expired: u64,
-    /// Trading is continuous from here on, and was not before.
+    /// True if this change starts continuous trading.
     begins: bool,
-    /// The trading day is over.
+    /// True if this change ends the trading day.
     ends: bool,
-    /// The day's prices end with it.
+    /// True if, at the end of the day, the last trade price becomes the reference price.
     turns: bool,
 }
 
@@ -48,9 +48,9 @@ enum Stage {
     Uncross(Uncross),
     /// The phase is set.
     Move,
-    /// Day orders expire: this one of this ladder is looked at next.
+    /// Day orders expire; `at` is the next order to examine in `ladder`.
     DayEnd { ladder: LadderIndex, at: Slot },
-    /// The answer is given.
+    /// The SteeringReport is sent.
     Answer,
 }
 
@@ -67,7 +67,7 @@ impl Book {
             emit.steered(steered, SteeringResult::UnknownSymbol, 0);
             return self.finish(emit);
         };
-        // Trading hours open what is closed, and nothing that was halted.
+        // The trading schedule opens only closed symbols; it never lifts a halt.
         let phase = self.books[place.index()].phase;
         let is_by_hours = session == SessionSlot::NONE;
         if is_by_hours && asked.phase != TradingPhase::Closed && phase != TradingPhase::Closed {
@@ -81,7 +81,7 @@ impl Book {
         let turns = emit.rules >= RulesVersion::TRADING_DAYS;
         if asked.reference != Price::NULL {
             book.reference = asked.reference;
-            // It is newer than the trades so far.
+            // The new reference price supersedes the last trade price.
             book.last = if turns { Price::NULL } else { book.last };
         }
         let continuous = TradingPhase::Continuous;
@@ -106,7 +106,7 @@ impl Book {
         }))
     }
 
-    /// Goes on with the way to another phase.
+    /// Continues a phase change until it is done or pauses.
     pub(crate) fn leave(&mut self, mut leaving: Leaving, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let book = leaving.book;
         let mut looked_at = 0;
@@ -144,7 +144,7 @@ impl Book {
         }
     }
 
-    /// Ends an order if it is a day order; says where to go on.
+    /// Expires the order at `at` if it is a day order; returns the next stage.
     fn end_day(
         &mut self,
         leaving: &mut Leaving,
@@ -168,7 +168,7 @@ impl Book {
         Stage::DayEnd { ladder, at: next }
     }
 
-    /// Live Day orders that were entered before a time, by symbol, ascending.
+    /// The number of live Day orders entered before `time`, per symbol, in symbol order.
     pub(crate) fn day_orders_before(&self, time: Nanos) -> Vec<(SymbolId, u64)> {
         let mut counts = vec![0; self.books.len()];
         for slot in self.orders.live_slots() {
@@ -182,7 +182,7 @@ impl Book {
         counts.filter(|(_, count)| *count > 0).collect()
     }
 
-    /// A symbol's phase from here on.
+    /// Sets a symbol's phase and publishes the change.
     pub(crate) fn move_to(
         &mut self,
         book: BookIndex,

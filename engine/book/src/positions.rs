@@ -1,10 +1,10 @@
 //! Positions of accounts: the net traded quantity, and the open quantity of their live orders.
 //!
-//! Inputs -> outputs: trades and changes of live orders in; whether another order fits, out.
-//! Invariants: a position that is counted knows the sum of its account's live orders in the symbol.
-//! Limits: `positions_max`, in at least twice as many places.
-//! Not here: which accounts are counted (risk.rs), the walk over live orders when one begins to be
-//! (steering.rs).
+//! Inputs -> outputs: trades and changes of live orders -> whether an order fits a position limit.
+//! Invariants: a position's open quantities equal those of the account's live orders in the symbol.
+//! Limits: `positions_max` positions, in a hash table with at least twice as many entries.
+//! Not here: which accounts are tracked (risk.rs), summing the live orders when a position is first
+//! tracked (steering.rs).
 
 use crate::risk::{AccountIndex, Wish};
 use crate::symbol::BookIndex;
@@ -13,13 +13,13 @@ use alloc::vec::Vec;
 use gavel_simd::prefetch_whole;
 use gavel_types::{Qty, Side};
 
-/// Where a position is in the list.
+/// The index of a position in the list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(transparent)]
 pub(crate) struct PositionIndex(u32);
 
 impl PositionIndex {
-    /// Stands for "not counted".
+    /// Stands for "not tracked".
     const NONE: Self = Self(u32::MAX);
 
     #[inline(always)]
@@ -28,14 +28,14 @@ impl PositionIndex {
     }
 }
 
-/// One account in one symbol.
+/// One account's position in one symbol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Position {
     pub(crate) account: AccountIndex,
     pub(crate) book: BookIndex,
-    /// Bought less sold.
+    /// Quantity bought minus quantity sold.
     pub(crate) net: i128,
-    /// Open quantity of its live orders: of buys, of sales.
+    /// Open quantity of the account's live orders: buys, then sells.
     pub(crate) open: [u64; 2],
 }
 
@@ -43,9 +43,9 @@ pub(crate) struct Position {
 #[derive(Debug)]
 pub(crate) struct Positions {
     list: Vec<Position>,
-    /// A power of two of places in `list`.
+    /// A hash table of indices into `list`; its length is a power of two.
     places: Vec<PositionIndex>,
-    /// Most that are counted; there is memory for as many or more.
+    /// The current limit on positions, at most the allocated capacity.
     limit: u32,
 }
 
@@ -63,12 +63,12 @@ impl Positions {
         Self { list, places: vec![PositionIndex::NONE; places], limit: positions_max }
     }
 
-    /// So many may be counted from here on.
+    /// Sets the maximum number of positions.
     pub(crate) fn limit(&mut self, positions_max: u32) {
         self.limit = positions_max;
     }
 
-    /// Fetches a position, if it is where most are.
+    /// Prefetches the position in the first hash table entry probed for this account and book.
     #[inline(always)]
     pub(crate) fn prefetch(&self, account: AccountIndex, book: BookIndex) {
         let place = self.places[self.home(account, book)];
@@ -93,22 +93,22 @@ impl Positions {
         at
     }
 
-    /// Its place in the list, if it is counted.
+    /// The index of an account's position in a book, if it is tracked.
     #[inline]
     pub(crate) fn find(&self, account: AccountIndex, book: BookIndex) -> Option<PositionIndex> {
         let place = self.places[self.seek(account, book)];
         (place != PositionIndex::NONE).then_some(place)
     }
 
-    /// True if no other can be counted.
+    /// True if no more positions can be tracked.
     pub(crate) fn is_full(&self) -> bool {
         self.list.len() >= self.limit as usize
     }
 
-    /// Begins to count a position; its place.
+    /// Starts to track a position and returns its index.
     ///
     /// # Panics
-    /// If it is counted, or there is no room: callers look first.
+    /// If the position is already tracked or the table is full. Callers check both first.
     pub(crate) fn begin(&mut self, position: Position) -> PositionIndex {
         assert!(!self.is_full(), "room is looked for before");
         let at = self.seek(position.account, position.book);
@@ -119,7 +119,7 @@ impl Positions {
         place
     }
 
-    /// There is more or less open of an order.
+    /// Records that an order's open quantity changed from `from` to `to`.
     #[inline]
     pub(crate) fn opened(
         &mut self,
@@ -136,7 +136,7 @@ impl Positions {
         }
     }
 
-    /// So much of an order traded, and is open no more.
+    /// Moves a traded quantity from the open quantity to the net position.
     #[inline]
     pub(crate) fn traded(&mut self, account: AccountIndex, book: BookIndex, side: Side, qty: Qty) {
         let at = self.seek(account, book);
@@ -149,7 +149,8 @@ impl Positions {
         }
     }
 
-    /// True if the position cannot become larger than the limit by what is wished.
+    /// True if the position stays within `limit` even if the proposed order and all open orders on
+    /// its side fill.
     #[inline]
     pub(crate) fn fits(&self, position: PositionIndex, wish: &Wish, limit: u64) -> bool {
         let likeness = &wish.likeness;

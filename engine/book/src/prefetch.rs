@@ -16,35 +16,35 @@ use crate::symbol::BookIndex;
 use gavel_simd::prefetch_whole;
 use gavel_types::{Body, Command, LogRecord, NewOrder, OrderId};
 
-/// Most records that are looked at.
+/// Maximum number of records examined per call.
 const AHEAD: usize = u32::BITS as usize;
 
 /// Below this capacity in orders, the table of ClOrdIDs stays in the cache.
 const CAPACITY_CACHED: u32 = 1 << 17;
 
-/// From when on it pays to look ahead: below, what records need is near anyway.
+/// Minimum sizes at which prefetching pays off. Below them, the data is cached anyway.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PrefetchThresholds {
     records_min: usize,
-    /// Live orders.
+    /// The number of live orders from which prefetching starts.
     orders_min: u32,
-    /// Live orders from which on what surrounds an order is asked for as well.
+    /// The number of live orders from which levels and neighbouring orders are prefetched too.
     orders_many: u32,
-    /// Books from which on those are asked for as well.
+    /// The number of symbols from which their books are prefetched too.
     books_many: usize,
 }
 
 impl PrefetchThresholds {
-    /// As measured, roughly, with a second cache of half a MiB (bench `book`): a thousand live
-    /// orders gain; asking for what surrounds them, too, loses at ten thousand and gains at a
-    /// million. Where in between it turns was not measured.
+    /// Roughly measured with a 512 KiB L2 cache (bench `book`). Prefetching gains at a thousand
+    /// live orders. Prefetching their neighbours too loses at ten thousand and gains at a million;
+    /// the break-even point was not measured.
     pub(crate) const MEASURED: Self =
         Self { records_min: 4, orders_min: 256, orders_many: 16_384, books_many: 64 };
     #[cfg(feature = "test-hooks")]
     const ALWAYS: Self = Self { records_min: 1, orders_min: 1, orders_many: 1, books_many: 1 };
 }
 
-/// The records of some kinds, selected without a branch.
+/// Iterates over the records that satisfy `wanted`, without a branch per record.
 #[inline(always)]
 fn select(
     records: &[LogRecord],
@@ -79,13 +79,13 @@ impl Book {
         }
     }
 
-    /// For tests: from here on everything is asked for, however little there is.
+    /// For tests: prefetch everything, however small the book is.
     #[cfg(feature = "test-hooks")]
     pub fn look_ahead_always(&mut self) {
         self.prefetch_from = PrefetchThresholds::ALWAYS;
     }
 
-    /// Asks for what risk counts of the accounts of orders that enter, and of those that leave.
+    /// Prefetches the account risk state for new orders and for the orders in `slots`.
     #[inline(never)]
     fn prefetch_parties(&self, records: &[LogRecord], slots: &[Slot]) {
         for record in select(records, Command::enters) {
@@ -99,7 +99,7 @@ impl Book {
         }
     }
 
-    /// Asks for the homes of names and for the orders that are meant; returns their slots.
+    /// Prefetches ClOrdID buckets and the orders that the records alter; returns the likely slots.
     #[inline(always)]
     fn prefetch_orders<'a>(
         &self,
@@ -135,7 +135,7 @@ impl Book {
         slots
     }
 
-    /// Asks for what changes when an order comes to stand at the end of a queue, or leaves one.
+    /// Prefetches the levels and neighbours that change when orders join or leave a queue.
     #[inline(never)]
     fn prefetch_around(&self, records: &[LogRecord], slots: &[Slot]) {
         // A prefetch at NIL would cost a walk of the page tables.
@@ -167,14 +167,14 @@ impl Book {
         }
     }
 
-    /// A new order, and where its book is.
+    /// The record's new order and the index of its book, if it has both.
     #[inline(always)]
     fn order_of<'a>(&self, record: &'a LogRecord) -> Option<(&'a NewOrder, BookIndex)> {
         let Ok(Body::NewOrder(asked)) = record.command.parse() else { return None };
         self.book_of(asked.symbol).map(|place| (asked, place))
     }
 
-    /// Asks for the books of orders.
+    /// Prefetches the symbol books of new orders and of the orders in `slots`.
     #[inline(never)]
     fn prefetch_books(&self, records: &[LogRecord], slots: &[Slot]) {
         for record in select(records, Command::enters) {
@@ -187,7 +187,7 @@ impl Book {
         }
     }
 
-    /// The level at which a new order would rest, as far as one can tell at a glance.
+    /// A cheap guess at the level where a new order would rest; level 0 if it is unknown.
     #[inline(always)]
     fn level_of(&self, record: &LogRecord) -> LevelId {
         let Some((asked, place)) = self.order_of(record) else { return LevelId(0) };
@@ -212,7 +212,7 @@ mod tests {
     };
 
     #[test]
-    fn whatever_the_records_hold_nothing_is_out_of_bounds() {
+    fn arbitrary_records_cause_no_out_of_bounds_access() {
         let mut book = Book::new(&plan(64));
         book.look_ahead_always();
         let mut dice = 7_u64;
@@ -249,7 +249,7 @@ mod tests {
         book.prefetch(&[]);
     }
 
-    /// A new order whose form is good, and whose numbers are often strange.
+    /// A well-formed new order, often with an invalid price, symbol or ClOrdID.
     fn any_order(roll: &mut impl FnMut(u64) -> u64) -> Command {
         let prices = [100 + roll(5) as i64, 0, -1, i64::MIN, i64::MAX, roll(1 << 31) as i64];
         let side = if roll(2) == 0 { Side::Buy } else { Side::Sell };
@@ -261,7 +261,7 @@ mod tests {
         Command::new_order(SessionSlot(roll(3) as u32), SeqNo(1), &asked)
     }
 
-    /// Any kind, and bytes of which some name what is there.
+    /// A command of any kind with random bytes, often with the ClOrdID of a live order.
     fn anything(roll: &mut impl FnMut(u64) -> u64) -> Command {
         let kind = CommandKind::ALL[roll(CommandKind::ALL.len() as u64) as usize].code();
         let mut body = [0; COMMAND_BODY_BYTES];

@@ -1,11 +1,10 @@
-//! The naive twin: the rules of RULES.md in the plainest form, for tests and simulation.
+//! The naive book: the rules of RULES.md in the plainest form, for tests and simulation.
 //!
-//! Inputs -> outputs: the same as [`crate::Book`]'s, byte for byte; it makes no events.
-//! Invariants: one list of live orders, in order of priority among equals, is the whole book; every
-//! question is answered by looking through all of it. Everything that a record does is done at
-//! once; only the reports wait for room.
-//! Limits: as the plan says; time in proportion to the live orders; allocates as it goes.
-//! Not here: any structure, any code of the fast book but the row formats of digests and moves.
+//! Inputs -> outputs: the same as [`crate::Book`]'s, byte for byte, but no market data events.
+//! Invariants: the whole book is one list of live orders, in time priority within each price; every
+//! query scans the list. A record is applied at once; only its reports wait for outbox space.
+//! Limits: those of the plan; time is linear in the live orders; allocates as it goes.
+//! Not here: indexes, or any code of the fast book except the row formats of digests and moves.
 //! Source: RULES.md, whose sentences the comments quote.
 
 mod all_or_none;
@@ -51,29 +50,29 @@ use past::Memory;
 use risk::Party;
 use symbols::Symbol;
 
-/// Machine #1, naive.
+/// The naive implementation of the matching state machine.
 #[derive(Debug)]
 pub struct ReferenceBook {
-    /// Its limits are those that hold now.
+    /// The plan, updated with the limits currently in force.
     plan: BookPlan,
     rules: RulesVersion,
-    /// The limits that it was made for.
+    /// The limits at construction, which later limits may not exceed.
     made_for: VenueLimits,
     symbols: BTreeMap<SymbolId, Symbol>,
-    /// Resting orders and stop orders that wait. Of two with one price on one ladder, the one that
-    /// is earlier here comes first.
+    /// Resting orders and untriggered stops. At one price of one ladder, earlier entries have
+    /// priority.
     live: Vec<Order>,
-    /// The last one is taken first.
+    /// A stack of free order slots.
     free_slots: Vec<u32>,
     /// Next generation of each slot.
     generations: Vec<u32>,
-    /// Those that a SetRisk or Kill named.
+    /// Risk state of the sessions that a SetRisk or Kill has targeted.
     sessions: BTreeMap<SessionSlot, Party>,
-    /// Those that a SetRisk or Kill named.
+    /// Risk state of the accounts that a SetRisk or Kill has targeted.
     accounts: BTreeMap<Account, Party>,
-    /// Net of each position that is counted.
+    /// The net quantity of each tracked position.
     positions: BTreeMap<(Account, SymbolId), i128>,
-    /// Of each session that remembers or has forgotten anything.
+    /// The order history of each session that has one.
     past: BTreeMap<SessionSlot, Memory>,
     /// The venue's kill switch.
     killed: bool,
@@ -83,14 +82,14 @@ pub struct ReferenceBook {
     mass_reports: u64,
     /// The book's time: that of the last record.
     now: Nanos,
-    /// What reports carry.
+    /// The stamp of the current record, copied into its reports.
     stamp: Stamp,
-    /// Reports of the last record that had no room yet.
+    /// Reports of the last record that did not fit in the outbox yet.
     pending: VecDeque<Report>,
 }
 
 impl ReferenceBook {
-    /// A machine with nothing in it.
+    /// Creates an empty book with the plan's symbols.
     #[must_use]
     pub fn new(plan: &BookPlan) -> Self {
         let symbols = plan.symbols.iter().map(|spec| (spec.symbol, Symbol::planned(spec)));
@@ -142,7 +141,7 @@ impl ReferenceBook {
         }
     }
 
-    /// Places of the resting orders of a side: best price first, first in first out.
+    /// Indices in `live` of a side's resting orders, in price-time priority.
     fn resting(&self, symbol: SymbolId, side: Side) -> Vec<usize> {
         let is_meant = |o: &Order| o.symbol == symbol && o.side == side && !o.is_stop();
         let mut places: Vec<usize> =
@@ -168,7 +167,7 @@ impl ReferenceBook {
         self.symbols.get_mut(&symbol).expect("a symbol that has been found stays")
     }
 
-    /// The record itself, after what was due.
+    /// Runs a record's command. Due orders have already expired.
     fn act(&mut self, command: &Command, body: &Body<'_>) {
         let session = command.session;
         match body {
@@ -188,7 +187,7 @@ impl ReferenceBook {
         }
     }
 
-    /// Slots that are new are taken last, the lowest first.
+    /// Applies new limits. Added slots are taken last, the lowest first.
     fn resize(&mut self, limits: &VenueLimits) {
         let (before, after) = (self.plan.orders_max, limits.orders_max);
         self.free_slots.retain(|&slot| slot < after);
@@ -213,7 +212,7 @@ impl ReferenceBook {
     }
 }
 
-/// Symbol of the record, if it has one: stops are elected there.
+/// The symbol whose stop orders are checked after this command, if any.
 fn symbol_of(body: &Body<'_>) -> Option<SymbolId> {
     match body {
         Body::NewOrder(asked) => Some(asked.symbol),
@@ -235,7 +234,7 @@ impl Machine for ReferenceBook {
         self.stamp = record.stamp;
         self.now = record.stamp.time;
         self.expire();
-        // A record whose kind is not known does no more.
+        // A record of unknown kind only advances the time.
         if CommandKind::from_code(record.command.kind).is_some() {
             let body = record.command.parse();
             let body = body.expect("what enters the log was checked when it was made");
@@ -299,7 +298,7 @@ impl OrderMachine for ReferenceBook {
     }
 
     fn day_orders(&self, before: Nanos) -> Vec<(SymbolId, u64)> {
-        // Both are told to about a second.
+        // The fast book stores entry times in units of 2^30 ns, so compare at that resolution.
         let seconds = |time: Nanos| time.0 >> 30;
         let is_meant = |o: &&Order| {
             o.time_in_force == TimeInForce::Day && seconds(o.entered_at) < seconds(before)
@@ -323,7 +322,7 @@ impl OrderMachine for ReferenceBook {
         out: &mut impl Outbox,
     ) -> StepResult {
         assert!(self.pending.is_empty(), "a paused record is finished before another one enters");
-        // It is part of a record, which has moved the time already.
+        // This call is part of a record that has already advanced the time.
         self.stamp = stamp;
         self.cancel_all(session, why, None, |_| true);
         self.deliver(out)
@@ -355,7 +354,7 @@ impl OrderMachine for ReferenceBook {
     }
 }
 
-/// A check: the reason is why it does not hold.
+/// Returns `Err(reason)` unless `holds`.
 fn ensure<R>(holds: bool, reason: R) -> Result<(), R> {
     if holds { Ok(()) } else { Err(reason) }
 }

@@ -1,8 +1,9 @@
 //! Limits and rules that change between two records.
 //!
-//! Inputs -> outputs: what an AdminStart says -> a book that answers under it, or why it cannot.
-//! Invariants: memory is taken once, for the Plan's limits; under smaller ones a book answers as
-//! one that was made for them.
+//! Inputs -> outputs: the limits and rules version of an AdminStart -> the book uses them, or
+//! fails.
+//! Invariants: memory is allocated once, for the Plan's limits; under smaller limits a book behaves
+//! like one that was created with them.
 //! Not here: which limits a log was written under (the pipeline).
 
 use crate::book::Book;
@@ -10,7 +11,7 @@ use gavel_contract::BadState;
 use gavel_types::{Regime, RulesVersion};
 
 impl Book {
-    /// Other limits and rules from the next record on.
+    /// Switches to new limits and rules, from the next record on.
     pub(crate) fn take_regime(&mut self, regime: &Regime) -> Result<(), BadState> {
         assert!(self.is_between_records(), "rules change between two records");
         let bad = |what| Err(BadState::new(what));
@@ -24,8 +25,8 @@ impl Book {
         self.orders.limit(limits.orders_max);
         self.pages.limit(limits.pages_max);
         self.risk.govern(&limits);
-        // A state of before trading days has no ended orders, so a replay of the whole log
-        // remembers none of them either: both have one digest, and answer alike later.
+        // Snapshots from before `TRADING_DAYS` hold no ended orders, so a replay of the whole log
+        // must not keep them either. Both then have the same digest and give the same replies.
         self.ended.keep(regime.rules >= RulesVersion::TRADING_DAYS, self.counters.exec > 0);
         self.regime = Regime { limits, rules: regime.rules };
         Ok(())

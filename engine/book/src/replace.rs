@@ -3,9 +3,9 @@
 //! Inputs -> outputs: [`ReplaceOrder`] -> CancelReject, Canceled, or Replaced and what follows.
 //! Invariants: a refused replace changes only the rate tokens that it took, and the phase if its
 //! price breached a halting band. A replace keeps OrderID, cum_qty and the session's entry order.
-//! Not here: which order is meant (cancel.rs), the sweep (matching.rs).
-//! Source: FIX's total OrderQty, which mitigates what is in flight; CME's rule of priority. The
-//! order of the checks is that of RULES.md, *Cancel, reduce, replace*.
+//! Not here: finding the order (cancel.rs), the sweep (matching.rs).
+//! Source: FIX's total OrderQty, which allows for fills in flight; CME's priority rule. The order
+//! of the checks is that of RULES.md, *Cancel, reduce, replace*.
 
 use crate::book::{Book, Step};
 use crate::cancel::target;
@@ -19,14 +19,14 @@ use gavel_types::{
     TimeInForce, TradingPhase, exec_inst,
 };
 
-/// What a replace comes to.
+/// The effect of a replace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Effect {
-    /// No more than has filled: the order ends.
+    /// The new quantity is no more than the filled quantity, so the order ends.
     Ends,
-    /// The order keeps its place.
+    /// The order keeps its queue position.
     Stays,
-    /// The order leaves its place and goes in again.
+    /// The order loses its queue position and is re-entered.
     Moves,
 }
 
@@ -65,7 +65,7 @@ impl Book {
         }
     }
 
-    /// The order under its new terms, where it is.
+    /// Applies a replace that keeps the order's queue position.
     fn stay(&mut self, slot: Slot, asked: &ReplaceOrder, emit: &mut Emit<'_, impl Outbox>) {
         let old = *self.orders.order(slot);
         self.rename(slot, asked);
@@ -78,7 +78,7 @@ impl Book {
         emit.replaced(self.counters.exec(), self.view(slot), old.cl_ord_id);
     }
 
-    /// The order under its new terms leaves its place and goes in again.
+    /// Applies a replace that removes the order from its queue and re-enters it.
     #[inline]
     fn go_again(
         &mut self,
@@ -111,7 +111,7 @@ impl Book {
         self.go_in(slot, emit)
     }
 
-    /// The order goes by another name from here on.
+    /// Indexes the order under its new ClOrdID, and records the old one in the history.
     #[inline]
     fn rename(&mut self, slot: Slot, asked: &ReplaceOrder) {
         let order = self.orders.order(slot);
@@ -125,7 +125,7 @@ impl Book {
         }
     }
 
-    /// Its time in force from here on: only a Gtd order expires.
+    /// Sets the order's time in force, and clears its expiry unless that is Gtd.
     fn keep_time(&mut self, slot: Slot, time_in_force: TimeInForce) {
         self.orders.order_mut(slot).time_in_force = time_in_force;
         if time_in_force != TimeInForce::Gtd && self.orders.order(slot).is(flag::EXTRA) {
@@ -133,7 +133,7 @@ impl Book {
         }
     }
 
-    /// What it comes to, or the first reason against it.
+    /// Validates a replace; returns its effect, or the first reject reason.
     #[inline]
     fn may_replace(
         &mut self,
@@ -174,7 +174,7 @@ impl Book {
         Ok(Effect::Moves)
     }
 
-    /// A decrease, or no change at all, keeps the order's place.
+    /// True if the replace keeps the queue position, as a plain decrease or no change does.
     #[inline(always)]
     pub(crate) fn keeps_place(&self, slot: Slot, old: &Order, asked: &ReplaceOrder) -> bool {
         let is_no_larger =
@@ -189,7 +189,7 @@ impl Book {
             && same_stop
     }
 
-    /// The first reason against going in again.
+    /// Runs the additional checks for a replace that re-enters the order.
     fn may_move(
         &mut self,
         slot: Slot,
@@ -231,7 +231,7 @@ impl Book {
     }
 }
 
-/// False if the request asks for what an order of this kind cannot become.
+/// True if the request's fields are supported for this kind of order.
 #[inline(always)]
 fn is_supported(order: &Order, asked: &ReplaceOrder) -> bool {
     let waits = order.is(flag::WAITS);

@@ -1,10 +1,10 @@
-//! Reports of one record: made from orders, counted, and pushed only where there is room.
+//! Builds and numbers the reports of one record, and pushes them into the outbox.
 //!
 //! Inputs -> outputs: an order and what happened to it -> reports.
 //! Invariants: never more reports than the outbox has room for; ExecID and TrdMatchID count from 1
 //! without a gap.
 //! Limits: BURST reports before the outbox is asked again.
-//! Not here: numbers of the session's flow (0 here; the session layer gives them).
+//! Not here: session sequence numbers (0 here; the session layer assigns them).
 
 use crate::ended::EndedOrder;
 use crate::orders::Order;
@@ -19,12 +19,11 @@ use gavel_types::{
     TrdMatchId,
 };
 
-/// The machine's counters: the numbers given last.
+/// The last ExecID, TrdMatchID and mass action report id that were assigned.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Counters {
     pub(crate) exec: u64,
     pub(crate) trd_match: u64,
-    /// Mass action reports.
     pub(crate) mass: u64,
 }
 
@@ -54,20 +53,20 @@ impl Counters {
 pub(crate) struct Emit<'a, O> {
     out: &'a mut O,
     stamp: &'a Stamp,
-    /// Rules by which the record is answered; the first ones until they are known.
+    /// The rules version of this record; `FIRST` until the caller sets it.
     pub(crate) rules: RulesVersion,
-    /// Slots known to be free: the outbox is asked only when they are used up, since its answer may
-    /// cost a cache line that another core writes.
+    /// Outbox slots known to be free. The outbox is queried only when they run out, because that
+    /// may read a cache line that another core writes.
     room: usize,
 }
 
-/// An order with its names, as reports show it.
+/// An order with its OrderID and symbol, as reports show it.
 #[derive(Clone, Copy)]
 pub(crate) struct OrderView<'a> {
     pub(crate) order: &'a Order,
     pub(crate) id: OrderId,
     pub(crate) symbol: SymbolId,
-    /// What is left of it, hidden quantity included.
+    /// The open quantity, hidden part included.
     pub(crate) open: Qty,
 }
 
@@ -89,7 +88,7 @@ impl OrderView<'_> {
         }
     }
 
-    /// The order as it stands.
+    /// The order's current state, for a report.
     #[inline(always)]
     pub(crate) fn now(&self, detail: u8) -> OrderState {
         let status = if self.open == Qty(0) {
@@ -120,7 +119,7 @@ pub(crate) struct Match {
     pub(crate) qty: Qty,
 }
 
-/// Tag 1057, in a Trade's detail.
+/// AggressorIndicator (tag 1057), stored in a Trade's `detail`.
 #[derive(Clone, Copy)]
 #[repr(u8)]
 pub(crate) enum Aggressor {
@@ -128,7 +127,7 @@ pub(crate) enum Aggressor {
     No = b'N',
 }
 
-/// A command that steers the venue, as its answer needs it.
+/// The fields of an administrative command that its SteeringReport needs.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Steered {
     pub(crate) session: SessionSlot,
@@ -136,31 +135,31 @@ pub(crate) struct Steered {
     pub(crate) request_id: u64,
 }
 
-/// Both ClOrdIDs of a cancel or replace, as its refusal shows them.
+/// The fields of a CancelReject, apart from the reason.
 #[derive(Clone, Copy)]
 pub(crate) struct Refused {
     pub(crate) cl_ord_id: ClOrdId,
     pub(crate) orig_cl_ord_id: ClOrdId,
     pub(crate) order_id: OrderId,
     pub(crate) ord_status: OrdStatus,
-    /// Tag 434.
+    /// CxlRejResponseTo (tag 434).
     pub(crate) response_to: u8,
 }
 
 impl<'a, O: Outbox> Emit<'a, O> {
-    /// For a record that is new: callers see to BURST free slots.
+    /// Starts a new record. The caller guarantees `BURST` free outbox slots.
     #[inline]
     pub(crate) fn begin(out: &'a mut O, stamp: &'a Stamp) -> Self {
         Self { out, stamp, rules: RulesVersion::FIRST, room: BURST }
     }
 
-    /// For a record that paused, or one of which another part has reported already.
+    /// Continues a record that paused, or that has already produced other reports.
     pub(crate) fn resume(out: &'a mut O, stamp: &'a Stamp) -> Self {
         let room = out.free();
         Self { out, stamp, rules: RulesVersion::FIRST, room }
     }
 
-    /// Lends a copy to code that is not inlined, so that this one can stay in registers.
+    /// Lends a copy to code that is not inlined, so that `self` can stay in registers.
     #[inline(always)]
     pub(crate) fn lend<T>(&mut self, work: impl FnOnce(&mut Emit<'_, O>) -> T) -> T {
         let mut copy = Emit { out: &mut *self.out, ..*self };
@@ -169,7 +168,7 @@ impl<'a, O: Outbox> Emit<'a, O> {
         result
     }
 
-    /// True if so many reports can be pushed now.
+    /// True if `reports` more reports fit in the outbox now.
     #[inline]
     pub(crate) fn has_room(&mut self, reports: usize) -> bool {
         if self.room < reports {
@@ -178,7 +177,7 @@ impl<'a, O: Outbox> Emit<'a, O> {
         self.room >= reports
     }
 
-    /// Takes the room of so many reports for events.
+    /// Reserves the outbox space of `reports` reports for market data events.
     pub(crate) fn spend(&mut self, reports: usize) {
         self.room -= reports;
     }
@@ -237,7 +236,7 @@ impl<'a, O: Outbox> Emit<'a, O> {
         self.push(Report::exec_replaced(*self.stamp, shown.order.session, &body));
     }
 
-    /// `shown.order` as it was when it ended; the report says that nothing is left of it.
+    /// Reports a cancellation with LeavesQty 0. `shown` is the order just before it ended.
     #[inline(always)]
     pub(crate) fn canceled(
         &mut self,
@@ -261,7 +260,7 @@ impl<'a, O: Outbox> Emit<'a, O> {
         self.push(Report::exec_restated(*self.stamp, shown.order.session, &body));
     }
 
-    /// Answers a command that steers the venue, unless the node itself made it.
+    /// Replies to an administrative command, unless the node itself issued it.
     pub(crate) fn steered(&mut self, to: Steered, result: SteeringResult, total_affected: u64) {
         if to.session == SessionSlot::NONE {
             return;
@@ -276,7 +275,7 @@ impl<'a, O: Outbox> Emit<'a, O> {
         self.push(Report::steering(*self.stamp, to.session, &body));
     }
 
-    /// `asked` at the price at which it was refused.
+    /// Reports a rejected order. `asked` carries the price at which it was rejected.
     pub(crate) fn rejected(
         &mut self,
         exec_id: ExecId,
@@ -349,13 +348,13 @@ impl<'a, O: Outbox> Emit<'a, O> {
         self.push(Report::mass_action(*self.stamp, session, &body));
     }
 
-    /// The order as it is, under a name that it has or had.
+    /// Reports a live order's status under `cl_ord_id`, its current or a former ClOrdID.
     pub(crate) fn status(&mut self, shown: OrderView<'_>, cl_ord_id: ClOrdId) {
         let order = OrderState { cl_ord_id, ..shown.now(0) };
         self.push(Report::exec_status(*self.stamp, shown.order.session, &ExecStatus { order }));
     }
 
-    /// An order as it ended, under a name that it had.
+    /// Reports an ended order's final status under `cl_ord_id`, its last or a former ClOrdID.
     pub(crate) fn ended_status(
         &mut self,
         session: SessionSlot,
@@ -366,7 +365,7 @@ impl<'a, O: Outbox> Emit<'a, O> {
         self.push(Report::exec_status(*self.stamp, session, &ExecStatus { order }));
     }
 
-    /// There is no order of the names asked for.
+    /// Reports that no order matches the status query.
     pub(crate) fn unknown_status(&mut self, session: SessionSlot, asked: &OrderStatusQuery) {
         let order = OrderState {
             order_id: asked.order_id,

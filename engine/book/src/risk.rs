@@ -1,10 +1,10 @@
-//! Limits of risk and kill switches of sessions and accounts, and what they need to know.
+//! Risk limits and kill switches of sessions and accounts (*parties*), and their state.
 //!
-//! Inputs -> outputs: what a party wants to do -> nothing, or the reason against it.
-//! Invariants: nothing here depends on anything but the log; what is refused changes nothing.
-//! Limits: `sessions_max` sessions, `accounts_max` accounts and [`ACCOUNT_SWITCHES_MAX`]
-//! more that a kill switch names, `positions_max` positions.
-//! Not here: which commands ask (entry.rs, replace.rs), what ends orders (kill.rs).
+//! Inputs -> outputs: a proposed order or replace -> acceptance, or a reject reason.
+//! Invariants: the state depends only on the log; a rejected request changes nothing.
+//! Limits: `sessions_max` sessions, `positions_max` positions, and `accounts_max` tracked accounts
+//! plus [`ACCOUNT_SWITCHES_MAX`] more for kill switches.
+//! Not here: the callers of the checks (entry.rs, replace.rs), cancelling orders (mass.rs).
 
 use crate::positions::{PositionIndex, Positions};
 use crate::symbol::BookIndex;
@@ -16,13 +16,13 @@ use gavel_types::{
     Account, Nanos, OrderRejectReason, Price, Qty, SessionSlot, SetRisk, Side, VenueLimits,
 };
 
-/// Units of a token: a bucket that fills at n tokens a second gains n units each nanosecond.
+/// Units per token, so that a bucket that refills at n tokens a second gains n units a nanosecond.
 const TOKEN: u64 = 1_000_000_000;
 
 /// Nanoseconds of a millisecond.
 const MS: u64 = 1_000_000;
 
-/// Limits of one party; 0 is none.
+/// The risk limits of one session or account; 0 means unlimited.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Limits {
     pub(crate) qty_max: u64,
@@ -50,7 +50,7 @@ impl Limits {
     }
 }
 
-/// What makes an order the same as another for the duplicate check.
+/// The fields that the duplicate check compares.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Likeness {
     pub(crate) book: BookIndex,
@@ -60,16 +60,16 @@ pub(crate) struct Likeness {
     pub(crate) qty: Qty,
 }
 
-/// A session or an account.
+/// The risk state of a session or an account.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Party {
     pub(crate) limits: Limits,
     pub(crate) is_killed: bool,
     pub(crate) is_stopped: bool,
-    /// Units of tokens in the bucket, as of `filled_at`.
+    /// The token bucket's content at `filled_at`, in units.
     pub(crate) units: u64,
     pub(crate) filled_at: Nanos,
-    /// The last order that passed, and when; kept only where it is asked for.
+    /// The last new order that passed, and its time; kept only if the duplicate check is on.
     pub(crate) last: Option<(Likeness, Nanos)>,
     /// Live orders; counted here for accounts only.
     pub(crate) live: u32,
@@ -95,7 +95,7 @@ const UNLIMITED: Party = Party {
 };
 
 impl Party {
-    /// True if anything was ever said of it.
+    /// True if the party differs from the default, and so must be saved in a snapshot.
     pub(crate) fn is_somebody(&self) -> bool {
         self.is_killed
             || self.is_stopped
@@ -103,13 +103,13 @@ impl Party {
             || self.filled_at != Nanos(0)
     }
 
-    /// True if the bucket holds no more than it can, and has something to hold where it fills.
+    /// True if the token bucket is within its capacity, and a rate limit has a non-zero burst.
     pub(crate) fn is_bucket_sound(&self) -> bool {
         let has_burst = self.limits.rate_per_s == 0 || self.limits.rate_burst > 0;
         has_burst && self.units <= u64::from(self.limits.rate_burst) * TOKEN
     }
 
-    /// New limits: the bucket is full, the last order forgotten.
+    /// Sets new limits, fills the token bucket and forgets the last order.
     fn limit(&mut self, limits: Limits, now: Nanos) {
         self.limits = limits;
         self.units = u64::from(limits.rate_burst) * TOKEN;
@@ -117,7 +117,7 @@ impl Party {
         self.last = None;
     }
 
-    /// Units in the bucket by now. Whatever does not fit in 64 bits is more than full.
+    /// The token bucket's content at `now`. Saturating is safe: an overflow means a full bucket.
     #[inline]
     fn units_at(&self, now: Nanos) -> u64 {
         let gained = now.since(self.filled_at).saturating_mul(self.limits.rate_per_s.into());
@@ -125,7 +125,7 @@ impl Party {
         self.units.saturating_add(gained).min(full)
     }
 
-    /// What passed all checks; `units` are those that were in the bucket.
+    /// Charges a request that passed all checks. `units` is the bucket's content before it.
     #[inline]
     fn pass(&mut self, wish: &Wish, units: u64) {
         if self.limits.rate_per_s != 0 {
@@ -152,32 +152,32 @@ impl Party {
 pub(crate) struct Wish {
     pub(crate) now: Nanos,
     pub(crate) session: SessionSlot,
-    /// A new order, not a replace.
+    /// True for a new order, false for a replace.
     pub(crate) is_new: bool,
     pub(crate) is_symbol_killed: bool,
-    /// Place of the symbol's book, side, price, quantity that would be open.
+    /// The order's book, side and prices, and the quantity that would be open.
     pub(crate) likeness: Likeness,
     /// Total quantity of the order.
     pub(crate) qty: Qty,
-    /// What is open of the order that is replaced.
+    /// The open quantity of the order being replaced; 0 for a new order.
     pub(crate) replaced: Qty,
-    /// What a unit of quantity is reckoned at, if anything is known.
+    /// The price at which the notional value is computed, if one is known.
     pub(crate) valued_at: Option<Price>,
-    /// Ten to the symbol's scale.
+    /// 10 to the power of the symbol's `qty_scale`.
     pub(crate) units: u128,
-    /// What prices are measured by, if anything is known.
+    /// The centre of the price collar: the last trade price, else the reference price.
     pub(crate) market: Option<Price>,
     /// Live orders of the session.
     pub(crate) session_live: u32,
 }
 
-/// Where an account is among those that were named.
+/// The index of a tracked account: one for which limits or a kill switch were set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(transparent)]
 pub(crate) struct AccountIndex(pub(crate) u32);
 
 impl AccountIndex {
-    /// Stands for "not named".
+    /// Stands for "not tracked".
     const NONE: Self = Self(u32::MAX);
 
     #[inline(always)]
@@ -186,20 +186,20 @@ impl AccountIndex {
     }
 }
 
-/// All parties.
+/// The risk state of the whole venue.
 #[derive(Debug)]
 pub(crate) struct Risk {
-    /// True once a command named limits or a switch: until then nothing is asked.
+    /// True once a command has set a limit or a switch. Until then, risk checks are skipped.
     pub(crate) is_armed: bool,
     pub(crate) is_venue_killed: bool,
     pub(crate) is_venue_stopped: bool,
-    /// By slot.
+    /// Indexed by session slot.
     pub(crate) sessions: Vec<Party>,
-    /// In the order in which they were named.
+    /// The tracked accounts, in the order in which they were added.
     pub(crate) accounts: Vec<(Account, Party)>,
-    /// Most accounts that limits may name.
+    /// Maximum number of accounts that setting limits may add.
     accounts_max: u32,
-    /// A power of two of places in `accounts`.
+    /// A hash table of indices into `accounts`; its length is a power of two.
     by_account: Vec<AccountIndex>,
     pub(crate) positions: Positions,
 }
@@ -220,15 +220,14 @@ impl Risk {
         }
     }
 
-    /// Where an account is, if it was named.
+    /// The account's index, if it is tracked.
     #[inline]
     pub(crate) fn account(&self, account: Account) -> Option<AccountIndex> {
         let place = self.by_account[self.seek(account)];
         (place != AccountIndex::NONE).then_some(place)
     }
 
-    /// Fetches what is known of an account, and of what it holds in a book, if they are where most
-    /// are.
+    /// Prefetches an account's risk state and its position in a book, assuming no hash collision.
     #[inline(always)]
     pub(crate) fn prefetch(&self, account: Account, book: BookIndex) {
         let place = self.by_account[self.home(account)];
@@ -252,19 +251,18 @@ impl Risk {
         at
     }
 
-    /// Other limits from here on.
+    /// Applies new capacity limits for accounts and positions.
     pub(crate) fn govern(&mut self, limits: &VenueLimits) {
         self.accounts_max = limits.accounts_max;
         self.positions.limit(limits.positions_max);
     }
 
-    /// What was said of a session does not hold for the next one in its slot.
+    /// Resets a session slot's risk state, so that the next session does not inherit it.
     pub(crate) fn forget_session(&mut self, session: SessionSlot) {
         self.sessions[session.0 as usize] = UNLIMITED;
     }
 
-    /// Gives an account a place; false if there is no room. `spare` more find room than may
-    /// have limits.
+    /// Starts to track an account; false if `accounts_max + spare` accounts are tracked already.
     pub(crate) fn name(&mut self, account: Account, spare: usize) -> bool {
         if self.accounts.len() >= self.accounts_max as usize + spare {
             return false;
@@ -283,10 +281,10 @@ impl Risk {
         self.accounts[account.index()].1.limit(limits, now);
     }
 
-    /// Whether a wish may come true; if so it counts from here on.
+    /// Runs all risk checks on a request. If it passes, takes its rate tokens and records it for
+    /// the duplicate check.
     ///
-    /// `account` is that of the order, if it was named; `position` what it holds in the symbol, if
-    /// that is counted.
+    /// `account` and `position` are those of the order, if they are tracked.
     #[inline(always)]
     pub(crate) fn check(
         &mut self,
@@ -321,7 +319,7 @@ impl Risk {
     }
 }
 
-/// What concerns the parties and the size of what they want.
+/// Checks kill switches, rates, quantity, notional value and the number of open orders.
 #[inline(always)]
 fn check_parties(
     is_killed: bool,
@@ -331,7 +329,7 @@ fn check_parties(
 ) -> Result<(), OrderRejectReason> {
     use OrderRejectReason as No;
     let [session, account] = both;
-    // Asked of both in any case: a second look costs less than a wrong guess.
+    // Always test both parties: that is cheaper than a mispredicted branch.
     let either = |holds: fn(&Party, &Wish) -> bool| holds(session, wish) | holds(account, wish);
     let refuse = |holds: bool, why| if holds { Err(why) } else { Ok(()) };
     refuse(is_killed | session.is_killed | account.is_killed, No::Killed)?;
@@ -350,14 +348,14 @@ fn check_parties(
     refuse(wish.is_new && full, No::RiskOpenOrders)
 }
 
-/// True if there is a limit, and a value is above it.
+/// True if `limit` is not 0 and `value` exceeds it.
 #[inline]
 fn is_above(value: u64, limit: impl Into<u64>) -> bool {
     let limit = limit.into();
     limit != 0 && value > limit
 }
 
-/// What concerns prices, and what was asked for before.
+/// Checks the price collar, and whether a new order duplicates the previous one.
 #[inline(always)]
 fn check_prices(both: [&Party; 2], wish: &Wish) -> Result<(), OrderRejectReason> {
     use OrderRejectReason as No;

@@ -1,15 +1,14 @@
 //! The live orders of each session, in the order in which they were entered.
 //!
-//! Inputs -> outputs: slots of orders in; the first order of a session, the one after another, and
-//! how many there are out, each in one step.
-//! Invariants: an order is in its session's list exactly while it is live; a replace leaves its
-//! place there alone.
-//! Each also has the time at which it was entered, to about a second.
+//! Inputs -> outputs: order slots in; a session's first order, the next order, and the number of
+//! orders out, each in constant time. Each order's entry time is kept too, to about a second.
+//! Invariants: an order is in its session's list exactly while it is live; a replace does not move
+//! it in the list.
 //! Limits: `sessions_max` lists over `orders_max` slots, fixed at construction.
-//! Not here: what an order is (orders.rs), its place among those that trade (levels.rs).
+//! Not here: the orders' fields (orders.rs), their matching priority (levels.rs).
 //!
-//! The links lie apart from the orders: a node of the slab is a cache line, and has no room; five
-//! of these share one, so that the neighbours' links are cheap to reach.
+//! The links are stored apart from the orders, because an order already fills its cache line. Five
+//! links share a line, so the neighbours' links are cheap to reach.
 
 use crate::orders::Slot;
 use alloc::vec;
@@ -17,14 +16,14 @@ use alloc::vec::Vec;
 use gavel_simd::prefetch;
 use gavel_types::{Nanos, SessionSlot};
 
-/// Stands for "in no list" as a link's `before`.
+/// The `before` of an order that is in no list.
 const UNLISTED: Slot = Slot(Slot::NIL.0 - 1);
 
 #[derive(Clone, Copy, Debug)]
 struct Link {
     before: Slot,
     after: Slot,
-    /// [`about`] when the order was entered.
+    /// The order's entry time, as returned by [`about`].
     entered: u32,
 }
 
@@ -37,7 +36,7 @@ struct List {
     count: u32,
 }
 
-/// A moment, to about a second, that fits in four bytes until the year 2116.
+/// A time in units of 2^30 ns (about a second), which fits in four bytes until the year 2116.
 #[inline]
 pub(crate) const fn about(time: Nanos) -> u32 {
     (time.0 >> 30) as u32
@@ -62,7 +61,7 @@ impl SessionOrders {
         }
     }
 
-    /// A session's newest order, which was entered about then.
+    /// Appends an order to its session's list, with its entry time from [`about`].
     ///
     /// # Panics
     /// If the slot is in a list, or there is no such session.
@@ -81,7 +80,7 @@ impl SessionOrders {
         list.count += 1;
     }
 
-    /// An order is gone, wherever it stood.
+    /// Removes an order from its session's list.
     ///
     /// # Panics
     /// If it is in no list.
@@ -122,23 +121,22 @@ impl SessionOrders {
         (link.before, link.after)
     }
 
-    /// [`about`] when a live order was entered.
+    /// A live order's entry time, as returned by [`about`].
     pub(crate) fn entered(&self, slot: Slot) -> u32 {
         self.links[slot.index()].entered
     }
 
-    /// [`about`] when an order was entered that is restored.
+    /// Sets the entry time of a restored or imported order.
     pub(crate) fn note_entered(&mut self, slot: Slot, entered: u32) {
         self.links[slot.index()].entered = entered;
     }
 
-    /// Fetches an order's link.
     #[inline(always)]
     pub(crate) fn prefetch(&self, slot: Slot) {
         prefetch(&self.links, slot.index());
     }
 
-    /// The one before, NIL if there is none.
+    /// The order that the same session entered before this one, NIL if there is none.
     pub(crate) fn before(&self, slot: Slot) -> Slot {
         self.links[slot.index()].before
     }
@@ -159,7 +157,7 @@ impl SessionOrders {
         self.links[slot.index()].before != UNLISTED
     }
 
-    /// Sessions that there may be.
+    /// The number of session slots.
     pub(crate) fn sessions_max(&self) -> u32 {
         self.lists.len() as u32
     }

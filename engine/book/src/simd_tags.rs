@@ -1,17 +1,17 @@
 //! Compares 16-bit tags with one value, using SIMD.
 //!
-//! Inputs -> outputs: some numbers and one more -> a bit for each that equals it.
-//! Invariants: the kernel and its scalar twin answer the same.
-//! Not here: what the numbers are (cl_ord_ids.rs).
+//! Inputs -> outputs: an array of tags and a value -> a bitmask of the tags that equal it.
+//! Invariants: the result equals that of the scalar version in the tests.
+//! Not here: what the tags mean (cl_ord_ids.rs, ended.rs).
 //!
 //! A scalar scan has an unpredictable branch per tag; this comparison has none.
 
 use wide::{i8x16, i16x8, i16x16};
 
-/// Numbers that are compared at one time.
+/// The number of tags that [`equal`] compares at once.
 pub(crate) const LANES: usize = 8;
 
-/// Which of the numbers equal another, a bit each, the first one lowest.
+/// A bitmask in which bit i is set if `values[i]` equals `wanted`.
 #[inline(always)]
 pub(crate) fn equal(values: &[u16; LANES], wanted: u16) -> u32 {
     let values: i16x8 = wide::bytemuck::cast(*values);
@@ -31,7 +31,7 @@ pub(crate) fn equal_wide(values: &[u16; WIDE], wanted: u16) -> u32 {
     alike(halves[0]) | alike(halves[1]) << 16
 }
 
-/// The scalar twin.
+/// The scalar version, for comparison in tests.
 #[cfg(test)]
 fn equal_scalar(values: &[u16], wanted: u16) -> u32 {
     values
@@ -45,12 +45,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_kernel_answers_as_its_twin() {
+    fn the_simd_comparison_equals_the_scalar_one() {
         let mut dice = 1_u64;
         for _ in 0..20_000 {
             let values: [u16; WIDE] = core::array::from_fn(|_| {
                 dice = dice.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-                // Few values, so that they repeat; the ends of the range among them.
+                // Use few distinct values, so that they repeat, including both ends of the range.
                 ((dice >> 61) as u16).wrapping_sub(2)
             });
             for wanted in [0, 1, 2, 5, u16::MAX, u16::MAX - 1] {

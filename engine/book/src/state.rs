@@ -1,10 +1,10 @@
-//! The form in which a book is saved.
+//! The snapshot format of the fast book.
 //!
 //! Inputs -> outputs: a book between two records <-> bytes.
-//! Invariants: the bytes are a function of the rules' state, not of how the book came to it; a book
-//! that is restored answers every record as the saved one would.
-//! Limits: those of the plan, which the bytes name. Time in proportion to the live orders and the
-//! slots ever used; memory beside the book's own: four bytes for each live order, and a chunk.
+//! Invariants: the bytes depend only on the logical state, not on its history; a restored book
+//! answers every record as the saved one would.
+//! Limits: those of the plan, which the header records. Time is linear in the live orders and the
+//! slots ever used. Extra memory is four bytes per live order, plus one chunk of rows.
 //! Not here: checksums, compression, files (the pipeline's snapshots).
 //!
 //! ```text
@@ -26,10 +26,10 @@
 //! SectionHead forgetful    slots of sessions that had others before those, ascending
 //! ```
 //!
-//! Version 2 ends with positions: what ended before it was read is forgotten. Version 1 has neither
-//! extras nor what comes after entered. Everything is a multiple of four
-//! bytes, little endian (checked by gavel-types). Handles, queues, names, levels, lists, digests
-//! and what is open follow from these.
+//! Version 2 ends with positions, so its order history counts as forgotten. Version 1 has neither
+//! extras nor the sections after entered. Everything is a multiple of four bytes, little endian
+//! (checked by gavel-types). OrderIDs, queues, the ClOrdID table, levels, session lists, digests
+//! and open quantities are rebuilt from these sections.
 
 mod restore;
 mod save;
@@ -51,8 +51,7 @@ use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout};
 
 const MAGIC: u32 = u32::from_le_bytes(*b"GVBK");
 
-/// Version of this format. Versions 1 and 2, which knew less, are read as well; any other is
-/// refused.
+/// The current format version. Versions 1 and 2 can be read as well; any other is refused.
 const VERSION: u32 = 3;
 
 /// Rows that are read or written at a time.
@@ -74,19 +73,19 @@ macro_rules! layout {
 }
 
 layout! {
-    /// What comes first.
+    /// The header at the start of the state.
     Head = 56 {
         magic: u32,
         version: u32,
         orders_max: u32,
         levels_max: u32,
         symbols: u32,
-        /// Slots that were ever used.
+        /// The number of order slots ever used.
         used: u32,
         live: u32,
-        /// Slots that are free again.
+        /// The number of used slots that are free again.
         freed: u32,
-        /// The numbers given last.
+        /// The last ExecID; the next two fields are the last TrdMatchID and mass report id.
         exec: u64,
         trd_match: u64,
         mass: u64,
@@ -94,7 +93,7 @@ layout! {
 }
 
 layout! {
-    /// What comes before the rows of a section.
+    /// The header of a section.
     SectionHead = 16 {
         kind: u32,
         row_bytes: u32,
@@ -103,9 +102,9 @@ layout! {
 }
 
 layout! {
-    /// What comes behind the head from version 2 on.
+    /// The second header, which follows `Head` from version 2 on.
     Head2 = 48 {
-        /// Entries of orders that expire.
+        /// The number of orders entered with an ExpireTime.
         entries: u64,
         /// Time of the last record (ns).
         now: u64,
@@ -117,7 +116,7 @@ layout! {
         is_venue_killed: u8,
         is_venue_stopped: u8,
         reserved: [u8; 1],
-        /// 0 in version 2, as are those behind it.
+        /// The number of `EndedRow`s. This field and the following ones are 0 in version 2.
         ended: u32,
         forgetful: u32,
         reserved_2: [u8; 4],
@@ -181,17 +180,17 @@ layout! {
         side: u8,
         /// A `TimeInForce` code.
         time_in_force: u8,
-        /// Bits of `orders::flag`, but for RISK_TRACKED.
+        /// Bits of `orders::flag`, except RISK_TRACKED.
         flags: u8,
         /// A `StpInstruction` code.
         stp: u8,
-        /// When it was entered, as [`crate::session_orders::about`] says it; 0 before version 3.
+        /// The entry time, from [`crate::session_orders::about`]; 0 before version 3.
         entered: u32,
     }
 }
 
 layout! {
-    /// What few orders have.
+    /// An order's rarely used fields.
     ExtraRow = 56 {
         display: Qty,
         hidden: Qty,
@@ -234,7 +233,7 @@ layout! {
 }
 
 layout! {
-    /// What an account holds in a symbol.
+    /// An account's net position in a symbol.
     PositionRow = 24 {
         account: u32,
         place: u32,
@@ -244,7 +243,7 @@ layout! {
     }
 }
 
-/// A section, by the number that stands for it.
+/// The kinds of sections, with their stored codes.
 #[derive(Clone, Copy)]
 #[repr(u32)]
 enum Section {
@@ -336,7 +335,7 @@ impl PartyRow {
         row
     }
 
-    /// The party, its live orders not counted yet; None if there is none such.
+    /// Decodes the row, with a live order count of 0; `None` if the row is invalid.
     fn party(&self, books: u32) -> Option<Party> {
         let last = if self.has_last == 1 {
             let side = Side::from_code(self.last_side)?;
@@ -365,7 +364,7 @@ impl PartyRow {
         let (units, filled_at) = (self.units, self.filled_at);
         let party = Party { limits, is_killed, is_stopped, units, filled_at, last, live: 0 };
         let is_known = last.is_none_or(|(last, _)| last.book.0 < books);
-        // Every byte means something, so what it means is written as it was read.
+        // The encoding is canonical, so a valid row must re-encode to the same bytes.
         let is_same = Self::of(self.party, &party) == *self;
         (is_known && is_same && limits.collar >= 0 && party.is_bucket_sound()).then_some(party)
     }
@@ -386,7 +385,7 @@ impl ExtraRow {
     }
 }
 
-/// What the plan says in the head.
+/// A header with the book's limits and symbol count filled in, and all other counts 0.
 fn planned(book: &Book) -> Head {
     Head {
         magic: MAGIC,
@@ -403,7 +402,7 @@ fn planned(book: &Book) -> Head {
     }
 }
 
-/// Writes a section of so many rows, a chunk at a time.
+/// Writes a section of `count` rows, a chunk at a time.
 fn put_rows<T: IntoBytes + Immutable>(
     out: &mut impl StateSink,
     section: Section,
@@ -425,7 +424,7 @@ fn put_rows<T: IntoBytes + Immutable>(
     assert!(written == count as usize, "a section has as many rows as its head says");
 }
 
-/// Reads a section of so many rows, and shows them to `each`, a chunk at a time.
+/// Reads a section of `count` rows, and passes them to `each` a chunk at a time.
 fn take_rows<T: FromBytes + IntoBytes + Copy>(
     from: &mut impl StateSource,
     section: Section,

@@ -1,7 +1,7 @@
-//! OrderStatusRequest: how an order stands, or how it ended.
+//! OrderStatusRequest: an order's current or final state.
 //!
-//! Inputs -> outputs: [`OrderStatusQuery`] -> one Status, or a BusinessReject if the session's
-//! memory does not reach so far back.
+//! Inputs -> outputs: [`OrderStatusQuery`] -> one Status, or a BusinessReject if the order may have
+//! dropped out of the session's history.
 //! Invariants: no state or counter changes; another session's order is reported as unknown.
 //! Limits: those of ended.rs.
 
@@ -16,20 +16,20 @@ use gavel_types::{
     Report, RulesVersion, SessionSlot, Side,
 };
 
-/// Tag of an order's own name (ClOrdID).
+/// The FIX tag of ClOrdID.
 const TAG_CL_ORD_ID: u32 = 11;
-/// Tag of the engine's name for an order (OrderID).
+/// The FIX tag of OrderID.
 const TAG_ORDER_ID: u32 = 37;
 
-/// What is known of an order that no live one is by that name.
+/// The result of a history lookup for an id that no live order has.
 pub(crate) enum Past<'a> {
-    /// It is live under another name.
+    /// The order is live under a new ClOrdID.
     Renamed(Slot),
-    /// It ended.
+    /// The order has ended.
     Ended(&'a EndedOrder),
-    /// There may have been one: not everything is known any more.
+    /// The order was not found, but the history is incomplete, so it may have existed.
     Forgotten,
-    /// There never was one.
+    /// The order never existed.
     Never,
 }
 
@@ -59,7 +59,7 @@ impl Book {
         let session = command.session;
         let named = self.named(session, asked.order_id, asked.cl_ord_id);
         let meant = named.map(|slot| self.view(slot)).filter(|shown| {
-            // What is said of an order must be true of it, else another one is meant.
+            // A live order matches only if its symbol and side equal those of the query.
             shown.symbol == asked.symbol && shown.order.side == asked.side
         });
         if let Some(shown) = meant {
@@ -91,7 +91,7 @@ impl Book {
         }
     }
 
-    /// What the session's memory says of an order that is not live by that name.
+    /// Searches the session's history for an id that no live order has.
     pub(crate) fn past(&self, session: SessionSlot, sought: &Sought) -> Past<'_> {
         let unknown =
             || if self.ended.has_forgotten(session) { Past::Forgotten } else { Past::Never };
@@ -99,7 +99,7 @@ impl Book {
         if found.end().is_some() {
             return Past::Ended(found);
         }
-        // It went on under another name: by its OrderID it is found.
+        // The ClOrdID was replaced, so follow the entry's OrderID.
         let by_id = Sought { order_id: found.order_id, ..*sought };
         match self.orders.find(found.order_id) {
             Some(slot) => Past::Renamed(slot),

@@ -1,10 +1,10 @@
 //! Administrative commands: symbols, bands, risk limits, kill switches.
 //!
-//! Inputs -> outputs: the commands -> one SteeringReport each (a kill switch: after the Canceled
-//! reports of what it ended).
+//! Inputs -> outputs: the commands -> one SteeringReport each (for a kill switch, after the
+//! Canceled reports of its orders).
 //! Invariants: a refused command changes nothing.
-//! Limits: `symbols_max`, `accounts_max`. An account that is named for the first time costs a walk
-//! over all live orders.
+//! Limits: `symbols_max`, `accounts_max`. The first limit or kill switch for an account costs a
+//! scan of all live orders.
 //! Not here: phases (phases.rs), risk checks (risk.rs), cancelling (mass.rs), permissions (the
 //! session layer).
 
@@ -43,7 +43,7 @@ impl Book {
         Ok(())
     }
 
-    /// The rules of a definition, if the book can take it now.
+    /// Validates a symbol definition against the book's current state, and returns its rules.
     pub(crate) fn checked_rules(&self, asked: &DefineSymbol) -> Result<Rules, SteeringResult> {
         use SteeringResult as No;
         let limits = self.regime.limits;
@@ -61,7 +61,7 @@ impl Book {
         self.add_symbol(rules, TradingPhase::Continuous);
     }
 
-    /// Adds a symbol; there is room.
+    /// Adds a symbol. The caller has checked `symbols_max`.
     pub(crate) fn add_symbol(&mut self, rules: Rules, phase: TradingPhase) {
         self.places.insert(rules.symbol, BookIndex(self.books.len() as u32));
         self.books.push(SymbolBook::new(rules, phase, BookIndex(self.books.len() as u32)));
@@ -90,7 +90,7 @@ impl Book {
         self.after_steering(asked.symbol, emit)
     }
 
-    /// Stops are elected after every record on their symbol.
+    /// Ends the record, after checking the symbol's stop orders for triggers if it exists.
     fn after_steering(&mut self, symbol: SymbolId, emit: &Emit<'_, impl Outbox>) -> Step {
         match self.book_of(symbol) {
             Some(book) => self.finish_symbol(book, emit),
@@ -136,8 +136,8 @@ impl Book {
         Ok(())
     }
 
-    /// Where an account is that has limits, from here on if it had none.
-    /// `spare` as in [`crate::risk::Risk::name`].
+    /// The account's index. Starts to track the account and its live orders if necessary. `spare`
+    /// is as in [`crate::risk::Risk::name`].
     fn name_account(
         &mut self,
         account: Account,
@@ -165,15 +165,15 @@ impl Book {
         Ok(at)
     }
 
-    /// Begins to count what an account holds in a symbol, if it was named, is not counted, and
-    /// there is room. `aggressor` is an order that is at no level, NIL if there is none.
+    /// Starts to track a tracked account's position in a symbol, if it is new and there is room.
+    /// `aggressor` is an order at no level whose open quantity also counts, or NIL.
     pub(crate) fn count_position(&mut self, account: Account, book: BookIndex, aggressor: Slot) {
         if let Some(of) = self.risk.account(account) {
             self.position_of((account, of), book, aggressor);
         }
     }
 
-    /// The same of an account by its place: where its position in the symbol is counted, if it is.
+    /// Like `count_position`, given the account's index. Returns the position if it is tracked.
     #[inline]
     pub(crate) fn position_of(
         &mut self,
@@ -214,8 +214,8 @@ impl Book {
         self.risk.positions.begin(Position { account: of, book, net: 0, open })
     }
 
-    /// Two orders are about to trade: what their accounts hold is counted from here on. `aggressor`
-    /// as above.
+    /// Starts to track the positions of two orders that are about to trade. `aggressor` is as in
+    /// `count_position`.
     pub(crate) fn count_positions(&mut self, traders: [Slot; 2], aggressor: Slot) {
         for slot in traders {
             let Order { account, book, flags, .. } = *self.orders.order(slot);
@@ -225,7 +225,7 @@ impl Book {
         }
     }
 
-    /// Two orders traded so much.
+    /// Adds a trade to the positions of the two orders' accounts, if they are tracked.
     pub(crate) fn count_trades(&mut self, traders: [Slot; 2], qty: Qty) {
         for slot in traders {
             if self.orders.order(slot).is(flag::RISK_TRACKED) {
@@ -234,7 +234,7 @@ impl Book {
         }
     }
 
-    /// An order of an account that was named traded so much; what is left of it is known already.
+    /// Adds a trade to a tracked account's position. The order's own quantity is already updated.
     pub(crate) fn count_trade(&mut self, slot: Slot, qty: Qty) {
         let Order { account, book, side, .. } = *self.orders.order(slot);
         let account = self.risk.account(account).expect("a tracked order's account was named");

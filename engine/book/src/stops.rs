@@ -1,9 +1,9 @@
-//! Stop orders: the last trade elects them, one at a time.
+//! Stop orders: the last trade price triggers (*elects*) them, one at a time.
 //!
 //! Inputs -> outputs: a symbol whose last trade may have moved -> Triggered, and what follows.
-//! Invariants: after each that was elected the last trade is looked at anew, so cascades have one
-//! order: buys by the lowest stop price first, then sales by the highest, first in first out.
-//! Limits: as many as wait; pauses when the outbox has no room.
+//! Invariants: the last trade price is re-read after each trigger, so a cascade has a fixed order:
+//! buys by the lowest stop price first, then sells by the highest, first in first out.
+//! Limits: bounded by the number of stop orders; pauses when the outbox has no room.
 
 use crate::book::{Book, Step, Task};
 use crate::orders::{Slot, flag};
@@ -13,7 +13,7 @@ use gavel_contract::Outbox;
 use gavel_types::{CancelReason, Price, TimeInForce};
 
 impl Book {
-    /// Elects the next stop order of a symbol, if there is one.
+    /// Triggers the symbol's next stop order, if one is due.
     pub(crate) fn elect<O: Outbox>(&mut self, book: BookIndex, emit: &mut Emit<'_, O>) -> Step {
         while let Some(slot) = self.elected(book) {
             if !emit.has_room(2) {
@@ -32,7 +32,7 @@ impl Book {
         if O::KEEPS_EVENTS { self.finish(emit) } else { Step::Done }
     }
 
-    /// The stop order that the last trade elects.
+    /// The first stop order whose stop price the last trade has reached.
     fn elected(&self, place: BookIndex) -> Option<Slot> {
         let book = &self.books[place.index()];
         if book.last == Price::NULL || !self.is_continuous(place) {
@@ -47,7 +47,7 @@ impl Book {
         buy.or_else(sale).map(|(slot, _)| slot)
     }
 
-    /// Why an order that was elected cannot trade.
+    /// The reason to cancel a triggered order instead of matching it, if there is one.
     fn objection(&self, slot: Slot) -> Option<CancelReason> {
         let order = self.orders.order(slot);
         let other = self.books[order.book.index()].side(order.side.opposite());

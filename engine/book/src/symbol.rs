@@ -1,6 +1,6 @@
-//! One symbol: what is legal in it, what phase it is in, and its four ladders.
+//! One symbol: its price and quantity rules, its phase, and its four ladders.
 //!
-//! Inputs -> outputs: prices and quantities in, whether they are legal, and prices in ticks, out.
+//! Inputs -> outputs: prices and quantities -> whether they are legal; prices <-> ticks.
 //! Invariants: a level belongs to one ladder of one symbol.
 //! Not here: orders and levels themselves (orders.rs, levels.rs), which all symbols share.
 
@@ -18,7 +18,7 @@ use gavel_types::{
 /// Largest scale: 10^18 is the largest power of ten in an i64.
 pub(crate) const SCALE_MAX: u8 = 18;
 
-/// Division by a number that stays the same, for dividends below 2^63.
+/// Fast division by a fixed divisor, for dividends below 2^63.
 ///
 /// Source: Granlund and Montgomery, Division by Invariant Integers using Multiplication, theorem
 /// 4.2 with N = 63.
@@ -37,13 +37,13 @@ impl Divisor {
 
     #[inline]
     fn divide(self, dividend: u64) -> u64 {
-        // Twice the dividend, so that the quotient is in the product's upper half.
+        // Double the dividend, so that the quotient is in the product's upper half.
         let product = u128::from(dividend << 1) * u128::from(self.factor);
         (product >> 64) as u64 >> self.shift
     }
 }
 
-/// What is legal in a symbol.
+/// A symbol's validated definition.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Rules {
     pub(crate) symbol: SymbolId,
@@ -56,12 +56,12 @@ pub(crate) struct Rules {
     pub(crate) stp: StpInstruction,
     pub(crate) protection: i64,
     per_tick: Divisor,
-    /// Ten to the scale.
+    /// 10 to the power of `qty_scale`.
     units: u64,
 }
 
 impl Rules {
-    /// None if they contradict themselves, or so many orders.
+    /// Validates a definition; `None` if a value is invalid or `qty_max * orders_max` overflows.
     pub(crate) fn new(asked: &DefineSymbol, orders_max: u32) -> Option<Self> {
         let prices = asked.tick >= Price(1)
             && asked.price_min >= Price(1)
@@ -86,12 +86,12 @@ impl Rules {
         rules.filter(|rules| rules.goes_with(orders_max))
     }
 
-    /// True if the sum of a level, and of a side, fits in a Qty, whatever so many orders are.
+    /// True if the total quantity of `orders_max` orders always fits in a Qty.
     pub(crate) fn goes_with(&self, orders_max: u32) -> bool {
         self.qty_max.checked_mul(u64::from(orders_max)).is_some()
     }
 
-    /// What a command would say to define it so.
+    /// The DefineSymbol command that is equivalent to a symbol of the plan.
     pub(crate) fn definition(spec: &SymbolSpec) -> DefineSymbol {
         DefineSymbol {
             request_id: 0,
@@ -108,7 +108,7 @@ impl Rules {
         }
     }
 
-    /// True if orders that are legal under one are under the other.
+    /// True if both definitions allow the same prices and quantities.
     pub(crate) fn is_alike(&self, other: &Self) -> bool {
         self.tick == other.tick
             && self.lot == other.lot
@@ -123,7 +123,7 @@ impl Rules {
         self.legal_ticks(price).is_some()
     }
 
-    /// A legal price, in whole ticks.
+    /// The price in ticks, if it is legal.
     #[inline(always)]
     pub(crate) fn legal_ticks(&self, price: Price) -> Option<u64> {
         let ticks = self.ticks(price);
@@ -132,7 +132,7 @@ impl Rules {
         is_legal.then_some(ticks)
     }
 
-    /// 0 is legal here: what it means is the caller's to say.
+    /// True if `qty` is whole lots and at most `qty_max`. Callers decide whether 0 is acceptable.
     #[inline]
     pub(crate) fn is_legal_qty(&self, qty: Qty) -> bool {
         qty.0 <= self.qty_max && self.is_lots(qty)
@@ -143,7 +143,7 @@ impl Rules {
         self.lot <= 1 || qty.0.is_multiple_of(self.lot)
     }
 
-    /// A price that is at least 0, in whole ticks.
+    /// Converts a non-negative price to ticks, rounding down.
     #[inline]
     pub(crate) fn ticks(&self, price: Price) -> u64 {
         self.per_tick.divide(price.0 as u64)
@@ -151,23 +151,23 @@ impl Rules {
 
     #[inline]
     pub(crate) fn price(&self, ticks: u64) -> Price {
-        // Beyond the highest price it wraps, and is no legal price.
+        // The product wraps only beyond the highest price, and is then not a legal price.
         Price((ticks as i64).wrapping_mul(self.tick))
     }
 
-    /// Ten to the scale: what an amount of money is multiplied by to be price * quantity.
+    /// 10^`qty_scale`: the factor that makes an amount of money comparable to price * quantity.
     #[inline]
     pub(crate) fn units(&self) -> u128 {
         self.units.into()
     }
 }
 
-/// Where prices may go.
+/// A symbol's static and dynamic price bands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Bands {
     pub(crate) low: Price,
     pub(crate) high: Price,
-    /// 0 for none.
+    /// The dynamic band's distance from the last trade or reference price; 0 for none.
     pub(crate) dynamic: Price,
     pub(crate) action: BandAction,
 }
@@ -177,7 +177,7 @@ impl Bands {
         Self { low: Price(0), high: Price::NULL, dynamic: Price(0), action: BandAction::Reject };
 }
 
-/// Where a symbol's book is among those of all symbols.
+/// The index of a symbol's book.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(transparent)]
 pub(crate) struct BookIndex(pub(crate) u32);
@@ -192,7 +192,7 @@ impl BookIndex {
     }
 }
 
-/// Where a ladder is in its symbol's book.
+/// The index of a ladder within a symbol's book.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(transparent)]
 pub(crate) struct LadderIndex(u32);
@@ -210,20 +210,20 @@ impl LadderIndex {
         self.0 as usize
     }
 
-    /// The ladder behind this one, if it is not the last.
+    /// The next ladder, if this is not the last.
     pub(crate) fn next(self) -> Option<Self> {
         Self::ALL.get(self.index() + 1).copied()
     }
 }
 
-/// The ladder of orders of a side that rest.
+/// The ladder of a side's resting orders.
 #[inline]
 pub(crate) const fn resting(side: Side) -> LadderIndex {
     // Branch-free: a branch on the side would be mispredicted half the time.
     LadderIndex(BIDS.0 + (side.code() - Side::Buy.code()) as u32)
 }
 
-/// The ladder of stop orders of a side that wait.
+/// The ladder of a side's untriggered stop orders.
 #[inline]
 pub(crate) const fn waiting(side: Side) -> LadderIndex {
     LadderIndex(BUY_STOPS.0 + resting(side).0)
@@ -234,34 +234,33 @@ pub(crate) const fn waiting(side: Side) -> LadderIndex {
 pub(crate) struct SymbolBook {
     pub(crate) rules: Rules,
     pub(crate) phase: TradingPhase,
-    /// Null if there is none.
+    /// The reference price, null if there is none.
     pub(crate) reference: Price,
     /// Price of the last trade, null if there was none.
     pub(crate) last: Price,
     pub(crate) bands: Bands,
     pub(crate) is_killed: bool,
     pub(crate) custody: Custody,
-    /// All-or-none orders that rest: where there are none, nothing is passed over.
+    /// The number of resting all-or-none orders. If it is 0, a sweep never skips an order.
     pub(crate) all_or_none: u32,
-    /// Icebergs that rest.
+    /// The number of icebergs in the ladders.
     pub(crate) icebergs: u32,
-    /// Live orders.
+    /// The number of live orders.
     pub(crate) live: u32,
     pub(crate) ladders: [Ladder; 4],
     /// The best bid and ask that were published last.
     pub(crate) published: [(Price, Qty); 2],
-    /// And of what an auction would do: price, volume, imbalance.
+    /// The indicative auction price, volume and imbalance that were published last.
     pub(crate) indicative: (Price, Qty, u64),
-    /// Best prices may have changed in this record.
+    /// True if the best prices may have changed in this record.
     pub(crate) is_touched: bool,
 }
 
-/// A ladder among those of all symbols.
+/// Identifies a ladder across all symbols.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct LadderId(u32);
 
 impl LadderId {
-    /// By the symbol's book, and the ladder in it.
     #[inline(always)]
     pub(crate) const fn of(place: BookIndex, which: LadderIndex) -> Self {
         Self(place.0 * 4 + which.0)
@@ -279,7 +278,7 @@ impl LadderId {
         LadderIndex(self.0 % 4)
     }
 
-    /// One for each ladder.
+    /// A number that is unique to this ladder.
     #[inline(always)]
     pub(crate) fn number(self) -> u32 {
         self.0
@@ -323,14 +322,14 @@ impl SymbolBook {
         &self.ladders[resting(side).index() ^ 1]
     }
 
-    /// True if there are stop orders that wait.
+    /// True if the symbol has untriggered stop orders.
     #[inline]
     pub(crate) fn has_stops(&self) -> bool {
         let waiting = |side| self.ladders[waiting(side).index()].len();
         waiting(Side::Buy) | waiting(Side::Sell) != 0
     }
 
-    /// The level at a price of a ladder, from here on if there was none. There is room.
+    /// The level at a price of a ladder, created if it is missing. The caller has checked for room.
     #[inline(always)]
     pub(crate) fn open_level(
         &mut self,
@@ -349,7 +348,7 @@ impl SymbolBook {
         )
     }
 
-    /// An empty level is gone.
+    /// Frees an empty level and removes it from its ladder.
     #[inline(always)]
     pub(crate) fn close_level(&mut self, levels: &mut Levels, pages: &mut Pages, id: LevelId) {
         let gone = levels.release(id);
@@ -357,21 +356,21 @@ impl SymbolBook {
         ladder.remove(pages, gone.ticks, |level| levels.level(level).ticks);
     }
 
-    /// A trading day is over: its last price is what the next one is measured by until it trades.
+    /// Ends the trading day: the last trade price, if any, becomes the reference price.
     pub(crate) fn turn_prices(&mut self) {
         if self.last != Price::NULL {
             self.reference = core::mem::replace(&mut self.last, Price::NULL);
         }
     }
 
-    /// The price that others are measured by: the last trade's, else the reference.
+    /// The market price for bands and risk checks: the last trade price, else the reference price.
     #[inline]
     pub(crate) fn market(&self) -> Option<Price> {
         let known = |price: Price| (price != Price::NULL).then_some(price);
         known(self.last).or(known(self.reference))
     }
 
-    /// The price that auctions are measured by: the reference, else the last trade's.
+    /// The price that breaks ties in auctions: the reference price, else the last trade price.
     pub(crate) fn reference_first(&self) -> Option<Price> {
         let known = |price: Price| (price != Price::NULL).then_some(price);
         known(self.reference).or(known(self.last))
@@ -384,10 +383,10 @@ impl SymbolBook {
     }
 }
 
-/// Places of symbols' books, by symbol.
+/// A hash table from symbol id to book index.
 #[derive(Debug)]
 pub(crate) struct Places {
-    /// A power of two of (symbol, place); a place of NONE is empty.
+    /// The length is a power of two. An entry with `BookIndex::NONE` is empty.
     slots: Vec<(SymbolId, BookIndex)>,
     mask: usize,
 }
@@ -414,7 +413,7 @@ impl Places {
         (place != BookIndex::NONE && known == symbol).then_some(place)
     }
 
-    /// A symbol that is not there yet: half of the slots stay empty.
+    /// Adds a new symbol. At least half of the entries stay empty, so a probe always ends.
     pub(crate) fn insert(&mut self, symbol: SymbolId, place: BookIndex) {
         let at = self.seek(symbol);
         assert!(self.slots[at].1 == BookIndex::NONE, "a symbol has one book");
@@ -423,7 +422,7 @@ impl Places {
 
     #[inline]
     fn seek(&self, symbol: SymbolId) -> usize {
-        // Symbols are often counted up: those lie side by side.
+        // Symbol ids are often consecutive, so the id itself is a good hash.
         let mut at = symbol.0 as usize & self.mask;
         while self.slots[at].1 != BookIndex::NONE && self.slots[at].0 != symbol {
             at = (at + 1) & self.mask;

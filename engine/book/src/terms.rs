@@ -9,7 +9,7 @@ use crate::orders::{Order, Slot, flag};
 use crate::symbol::{BookIndex, LadderIndex, SymbolBook, resting};
 use gavel_types::{Account, Price, Side, StpInstruction};
 
-/// Whose an order is, for self-trade prevention.
+/// The owner of an order, for self-trade prevention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Owner {
     SmpId(u64),
@@ -17,15 +17,15 @@ pub(crate) enum Owner {
     Session(u32),
 }
 
-/// On what terms an order trades.
+/// The price limits and self-trade prevention under which an aggressor trades.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Terms {
     pub(crate) book: BookIndex,
     pub(crate) side: Side,
-    /// Never Default.
+    /// The effective instruction: `Default` has been replaced by the symbol's.
     pub(crate) stp: StpInstruction,
     pub(crate) owner: Owner,
-    /// Furthest price, in ticks, that it trades at.
+    /// The worst price, in ticks, at which the order may trade.
     limit: u64,
     /// Lowest and highest price, in ticks, of the dynamic band.
     low: u64,
@@ -33,7 +33,7 @@ pub(crate) struct Terms {
 }
 
 impl Terms {
-    /// True if its price reaches so far.
+    /// True if the order's limit allows a trade at `ticks`.
     #[inline]
     pub(crate) fn reaches(&self, ticks: u64) -> bool {
         match self.side {
@@ -47,7 +47,7 @@ impl Terms {
         self.low <= ticks && ticks <= self.high
     }
 
-    /// The ladder that it trades with.
+    /// The opposite side's ladder.
     #[inline]
     pub(crate) fn other(&self) -> LadderIndex {
         resting(self.side.opposite())
@@ -74,7 +74,7 @@ impl Book {
         Terms { book: order.book, side: order.side, stp, owner, limit, low, high }
     }
 
-    /// How far a market order goes.
+    /// A market order's limit in ticks: the opposite best price moved by the protection, if any.
     fn market_limit(&self, book: &SymbolBook, side: Side) -> u64 {
         let none = match side {
             Side::Buy => u64::MAX,
@@ -110,7 +110,7 @@ impl Book {
     }
 }
 
-/// The lowest price in ticks that is not below a price; 0 if that is negative.
+/// Converts a price to ticks, rounding up; 0 for a negative price.
 fn ticks_up(book: &SymbolBook, price: i64) -> u64 {
     let price = price.max(0) as u64;
     price.div_ceil(book.rules.tick as u64)

@@ -1,4 +1,4 @@
-//! Small books for tests that look inside.
+//! Fixtures for unit tests of the book's internals.
 
 use crate::book::Book;
 use crate::orders::{Order, Slot};
@@ -10,7 +10,7 @@ use gavel_types::{
     SymbolId, TimeInForce,
 };
 
-/// Symbol 1, ticks and lots of 1, room for so many orders of two sessions.
+/// A plan with symbol 1 (tick and lot of 1), two sessions, and room for `orders_max` orders.
 pub(crate) fn plan(orders_max: u32) -> BookPlan {
     let symbol = SymbolSpec {
         symbol: SymbolId(1),
@@ -28,7 +28,7 @@ pub(crate) fn plan(orders_max: u32) -> BookPlan {
     BookPlan { symbols: vec![symbol], levels_max: 4, sessions_max: 2, ..sizes }
 }
 
-/// An order of 10 of session 0.
+/// An order of session 0 with a quantity of 10.
 pub(crate) fn order(name: u64, side: Side, price: i64) -> Order {
     Order {
         cl_ord_id: ClOrdId(name),
@@ -45,7 +45,7 @@ pub(crate) fn order(name: u64, side: Side, price: i64) -> Order {
     }
 }
 
-/// A request for 10 of symbol 1 at a price, good till cancel.
+/// A Gtc limit order request in symbol 1 with a quantity of 10.
 pub(crate) fn limit(name: u64, side: Side, price: i64) -> NewOrder {
     NewOrder {
         cl_ord_id: ClOrdId(name),

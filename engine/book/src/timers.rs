@@ -1,20 +1,20 @@
 //! A heap of live orders by ExpireTime.
 //!
-//! Inputs -> outputs: slots with their times in; the one that is due first out.
+//! Inputs -> outputs: order slots with their ExpireTime -> the order that expires first.
 //! Invariants: orders with equal ExpireTime expire in entry order; each order stores its heap
 //! position (`Extra::timer`), so removal takes logarithmic time.
-//! Limits: `orders_max` of them, memory taken at construction.
-//! Not here: what happens to an order whose time has come (expiry.rs).
-//! Source: a binary heap with places, Knuth 5.2.3 and exercise 16.
+//! Limits: `orders_max` timers, allocated at construction.
+//! Not here: cancelling an expired order (expiry.rs).
+//! Source: an indexed binary heap, Knuth 5.2.3 and exercise 16.
 
 use crate::orders::{Orders, Slot};
 use alloc::vec::Vec;
 use gavel_types::Nanos;
 
-/// When nothing expires.
+/// The due time when no order expires.
 pub(crate) const NEVER: Nanos = Nanos(u64::MAX);
 
-/// The place of an order among those that expire.
+/// An order's position in the heap.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(transparent)]
 pub(crate) struct TimerIndex(u32);
@@ -41,11 +41,11 @@ impl Timer {
     }
 }
 
-/// The heap.
+/// A min-heap of expiry timers.
 #[derive(Debug)]
 pub(crate) struct Timers {
     heap: Vec<Timer>,
-    /// When the first one is due: looked at by every record.
+    /// The earliest ExpireTime, cached because every record reads it.
     due: Nanos,
 }
 
@@ -54,18 +54,18 @@ impl Timers {
         Self { heap: Vec::with_capacity(orders_max as usize), due: NEVER }
     }
 
-    /// When the first one is due, [`NEVER`] if there is none.
+    /// The earliest ExpireTime, [`NEVER`] if there is none.
     #[inline]
     pub(crate) fn due(&self) -> Nanos {
         self.due
     }
 
-    /// The one that is due first.
+    /// The order that expires first.
     pub(crate) fn first(&self) -> Option<Slot> {
         self.heap.first().map(|timer| timer.slot)
     }
 
-    /// An order that expires, by what its extra says.
+    /// Adds a timer for an order, using the ExpireTime in its extra fields.
     pub(crate) fn insert(&mut self, orders: &mut Orders, slot: Slot) {
         let extra = orders.extra(slot);
         assert!(extra.timer == TimerIndex::NONE, "an order expires once");
@@ -74,7 +74,7 @@ impl Timers {
         self.settle();
     }
 
-    /// An order that does not expire any more.
+    /// Removes an order's timer.
     pub(crate) fn remove(&mut self, orders: &mut Orders, slot: Slot) {
         let at = orders.extra(slot).timer.index();
         assert!(self.heap[at].slot == slot, "an order knows its place");
@@ -128,7 +128,7 @@ impl Timers {
     }
 
     /// # Panics
-    /// If an order does not know its place, or one is due before the first.
+    /// If an order's stored heap position or time is wrong, or the heap is out of order.
     pub(crate) fn verify(&self, orders: &Orders) {
         for (at, timer) in self.heap.iter().enumerate() {
             let extra = orders.extra(timer.slot);
@@ -153,7 +153,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn what_is_due_first_comes_first_while_orders_come_and_go() {
+    fn the_earliest_timer_is_first_under_random_inserts_and_removes() {
         let mut orders = Orders::new(50);
         let mut timers = Timers::new(50);
         let mut model: BTreeSet<(u64, u64, Slot)> = BTreeSet::new();

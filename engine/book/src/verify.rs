@@ -1,8 +1,8 @@
-//! The whole state checked against itself. For tests and simulation: takes time in proportion to
-//! the state.
+//! Consistency checks of the fast book's whole state, for tests and simulation. The time taken
+//! grows with the size of the state.
 //!
-//! Inputs -> outputs: a book between two records -> a panic that names the rule that does not hold.
-//! Not here: whether the state is the right one (reference.rs).
+//! Inputs -> outputs: a book between two records -> a panic that names any violated invariant.
+//! Not here: whether the state follows the matching rules (reference.rs).
 
 use crate::book::Book;
 use crate::levels::LevelId;
@@ -15,7 +15,7 @@ impl Book {
     /// Checks every invariant of the state between two records.
     ///
     /// # Panics
-    /// If one does not hold: a bug.
+    /// If an invariant is violated, which is a bug.
     pub fn verify(&self) {
         let (mut orders, mut levels, mut pages) = (0, 0, 0);
         for place in self.book_indices() {
@@ -49,7 +49,7 @@ impl Book {
         assert!(self.touched.is_empty(), "every event was published");
     }
 
-    /// What is kept up for a whole symbol is what its orders say.
+    /// Checks a symbol's counts of all-or-none orders and icebergs against its orders.
     fn verify_sums(&self, place: BookIndex) {
         let book = &self.books[place.index()];
         let (mut all_or_none, mut icebergs) = (0, 0);
@@ -64,7 +64,7 @@ impl Book {
         assert_eq!((all_or_none, icebergs), counted, "orders of a kind are counted");
     }
 
-    /// Returns how many orders rest or wait there.
+    /// Checks a ladder and returns the number of orders in it.
     fn verify_ladder(&self, place: BookIndex, which: LadderIndex) -> usize {
         let book = &self.books[place.index()];
         let ladder = &book.ladders[which.index()];
@@ -142,7 +142,7 @@ impl Book {
         assert!(!order.is(flag::WAITS) || extra.stop_px != Price::NULL, "what waits has a price");
     }
 
-    /// What is kept up for accounts is what their live orders say.
+    /// Checks the order counts and open quantities of tracked accounts against their live orders.
     fn verify_accounts(&self) {
         for (account, party) in &self.risk.accounts {
             let live = self

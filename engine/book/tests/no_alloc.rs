@@ -1,7 +1,7 @@
-//! A book takes its memory when it is made, and none after that.
+//! A book allocates its memory at construction, and none afterwards.
 //!
-//! Alone in its binary: what counts allocations is the allocator of all of it. It counts by thread,
-//! and around the book's own calls only: the flow and the harness may allocate.
+//! This test has its own binary because it replaces the global allocator. Allocations are counted
+//! per thread and only around the book's calls, so the generator and the harness may allocate.
 
 #[path = "../examples/argue/flow.rs"]
 mod flow;
@@ -17,10 +17,10 @@ use gavel_types::Random;
 use gavel_types::limits::BURST;
 use gavel_types::{CancelReason, Event, Index, LogRecord, Report, SessionSlot, Stamp, Term};
 
-/// Commands of one book.
+/// The number of commands applied to each book.
 const COMMANDS: u64 = 50_000;
 
-/// An outbox that took its memory before.
+/// An outbox with preallocated buffers.
 struct Sink<const EVENTS: bool> {
     reports: Vec<Report>,
     events: Vec<Event>,
@@ -51,7 +51,7 @@ impl<const EVENTS: bool> Outbox for Sink<EVENTS> {
     }
 }
 
-/// How often the allocator was called for memory.
+/// The number of allocations that `what` makes.
 fn allocations(what: impl FnOnce()) -> u64 {
     allocation_counter::measure(what).count_total
 }

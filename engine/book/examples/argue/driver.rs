@@ -17,18 +17,18 @@ use gavel_types::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Reports and events, as much as there is room for.
+/// An outbox with limited space, which collects reports and events.
 #[derive(Default)]
 struct Room {
     free: usize,
-    /// Events that may still come before the next look at `free`.
+    /// The number of events that may still be pushed.
     events_left: usize,
     reports: Vec<Report>,
     events: Vec<Event>,
 }
 
 impl Room {
-    /// Promises so many slots.
+    /// Makes room for `free` reports and their events.
     fn promise(&mut self, free: usize) {
         self.free = free;
         self.events_left = free.saturating_mul(EVENTS_PER_REPORT);
@@ -90,7 +90,7 @@ pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
         whole: BTreeSet::new(),
     };
     let tight = random.one_in(2);
-    // Looking at everything after every command, or now and then to come further.
+    // Verify after every command, or less often to get through more commands.
     let every = if random.one_in(3) { 64 } else { 1 };
     for n in 1..=commands {
         let (command, time) = flow.next();
@@ -132,9 +132,9 @@ struct Pair {
     naive: ReferenceBook,
     plan: BookPlan,
     shadow: Shadow,
-    /// OrderIDs of what was ever live.
+    /// The OrderID of every order that was ever live.
     ids: BTreeMap<(SessionSlot, ClOrdId), OrderId>,
-    /// All-or-none orders, whom auctions do not see.
+    /// All-or-none orders, which do not take part in auctions.
     whole: BTreeSet<OrderId>,
 }
 
@@ -147,7 +147,7 @@ impl Pair {
         while progress == StepResult::Paused {
             met.pauses += 1;
             turns += 1;
-            // What was due may have ended: then the record waits for the room of a whole one.
+            // After expiries, the record's own command needs room for a full burst.
             fast.promise(if turns % 4 == 0 { BURST } else { room });
             progress = self.fast.resume(&mut fast);
         }
@@ -214,7 +214,7 @@ impl Pair {
         self.agree("the end of a session", fast, naive)
     }
 
-    /// A session without orders is forgotten, and another one has its slot.
+    /// Reuses a session slot for a new session, if it has no live orders.
     fn give_slot_away(&mut self, session: SessionSlot) {
         if self.naive.live_orders(session) == 0 {
             self.fast.begin_session(session);
@@ -250,7 +250,7 @@ impl Pair {
         }
         let before = Nanos(record.stamp.time.0.saturating_sub(record.stamp.time.0 / 4));
         assert_eq!(self.fast.day_orders(before), self.naive.day_orders(before), "{record:?}");
-        // It is long, and what is wrong with it stays so for a while.
+        // Comparing the histories is slow, and a difference persists, so do it rarely.
         if record.stamp.index.0.is_multiple_of(128) {
             let (mut fast, mut naive) = (Bytes(Vec::new(), 0), Bytes(Vec::new(), 0));
             self.fast.show_past(&mut fast);
@@ -260,7 +260,7 @@ impl Pair {
         self.check_events(record);
     }
 
-    /// What events say is what is displayed.
+    /// Checks that the book rebuilt from events equals the displayed orders.
     fn check_events(&self, record: &LogRecord) {
         let (mut live, mut collected) = (Vec::new(), Vec::new());
         self.fast.for_each_live(|order: &LiveOrder| {
@@ -280,7 +280,7 @@ impl Pair {
         self.shadow.check_indicative(&collected);
     }
 
-    /// Both go on from what they saved.
+    /// Saves both books, and continues with restored copies.
     fn restore(&mut self) {
         let mut bytes = Bytes(Vec::new(), 0);
         self.fast.save(&mut bytes);
@@ -299,7 +299,7 @@ impl Pair {
     }
 }
 
-/// One that looks ahead although it is small. Every fourth seed is for the general path alone.
+/// A fast book that always prefetches. Every fourth seed uses only the general path.
 fn fast_book(plan: &BookPlan, seed: u64) -> Book {
     let mut book = Book::new(plan);
     book.look_ahead_always();
@@ -309,19 +309,19 @@ fn fast_book(plan: &BookPlan, seed: u64) -> Book {
     book
 }
 
-/// Matches as events tell them: number, price, quantity, side of the aggressor.
+/// The trades in the events: TrdMatchID, price, quantity, side of the aggressor.
 fn matches_told(events: &[Event]) -> Vec<(u64, Price, Qty, u8)> {
     let trades = events.iter().filter(|event| event.kind == EventKind::Trade.code());
     trades.map(|event| (event.other, event.price, event.qty, event.flags)).collect()
 }
 
-/// The same, as their reports tell them.
+/// The trades in the reports, in the same form as `matches_told`.
 fn matches_reported(reports: &[Report]) -> Vec<(u64, Price, Qty, u8)> {
     let trades = reports.iter().filter_map(|report| match report.parse() {
         Ok(ReportBody::Trade(trade)) => Some(trade),
         _ => None,
     });
-    // The first of two is the aggressor's, if there is one.
+    // The first report of each pair is the aggressor's, if there is an aggressor.
     let each = |trade: &ExecTrade| {
         let side = if trade.order.detail == b'Y' { trade.order.side.code() } else { 0 };
         (trade.trd_match_id.0, trade.last_px, trade.last_qty, side)

@@ -1,5 +1,5 @@
-//! Random commands of every kind, aimed at where books are delicate: few prices, few parties, names
-//! that repeat, phases that change, limits that are near.
+//! Random commands of every kind, aimed at edge cases: few prices and parties, repeated ClOrdIDs,
+//! phase changes and tight limits.
 
 use super::orders::{Kind, TASTES};
 use gavel_contract::{BookPlan, Conventions, SymbolSpec};
@@ -14,7 +14,7 @@ use gavel_types::{
 pub(crate) const SESSIONS: u64 = 4;
 pub(crate) const ACCOUNTS: u64 = 4;
 
-/// A name that an order had lately.
+/// An order seen in a recent report, for later requests to refer to.
 #[derive(Clone, Copy)]
 struct Known {
     session: SessionSlot,
@@ -27,7 +27,7 @@ struct Known {
     cum: Qty,
 }
 
-/// What kind of life a flow leads.
+/// The command generator: its state, and the parameters drawn for this seed.
 pub(crate) struct Flow {
     pub(crate) random: Random,
     pub(crate) ticks: Vec<(SymbolId, i64)>,
@@ -35,30 +35,30 @@ pub(crate) struct Flow {
     pub(crate) now: u64,
     /// A kind of order that comes more often than others.
     pub(crate) taste: Option<Kind>,
-    /// The side that most orders are of, for a while.
+    /// The side that most orders currently take.
     pub(crate) bias: Option<Side>,
-    /// Orders are small and stay: long queues, long rows, many second chances.
+    /// Orders are small and rarely cancelled, which gives long queues and many all-or-none retries.
     pub(crate) is_crowded: bool,
     /// The phase that was asked for last.
     pub(crate) phase: Option<TradingPhase>,
     /// The order that was entered last.
     pub(crate) last: Option<(SessionSlot, NewOrder)>,
-    /// Commands that come next.
+    /// Queued commands that lift halts and limits; they are sent next.
     pub(crate) repairs: Vec<Command>,
     known: Vec<Known>,
-    /// Names of orders that ended, or went on under others.
+    /// Orders that ended, and ClOrdIDs that were replaced.
     gone: Vec<Known>,
-    /// Most commands are of one session, which forgets what it did.
+    /// Most commands come from one session, so that its order history overflows.
     is_one_busy: bool,
     names: u64,
     seq: u64,
-    /// Steering commands come this often, in a thousand.
+    /// The share of administrative commands, per thousand.
     steering: u64,
-    /// Kinds of orders other than plain ones come this often, in a hundred.
+    /// The share of orders that are not plain, in percent.
     pub(crate) exotic: u64,
 }
 
-/// A plan whose every limit is near.
+/// A random plan with small limits, so that all of them are reached.
 pub(crate) fn plan(random: &mut Random) -> BookPlan {
     let symbol = |n: u32, tick: i64, lot: u64, stp| SymbolSpec {
         symbol: SymbolId(n),
@@ -83,7 +83,7 @@ pub(crate) fn plan(random: &mut Random) -> BookPlan {
         post_only_on_entry_only: flip(),
         surplus_before_reference: flip(),
     };
-    // Sweeps that pause and long rows need many orders.
+    // Paused sweeps and long all-or-none matches need many orders.
     let orders_max = 20 + random.below(60) as u32 + if random.one_in(3) { 500 } else { 0 };
     BookPlan {
         symbols: vec![
@@ -168,7 +168,7 @@ impl Flow {
         (command, Nanos(self.now))
     }
 
-    /// Remembers names that reports show, and forgets most of those that are gone.
+    /// Updates the known orders from a report.
     pub(crate) fn saw(&mut self, report: &Report) {
         let session = report.session;
         let order = match report.parse() {
@@ -207,7 +207,7 @@ impl Flow {
         }
     }
 
-    /// Most of what is gone is not named again.
+    /// Drops an ended order from `known`, except one time in 20.
     fn forget(&mut self, id: OrderId) {
         if let Some(known) = self.known.iter().find(|known| known.id == id) {
             self.is_gone(*known);
@@ -249,7 +249,7 @@ impl Flow {
         if self.random.one_in(300) {
             return (SymbolId(self.random.below(200) as u32), 1);
         }
-        // Most commands are for one symbol: there they meet.
+        // Most commands use one symbol, so that orders match.
         if self.random.one_in(4) { self.random.pick(&self.ticks.clone()) } else { self.ticks[0] }
     }
 

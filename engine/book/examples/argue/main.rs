@@ -1,7 +1,7 @@
-//! Lets the fast book and the naive one argue: random commands of every kind, seed after seed.
+//! Differential test of the fast book against the naive one, with random commands of every kind.
 //!
-//! `argue [SEEDS] [FROM] [COMMANDS]`: a line of progress each second, a table of what was met at
-//! the end; a seed whose books disagree is named, and ends the run with status 1.
+//! `argue [SEEDS] [FROM] [COMMANDS]` prints its progress, and a table of outcomes at the end. If
+//! the books disagree, it prints the seed and exits with status 1.
 
 mod driver;
 mod flow;

@@ -1,4 +1,4 @@
-//! What a run met, so that a run that met little is seen.
+//! Counts the outcomes of a run, so that poor coverage is visible.
 
 use gavel_types::{
     BusinessRejectReason, CancelReason, CancelRejectReason, CommandKind, LogRecord,
@@ -11,7 +11,7 @@ pub(crate) struct Met {
     pub(crate) commands: u64,
     pub(crate) pauses: u64,
     pub(crate) restores: u64,
-    /// New orders that were asked for.
+    /// The number of new order requests.
     pub(crate) asked: u64,
     outcomes: BTreeMap<(u8, u8), u64>,
 }
@@ -24,13 +24,13 @@ impl Met {
         }
     }
 
-    /// Outcomes by name, and how often each was met.
+    /// The count of each outcome, by name.
     pub(crate) fn named(&self) -> BTreeMap<String, u64> {
         self.outcomes.iter().map(|(key, count)| (name(*key), *count)).collect()
     }
 }
 
-/// A report's kind, and the byte that says why or how, 0 if it has none.
+/// A report's kind, and its reason or detail code (0 if it has none).
 fn outcome(report: &Report) -> (u8, u8) {
     let why = match report.parse().expect("a book's reports have a meaning") {
         ReportBody::Canceled(r) => r.order.detail,

@@ -8,7 +8,7 @@ use gavel_types::{
 
 const SIDES: [Side; 2] = [Side::Buy, Side::Sell];
 
-/// Ways in which an order can be more than plain.
+/// The features that a generated order can have beyond a plain limit order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     FillOrKill,
@@ -39,7 +39,7 @@ const KINDS: [Kind; 13] = [
     Kind::Scrambled,
 ];
 
-/// Kinds that a flow may have a taste for.
+/// The kinds that a seed may favour.
 pub(crate) const TASTES: [Kind; 5] =
     [Kind::Whole, Kind::Iceberg, Kind::Whole, Kind::Stop, Kind::Timed];
 
@@ -100,7 +100,7 @@ impl Flow {
         let kind = self.taste.filter(|_| self.random.one_in(2)).unwrap_or(any);
         self.make(kind, order, tick, lot);
         if self.random.one_in(5) {
-            // Two of them may go together.
+            // Sometimes add a second feature; some pairs are valid.
             let kind = self.random.pick(&KINDS);
             self.make(kind, order, tick, lot);
         }
@@ -151,7 +151,7 @@ impl Flow {
                     let most = self.random.pick(&[20, 20, 60, 900]);
                     order.qty = Qty(lot * (1 + self.random.below(most)));
                     if most == 900 && self.random.one_in(2) {
-                        // One that reaches all of the other side.
+                        // Price the order to cross most of the opposite side.
                         let away = if order.side == Side::Buy { 100 } else { -100 };
                         order.price = Price((self.mid + away) * tick);
                     }
@@ -173,7 +173,7 @@ impl Flow {
         }
     }
 
-    /// Fields that mostly do not go together.
+    /// Sets random fields, mostly in unsupported combinations.
     fn scramble(&mut self, order: &mut NewOrder) {
         order.exec_inst = self.random.below(10) as u8;
         order.ord_type = self.random.pick(OrdType::ALL);

@@ -12,12 +12,12 @@ pub(crate) struct Shadow {
     queues: BTreeMap<(SymbolId, u8, Price), Vec<(u64, u64)>>,
     best: BTreeMap<(SymbolId, u8), (Price, Qty)>,
     phases: BTreeMap<SymbolId, TradingPhase>,
-    /// What auctions would do: price, quantity, imbalance.
+    /// The published auction price, volume and imbalance of each symbol.
     indicative: BTreeMap<SymbolId, (Price, Qty, u64)>,
     last_match: u64,
 }
 
-/// A live order, as far as an auction sees it.
+/// The fields of a live order that matter in an auction.
 #[derive(Clone, Copy)]
 pub(crate) struct Collected {
     pub(crate) symbol: SymbolId,
@@ -90,7 +90,7 @@ impl Shadow {
         orders
     }
 
-    /// What is told of best prices is what the orders that were told say.
+    /// Checks that the published best prices agree with the published orders.
     pub(crate) fn check_best(&self) {
         let mut best: BTreeMap<(SymbolId, u8), (Price, Qty)> = BTreeMap::new();
         for ((symbol, side, price), queue) in &self.queues {
@@ -107,7 +107,7 @@ impl Shadow {
         assert_eq!(told, best, "the best prices were told");
     }
 
-    /// What is accepted, and what is refused, fits the phase that was told before.
+    /// Checks that an acceptance or rejection fits the last published phase.
     pub(crate) fn check_phase(&self, report: &Report) {
         let order = match report.parse() {
             Ok(ReportBody::New(new)) => &new.order,
@@ -123,8 +123,8 @@ impl Shadow {
         }
     }
 
-    /// What is told of auctions is what they would do, if these orders are live. (Of prices that
-    /// are equally good by volume and imbalance any will do here: reports show which one it is.)
+    /// Checks the published auction values against `orders`. Any price tied on volume and imbalance
+    /// passes here; the comparison of reports covers the tie-break.
     pub(crate) fn check_indicative(&self, orders: &[Collected]) {
         for (symbol, phase) in &self.phases {
             let none = (Price(0), Qty(0), 0);

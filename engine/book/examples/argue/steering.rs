@@ -23,7 +23,7 @@ const NO_LIMITS: SetRisk = SetRisk {
 };
 
 impl Flow {
-    /// Where most orders are refused for one reason, that is lifted: else little would be met.
+    /// Sometimes queues a command that lifts a rejection's cause, or most orders would be rejected.
     pub(crate) fn repair(&mut self, session: SessionSlot, rejected: &ExecRejected) {
         use OrderRejectReason as No;
         let symbol = rejected.order.symbol;
@@ -114,11 +114,11 @@ impl Flow {
                     Price::NULL,
                     Price(self.mid * tick),
                     Price((self.mid + 2) * tick + 1),
-                    // Between two prices.
+                    // A reference price between two ticks.
                     Price(self.mid * tick + tick / 2),
                     Price(0),
                 ]);
-                // Continuous most often, or little would trade.
+                // Choose Continuous most often, or little would trade.
                 let any = self.random.pick(TradingPhase::ALL);
                 let phase = if self.random.one_in(2) { any } else { TradingPhase::Continuous };
                 let phase = self.phase.filter(|_| self.random.one_in(5)).unwrap_or(phase);
@@ -152,7 +152,7 @@ impl Flow {
             9 => self.define(session, seq),
             _ => {
                 let scope = self.random.pick(KillScope::ALL);
-                // Switches are taken back one by one: they are thrown less often.
+                // Each kill switch must be lifted separately, so lift more often than set.
                 let target = match scope {
                     KillScope::Venue => 0,
                     KillScope::Account => self.random.below(ACCOUNTS + 1) as u32,
@@ -187,7 +187,7 @@ impl Flow {
             if self.random.one_in(2) { 0 } else { self.random.pick(&[1, 1_000, 100_000]) };
         let rate_burst = body.rate_burst.max(u32::from(rate_per_s > 0 && !self.random.one_in(9)));
         let body = SetRisk { rate_per_s, rate_burst, ..body };
-        // Most limits are lifted again, or little would trade.
+        // Often remove the limits again, or little would trade.
         let none = SetRisk { target: body.target, scope: body.scope, ..NO_LIMITS };
         Command::set_risk(session, seq, if self.random.one_in(3) { &none } else { &body })
     }

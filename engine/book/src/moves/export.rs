@@ -45,11 +45,11 @@ struct Walk {
     rank: u64,
 }
 
-/// Takes a row's step, owner, rank and bytes.
+/// A callback that receives a row's step, owner, rank and bytes.
 type Put<'a> = &'a mut dyn FnMut(MoveStep, SessionSlot, u64, &[u8]);
 
 impl Export {
-    /// Most rows of one call.
+    /// Maximum number of rows emitted by one call of [`Export::advance`].
     pub const ROWS_MAX: usize = BURST + ENDED_MAX + 1;
 
     /// Begins at the first row.
@@ -58,10 +58,10 @@ impl Export {
         Self { symbol, stage: Stage::Head }
     }
 
-    /// Shows the next rows, between two records of one freeze. True once all were shown.
+    /// Emits the next rows; returns true when done. Call it between records, within one freeze.
     ///
     /// # Errors
-    /// If the symbol is not as it was frozen, or a kill switch covers one of its orders.
+    /// If the symbol changed since it was frozen, or a kill switch covers one of its orders.
     pub fn advance(
         &mut self,
         book: &Book,
@@ -146,7 +146,7 @@ impl Book {
         put(MoveStep::Market, SessionSlot::NONE, 0, market.as_bytes());
     }
 
-    /// Looks at the session's next order; false if there is none.
+    /// Visits the session's next order and exports it if it is of this symbol; false at the end.
     fn export_next(
         &self,
         place: BookIndex,
@@ -195,7 +195,7 @@ impl Book {
         }
     }
 
-    /// The session's history in the symbol, and its own row if it has any other.
+    /// Exports the session's history in the symbol, then a session row if it had orders or history.
     fn export_session(&self, symbol: SymbolId, walk: &Walk, put: Put<'_>) {
         let (session, has_orders) = (walk.session, walk.exported != OrderId(0));
         let mut has_rows = has_orders;
@@ -210,7 +210,8 @@ impl Book {
         }
     }
 
-    /// A retired ClOrdID refers to its order by an OrderID of this cluster, so it is resolved here.
+    /// Builds a history row. A replaced ClOrdID refers to its order by an OrderID that is valid
+    /// only in this cluster, so the reference is resolved here.
     fn history_row(&self, session: SessionSlot, order: EndedOrder) -> Option<HistoryRow> {
         let EndedOrder { order_id, cl_ord_id, symbol, .. } = order;
         if order.end().is_some() {

@@ -118,7 +118,7 @@ impl Book {
         let [of_session, of_account] = self.has_limits(&order);
         require(of_session || !row.has_limits[0], No::SessionLimits)?;
         require(of_account || !row.has_limits[1], No::AccountLimits(account.0))?;
-        // A page that was sent again after a lost answer.
+        // The order is already staged if a batch of rows was resent after a lost reply.
         require(self.staged(book, session, cl_ord_id).is_err(), No::Damaged)?;
         let vacancy = self.cl_ord_ids.vacancy(&self.orders, session, cl_ord_id);
         let vacancy = vacancy.ok_or(No::DuplicateOrder)?;
@@ -146,7 +146,7 @@ impl Book {
         Ok(())
     }
 
-    /// True if the order would have traded or been elected, so that no book can hold it.
+    /// True if the order would already have traded or triggered, so no valid book can hold it.
     fn is_executable(&self, order: &Order, stop_px: Price) -> bool {
         let book = &self.books[order.book.index()];
         let reaches =

@@ -1,4 +1,4 @@
-//! The layouts of a symbol's copy. They are part of the log format.
+//! The row layouts in which a moving symbol is copied. They are part of the log format.
 
 use crate::ended::EndedOrder;
 use crate::orders::flag;
@@ -50,27 +50,27 @@ rows! {
     }
     PositionRow = 20 {
         account: Account,
-        /// An i128.
+        /// The net position, as a little-endian i128.
         net: [u8; 16],
     }
     OrderRow = 88 {
         cl_ord_id: ClOrdId,
         price: Price,
         qty: Qty,
-        /// Displayed.
+        /// The displayed quantity.
         leaves: Qty,
         account: Account,
-        /// As `session_orders::about` gives it.
+        /// The entry time, as returned by `session_orders::about`.
         entered: u32,
         side: Side,
         time_in_force: TimeInForce,
         stp: StpInstruction,
         /// At most one bit of [`INSTRUCTIONS`].
         instruction: u8,
-        /// At the source: its session, its account.
+        /// Whether the order's session and account, in that order, have risk limits at the source.
         has_limits: [bool; 2],
         reserved: [u8; 2],
-        /// Null unless it waits. The fields after it are zero in a plain order.
+        /// Null except in an untriggered stop. The fields after it are zero in a plain order.
         stop_px: Price,
         display: Qty,
         hidden: Qty,
@@ -119,14 +119,14 @@ impl OrderRow {
         rare | self.instruction | bit(rare != 0 || self.expire_time != Nanos(0), flag::EXTRA)
     }
 
-    /// True if its prices and quantities are legal in the symbol.
+    /// True if the order's prices and quantities are legal in the symbol.
     pub(super) fn is_legal(&self, rules: &Rules) -> bool {
         [self.price, self.stop_px].iter().all(|&it| it == Price::NULL || rules.is_legal_price(it))
             && [self.qty, self.leaves, self.hidden].into_iter().all(|qty| rules.is_legal_qty(qty))
             && rules.is_lots(self.display)
     }
 
-    /// True if its fields go together in a live order.
+    /// True if the fields form a valid live order.
     pub(crate) fn is_consistent(&self) -> bool {
         let is_unfilled = self.leaves == self.qty;
         let has_place = if self.stop_px == Price::NULL {

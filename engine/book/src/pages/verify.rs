@@ -3,7 +3,7 @@
 use super::{PageId, Pages, STEP, Tree};
 
 impl Pages {
-    /// Pages of a tree, counted by walking it; checks what every page must be.
+    /// Checks every page of a tree and returns the number of pages.
     ///
     /// # Panics
     /// If a rule of the tree does not hold.

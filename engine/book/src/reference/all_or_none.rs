@@ -8,7 +8,7 @@ use super::order::Order;
 use alloc::vec::Vec;
 use gavel_types::{OrderId, Price, Side, SymbolId};
 
-/// An order that was met on the walk, and what it displays.
+/// A candidate counterparty and its displayed quantity.
 #[derive(Clone, Copy, Debug)]
 struct Met {
     id: OrderId,
@@ -19,17 +19,17 @@ struct Met {
 /// The aggressor's counterparties and quantities, in order.
 type Gifts = Vec<(OrderId, u64)>;
 
-/// A row holds at most 256.
+/// Maximum number of counterparties before the one that completes the fill.
 const ROW_MAX: usize = 256;
 
-/// At most the first 64 of them.
+/// Maximum number of all-or-none orders retried in one pass.
 const CHANCES_MAX: usize = 64;
 
 impl ReferenceBook {
     pub(super) fn aggress_whole(&mut self, order: Order) {
         match self.partners(&order) {
             Some(gifts) => self.trade_whole(order, &gifts),
-            // It rests; one that was replaced to Ioc is canceled.
+            // The order rests, or is canceled if a replace made it Ioc.
             None => self.finish(order),
         }
     }
@@ -43,7 +43,7 @@ impl ReferenceBook {
         self.filled(&order);
     }
 
-    /// Those with whom the order would trade whole.
+    /// The counterparties that would fill the order completely, if there are enough.
     fn partners(&self, order: &Order) -> Option<Gifts> {
         let bounds = self.bounds(order);
         let wanted = order.open();
@@ -75,7 +75,7 @@ impl ReferenceBook {
         None
     }
 
-    /// An order came to rest in Continuous: all-or-none orders of the other side try again.
+    /// Retries the opposite side's all-or-none orders after an order came to rest in Continuous.
     pub(super) fn second_chance(&mut self, symbol: SymbolId, side: Side, price: Price) {
         let others = self.resting(symbol, side.opposite()).into_iter().map(|at| &self.live[at]);
         let waiting = others.filter(|o| o.is_all_or_none() && o.reaches(price));
@@ -83,7 +83,7 @@ impl ReferenceBook {
         self.try_again(&ids);
     }
 
-    /// Trading begins: bids that reach the best ask, then asks that reach the best bid.
+    /// Retries crossing all-or-none bids, then asks, when continuous trading begins.
     pub(super) fn give_all_a_chance(&mut self, symbol: SymbolId) {
         for side in [Side::Buy, Side::Sell] {
             let other = side.opposite();
@@ -93,10 +93,10 @@ impl ReferenceBook {
         }
     }
 
-    /// Each of these, if it finds its partners now.
+    /// Fills each of these all-or-none orders that now has enough counterparties.
     pub(super) fn try_again(&mut self, ids: &[OrderId]) {
         for &id in ids {
-            // Its partners are on the other side: where it stands meanwhile makes no difference.
+            // Counterparties are on the other side, so the order can stay listed during the search.
             let at = self.place(id);
             if let Some(gifts) = self.partners(&self.live[at]) {
                 let order = self.live.remove(at);
@@ -106,12 +106,12 @@ impl ReferenceBook {
     }
 }
 
-/// What the row gives if this order closes the walk; the order trades the rest.
+/// The quantities to take from the earlier candidates (`row`) if `met` can complete the fill.
 ///
-/// An all-or-none order closes it if the row can give exactly what it leaves. Any other one closes
-/// it if it has what the row leaves. As long as the row is worth less than what is wanted, it gives
-/// all of it; it is worth more if all-or-none orders in it exclude each other, and then it gives
-/// what it can.
+/// An all-or-none `met` completes it if the row can supply exactly the remainder. Any other order
+/// completes it if it covers what the row leaves. A row whose total is below `wanted` supplies all
+/// of it. Its total can be higher only if its all-or-none orders exclude each other; it then
+/// supplies what it can.
 fn closes(row: &[Met], met: &Met, wanted: u64) -> Option<Gifts> {
     let needed = if met.is_all_or_none { wanted - met.qty } else { wanted };
     let gifts = give(row, needed);
@@ -120,8 +120,7 @@ fn closes(row: &[Met], met: &Met, wanted: u64) -> Option<Gifts> {
     is_closed.then_some(gifts)
 }
 
-/// In order, each gives the smaller of what it has and what is still needed, an all-or-none order
-/// all or nothing.
+/// Takes up to `needed` from the row, in order. An all-or-none order is taken whole or skipped.
 fn give(row: &[Met], needed: u64) -> Gifts {
     let mut left = needed;
     let mut gifts = Gifts::new();

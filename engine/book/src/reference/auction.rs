@@ -1,6 +1,6 @@
 //! The uncross: orders that were collected trade at one price.
 //!
-//! Inputs -> outputs: resting orders but all-or-none ones -> one price, and matches at it.
+//! Inputs -> outputs: resting orders except all-or-none ones -> one price, and the trades at it.
 //! Source: RULES.md, "The uncross".
 
 use super::ReferenceBook;
@@ -20,7 +20,7 @@ impl ReferenceBook {
         }
     }
 
-    /// The price at which most trades, if anything does.
+    /// The auction price, which maximises the volume; `None` if nothing would trade.
     fn uncross_price(&self, symbol: SymbolId) -> Option<Price> {
         let known = self.symbol(symbol);
         let anchor = known.reference.or(known.last);
@@ -37,14 +37,15 @@ impl ReferenceBook {
         });
         let chosen: Vec<_> = chosen.collect();
         let (Reverse(volume), left, _, _) = *chosen.iter().min()?;
-        // As much trades and as little is left over: bids if the third is true.
+        // Keep the prices tied on volume and imbalance. The flag is true if the surplus is in bids.
         let tied = chosen.iter().filter(|of| (of.0, of.1) == (Reverse(volume), left));
         let tied: Vec<(bool, Price)> = tied.map(|of| (of.2, of.3)).collect();
         let bids = || tied.iter().filter(|of| of.0).map(|of| of.1);
         let asks = || tied.iter().filter(|of| !of.0).map(|of| of.1);
         let decides = self.plan.conventions.surplus_before_reference && left > 0;
         let price = if decides {
-            // The highest if only bids are, the lowest if only asks are, else one of these two.
+            // Choose between the highest price with a bid surplus and the lowest with an ask
+            // surplus.
             nearest(bids().max().into_iter().chain(asks().min()), anchor)
         } else {
             nearest(bids().chain(asks()), anchor)
@@ -52,7 +53,7 @@ impl ReferenceBook {
         price.filter(|_| volume > 0)
     }
 
-    /// Places of the first bid and the first ask that trade at this price.
+    /// Indices in `live` of the first bid and the first ask that can trade at this price.
     fn first_pair(&self, symbol: SymbolId, price: Price) -> Option<(usize, usize)> {
         let first = |side| {
             let mut places = self.resting(symbol, side).into_iter();
@@ -62,7 +63,7 @@ impl ReferenceBook {
         Some((first(Side::Buy)?, first(Side::Sell)?))
     }
 
-    /// These two trade the smaller of what they have left, displayed and hidden.
+    /// Trades a bid with an ask for the smaller of their open quantities, hidden parts included.
     fn match_pair(&mut self, bid: usize, ask: usize, price: Price) {
         let qty = self.live[bid].open().min(self.live[ask].open());
         self.matches += 1;
@@ -71,7 +72,7 @@ impl ReferenceBook {
             order.cum += qty;
             order.displayed = order.open() - qty;
             order.hidden = 0;
-            // What remains of an iceberg displays anew in its place.
+            // An iceberg refills without losing its queue position.
             order.display_anew();
             order.clone()
         });
@@ -88,7 +89,7 @@ impl ReferenceBook {
     }
 }
 
-/// The nearest to what is known, and of two the higher; else the lowest.
+/// The price nearest to `anchor`, the higher one on a tie. Without an anchor, the lowest price.
 fn nearest(prices: impl Iterator<Item = Price>, anchor: Option<Price>) -> Option<Price> {
     prices.min_by_key(|&price| match anchor {
         Some(anchor) => (anchor.0.abs_diff(price.0), Reverse(price)),
@@ -96,7 +97,7 @@ fn nearest(prices: impl Iterator<Item = Price>, anchor: Option<Price>) -> Option
     })
 }
 
-/// All orders but all-or-none ones; stop orders are in no book.
+/// True if the order takes part in the symbol's auction: all-or-none and stop orders do not.
 fn takes_part(order: &Order, symbol: SymbolId) -> bool {
     order.symbol == symbol && !order.is_stop() && !order.is_all_or_none()
 }

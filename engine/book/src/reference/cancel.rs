@@ -1,4 +1,4 @@
-//! Which order a request means; cancels and reduces.
+//! Cancels and reduces, and finding the order that a request identifies.
 //!
 //! Source: RULES.md, "Cancel, reduce, replace".
 
@@ -10,16 +10,16 @@ use gavel_types::{
     ReduceOrder, RulesVersion, SessionSlot, Side, SymbolId,
 };
 
-/// What a cancel, reduce or replace says of the order that it means.
+/// The fields by which a cancel, reduce or replace identifies its order.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Request {
-    /// Tag 11 of the request.
+    /// The request's own ClOrdID (tag 11).
     pub(super) cl_ord_id: ClOrdId,
     pub(super) orig_cl_ord_id: ClOrdId,
     pub(super) order_id: OrderId,
     pub(super) symbol: SymbolId,
     pub(super) side: Side,
-    /// Tag 434: b'1' answers a cancel; b'2' a replace, and a reduce, which is one of a kind.
+    /// CxlRejResponseTo (tag 434): b'1' for a cancel, b'2' for a replace or a reduce.
     pub(super) response_to: u8,
 }
 
@@ -67,7 +67,7 @@ impl ReferenceBook {
         }
     }
 
-    /// Place of the order that the request means; refuses the request if there is none.
+    /// The index in `live` of the request's order; refuses the request if there is none.
     pub(super) fn meant(&mut self, session: SessionSlot, request: &Request) -> Option<usize> {
         let Some(at) = self.named(session, request.order_id, request.orig_cl_ord_id) else {
             self.refuse_past(session, request);
@@ -81,7 +81,7 @@ impl ReferenceBook {
         Some(at)
     }
 
-    /// A request that names no live order.
+    /// Refuses a request that identifies no live order.
     fn refuse_past(&mut self, session: SessionSlot, request: &Request) {
         let Request { order_id: id, orig_cl_ord_id: name, symbol, side, .. } = *request;
         let past = self.past_of(session, &Meant { id, name, symbol, side });
@@ -97,7 +97,8 @@ impl ReferenceBook {
         self.refuse(session, request, order, reason);
     }
 
-    /// Place of the session's order with this OrderID, or of this name if that is 0.
+    /// The index in `live` of the session's order with OrderID `id`, or ClOrdID `name` if `id` is
+    /// 0.
     pub(super) fn named(&self, session: SessionSlot, id: OrderId, name: ClOrdId) -> Option<usize> {
         self.live.iter().position(|o| {
             o.session == session && if id.0 != 0 { o.id == id } else { o.cl_ord_id == name }

@@ -1,5 +1,4 @@
-//! The top of one book, naively: the levels are added up anew for every request,
-//! of what orders display.
+//! MarketDataRequest in the naive book: sums displayed quantities by price for every request.
 //!
 //! Inputs -> outputs: those of the fast book's depth.rs.
 

@@ -1,8 +1,8 @@
-//! A new order: thirteen checks, then its first step.
+//! NewOrderSingle in the naive book: the thirteen checks of RULES.md, then entry.
 //!
-//! Inputs -> outputs: [`NewOrder`] -> Rejected; or New, and what comes of it.
-//! Invariants: the first check that fails is the reason. What a check before it changed stays
-//! changed (tokens of risk; a phase that a band halted).
+//! Inputs -> outputs: [`NewOrder`] -> Rejected, or New and the reports that follow.
+//! Invariants: the first failing check gives the reject reason. Side effects of the checks are kept
+//! (rate tokens taken, a halt after a band breach).
 
 use super::kinds::fields_go_together;
 use super::order::Order;
@@ -31,7 +31,7 @@ impl ReferenceBook {
         }
     }
 
-    /// If the phase collects, comes to rest; else trades as an aggressor.
+    /// Rests the order in a call phase; otherwise matches it as an aggressor.
     pub(super) fn go_in(&mut self, order: Order) {
         if self.symbol(order.symbol).phase.is_collecting() {
             self.rest(order);
@@ -40,7 +40,7 @@ impl ReferenceBook {
         }
     }
 
-    /// Checks in the order of RULES.md; a sliding order has its new price afterwards.
+    /// Runs the checks in the order of RULES.md. May reprice a sliding post-only order.
     fn check_new(&mut self, order: &mut Order) -> Result<(), No> {
         let symbol = *self.symbols.get(&order.symbol).ok_or(No::UnknownSymbol)?;
         ensure(fields_go_together(order), No::UnsupportedOrderCharacteristic)?;
@@ -74,7 +74,7 @@ impl ReferenceBook {
         self.live.iter().any(|o| o.session == order.session && o.cl_ord_id == order.cl_ord_id)
     }
 
-    /// Check 10: a post-only order must not trade; a sliding one gives way.
+    /// Check 10: rejects a post-only order that would trade, or reprices it if it asked to slide.
     fn keep_passive(&self, order: &mut Order, symbol: &Symbol) -> Result<(), No> {
         let Some(best) = self.best_in_reach(order) else { return Ok(()) };
         ensure(order.is_sliding(), No::PostOnly)?;
@@ -92,7 +92,7 @@ impl ReferenceBook {
         self.best(order.symbol, order.side.opposite()).filter(|&best| order.reaches(best))
     }
 
-    /// Check 13: what it finds is enough.
+    /// Check 13: there is enough liquidity for a market, fill-or-kill, MinQty or budget order.
     fn check_reach(&self, order: &Order) -> Result<(), No> {
         let is_market = order.ord_type == OrdType::Market;
         if is_market && order.budget == 0 {
@@ -120,7 +120,7 @@ impl ReferenceBook {
     }
 }
 
-/// Check 3.
+/// Check 3: the quantities are within the symbol's limits and in whole lots.
 fn quantities_are_correct(order: &Order, symbol: &Symbol) -> bool {
     let lot = symbol.terms.lot;
     order.qty > 0

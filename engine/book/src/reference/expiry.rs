@@ -8,8 +8,7 @@ use alloc::vec::Vec;
 use gavel_types::{CancelReason, Nanos, Side, SymbolId, TimeInForce};
 
 impl ReferenceBook {
-    /// Each live order with an ExpireTime no later than that, by ExpireTime, then in the order in
-    /// which they were entered.
+    /// Expires the orders that are due, by ExpireTime and then in entry order.
     pub(super) fn expire(&mut self) {
         let is_due = |o: &&Order| self.expiry(o).is_some_and(|time| time <= self.now);
         let mut due: Vec<Order> = self.live.iter().filter(is_due).cloned().collect();
@@ -19,12 +18,12 @@ impl ReferenceBook {
         }
     }
 
-    /// When the next one is due.
+    /// The earliest ExpireTime, `u64::MAX` if there is none.
     pub(super) fn next_expiry(&self) -> Nanos {
         self.live.iter().filter_map(|o| self.expiry(o)).min().unwrap_or(Nanos(u64::MAX))
     }
 
-    /// The day is over: ends its Day orders, and says how many. "Bids best first, asks best first,
+    /// Expires a symbol's Day orders and returns their number. "Bids best first, asks best first,
     /// each level first in first out, then stops of buys, then of sells, in the order of election."
     pub(super) fn expire_day(&mut self, symbol: SymbolId) -> u64 {
         let ladders = [

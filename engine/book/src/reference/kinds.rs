@@ -5,7 +5,7 @@
 use super::order::Order;
 use gavel_types::{OrdType, TimeInForce, exec_inst};
 
-/// True if the order is of a kind that there is.
+/// True if the order's combination of fields is supported.
 pub(super) fn fields_go_together(order: &Order) -> bool {
     prices_go(order)
         && times_go(order)

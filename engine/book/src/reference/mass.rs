@@ -1,7 +1,7 @@
 //! Mass cancels and order status, naively.
 //!
 //! Inputs -> outputs: those of the fast book's mass.rs and status.rs.
-//! Limits: everything ends in one step; the reports wait for room.
+//! Limits: a mass cancel finishes in one step; only its reports wait for outbox space.
 
 use super::ReferenceBook;
 use super::order::Order;
@@ -18,7 +18,7 @@ use gavel_types::{
 
 impl ReferenceBook {
     /// Cancels the orders of a session that `is_meant` picks, oldest first; returns how many.
-    /// Without a request each is named as if it had asked itself.
+    /// If `request` is `None`, each report carries the order's own ClOrdID as that of the request.
     pub(super) fn cancel_all(
         &mut self,
         session: SessionSlot,
@@ -94,7 +94,7 @@ impl ReferenceBook {
         self.pending.push_back(Report::exec_status(self.stamp, session, &ExecStatus { order }));
     }
 
-    /// A BusinessReject (Other) that names the field by which the order was asked for.
+    /// Sends a BusinessReject (Other) with the tag of the id that the query used.
     fn refuse_status(&mut self, session: SessionSlot, ref_seq: SeqNo, asked: &OrderStatusQuery) {
         let body = BusinessReject {
             ref_seq,
@@ -108,7 +108,7 @@ impl ReferenceBook {
     }
 }
 
-/// The names asked for, without a price (UnknownOrder).
+/// The status of an unknown order: the query's ids, no price, and the reason UnknownOrder.
 fn unknown(asked: &OrderStatusQuery) -> OrderState {
     OrderState {
         order_id: asked.order_id,

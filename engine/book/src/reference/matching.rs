@@ -1,7 +1,7 @@
-//! The aggressor: meets orders of the other side one after the other, then rests or ends.
+//! Matching in the naive book: an aggressor trades with the opposite side, then rests or ends.
 //!
-//! Inputs -> outputs: an order that is in no queue -> trades, and where it ended.
-//! Invariants: while it trades, the aggressor is not in the list; all that is open of it is in
+//! Inputs -> outputs: an order that is in no queue -> trades, and a resting or cancelled remainder.
+//! Invariants: while it trades, the aggressor is not in `live`, and its whole open quantity is in
 //! `displayed`.
 //! Source: RULES.md, "The aggressor".
 
@@ -36,8 +36,8 @@ impl ReferenceBook {
         self.finish(order);
     }
 
-    /// "The first order of the best level within its limit that it does not pass over; it passes
-    /// over all-or-none orders larger than what is left of it."
+    /// The aggressor's next counterparty: "The first order of the best level within its limit that
+    /// it does not pass over; it passes over all-or-none orders larger than what is left of it."
     fn met_by(&self, order: &Order, bounds: &Bounds) -> Option<usize> {
         let mut best: Option<usize> = None;
         for (at, other) in self.live.iter().enumerate() {
@@ -83,8 +83,8 @@ impl ReferenceBook {
         }
     }
 
-    /// What is left of a resting order that lost some of what it displayed. If that was all, it
-    /// refills, "at the end of the queue of its level (`iceberg_keeps_place`: in its place)".
+    /// Stores a resting order after its displayed quantity fell. If that reached 0, the order
+    /// refills "at the end of the queue of its level (`iceberg_keeps_place`: in its place)".
     pub(super) fn put_back(&mut self, at: usize, mut resting: Order) {
         if resting.displayed > 0 {
             self.live[at] = resting;
@@ -99,7 +99,7 @@ impl ReferenceBook {
         }
     }
 
-    /// Nothing more to meet: it ends, rests, or what is left of it is canceled.
+    /// After matching, removes a filled aggressor, or rests or cancels its remainder.
     pub(super) fn finish(&mut self, order: Order) {
         if order.open() == 0 {
             self.filled(&order);
@@ -121,7 +121,7 @@ impl ReferenceBook {
         if !is_meant {
             return None;
         }
-        // It traded a moment ago, so the symbol's last trade is its own.
+        // The order has just traded, so the symbol's last trade is its own.
         let price = self.symbol(order.symbol).last.expect("it traded");
         let (ord_type, price_of) = (OrdType::Limit, Some(price));
         let limit = Order { ord_type, price: price_of, min_qty: 0, ..order.clone() };
@@ -134,13 +134,13 @@ impl ReferenceBook {
         self.second_chance(symbol, side, price);
     }
 
-    /// "Joining the end of the queue at its price."
+    /// Appends the order to the queue at its price.
     pub(super) fn rest(&mut self, mut order: Order) {
         order.display_anew();
         self.live.push(order);
     }
 
-    /// Place of a live order.
+    /// The index in `live` of a live order.
     pub(super) fn place(&self, id: OrderId) -> usize {
         self.live.iter().position(|o| o.id == id).expect("the order is live")
     }

@@ -1,4 +1,4 @@
-//! Moves of symbols, naively.
+//! Moving a symbol between clusters, in the naive book.
 //!
 //! Not here: exporting, and checks of rows that no export can contain.
 //! Source: RULES.md, "Moves".
@@ -148,7 +148,7 @@ impl ReferenceBook {
     }
 
     fn import_order(&mut self, head: &MoveRow, row: &OrderRow) -> Result<(), No> {
-        // A row whose other half was lost or repeated.
+        // A row arrives in two halves; it is inconsistent if one was lost or repeated.
         ensure(row.is_consistent(), No::Damaged)?;
         let (price, stop_px) = (some_price(row.price), some_price(row.stop_px));
         let mut order = Order {

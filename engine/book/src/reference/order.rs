@@ -1,7 +1,7 @@
-//! An order as the naive book keeps it, and what can be said of it alone.
+//! An order as the naive book stores it, and its properties.
 //!
-//! Invariants: `qty` is `cum`, `displayed` and `hidden` together. Of what does not rest (an
-//! aggressor, a stop order that waits) nothing is hidden.
+//! Invariants: `qty` = `cum` + `displayed` + `hidden`. An aggressor or an untriggered stop has no
+//! hidden quantity.
 
 use gavel_types::{
     Account, ClOrdId, Nanos, NewOrder, OrdStatus, OrdType, OrderId, Price, SessionSlot, Side,
@@ -10,41 +10,41 @@ use gavel_types::{
 
 #[derive(Clone, Debug)]
 pub(super) struct Order {
-    /// 0 until it is accepted.
+    /// 0 until the order is accepted.
     pub(super) id: OrderId,
     pub(super) session: SessionSlot,
     pub(super) account: Account,
-    /// Rises with each order of the venue.
+    /// Entry sequence number, increasing across the venue.
     pub(super) entered: u64,
-    /// The book's time when it was entered.
+    /// The book's time when the order was entered.
     pub(super) entered_at: Nanos,
     pub(super) cl_ord_id: ClOrdId,
     pub(super) symbol: SymbolId,
     pub(super) side: Side,
-    /// Stop and StopLimit only while it waits: then it becomes Market or Limit.
+    /// Stop and StopLimit become Market and Limit when the order is triggered.
     pub(super) ord_type: OrdType,
     pub(super) price: Option<Price>,
-    /// None once it is triggered.
+    /// The stop price; `None` once the order is triggered.
     pub(super) stop_px: Option<Price>,
     pub(super) qty: u64,
     pub(super) cum: u64,
     pub(super) displayed: u64,
     pub(super) hidden: u64,
-    /// 0 if there is none.
+    /// The MinQty; 0 if the order has none.
     pub(super) min_qty: u64,
-    /// 0 if there is none.
+    /// The DisplayQty; 0 if the order has none.
     pub(super) display_qty: u64,
     pub(super) time_in_force: TimeInForce,
     pub(super) expire_time: Option<Nanos>,
     pub(super) exec_inst: u8,
     pub(super) stp: StpInstruction,
-    /// 0 if there is none.
+    /// The SMPID; 0 if the order has none.
     pub(super) stp_id: u64,
-    /// 0 if there is none.
+    /// The budget (CashOrderQty); 0 if the order has none.
     pub(super) budget: u64,
 }
 
-/// Whose an order is, as far as self-trade prevention asks.
+/// The owner of an order, for self-trade prevention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Owner {
     Smp(u64),
@@ -53,7 +53,7 @@ pub(super) enum Owner {
 }
 
 impl Order {
-    /// The order as it is asked for.
+    /// Builds an order from a request.
     pub(super) fn asked(
         session: SessionSlot,
         asked: &NewOrder,
@@ -86,17 +86,17 @@ impl Order {
         }
     }
 
-    /// What is left of it.
+    /// The open quantity, displayed and hidden.
     pub(super) fn open(&self) -> u64 {
         self.displayed + self.hidden
     }
 
-    /// True if it waits for its stop price, or would once it is accepted.
+    /// True for an untriggered stop order.
     pub(super) fn is_stop(&self) -> bool {
         matches!(self.ord_type, OrdType::Stop | OrdType::StopLimit)
     }
 
-    /// It may rest (its time in force, and it has a price): a stop order, once it is triggered.
+    /// True if the order's type and time in force let it rest (for a stop order, once triggered).
     pub(super) fn may_rest(&self) -> bool {
         matches!(self.ord_type, OrdType::Limit | OrdType::StopLimit)
             && matches!(self.time_in_force, TimeInForce::Day | TimeInForce::Gtc | TimeInForce::Gtd)
@@ -106,7 +106,7 @@ impl Order {
         self.exec_inst & exec_inst::ALL_OR_NONE != 0
     }
 
-    /// Post-only or sliding: it never trades on entry.
+    /// True for a post-only order, sliding or not, which never trades on entry.
     pub(super) fn is_passive(&self) -> bool {
         self.exec_inst & (exec_inst::POST_ONLY | exec_inst::POST_ONLY_SLIDE) != 0
     }
@@ -129,7 +129,7 @@ impl Order {
         self.price.expect("a resting order has a price")
     }
 
-    /// True if this order, at its price, reaches an order of the other side at that price.
+    /// True if this order's limit allows a trade at `price`.
     pub(super) fn reaches(&self, price: Price) -> bool {
         match (self.price, self.side) {
             (None, _) => true,
@@ -138,7 +138,7 @@ impl Order {
         }
     }
 
-    /// OrdStatus while it is live, or after a trade.
+    /// The OrdStatus of a live or filled order.
     pub(super) fn status(&self) -> OrdStatus {
         if self.cum == 0 {
             OrdStatus::New
@@ -156,7 +156,7 @@ impl Order {
         self.hidden = open - self.displayed;
     }
 
-    /// Makes it smaller, hidden quantity first.
+    /// Reduces the order by `by`, hidden quantity first.
     pub(super) fn shrink(&mut self, by: u64) {
         assert!(by < self.open(), "something is left of it");
         let of_hidden = by.min(self.hidden);
@@ -166,7 +166,7 @@ impl Order {
     }
 }
 
-/// None if it is null.
+/// Converts `Price::NULL` to `None`.
 pub(super) fn some_price(price: Price) -> Option<Price> {
     (price != Price::NULL).then_some(price)
 }

@@ -12,7 +12,7 @@ use gavel_types::{
 };
 use zerocopy::IntoBytes;
 
-/// How each of its orders ended, and each name that an order gave up.
+/// A history entry: an ended order, or a ClOrdID that a replace superseded.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Remembered {
     pub(super) id: OrderId,
@@ -22,18 +22,18 @@ pub(super) struct Remembered {
     pub(super) cum: u64,
     pub(super) symbol: SymbolId,
     pub(super) side: Side,
-    /// None: the order went on under another name.
+    /// The final status; `None` if the order continued under a new ClOrdID.
     pub(super) end: Option<OrdStatus>,
 }
 
-/// What is remembered of one session, the oldest first.
+/// One session's order history, oldest first.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Memory {
     pub(super) rows: VecDeque<Remembered>,
     pub(super) has_forgotten: bool,
 }
 
-/// Which order a request means.
+/// The fields by which a request identifies an order.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Meant {
     pub(super) id: OrderId,
@@ -44,7 +44,7 @@ pub(super) struct Meant {
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Past {
-    /// It is live, at this place, under another name.
+    /// The order is live under a new ClOrdID, at this index in `live`.
     Renamed(usize),
     Ended(Remembered),
     Forgotten,
@@ -52,7 +52,7 @@ pub(super) enum Past {
 }
 
 impl Remembered {
-    /// The order as its last report showed it, under a name that it had.
+    /// The order's final state for a report, shown under the ClOrdID `name`.
     pub(super) fn state(&self, name: ClOrdId) -> OrderState {
         OrderState {
             order_id: self.id,
@@ -71,7 +71,7 @@ impl Remembered {
 }
 
 impl ReferenceBook {
-    /// The newest [`ENDED_MAX`] of each session, from version 2 of the rules on.
+    /// Adds a history entry. From rules version 2 on, each session keeps its newest [`ENDED_MAX`].
     pub(super) fn remember(&mut self, order: &Order, end: Option<OrdStatus>) {
         if self.rules < RulesVersion::TRADING_DAYS {
             return;
@@ -98,7 +98,7 @@ impl ReferenceBook {
         }
     }
 
-    /// What ended under rules that knew no trading days is forgotten.
+    /// Switches the rules version. Orders that ended before `TRADING_DAYS` count as forgotten.
     pub(super) fn take_rules(&mut self, rules: RulesVersion) {
         let days = RulesVersion::TRADING_DAYS;
         if self.rules < days && rules >= days {
@@ -110,7 +110,7 @@ impl ReferenceBook {
         self.rules = rules;
     }
 
-    /// The order has filled, and is in the list no more.
+    /// Records a filled order that has left `live`, and frees its slot.
     pub(super) fn filled(&mut self, order: &Order) {
         self.remember(order, Some(OrdStatus::Filled));
         self.free(order.id);

@@ -29,12 +29,12 @@ impl ReferenceBook {
         }
     }
 
-    /// Returns how many orders expired.
+    /// Changes the symbol's phase; returns the number of day orders that expired.
     fn move_to_phase(&mut self, session: SessionSlot, asked: &SetPhase) -> u64 {
         let (rules, before) = (self.rules, self.symbol(asked.symbol).phase);
         let is_closing = asked.phase == TradingPhase::Closed;
         let by_hours = session == SessionSlot::NONE;
-        // They open what is closed, and leave what is halted as it is.
+        // The trading schedule opens only closed symbols; it never lifts a halt.
         if by_hours && !is_closing && before != TradingPhase::Closed {
             return 0;
         }

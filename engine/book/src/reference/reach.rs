@@ -7,7 +7,7 @@ use super::order::Order;
 use alloc::vec::Vec;
 use gavel_types::{OrdType, Price, Side, StpInstruction};
 
-/// How far an order goes, as it was when it began. Wider than prices, so that nothing overflows.
+/// An aggressor's price bounds, fixed when it starts to trade. They are i128 to avoid overflow.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Bounds {
     side: Side,
@@ -16,7 +16,7 @@ pub(super) struct Bounds {
     band: Option<(i128, i128)>,
 }
 
-/// What a walk of the other side found.
+/// The quantity that an order could fill now, and its cost.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Reach {
     pub(super) qty: u64,
@@ -64,8 +64,8 @@ impl ReferenceBook {
         Bounds { side: order.side, limit, band }
     }
 
-    /// The walk: "levels from the best on, within its limit and its dynamic band". It ends at the
-    /// first level outside, as the order itself would.
+    /// Sums the liquidity of the "levels from the best on, within its limit and its dynamic band".
+    /// Stops at the first level outside them, as the order itself would.
     pub(super) fn reach(&self, order: &Order) -> Reach {
         let bounds = self.bounds(order);
         let mut found = Reach::default();
@@ -86,9 +86,8 @@ impl ReferenceBook {
         found
     }
 
-    /// Its displayed quantity counts, and what the level's orders hide once the walk is through
-    /// with the level (`iceberg_keeps_place`: with the order). False if the walk ends in this
-    /// level.
+    /// Adds one level's liquidity; returns false if the search ends here. Hidden quantity counts
+    /// after the level's displayed quantity (with `iceberg_keeps_place`, together with its order).
     fn reach_level(&self, order: &Order, level: &[usize], price: Price, found: &mut Reach) -> bool {
         let mut hidden = 0;
         for &at in level {

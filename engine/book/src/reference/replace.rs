@@ -1,7 +1,7 @@
 //! OrderCancelReplaceRequest: the same order under new terms.
 //!
-//! Invariants: a refused replace changes nothing (but a phase that a band halts); OrderID, the
-//! place in the session's order of entry and what has filled stay.
+//! Invariants: a refused replace changes nothing, except that a band breach may halt trading. A
+//! replace keeps the OrderID, the filled quantity and the session's entry order.
 //! Source: RULES.md, "A replace".
 
 use super::cancel::Request;
@@ -13,10 +13,10 @@ use gavel_types::{
     SessionSlot, TimeInForce, exec_inst,
 };
 
-/// What a replace comes to. It is decided before the checks that depend on it.
+/// The effect of a replace. It is decided first, because some checks depend on it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Outcome {
-    /// It asks for no more than has filled.
+    /// The new quantity is no more than the filled quantity, so the order ends.
     Ends,
     KeepsItsPlace,
     GoesInAgain,
@@ -130,7 +130,7 @@ impl ReferenceBook {
     }
 }
 
-/// The order as it would go in again: what is left of it would be displayed.
+/// The order as it would be re-entered, with its whole open quantity displayed.
 fn under_new_terms(old: &Order, asked: &ReplaceOrder) -> Order {
     let keeps_time = asked.time_in_force == TimeInForce::Gtd;
     Order {
@@ -146,7 +146,7 @@ fn under_new_terms(old: &Order, asked: &ReplaceOrder) -> Order {
     }
 }
 
-/// The first check.
+/// The first check: the request's fields are supported for this kind of order.
 fn terms_go_together(old: &Order, asked: &ReplaceOrder) -> bool {
     let time_goes = match asked.time_in_force {
         TimeInForce::Day | TimeInForce::Gtc => true,

@@ -1,4 +1,4 @@
-//! Reports: made from orders, counted, and put where they wait for room.
+//! Builds and numbers the naive book's reports, and queues them until the outbox has room.
 //!
 //! Invariants: ExecID counts execution reports from 1.
 //! Source: RULES.md, "Identifiers".
@@ -36,7 +36,7 @@ impl ReferenceBook {
         self.pending.push_back(Report::exec_trade(self.stamp, order.session, &body));
     }
 
-    /// Reports the end of an order that is in the list no more, as it was when it ended.
+    /// Reports the cancellation of an order that has left `live`, records it and frees its slot.
     pub(super) fn canceled(&mut self, order: &Order, reason: CancelReason, request: ClOrdId) {
         let status = match reason {
             CancelReason::Expired => OrdStatus::Expired,
@@ -94,8 +94,7 @@ impl ReferenceBook {
         ExecId(self.execs)
     }
 
-    /// The order's slot may be taken again, under the next generation; a slot whose generation is
-    /// used up may not.
+    /// Frees an order's slot for reuse under the next generation, unless generations are exhausted.
     pub(super) fn free(&mut self, id: OrderId) {
         let slot = id.0 as u32;
         self.generations[slot as usize] += 1;

@@ -1,6 +1,6 @@
-//! Limits of risk, and what they count: tokens, positions, the last order.
+//! Risk limits in the naive book, and their state: rate tokens, positions and the last order.
 //!
-//! Invariants: what does not pass takes no token and leaves no trace.
+//! Invariants: an order that fails a risk check takes no token and is not kept as the last order.
 //! Source: RULES.md, "Risk".
 
 use super::order::Order;
@@ -9,22 +9,22 @@ use super::{ReferenceBook, ensure, ten_to};
 use alloc::vec::Vec;
 use gavel_types::{Account, Nanos, OrderRejectReason as No, Price, SetRisk, Side, SymbolId};
 
-/// Units that one order takes from a bucket.
+/// The size of one token in bucket units; each order takes one token.
 const TOKEN: u128 = 1_000_000_000;
 
-/// A session or account that a SetRisk or Kill named.
+/// The risk state of a session or account that a SetRisk or Kill has targeted.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Party {
     pub(super) limits: Limits,
     pub(super) killed: bool,
-    /// What the bucket held at `filled_at`.
+    /// The token bucket's content at `filled_at`.
     pub(super) units: u64,
     pub(super) filled_at: Nanos,
     /// The last new order that passed, and when.
     pub(super) last_order: Option<(Likeness, Nanos)>,
 }
 
-/// 0 is no limit.
+/// Risk limits; 0 means unlimited.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Limits {
     pub(super) qty_max: u64,
@@ -37,7 +37,7 @@ pub(super) struct Limits {
     pub(super) duplicate_ms: u32,
 }
 
-/// What makes two orders duplicates.
+/// The fields that the duplicate check compares.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Likeness {
     pub(super) symbol: SymbolId,
@@ -61,14 +61,14 @@ impl Limits {
         }
     }
 
-    /// Units that the bucket holds at most.
+    /// The token bucket's capacity, in units.
     pub(super) fn bucket(&self) -> u128 {
         u128::from(self.rate_burst) * TOKEN
     }
 }
 
 impl Party {
-    /// Without limits.
+    /// A party without limits.
     pub(super) fn new(now: Nanos) -> Self {
         Self::limited(Limits::default(), now)
     }
@@ -79,7 +79,7 @@ impl Party {
         Self { limits, killed: false, units, filled_at: now, last_order: None }
     }
 
-    /// What the bucket holds now.
+    /// The token bucket's content at `now`, in units.
     fn units_at(&self, now: Nanos) -> u128 {
         let gained = u128::from(self.limits.rate_per_s) * u128::from(now.since(self.filled_at));
         (u128::from(self.units) + gained).min(self.limits.bucket())
@@ -89,7 +89,7 @@ impl Party {
         self.limits.rate_per_s == 0 || self.units_at(now) >= TOKEN
     }
 
-    /// An order passed.
+    /// Takes a token for an order that passed, and keeps a new order for the duplicate check.
     fn passed(&mut self, now: Nanos, new: Option<Likeness>) {
         if self.limits.rate_per_s != 0 {
             self.units = (self.units_at(now) - TOKEN) as u64;
@@ -105,7 +105,7 @@ impl Party {
 }
 
 impl ReferenceBook {
-    /// Check 9 of a new order; of a replace, the order is as it would be.
+    /// Check 9: runs the risk checks and takes tokens. For a replace, `order` has the new terms.
     pub(super) fn pass_risk(&mut self, order: &Order, is_new: bool) -> Result<(), No> {
         self.begin_position(order.account, order.symbol);
         self.check_risk(order, is_new)?;
@@ -171,7 +171,7 @@ impl ReferenceBook {
         let key = (order.account, order.symbol);
         let Some(net) = self.positions.get(&key).copied() else { return false };
         let is_counted = |o: &&Order| {
-            // A replace: the order is counted as it would be, not as it is.
+            // For a replace, skip the old version of the order; the new one is added below.
             (o.account, o.symbol, o.side) == (order.account, order.symbol, order.side)
                 && o.id != order.id
         };
@@ -180,7 +180,7 @@ impl ReferenceBook {
         signed_net + others + i128::from(order.open()) <= i128::from(position_max)
     }
 
-    /// The position begins to be counted, at 0, if the account was named before and there is room.
+    /// Starts to track a position at 0, if the account is tracked and there is room.
     pub(super) fn begin_position(&mut self, account: Account, symbol: SymbolId) {
         let has_room = self.positions.len() < self.plan.positions_max as usize;
         if has_room && self.accounts.contains_key(&account) {
@@ -188,7 +188,7 @@ impl ReferenceBook {
         }
     }
 
-    /// A trade changes the position; one that begins with it, by all of it.
+    /// Adds a trade to the account's position, starting to track the position if necessary.
     pub(super) fn count_trade(&mut self, order: &Order, qty: u64) {
         self.begin_position(order.account, order.symbol);
         if let Some(net) = self.positions.get_mut(&(order.account, order.symbol)) {

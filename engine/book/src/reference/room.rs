@@ -8,17 +8,17 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use gavel_types::{OrderId, Price, Side, SymbolId};
 
-/// One of a symbol's four.
+/// Identifies one of a symbol's four ladders: bids, asks, buy stops or sell stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Ladder {
     symbol: SymbolId,
-    /// Bids, or stops of buys.
+    /// True for bids and buy stops.
     is_buy: bool,
     is_of_stops: bool,
 }
 
 impl Ladder {
-    /// Where a live order is, and at which price.
+    /// A live order's ladder, and its price in that ladder.
     fn of(order: &Order) -> (Self, Price) {
         let is_of_stops = order.is_stop();
         let price = if is_of_stops { order.stop_px } else { order.price };
@@ -26,20 +26,20 @@ impl Ladder {
         (ladder, price.expect("a live order is at a price"))
     }
 
-    /// Bids or asks.
+    /// The bid or ask ladder of the order's side.
     pub(super) fn of_orders(order: &Order) -> Self {
         Self { symbol: order.symbol, is_buy: order.side == Side::Buy, is_of_stops: false }
     }
 
-    /// Where the order may come to stand: nowhere if it neither waits nor may rest.
+    /// The ladder and price that the order may need; `None` if it is no stop and cannot rest.
     pub(super) fn wanted_by(order: &Order) -> Option<(Self, Price)> {
         (order.is_stop() || order.may_rest()).then(|| Self::of(order))
     }
 }
 
 impl ReferenceBook {
-    /// True if there is room for a level at this price, on a ladder that the order `moved` (of a
-    /// replace) may be on already.
+    /// True if the ladder has a level at `price` or room for one. `moved` is an order being
+    /// replaced, which frees its old level if it is alone there.
     pub(super) fn has_room(&self, ladder: Ladder, price: Price, moved: Option<OrderId>) -> bool {
         let mut levels = BTreeMap::<Price, Vec<OrderId>>::new();
         for order in &self.live {
@@ -55,7 +55,7 @@ impl ReferenceBook {
         stay < self.plan.levels_max as usize && self.pages() + 2 <= self.plan.pages_max as usize
     }
 
-    /// Pages that are in use.
+    /// The number of pages that the fast book would use for these orders.
     pub(super) fn pages(&self) -> usize {
         let mut groups = BTreeMap::<Ladder, Vec<u64>>::new();
         for order in &self.live {
@@ -67,7 +67,7 @@ impl ReferenceBook {
         groups.into_values().map(pages_of).sum()
     }
 
-    /// Levels of each ladder that has any.
+    /// The number of levels in each non-empty ladder.
     pub(super) fn levels(&self) -> Vec<usize> {
         let mut levels = BTreeMap::<Ladder, Vec<Price>>::new();
         for order in &self.live {
@@ -83,7 +83,7 @@ impl ReferenceBook {
     }
 }
 
-/// Pages of one ladder, of whose levels these are the groups.
+/// The number of pages of one ladder, given the group (ticks / 64) of each of its orders.
 fn pages_of(mut groups: Vec<u64>) -> usize {
     groups.sort_unstable();
     groups.dedup();

@@ -6,16 +6,16 @@ use super::ReferenceBook;
 use super::order::Order;
 use gavel_types::{CancelReason, StpInstruction};
 
-/// Whether the aggressor goes on.
+/// Whether the aggressor continues to match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Aggressor {
     GoesOn,
-    /// It has been reported Canceled.
+    /// The aggressor was cancelled and reported.
     IsGone,
 }
 
 impl ReferenceBook {
-    /// What the aggressor's instruction asks for if the two have one owner; none if they may trade.
+    /// The self-trade prevention to apply between the two orders; `None` if they may trade.
     pub(super) fn prevention(&self, order: &Order, other: &Order) -> Option<StpInstruction> {
         let how = match order.stp {
             StpInstruction::Default => self.symbol(order.symbol).terms.stp,
@@ -25,7 +25,7 @@ impl ReferenceBook {
         (is_in_force && order.owner() == other.owner()).then_some(how)
     }
 
-    /// The aggressor met an order of its own.
+    /// Applies self-trade prevention to the aggressor and the resting order at index `at`.
     pub(super) fn prevent(
         &mut self,
         order: &mut Order,
@@ -49,7 +49,8 @@ impl ReferenceBook {
         }
     }
 
-    /// Both are made smaller; first the resting order is reported, then the aggressor.
+    /// Reduces both orders by the quantity that they would have traded. Reports the resting one
+    /// first.
     fn decrement(&mut self, order: &mut Order, at: usize) -> Aggressor {
         let mut resting = self.live[at].clone();
         let by = order.open().min(resting.displayed);

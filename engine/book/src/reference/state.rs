@@ -1,12 +1,10 @@
-//! The naive book as bytes and back: a plain list of 64-bit words, another form than that of the
-//! fast book.
+//! Saves the naive book as a plain list of 64-bit words, a different format from the fast book's.
 //!
 //! Inputs -> outputs: a book between two records <-> counters, slots, symbols, parties, positions,
-//! orders in the list's order.
-//! Invariants: as for the fast book: whatever the bytes, no panic, and nothing larger than the
-//! plan.
-//! Limits: time in proportion to the plan's slots, and to the square of the live orders.
-//! Not here: a version. The form is for tests and simulation, and outlives no process.
+//! and orders in list order.
+//! Invariants: as in the fast book, no input causes a panic or exceeds the plan's limits.
+//! Limits: time is linear in the plan's slots, and quadratic in the live orders.
+//! Not here: a format version. The format is for tests and simulation, and outlives no process.
 
 mod restore;
 
@@ -87,7 +85,7 @@ fn symbol_words(symbol: &Symbol) -> [u64; 17] {
     ]
 }
 
-/// The last order is told by its quantity, which is 0 if there was none.
+/// Encodes a party. A quantity of 0 in the last order means that there is no last order.
 fn party_words(party: &Party) -> [u64; 17] {
     let Limits { qty_max, notional_max, position_max, collar, .. } = party.limits;
     let Limits { orders_max, rate_per_s, rate_burst, duplicate_ms, .. } = party.limits;
@@ -117,7 +115,7 @@ fn party_words(party: &Party) -> [u64; 17] {
     ]
 }
 
-/// An order that went on under another name has no status, 0.
+/// Encodes a history entry. Status 0 means that the order continued under a new ClOrdID.
 fn past_words(row: &Remembered) -> [u64; 8] {
     [
         row.id.0,

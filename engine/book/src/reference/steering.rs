@@ -1,7 +1,7 @@
 //! Administrative commands: symbol definitions, bands, risk limits, kill switches.
 //!
 //! Inputs -> outputs: a command -> one SteeringReport; a kill switch may cancel orders before it.
-//! Invariants: what is refused changes nothing.
+//! Invariants: a refused command changes nothing.
 //! Source: RULES.md, "Steering".
 
 use super::risk::{Limits, Party};
@@ -77,7 +77,7 @@ impl ReferenceBook {
         Ok(())
     }
 
-    /// The account, which is known from now on.
+    /// The account's risk state, created if missing. `spare` accounts may exceed `accounts_max`.
     fn account_named(&mut self, account: Account, spare: usize) -> Result<&mut Party, Outcome> {
         ensure(account != Account(0), Outcome::ValueIncorrect)?;
         let is_known = self.accounts.contains_key(&account);
@@ -119,7 +119,7 @@ impl ReferenceBook {
         Ok(())
     }
 
-    /// "Sessions ascending, each in its order of entry."
+    /// Cancels the orders under a kill switch: "Sessions ascending, each in its order of entry."
     fn cancel_in_scope(&mut self, asked: &Kill) -> u64 {
         let mut sessions: Vec<SessionSlot> = self.live.iter().map(|o| o.session).collect();
         sessions.sort_unstable();

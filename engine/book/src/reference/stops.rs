@@ -1,4 +1,4 @@
-//! Stop orders: which one is elected next, and what becomes of it.
+//! Stop orders in the naive book: which one triggers next, and how it then trades.
 //!
 //! Source: RULES.md, "Stops".
 
@@ -9,8 +9,8 @@ use alloc::vec::Vec;
 use gavel_types::{CancelReason, OrdType, Side, SymbolId, TimeInForce};
 
 impl ReferenceBook {
-    /// Places of the stop orders of a side, in the order of election: of buys the lowest StopPx
-    /// first, of sells the highest; first in first out.
+    /// Indices in `live` of a side's stop orders, in trigger order: lowest StopPx first for buys,
+    /// highest first for sells, then by time.
     pub(super) fn waiting(&self, symbol: SymbolId, side: Side) -> Vec<usize> {
         let is_meant = |o: &Order| o.symbol == symbol && o.side == side && o.is_stop();
         let mut places: Vec<usize> =
@@ -33,7 +33,7 @@ impl ReferenceBook {
         }
     }
 
-    /// Triggers one after the other until none is elected, or the phase ends it.
+    /// Triggers stop orders one at a time, until none is due or continuous trading ends.
     pub(super) fn elect_stops(&mut self, symbol: SymbolId) {
         while self.symbols.get(&symbol).is_some_and(|symbol| symbol.is_continuous()) {
             let mut waiting = self.waiting(symbol, Side::Buy);
@@ -67,7 +67,7 @@ impl ReferenceBook {
         if order.time_in_force == TimeInForce::Fok && self.reach(order).qty < order.open() {
             return Some(CancelReason::FillOrKill);
         }
-        // It has left the stops, and may rest elsewhere.
+        // A triggered order that may rest needs room for a level among the bids or asks.
         let (ladder, price) = Ladder::wanted_by(order)?;
         (!self.has_room(ladder, price, None)).then_some(CancelReason::BookFull)
     }

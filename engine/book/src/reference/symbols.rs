@@ -16,7 +16,7 @@ pub(super) struct Symbol {
     pub(super) custody: Custody,
 }
 
-/// What a definition says.
+/// The fields of a symbol's definition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Terms {
     pub(super) tick: i64,
@@ -26,7 +26,7 @@ pub(super) struct Terms {
     pub(super) qty_max: u64,
     pub(super) qty_scale: u8,
     pub(super) stp: StpInstruction,
-    /// 0 for none.
+    /// Market order protection: the maximum distance from the best price; 0 for none.
     pub(super) protection: i64,
 }
 
@@ -34,7 +34,7 @@ pub(super) struct Terms {
 pub(super) struct Bands {
     pub(super) low: Price,
     pub(super) high: Price,
-    /// 0 for none.
+    /// The dynamic band's distance from the last trade or reference price; 0 for none.
     pub(super) dynamic: i64,
     pub(super) action: BandAction,
 }
@@ -45,7 +45,7 @@ impl Bands {
 }
 
 impl Symbol {
-    /// BookPlan.symbols: trading from the start.
+    /// A symbol from `BookPlan.symbols`, which starts in continuous trading.
     pub(super) fn planned(spec: &SymbolSpec) -> Self {
         let terms = Terms {
             tick: spec.tick.0,
@@ -60,7 +60,7 @@ impl Symbol {
         Self { phase: TradingPhase::Continuous, ..Self::defined(terms) }
     }
 
-    /// "It is Closed, with no reference, last trade or bands."
+    /// A newly defined symbol: "It is Closed, with no reference, last trade or bands."
     pub(super) fn defined(terms: Terms) -> Self {
         Self {
             terms,
@@ -78,17 +78,17 @@ impl Symbol {
         price_min <= price && price <= price_max && price.0 % tick == 0
     }
 
-    /// True of no price as well.
+    /// True if the price is legal or absent.
     pub(super) fn is_legal_if_any(&self, price: Option<Price>) -> bool {
         price.is_none_or(|price| self.is_legal(price))
     }
 
-    /// True of no price as well.
+    /// True if the price is within the static band or absent.
     pub(super) fn is_within_static_band(&self, price: Option<Price>) -> bool {
         price.is_none_or(|price| self.bands.low <= price && price <= self.bands.high)
     }
 
-    /// True if orders may come: to trade, or (if they can) to be collected.
+    /// True if the phase accepts an order. A call phase accepts it only if `may_be_collected`.
     pub(super) fn takes(&self, may_be_collected: bool) -> bool {
         self.phase == TradingPhase::Continuous || (self.phase.is_collecting() && may_be_collected)
     }
@@ -97,14 +97,14 @@ impl Symbol {
         self.phase == TradingPhase::Continuous
     }
 
-    /// A price left a band.
+    /// Halts continuous trading after a band breach, if the band's action is Halt.
     pub(super) fn band_was_left(&mut self) {
         if self.bands.action == BandAction::Halt && self.is_continuous() {
             self.phase = TradingPhase::Halt;
         }
     }
 
-    /// Its last trade's price becomes the reference, and there is no last trade any more.
+    /// Makes the last trade price the reference price, and clears the last trade.
     pub(super) fn end_day(&mut self) {
         self.reference = self.last.or(self.reference);
         self.last = None;
@@ -130,7 +130,7 @@ impl Terms {
         }
     }
 
-    /// Every value is within its range.
+    /// True if every value is within its range.
     pub(super) fn are_correct(&self, orders_max: u32) -> bool {
         self.tick >= 1
             && self.lot >= 1
@@ -144,7 +144,7 @@ impl Terms {
             && self.protection >= 0
     }
 
-    /// True if live orders may stay as they are under the other terms.
+    /// True if orders entered under `other` stay valid under these terms.
     pub(super) fn suit_the_orders_of(&self, other: &Self) -> bool {
         *self == Self { stp: self.stp, protection: self.protection, ..*other }
     }

@@ -1,4 +1,4 @@
-//! What only a look inside the naive book can show.
+//! Tests that need access to the naive book's internals.
 
 mod noise;
 
@@ -54,7 +54,7 @@ fn run(book: &mut ReferenceBook, order: &NewOrder) -> Vec<Report> {
     out
 }
 
-/// No test lives long enough to use up a generation, so the book is set near its end.
+/// No test runs long enough to exhaust a slot's generations, so the slot starts near the last one.
 #[test]
 fn the_naive_book_gives_up_a_slot_whose_generation_is_used_up() {
     let plan = BookPlan { symbols: alloc::vec![symbol()], ..BookPlan::for_orders(2) };
@@ -70,7 +70,7 @@ fn the_naive_book_gives_up_a_slot_whose_generation_is_used_up() {
     assert_eq!(ids, [(end - 2, 0), (end - 1, 0), (1, 1), (2, 1)]);
 }
 
-/// Groups are price / 64 here. Each line: a bid at this price makes so many pages of all.
+/// Each line is a bid's price and the total number of pages after it. A group is price / 64.
 #[test]
 fn pages_are_counted_as_a_trie_would_have_them() {
     let plan = BookPlan { symbols: alloc::vec![symbol()], ..BookPlan::for_orders(20) };
@@ -79,12 +79,12 @@ fn pages_are_counted_as_a_trie_would_have_them() {
     let lines = [
         (64, 1),          // group 1
         (127, 1),         // group 1 again
-        (128, 3),         // group 2; 1 and 2 part under 0 of the first step
-        (63, 4),          // group 0, under the same
-        (64 * 63, 5),     // group 63, under the same
-        (64 * 64, 7),     // group 64: 0 and 1 part in the second step
-        (64 * 65, 9),     // group 65: 64 and 65 part under 1 of the first step
-        (64 * 4_096, 11), // group 4096: parts in the third step only
+        (128, 3),         // group 2: a level-1 inner page joins groups 1 and 2
+        (63, 4),          // group 0, under the same inner page
+        (64 * 63, 5),     // group 63, under the same inner page
+        (64 * 64, 7),     // group 64: adds a level-2 inner page
+        (64 * 65, 9),     // group 65: a level-1 inner page joins groups 64 and 65
+        (64 * 4_096, 11), // group 4096: adds a level-3 inner page
     ];
     for (name, (price, pages)) in lines.into_iter().enumerate() {
         run(&mut book, &bid(name as u64, price, TimeInForce::Gtc));
@@ -92,7 +92,7 @@ fn pages_are_counted_as_a_trie_would_have_them() {
     }
 }
 
-/// A later version may know more kinds of records; time passes with them all the same.
+/// A later version may add record kinds; such a record must still advance the time.
 #[test]
 fn a_record_of_an_unknown_kind_only_moves_the_time() {
     let plan = BookPlan { symbols: alloc::vec![symbol()], ..BookPlan::for_orders(2) };

@@ -6,10 +6,10 @@ use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
 use gavel_types::{OrdType, Side, SymbolId, exec_inst};
 
 impl ReferenceBook {
-    /// Checks what is true between any two records.
+    /// Checks the invariants that hold between any two records.
     ///
     /// # Panics
-    /// If it is not.
+    /// If an invariant is violated.
     pub fn verify(&self) {
         for order in &self.live {
             self.verify_order(order);

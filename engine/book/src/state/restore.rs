@@ -4,9 +4,9 @@
 //! is wrong with the bytes.
 //! Invariants: a part that contradicts the plan, itself or another part is refused before it is
 //! used. An accepted state satisfies every structural rule of verify.rs.
-//! Limits: never allocates more than a chunk, whatever the bytes say. After an error the book is to
-//! be thrown away.
-//! Not here: orders (orders.rs), limits of risk (parties.rs), what ended (ended.rs).
+//! Limits: never allocates more than a chunk, whatever the bytes say. After an error the book must
+//! be discarded.
+//! Not here: orders (orders.rs), risk limits (parties.rs), the order history (ended.rs).
 
 mod ended;
 mod orders;
@@ -26,14 +26,14 @@ use gavel_types::{
 };
 use zerocopy::{FromZeros, IntoBytes};
 
-/// A counter beyond this is no counter: it could not be counted to.
+/// No real log can reach a larger counter, so a larger one means corruption.
 const COUNTER_MAX: u64 = 1 << 62;
 
-/// The versions that knew less.
+/// Older format versions that can still be read.
 const VERSION_1: u32 = 1;
 const VERSION_2: u32 = 2;
 
-// A chunk of the largest rows stays small, and so do the lines of memory that it is about.
+// A chunk of order rows stays small, so that it and the orders it touches stay cached.
 const _: () = assert!(CHUNK_ROWS * size_of::<OrderRow>() <= 1 << 16);
 
 pub(crate) fn restore(book: &mut Book, from: &mut impl StateSource) -> Result<(), BadState> {
@@ -88,7 +88,7 @@ fn check_head(book: &Book, head: &Head) -> Result<(), BadState> {
     let is_counted = |count: u64| count <= COUNTER_MAX;
     let counted = is_counted(head.exec) && is_counted(head.trd_match) && is_counted(head.mass);
     check(counted, "a counter is out of range")?;
-    // Every live order was reported New, and every match twice.
+    // Every live order took one ExecID for its New report, and every trade took two.
     check(
         head.exec >= 2 * head.trd_match + u64::from(head.live),
         "the last ExecID is too low for the live orders and trades",
@@ -122,7 +122,7 @@ fn take_symbols_1(
     })
 }
 
-/// Symbols as commands left them: those of the plan are the first ones.
+/// Restores the symbols as they were saved. The plan's symbols must come first.
 fn take_symbols(book: &mut Book, head: &Head, from: &mut impl StateSource) -> Result<(), BadState> {
     let mut taken = 0;
     book.places = Places::new(book.books.capacity() as u32);
@@ -148,7 +148,7 @@ fn take_symbols(book: &mut Book, head: &Head, from: &mut impl StateSource) -> Re
     })
 }
 
-/// The symbol of a row, if there can be such a one.
+/// Decodes a symbol's row; `None` if the row is invalid.
 fn symbol_of(book: &Book, row: &SymbolRow, place: BookIndex) -> Option<SymbolBook> {
     let definition = DefineSymbol {
         request_id: 0,
@@ -172,7 +172,7 @@ fn symbol_of(book: &Book, row: &SymbolRow, place: BookIndex) -> Option<SymbolBoo
     symbol.custody = Custody::from_code(row.custody.into())?;
     let are_prices = row.reference >= Price(1) && row.last >= Price(1);
     let are_bands = low >= Price(0) && high >= low && dynamic >= Price(0);
-    // Every byte means something, so what it means is written as it was read.
+    // The encoding is canonical, so a valid row must re-encode to the same bytes.
     let is_same = SymbolRow::of(&symbol) == *row;
     (are_prices && are_bands && is_same).then_some(symbol)
 }
@@ -184,7 +184,7 @@ fn take_generations(
 ) -> Result<(), BadState> {
     let mut slots = (0..head.used).map(Slot);
     take_rows(from, Section::Generations, head.used, |rows: &[u32]| {
-        // The rows come first: the pair of a row that there is not would take a slot with it.
+        // Zip the rows first: the other way round, `zip` would drop a slot at the end of a chunk.
         let mut pairs = rows.iter().zip(slots.by_ref());
         let fit = pairs.all(|(&row, slot)| book.orders.restore_generation(slot, row));
         check(fit, "an order slot's generation is 0")
@@ -209,7 +209,7 @@ fn take_freed(book: &mut Book, head: &Head, from: &mut impl StateSource) -> Resu
     Ok(())
 }
 
-/// True if two orders that would trade rest, where none may.
+/// True if any symbol's book is crossed outside a call phase.
 fn is_crossed(book: &Book) -> bool {
     book.book_indices().any(|place| book.is_crossed(place))
 }

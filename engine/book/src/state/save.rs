@@ -1,10 +1,10 @@
-//! A book as bytes.
+//! Serialises a book.
 //!
 //! Inputs -> outputs: a book between two records -> the sections of state.rs.
-//! Limits: a queue or a list is a chain of reads that wait for each other, each as long as the
-//! memory is far: a million of them took 190 ms where it was measured, when reads that do not wait
-//! took 23. So many chains are followed at a time ([`LANES`]). A book whose orders are all in one
-//! queue and of one session, or that has very many freed slots, has the long wait all the same.
+//! Limits: following a linked list is a chain of dependent cache misses. A million such reads were
+//! measured at 190 ms, against 23 ms for independent reads, so [`LANES`] lists are followed in
+//! parallel. A book is still slow to save if all its orders are in one queue and one session, or if
+//! it has very many freed slots.
 
 use super::{
     ExtraRow, Head2, OrderRow, PartyRow, PositionRow, Section, SymbolRow, planned, put_rows,
@@ -20,7 +20,7 @@ use gavel_contract::StateSink;
 use gavel_types::SessionSlot;
 use zerocopy::IntoBytes;
 
-/// Chains that are followed at a time. The processor has about so many reads under way.
+/// The number of lists followed in parallel: about as many reads as a CPU keeps in flight.
 const LANES: usize = 16;
 
 pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
@@ -64,7 +64,7 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
     put_rows(out, Section::Symbols, head.symbols, symbols);
     let generations = orders.nodes(head.used).iter().map(|node| node.generation);
     put_rows(out, Section::Generations, head.used, generations);
-    // Behind the freed slots come those that were never used.
+    // The free list continues with the never-used slots, which are not saved.
     let freed = orders.free_slots().take(head.freed as usize).map(|slot| slot.0);
     put_rows(out, Section::Freed, head.freed, freed);
     let rows = slots.iter().map(|&slot| row_of(book, slot));
@@ -90,7 +90,7 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
 }
 
 impl Book {
-    /// What is remembered of orders that ended: sessions ascending; of each, the oldest first.
+    /// The order history of all sessions: by session, then oldest first.
     pub(crate) fn ended_rows(&self) -> impl Iterator<Item = EndedRow> + '_ {
         (0..self.session_orders.sessions_max()).map(SessionSlot).flat_map(|session| {
             let row = move |&order| EndedRow { session, reserved: 0, order };
@@ -139,13 +139,13 @@ fn row_of(book: &Book, slot: Slot) -> OrderRow {
     }
 }
 
-/// A queue or a list.
+/// A linked list of orders: a level's queue or a session's list.
 struct Chain {
     first: Slot,
     count: u32,
 }
 
-/// A chain that is followed: the slot it is at, where that goes, and how many there are from it on.
+/// A cursor in a chain: the current slot, its index in the output, and the remaining length.
 #[derive(Clone, Copy)]
 struct Lane {
     slot: Slot,

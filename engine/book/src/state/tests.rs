@@ -1,4 +1,4 @@
-//! Saved states: what they say, that they are read back, and the version before.
+//! Tests of saved states: their contents, restoring them, and older format versions.
 
 mod refused;
 
@@ -58,7 +58,7 @@ fn plan() -> BookPlan {
     }
 }
 
-/// An outbox without an end.
+/// An unbounded outbox.
 #[derive(Default)]
 struct Heap(Vec<Report>);
 
@@ -71,7 +71,7 @@ impl Outbox for Heap {
     }
 }
 
-/// A book and the log that it lives from.
+/// A book under test, and the index of its last record.
 struct Desk {
     book: Book,
     index: u64,
@@ -92,7 +92,7 @@ impl Desk {
         out.0
     }
 
-    /// Enters an order, and says its OrderID.
+    /// Enters an order and returns its OrderID.
     fn enter(&mut self, session: u32, order: NewOrder) -> OrderId {
         let reports = self.run(Command::new_order(SessionSlot(session), SeqNo(1), &order));
         match reports[0].parse().expect("a report has a meaning") {
@@ -114,7 +114,7 @@ impl Desk {
         assert!(matches!(reports[0].parse(), Ok(ReportBody::Canceled(_))), "it was live");
     }
 
-    /// Done, or a panic.
+    /// Runs an administrative command; panics unless the result is Done.
     fn steer(&mut self, command: Command) {
         let reports = self.run(command);
         let last = reports.last().expect("a command that steers is answered");
@@ -142,7 +142,7 @@ fn define(symbol: u32, tick: i64, price_max: i64) -> Command {
     Command::define_symbol(S.0, S.1, &request)
 }
 
-/// No limits; change what should be one.
+/// Sample risk limits, for tests to adjust.
 fn limits(scope: RiskScope, target: u32) -> SetRisk {
     SetRisk {
         request_id: 1,
@@ -164,7 +164,7 @@ fn kill(scope: KillScope, target: u32, action: KillAction) -> Command {
     Command::kill(S.0, S.1, &Kill { request_id: 1, target, scope, action, reserved: [0; 2] })
 }
 
-/// Symbol 1, in Continuous, its band from 10 to 900, its reference 100:
+/// The fixture. Symbol 1 is in Continuous, with a band of 10 to 900 and a reference price of 100:
 ///
 /// ```text
 ///       105  10/A7(4), a stop order with a limit of 110
@@ -175,8 +175,8 @@ fn kill(scope: KillScope, target: u32, action: KillAction) -> Command {
 /// ```
 /// Symbol 5 has a bid of 10 at 50, all or none (B5, slot 5), and an ask of 10 at 60 that expires
 /// and has an SMPID (A6, slot 6). Symbol 9 was added by a command, and is killed. Slots 8 and 7 are
-/// free again, in this order; 9 is used up; 10 and 11 were never used. Session 1 and account 70
-/// have limits, account 71 a switch; what account 70 has in symbol 1 is counted.
+/// free again, in this order; 9 is retired; 10 and 11 were never used. Session 1 and account 70
+/// have limits, account 71 a kill switch; account 70's position in symbol 1 is tracked.
 fn sound() -> Book {
     let mut desk = Desk::of(Book::new(&plan()));
     desk.book.orders.age(Slot(9), u32::MAX - 1);
@@ -306,14 +306,14 @@ impl Parts {
         out.0
     }
 
-    /// Nothing is known any more of what ended, in any session.
+    /// Clears the order history, and marks every session's history as incomplete.
     fn forget(&mut self) {
         self.ended.clear();
         self.forgetful = vec![0, 1, 2];
         (self.head2.ended, self.head2.forgetful) = (0, 3);
     }
 
-    /// Bytes of the rows of each section.
+    /// The size in bytes of each section's rows.
     fn sizes(&self) -> [usize; 11] {
         [
             self.symbols.as_bytes().len(),
@@ -332,7 +332,7 @@ impl Parts {
 }
 
 #[test]
-fn a_state_says_what_it_is_meant_to_say() {
+fn a_saved_state_has_the_expected_rows() {
     let bytes = saved(&sound());
     let parts = Parts::of(&bytes);
     assert_eq!(parts.bytes(), bytes);
@@ -365,8 +365,8 @@ fn a_book_that_is_restored_is_the_book_that_was_saved() {
     assert_eq!(twin.counters, book.counters);
     let known = |book: &Book| book.orders.order(Slot(1)).is(flag::RISK_TRACKED);
     assert!(known(&book) && known(&twin), "RISK_TRACKED follows from the accounts");
-    // Slots are taken in the same order under the same handles: freed ones, then unused ones. (A2
-    // and all of account 70 have spent their tokens of risk: session 2 has no limits.)
+    // Both books take slots in the same order, with the same OrderIDs: freed ones, then unused
+    // ones. The orders come from session 2, which has no risk limits.
     let mut desks = [Desk::of(book), Desk::of(twin)];
     for (generation, slot) in [(3, 8), (2, 7), (1, 10), (1, 11)] {
         for desk in &mut desks {
@@ -393,7 +393,7 @@ fn an_empty_book_and_a_full_one_are_restored() {
     }
 }
 
-/// A definition that a command changed goes before that of the plan.
+/// A definition that a command changed takes precedence over the plan's.
 #[test]
 fn a_symbol_of_the_plan_that_was_changed_is_restored_as_it_was_changed() {
     let mut desk = Desk::of(Book::new(&plan()));
@@ -411,8 +411,7 @@ fn a_symbol_of_the_plan_that_was_changed_is_restored_as_it_was_changed() {
     assert_eq!(saved(&restored(&plan(), &bytes)), bytes);
 }
 
-/// What was written before there was a version 2 or 3: plain orders, worst bids first, symbols as
-/// in the plan, nothing else.
+/// Version 1 holds only plain orders, worst bids first, and the plan's symbols.
 #[test]
 fn a_state_of_version_1_is_read_and_saved_as_this_version() {
     let mut desk = Desk::of(Book::new(&plan()));
@@ -437,13 +436,13 @@ fn a_state_of_version_1_is_read_and_saved_as_this_version() {
     let book = restored(&plan(), &bytes.0);
     let key = |session: SessionSlot| u64::from(session.0);
     assert_eq!(book.digest(&key), desk.book.digest(&key));
-    // Version 1 did not know the time.
+    // Version 1 did not store the time.
     let mut parts = Parts::of(&now);
     parts.head2.now = 0;
     parts.forget();
     assert_eq!(saved(&book), parts.bytes());
     let mut changed = bytes.0.clone();
-    // The lot of the first symbol.
+    // Corrupt the lot size of the first symbol.
     changed[size_of::<Head>() + size_of::<SectionHead>() + 16] ^= 1;
     let refused = Book::new(&plan()).restore(&mut Left(&changed));
     assert_eq!(refused, Err(BadState::new("the saved symbols do not match the configured ones")));
@@ -453,9 +452,9 @@ fn a_state_of_version_1_is_read_and_saved_as_this_version() {
     }
 }
 
-/// What was written before there was a version 3: the same, but for what ended.
+/// Version 2 is version 3 without the order history.
 #[test]
-fn a_state_of_version_2_is_read_and_has_forgotten_what_ended() {
+fn a_state_of_version_2_is_read_without_order_history() {
     let now = saved(&sound());
     let mut parts = Parts::of(&now);
     parts.head.version = 2;
@@ -463,7 +462,7 @@ fn a_state_of_version_2_is_read_and_has_forgotten_what_ended() {
     parts.forgetful.clear();
     (parts.head2.ended, parts.head2.forgetful) = (0, 0);
     let bytes = parts.bytes();
-    // It ended where two sections are now.
+    // Version 2 lacks the last two sections.
     let bytes = &bytes[..bytes.len() - 2 * size_of::<SectionHead>()];
     let book = restored(&plan(), bytes);
     let mut parts = Parts::of(&now);

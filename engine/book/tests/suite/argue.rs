@@ -1,4 +1,4 @@
-//! A short form of the example `argue`: both books under one flow, and that the flow is broad.
+//! A short run of the differential test `examples/argue`, with a check of its coverage.
 
 #[path = "../../examples/argue/driver.rs"]
 mod driver;
@@ -54,7 +54,7 @@ fn the_books_agree_and_meet_every_outcome() {
     ));
     let lacking: Vec<&String> = expected.iter().filter(|name| !named.contains_key(*name)).collect();
     assert!(lacking.is_empty(), "never met: {lacking:?}");
-    // Only a long run has a session that forgot something.
+    // Allowed but not required: it takes a long run for a session's order history to overflow.
     expected.extend(of("BusinessReject", "Other"));
     let strange: Vec<&String> = named.keys().filter(|name| !expected.contains(name)).collect();
     assert!(strange.is_empty(), "met, though nothing gives it: {strange:?}");
@@ -64,7 +64,7 @@ fn the_books_agree_and_meet_every_outcome() {
     assert!(named["CancelReject UnknownOrder"] * 3 < requests, "most requests name a live order");
 }
 
-/// Fresh seeds for as long as is asked for: `cargo xtask fuzz --seconds N books`.
+/// Runs fresh seeds for a given time: `cargo xtask fuzz --seconds N books`.
 #[test]
 fn fuzz_books_agree() {
     let ms = std::env::var("BOLERO_RANDOM_TEST_TIME_MS").ok().and_then(|ms| ms.parse().ok());

@@ -1,7 +1,7 @@
 //! Engine-neutral matching cases, if there are any: `$GAVEL_DATA/cases/matching/*.txt`.
 //!
-//! Their format is said in that folder's README. A case runs if every feature it needs is one that
-//! this book has, and if the protocol can say its commands.
+//! That folder's README describes the format. A case runs if this book has every feature that it
+//! needs, and the protocol can express its commands.
 
 use crate::support::*;
 use gavel_types::*;
@@ -42,8 +42,8 @@ impl<M: Subject> Client<M> {
                 let (qty, price) = words[2].split_once('@').unwrap();
                 to(qty.parse().unwrap(), price.parse().unwrap())
             }
-            // OrderCancelReplaceRequest says what is to be left, so "by nothing" is no reduction
-            // and "by less than nothing" is an increase: neither can be refused as the case asks.
+            // OrderCancelReplaceRequest gives the new quantity, so a reduction by 0 is no change
+            // and a negative one is an increase. Neither would be refused, as the case expects.
             "REDUCE" => match words[2].parse::<i64>().unwrap() {
                 by if by <= 0 => return None,
                 by => to(open.saturating_sub(by as u64), price),
@@ -109,7 +109,7 @@ impl<M: Subject> Client<M> {
         order
     }
 
-    /// The book as cases draw it.
+    /// The book in the notation of the case files.
     fn book(&self) -> String {
         let mut sides = [BTreeMap::new(), BTreeMap::new()];
         for order in self.venue.machine.live() {

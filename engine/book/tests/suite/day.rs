@@ -1,7 +1,6 @@
-//! A recorded trading day, if there is one: `$GAVEL_DATA/data/lobster/`, order by order.
+//! Replays a recorded trading day from `$GAVEL_DATA/data/lobster/`, if it is present.
 //!
-//! The script's fills and book rows are the exchange's own; its format is said in the data's
-//! README.
+//! The expected fills and book rows are the exchange's own. The data's README describes the format.
 
 use crate::support::*;
 use gavel_book::Book;
@@ -24,7 +23,7 @@ fn lines_of(path: &Path) -> impl Iterator<Item = String> + use<> {
 
 struct Replay<M> {
     venue: Venue<M>,
-    /// Side, price and total quantity of what is live.
+    /// Side, price and total quantity of each live order.
     orders: HashMap<u64, (Side, i64, u64)>,
     aggressors: usize,
     fills: usize,
@@ -103,14 +102,15 @@ impl<M: Subject> Replay<M> {
         }
     }
 
-    /// The exchange's row: ask price, ask size, bid price, bid size, five times.
+    /// Compares the book with the exchange's row: ask price, ask size, bid price, bid size, five
+    /// times.
     fn book(&mut self, row: &str, line: &str) {
         let row: Vec<i64> = row.trim_end().split(',').map(|n| n.parse().unwrap()).collect();
         let side = |at: usize| -> Vec<(i64, u64)> {
             let levels = row.chunks_exact(4).map(|level| (level[at] * UNIT, level[at + 1] as u64));
             levels.filter(|(price, _)| price.abs() != NO_PRICE * UNIT).collect()
         };
-        // Most of the day's time would go into levels that the exchange's rows do not have.
+        // The rows have only five levels, so request the slow full depth only now and then.
         let levels = if self.books.is_multiple_of(64) { 64 } else { 5 };
         let (mut bids, mut asks) = self.venue.depth_of(1, levels);
         bids.truncate(5);

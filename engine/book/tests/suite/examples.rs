@@ -275,11 +275,11 @@ fn a_replace_keeps_order_id_and_what_has_filled<M: Subject>() {
         detail: 0,
         reserved: 0,
     };
-    // New, New, Trade, Trade before it.
+    // ExecIDs 1 to 4 went to New, New, Trade and Trade.
     let expected = ExecReplaced { order: expected, exec_id: ExecId(5), orig_cl_ord_id: ClOrdId(1) };
     assert_eq!(*replaced, expected);
     assert_eq!(venue.depth(1).0, [(99, 16)]);
-    // The old name is free, the new one is taken.
+    // The old ClOrdID is free, and the new one is in use.
     let reports = venue.run(enter(0, limit(3, Side::Buy, 1, 1)));
     assert_eq!(reject_reason(&reports), OrderRejectReason::DuplicateOrder);
     order_id(&venue.run(enter(0, limit(1, Side::Buy, 1, 1))));
@@ -362,7 +362,7 @@ fn market_data_comes_in_parts<M: Subject>() {
     }
 }
 
-fn symbols_do_not_meet<M: Subject>() {
+fn orders_of_different_symbols_do_not_match<M: Subject>() {
     let mut venue = Venue::<M>::new(&plan(8, 4));
     let second = |order| NewOrder { symbol: SymbolId(2), ..order };
     venue.run(enter(0, limit(1, Side::Sell, 5, 100)));
@@ -391,7 +391,7 @@ fn other_records_change_nothing<M: Subject>() {
     assert_eq!(venue.digest(), before);
 }
 
-fn the_digest_covers_what_it_says<M: Subject>() {
+fn the_digest_depends_on_each_order_field_and_on_priority<M: Subject>() {
     let with = |orders: &[(u32, NewOrder)]| {
         let mut venue = Venue::<M>::new(&plan(8, 4));
         for (session, order) in orders {
@@ -410,7 +410,7 @@ fn the_digest_covers_what_it_says<M: Subject>() {
         with(&[(0, NewOrder { side: Side::Sell, ..base })]),
         with(&[(0, NewOrder { price: Price(101), ..base })]),
         with(&[(0, NewOrder { qty: Qty(11), ..base })]),
-        // Ten left, one filled.
+        // An order with 10 open and 1 filled.
         with(&[(1, limit(9, Side::Sell, 1, 100)), (0, NewOrder { qty: Qty(11), ..base })]),
         with(&[(0, base), (0, other)]),
         with(&[(0, other), (0, base)]),
@@ -418,7 +418,7 @@ fn the_digest_covers_what_it_says<M: Subject>() {
     for (at, digest) in digests.iter().enumerate() {
         assert!(!digests[..at].contains(digest), "digest {at} says something of its own");
     }
-    // Pinned: a digest that changes unseen would part two versions of one cluster.
+    // Fixed values: if the digest changed, nodes of different versions in a cluster would disagree.
     assert_eq!(digests[0], 0x2d06_8005_38d3_94c2, "XXH3 of nothing");
     assert_eq!(format!("{:#x}", digests[10]), DIGEST_OF_TWO_BIDS);
 }
@@ -426,11 +426,12 @@ fn the_digest_covers_what_it_says<M: Subject>() {
 /// XXH3-64 of the rows of order 2, then order 1, at session key 7.
 const DIGEST_OF_TWO_BIDS: &str = "0xeeb8c58a3a711552";
 
-fn the_digest_does_not_see_how_a_book_came_to_be<M: Subject>() {
+fn the_digest_does_not_depend_on_history<M: Subject>() {
     let mut straight = Venue::<M>::new(&plan(8, 4));
     straight.run(enter(0, limit(1, Side::Buy, 10, 100)));
     straight.run(enter(0, limit(2, Side::Sell, 5, 102)));
-    // Other slots, other OrderIDs, other times; other session slots behind the same keys.
+    // The same orders with other order slots, OrderIDs, times and session slots, but equal session
+    // keys.
     let mut detour = Venue::<M>::new(&plan(4, 8));
     detour.run(Command::tick());
     detour.run(enter(6, limit(9, Side::Sell, 3, 103)));
@@ -464,8 +465,8 @@ both!(
     a_replace_keeps_order_id_and_what_has_filled,
     a_replace_to_no_more_than_has_filled_cancels,
     market_data_comes_in_parts,
-    symbols_do_not_meet,
+    orders_of_different_symbols_do_not_match,
     other_records_change_nothing,
-    the_digest_covers_what_it_says,
-    the_digest_does_not_see_how_a_book_came_to_be,
+    the_digest_depends_on_each_order_field_and_on_priority,
+    the_digest_does_not_depend_on_history,
 );

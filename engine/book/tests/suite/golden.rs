@@ -1,4 +1,4 @@
-//! Golden texts: `testdata/*.txt`, sessions that a trader could have drawn.
+//! Golden tests: `testdata/*.txt` holds scripted trading sessions with their expected output.
 //!
 //! ```text
 //! plan orders 8 levels 4 tick 1 lot 1        sizes; begins a new, empty venue
@@ -26,7 +26,7 @@ use gavel_types::*;
 use std::collections::HashMap;
 use std::fmt::Write as _;
 
-/// What a text says of an order it named before.
+/// The details of an order that the script entered earlier.
 #[derive(Clone, Copy)]
 struct Known {
     side: Side,
@@ -75,7 +75,7 @@ impl<M: Subject> Player<M> {
         let by_id = words[4].starts_with('#');
         let orig: u64 = words[4].trim_start_matches('#').parse().unwrap();
         let unknown = Known { side: Side::Buy, symbol: 1, order_id: OrderId(u64::MAX) };
-        // An order of another session is named by its OrderID; then its side is known all the same.
+        // A script may name another session's order by OrderID, so look there too for its side.
         let known = self.known.get(&(session, orig)).or_else(|| {
             let mut others = self.known.iter().filter(|((_, other), _)| *other == orig);
             others.next().map(|(_, known)| known)
@@ -204,7 +204,7 @@ fn plan_of(text: &str) -> BookPlan {
     plan
 }
 
-/// Compares what a text says with what a machine does; the answer is the text as it should be.
+/// Runs a script, and returns it with the actual output in place of the expected output.
 fn replay<M: Subject>(text: &str) -> String {
     let mut player: Option<Player<M>> = None;
     let mut out = String::new();
@@ -235,7 +235,7 @@ fn replay<M: Subject>(text: &str) -> String {
     out
 }
 
-fn the_texts_hold<M: Subject>() {
+fn the_scripts_give_their_expected_output<M: Subject>() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/testdata");
     let mut files: Vec<_> = std::fs::read_dir(folder).unwrap().map(|f| f.unwrap().path()).collect();
     files.sort();
@@ -250,4 +250,4 @@ fn the_texts_hold<M: Subject>() {
     }
 }
 
-both!(the_texts_hold);
+both!(the_scripts_give_their_expected_output);

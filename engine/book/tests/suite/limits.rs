@@ -1,4 +1,4 @@
-//! Every limit of the plan met, and sweeps longer than the outbox.
+//! Reaches every limit of the plan, and runs sweeps that overflow the outbox.
 
 use crate::support::*;
 use gavel_contract::BookPlan;
@@ -44,11 +44,11 @@ fn a_full_side_takes_orders_at_its_prices_only<M: Subject>() {
     venue.run(enter(0, limit(2, Side::Buy, 5, 90)));
     venue.run(enter(1, limit(1, Side::Sell, 5, 110)));
     for price in [95, 80, 105, 110, 120] {
-        // Even 110, which would trade whole: the rule looks at nothing but the order's own side.
+        // Even an order at 110, which would fill completely: the check looks only at its own side.
         assert!(is_book_full(&venue.run(enter(0, limit(3, Side::Buy, 5, price)))));
     }
     assert_eq!(venue.run(enter(0, limit(3, Side::Buy, 5, 90))).len(), 1);
-    // What never rests needs no level.
+    // Orders that never rest need no level.
     assert_eq!(venue.run(enter(0, ioc(4, Side::Buy, 1, 120))).len(), 3);
     assert_eq!(venue.run(enter(0, market(5, Side::Buy, 1))).len(), 3);
     // The other side and the other symbol have levels of their own.
@@ -75,14 +75,14 @@ fn a_replace_counts_its_own_level_if_it_is_alone_there<M: Subject>() {
     let to_ioc = ReplaceOrder { time_in_force: TimeInForce::Ioc, ..to_ioc };
     let reports = venue.run(replace(0, to_ioc));
     assert_eq!(kinds(&reports), [ReportKind::Replaced, ReportKind::Canceled], "it never rests");
-    // What ends needs no level either.
+    // A replace that ends the order needs no level either.
     venue.run(enter(0, limit(4, Side::Buy, 5, 90)));
     let reports = venue.run(replace(0, replace_of(4, 4, Side::Buy, 0, 70)));
     assert_eq!(kinds(&reports), [ReportKind::Canceled]);
     assert_eq!(venue.depth(1).0, [(95, 5), (90, 5)]);
 }
 
-fn a_book_of_nothing_refuses_everything<M: Subject>() {
+fn a_book_of_zero_capacity_refuses_orders<M: Subject>() {
     for (orders_max, levels_max) in [(0, 4), (4, 0)] {
         let mut venue = Venue::<M>::new(&plan(orders_max, levels_max));
         assert!(is_book_full(&venue.run(enter(0, limit(1, Side::Buy, 5, 100)))));
@@ -90,7 +90,7 @@ fn a_book_of_nothing_refuses_everything<M: Subject>() {
     }
 }
 
-/// Sweeps `makers` orders with rooms of all small sizes; the reports must not depend on them.
+/// A long sweep gives the same reports however little outbox space each resume has.
 fn a_long_sweep_pauses_and_goes_on<M: Subject>() {
     const MAKERS: u64 = 500;
     let sweep = |room: usize, aggressor: NewOrder| {
@@ -120,7 +120,7 @@ fn a_long_sweep_pauses_and_goes_on<M: Subject>() {
     }
 }
 
-/// Every number of fills around the room of one record, so that each last step meets a full outbox.
+/// Sweeps with report counts around one burst, so that each kind of last step finds a full outbox.
 fn a_sweep_that_just_fits_or_just_does_not<M: Subject>() {
     for makers in 28..=36 {
         for rest in [0, 1] {
@@ -151,8 +151,9 @@ fn a_replace_sweeps_and_pauses_too<M: Subject>() {
     assert_eq!(venue.depth(1).0, [(150, 10)]);
 }
 
-/// What is due ends before a record, and may leave it less room than it wants.
-fn what_is_due_leaves_room_for_the_record<M: Subject>() {
+/// Expiries come before a record's command and may fill the outbox; the reply must still be
+/// complete.
+fn a_reply_is_complete_after_expiries_fill_the_outbox<M: Subject>() {
     const LEVELS: u64 = 64;
     let burst = gavel_types::limits::BURST;
     for due in [1, 31, 32, 33, 60, 63, 64, 65, 70] {
@@ -219,7 +220,7 @@ fn switch_of_account(account: u32) -> Command {
     Command::kill(SessionSlot(0), SeqNo(1), &asked)
 }
 
-/// Meets every limit of a small venue, and trades a little.
+/// Commands that reach the order, level and account limits of a small venue, and trade a little.
 fn met() -> Vec<Command> {
     let sell = |name, price| enter(0, limit(name, Side::Sell, 5, price));
     let mut commands = vec![sell(1, 100), sell(2, 101), sell(3, 102), sell(4, 101), sell(5, 101)];
@@ -238,8 +239,8 @@ fn results(reports: &[Report]) -> Vec<SteeringResult> {
     reports.iter().filter_map(result).collect()
 }
 
-/// A machine that was made for more answers an old log as the one did that wrote it; then the
-/// larger limits hold, also for a state that was saved before.
+/// A book with more capacity replays an old log exactly like the book that wrote it. After the
+/// limits are raised, the larger ones apply, also to a state that was saved earlier.
 fn larger_limits_hold_from_a_record_on<M: Subject>() {
     let small = BookPlan { accounts_max: 2, symbols_max: 2, ..plan(3, 2) };
     let large = BookPlan { accounts_max: 3, symbols_max: 3, ..plan(9, 4) };
@@ -271,9 +272,8 @@ fn larger_limits_hold_from_a_record_on<M: Subject>() {
     assert_eq!(restored.digest(), raised.digest());
 }
 
-/// A kill switch is heard when every place for accounts is taken, and so is what ends orders when
-/// every place for those is.
-fn a_full_venue_hears_who_ends_orders<M: Subject>() {
+/// A kill switch works when the account table is full, and cancels work when the book is full.
+fn a_full_venue_accepts_cancels_and_kill_switches<M: Subject>() {
     let mut venue = Venue::<M>::new(&BookPlan { accounts_max: 1, ..plan(3, 2) });
     let order =
         |name, account| NewOrder { account: Account(account), ..limit(name, Side::Buy, 5, 9) };
@@ -295,14 +295,14 @@ fn a_full_venue_hears_who_ends_orders<M: Subject>() {
 
 both!(
     larger_limits_hold_from_a_record_on,
-    a_full_venue_hears_who_ends_orders,
+    a_full_venue_accepts_cancels_and_kill_switches,
     a_full_book_refuses_even_what_would_trade,
     a_full_side_takes_orders_at_its_prices_only,
     a_replace_counts_its_own_level_if_it_is_alone_there,
-    a_book_of_nothing_refuses_everything,
+    a_book_of_zero_capacity_refuses_orders,
     a_long_sweep_pauses_and_goes_on,
     a_sweep_that_just_fits_or_just_does_not,
     a_replace_sweeps_and_pauses_too,
-    what_is_due_leaves_room_for_the_record,
+    a_reply_is_complete_after_expiries_fill_the_outbox,
     the_largest_quantities_add_up,
 );

@@ -1,10 +1,10 @@
-//! Orders that end by session, and how an order stands: every field, every filter, every pause.
+//! Mass cancels and order status: every field, every filter, every pause.
 
 use crate::support::*;
 use gavel_book::Book;
 use gavel_types::*;
 
-/// Of each report that says so, whose order ended, under which name, and by which request.
+/// Session, ClOrdID, request ClOrdID and reason of each Canceled report.
 fn ended(reports: &[Report]) -> Vec<(u32, u64, u64, CancelReason)> {
     let ended = reports.iter().filter_map(|report| match report.parse().unwrap() {
         ReportBody::Canceled(r) => Some((
@@ -18,7 +18,7 @@ fn ended(reports: &[Report]) -> Vec<(u32, u64, u64, CancelReason)> {
     ended.collect()
 }
 
-/// Names of the orders that a mass action of session 0 ended.
+/// The ClOrdIDs of the cancelled orders.
 fn names(reports: &[Report]) -> Vec<u64> {
     ended(reports).iter().map(|&(_, name, ..)| name).collect()
 }
@@ -42,7 +42,7 @@ fn at(name: u64, symbol: u32, side: Side, account: u32) -> NewOrder {
     NewOrder { symbol: SymbolId(symbol), account: Account(account), ..order }
 }
 
-/// Names say what they are: hundreds the symbol, tens the side, ones the account.
+/// A venue with six orders in each of two sessions. A ClOrdID's digits are symbol, side, account.
 fn filled<M: Subject>() -> Venue<M> {
     let mut venue = Venue::<M>::new(&plan(64, 8));
     for (symbol, side, account) in [
@@ -67,7 +67,7 @@ fn orders_end_in_the_order_in_which_they_were_entered<M: Subject>() {
         venue.run(enter(0, limit(name, Side::Buy, 5, price)));
         venue.run(enter(1, limit(name, Side::Buy, 5, price)));
     }
-    // A replace changes name, price and priority, but not when the order was entered.
+    // A replace changes ClOrdID, price and priority, but not the entry order.
     venue.run(replace(0, replace_of(9, 2, Side::Buy, 8, 90)));
     venue.run(cancel(0, cancel_of(50, 3, Side::Buy)));
     venue.run(enter(0, limit(3, Side::Buy, 5, 99)));
@@ -132,7 +132,7 @@ fn an_unknown_symbol_is_refused_and_nothing_ends<M: Subject>() {
     assert_eq!(report.response, MassActionResponse::Rejected);
     assert_eq!(report.reject_reason, MassActionRejectReason::UnknownSecurity);
     assert_eq!(venue.machine.live().len(), 12);
-    // Refusals are counted too, and so are those of other sessions.
+    // Refused requests take a report id too, and all sessions share the counter.
     assert_eq!(mass_report(&venue.run(mass_action(1, all_orders(7)))).report_id, 2);
     assert_eq!(mass_report(&venue.run(mass_action(2, all_orders(7)))).report_id, 3);
 }
@@ -152,7 +152,7 @@ fn a_partly_filled_order_ends_with_what_has_filled<M: Subject>() {
     assert_eq!(venue.end_session(0).len(), 0, "there is nothing left to say");
 }
 
-/// Many orders, some in scope, under every room: the reports are the same, whatever the pauses.
+/// A long mass cancel gives the same reports however little outbox space each resume has.
 fn a_long_mass_cancel_pauses_and_goes_on<M: Subject>() {
     let run = |room: usize, ends: bool| {
         let mut venue = Venue::<M>::new(&plan(500, 100));
@@ -179,7 +179,7 @@ fn a_long_mass_cancel_pauses_and_goes_on<M: Subject>() {
     }
 }
 
-/// Around the room of one record, so that the last report meets a full outbox.
+/// Report counts around one burst, so that the final report finds a full outbox.
 fn a_mass_cancel_that_just_fits_or_just_does_not<M: Subject>() {
     for count in 60..=68 {
         let mut venue = Venue::<M>::new(&plan(100, 4));
@@ -211,16 +211,16 @@ fn a_status_says_how_the_order_stands<M: Subject>() {
         reserved: 0,
     };
     assert_eq!(status(&venue.run(order_status(0, status_of(4, Side::Buy)))), expected);
-    // By OrderID; the name is not looked at then.
+    // A query by OrderID ignores the ClOrdID.
     let by_id = OrderStatusQuery { order_id: OrderId(1 << 32), ..status_of(99, Side::Buy) };
     assert_eq!(status(&venue.run(order_status(0, by_id))), expected);
-    // No counter moved: the next execution report has the next number.
+    // An order without fills has the status New.
     venue.run(enter(0, limit(5, Side::Buy, 10, 99)));
     let fresh = status(&venue.run(order_status(0, status_of(5, Side::Buy))));
     assert_eq!((fresh.ord_status, fresh.leaves_qty), (OrdStatus::New, Qty(10)));
 }
 
-fn what_never_was_the_sessions_order_is_unknown<M: Subject>() {
+fn the_status_of_an_order_that_the_session_never_had_is_unknown<M: Subject>() {
     let mut venue = Venue::<M>::new(&plan(8, 8));
     venue.run(enter(0, limit(4, Side::Buy, 10, 100)));
     let sound = status_of(4, Side::Buy);
@@ -261,12 +261,12 @@ both!(
     a_long_mass_cancel_pauses_and_goes_on,
     a_mass_cancel_that_just_fits_or_just_does_not,
     a_status_says_how_the_order_stands,
-    what_never_was_the_sessions_order_is_unknown,
+    the_status_of_an_order_that_the_session_never_had_is_unknown,
 );
 
-/// Looking is work too: however many orders are out of scope, a step looks at BURST of them.
+/// A step examines at most BURST orders, even if none of them is in scope.
 #[test]
-fn a_mass_action_that_means_nothing_takes_turns_all_the_same() {
+fn a_mass_cancel_pauses_even_if_no_order_is_in_scope() {
     const ORDERS: usize = 1_000;
     let mut venue = Venue::<Book>::new(&plan(ORDERS as u32, 4));
     venue.checked = false;

@@ -1,8 +1,7 @@
-//! The rules of RULES.md, example by example. The numbers are worked out from its sentences.
+//! Examples of the rules in RULES.md, with expected values worked out from its text.
 //!
-//! A desk applies commands to one machine and tells what came out, a line a report. Every other
-//! record is applied by a machine that was restored from what the one before it saved, so that the
-//! examples show that nothing is forgotten.
+//! A `Desk` applies commands to one book and returns one line of text per report. After every other
+//! record the book is saved and restored, so the examples also show that snapshots lose nothing.
 
 mod all_or_none;
 mod auction;
@@ -67,9 +66,9 @@ struct Desk<M> {
     execs: u64,
     /// Time of the next records.
     now: u64,
-    /// Records are answered under these.
+    /// The rules version in force.
     rules: RulesVersion,
-    /// Every other record is applied by a machine that was restored.
+    /// True if the book is saved and restored after every other record.
     is_restored: bool,
 }
 
@@ -97,8 +96,8 @@ impl<M: Subject> Desk<M> {
         let mut turns = 0;
         while progress == StepResult::Paused {
             turns += 1;
-            // A burst is promised to a record that begins, and sooner or later to one that goes on;
-            // until then it has the least there is.
+            // A new record always gets room for a burst, and a resumed one gets it eventually.
+            // Until then, give it only a few slots.
             out.free = if turns % 4 == 0 { BURST } else { 2 + self.index as usize % 3 };
             progress = self.machine.resume(&mut out);
         }
@@ -184,7 +183,7 @@ impl<M: Subject> Desk<M> {
         self.run(Command::kill(SessionSlot(S), SeqNo(1), &request))
     }
 
-    /// Moves symbol 1; a reference of `None` stays as it is.
+    /// Sets symbol 1's phase; a `reference` of `None` keeps the reference price.
     fn phase(&mut self, phase: TradingPhase, reference: Option<i64>) -> Vec<String> {
         let request = SetPhase {
             request_id: 1,
@@ -196,8 +195,8 @@ impl<M: Subject> Desk<M> {
         self.run(Command::set_phase(SessionSlot(S), SeqNo(1), &request))
     }
 
-    /// Live orders as "A1 buy 4+6@100": session, name, side, displayed and hidden, price; of one
-    /// that waits "A1 buy 10 stop 105", and its price if it has one.
+    /// Live orders as "A1 buy 4+6@100": session, ClOrdID, side, displayed + hidden quantity, price.
+    /// An untriggered stop is "A1 buy 10 stop 105", with its limit price if it has one.
     fn live(&self) -> Vec<String> {
         let show = |o: gavel_book::LiveOrder| {
             let who = format!("{}{} {}", letter(o.session), o.cl_ord_id, side_of(o.side));
@@ -240,7 +239,7 @@ fn side_of(side: Side) -> &'static str {
     if side == Side::Buy { "buy" } else { "sell" }
 }
 
-/// A report in a few words.
+/// A report as one short line.
 fn line(report: &Report) -> String {
     let price = |price: Price| if price == Price::NULL { "mkt".into() } else { price.to_string() };
     let terms = |o: &OrderState| format!("{} {}@{}", o.cl_ord_id, o.qty, price(o.price));
@@ -290,7 +289,7 @@ fn line(report: &Report) -> String {
     format!("{} {text}", letter(report.session))
 }
 
-/// Records from here on are answered under these rules.
+/// Switches the desk to another rules version.
 fn under<M: Subject>(desk: &mut Desk<M>, rules: RulesVersion) {
     desk.rules = rules;
     govern(&mut desk.machine, rules);
@@ -394,7 +393,7 @@ fn reduce_of(name: u64, orig: u64, side: Side, by: u64) -> ReduceOrder {
     }
 }
 
-/// Of a buy.
+/// A replace request for a buy order in symbol 1.
 fn replace_of(name: u64, orig: u64, qty: u64, price: i64) -> ReplaceOrder {
     ReplaceOrder {
         cl_ord_id: ClOrdId(name),
@@ -411,7 +410,7 @@ fn replace_of(name: u64, orig: u64, qty: u64, price: i64) -> ReplaceOrder {
     }
 }
 
-/// Of symbol 1.
+/// A SetBands request for symbol 1.
 fn bands_of(low: i64, high: Option<i64>, dynamic: i64, action: BandAction) -> SetBands {
     SetBands {
         request_id: 1,
@@ -424,7 +423,7 @@ fn bands_of(low: i64, high: Option<i64>, dynamic: i64, action: BandAction) -> Se
     }
 }
 
-/// No limits; change what should be one.
+/// A SetRisk request with no limits, for tests to fill in.
 fn limits_of(scope: RiskScope, target: u32) -> SetRisk {
     SetRisk {
         request_id: 1,

@@ -1,4 +1,4 @@
-//! Saved states that were damaged: refused, or a book that is sound all the same.
+//! Corrupted saved states: each is either refused or restores to a consistent book.
 
 use crate::argue::flow::{self, Flow};
 use crate::support::*;
@@ -14,7 +14,7 @@ fn sizes() -> BookPlan {
     plan(24, 6)
 }
 
-/// A venue with something of everything: two symbols, three sessions, fills, freed slots.
+/// A venue with two symbols, three sessions, fills and freed slots.
 fn busy<M: Subject>(seed: u64) -> Venue<M> {
     let mut venue = Venue::<M>::new(&sizes());
     let mut random = Random::new(seed);
@@ -28,7 +28,7 @@ fn busy<M: Subject>(seed: u64) -> Venue<M> {
     venue
 }
 
-/// A book with something of every kind of order, limit and switch, and the flow that made it.
+/// A book with all kinds of orders, limits and kill switches, and the generator that filled it.
 fn rich<M: Subject>(seed: u64, commands: u64) -> (BookPlan, Flow, M) {
     let plan = flow::plan(&mut Random::new(seed));
     let mut flow = Flow::new(seed, &plan);
@@ -47,7 +47,7 @@ fn play<M: Subject>(machine: &mut M, flow: &mut Flow, indices: std::ops::Range<u
     }
 }
 
-/// An outbox without an end.
+/// An unbounded outbox.
 #[derive(Default)]
 struct Heap(Vec<Report>);
 
@@ -60,7 +60,7 @@ impl Outbox for Heap {
     }
 }
 
-/// What befalls bytes.
+/// A way to corrupt a saved state.
 #[derive(Clone, Copy, Debug)]
 enum Damage {
     Flip {
@@ -69,12 +69,12 @@ enum Damage {
     Cut {
         at: usize,
     },
-    /// A number, of four bytes or eight, becomes a small one: more likely to be half right.
+    /// Sets a 32-bit word to a small number, which is more likely to look valid.
     Set {
         word: usize,
         value: u32,
     },
-    /// Two numbers change places.
+    /// Swaps two 32-bit words.
     Swap {
         word: usize,
         other: usize,
@@ -114,7 +114,7 @@ fn befall(bytes: &mut Vec<u8>, damage: Damage) {
     }
 }
 
-/// Restores; if that went well, the book must be sound and stay so in use.
+/// Restores a book; if that succeeds, the book must be consistent and stay so in use.
 fn try_out<M: Subject>(bytes: &[u8]) -> Result<(), BadState> {
     let mut machine = M::make(&sizes());
     machine.restore(&mut Left(bytes))?;
@@ -133,7 +133,7 @@ fn try_out<M: Subject>(bytes: &[u8]) -> Result<(), BadState> {
         venue.end_session(session);
     }
     assert_eq!(venue.machine.live().len(), 0, "every order has a session");
-    // Slots are used to the last, and counted each time.
+    // Fill every order slot; the state is verified after each order.
     for name in 1..=25 {
         venue.run(enter(0, limit(name, Side::Buy, 1, 10)));
     }
@@ -153,7 +153,7 @@ fn the_code_of_a_staged_symbol_in_any_word_makes_no_unsound_book() {
 
 proptest! {
     #![proptest_config(ProptestConfig {
-        // More for a hunt: PROPTEST_CASES.
+        // Set PROPTEST_CASES for a longer search.
         cases: ProptestConfig::default().cases.max(3_000),
         failure_persistence: None,
         ..ProptestConfig::default()
@@ -170,7 +170,7 @@ proptest! {
     }
 
     #[test]
-    fn nor_an_unsound_naive_book(
+    fn damaged_bytes_never_make_an_unsound_naive_book(
         seed in 0..50_u64,
         damages in prop::collection::vec(damage(), 1..4),
     ) {
@@ -180,7 +180,7 @@ proptest! {
     }
 
     #[test]
-    fn nor_does_damage_to_what_has_everything(
+    fn damaged_bytes_never_make_an_unsound_book_of_all_order_kinds(
         seed in 0..1_000_u64,
         damages in prop::collection::vec(damage(), 1..3),
     ) {
@@ -202,7 +202,7 @@ proptest! {
     }
 }
 
-/// Damage that is always refused for one reason would prove little: this run counts the reasons.
+/// Checks that the corruptions reach many different validation errors, not just one.
 #[test]
 fn damage_is_refused_for_many_reasons_and_sometimes_harmless() {
     use proptest::strategy::ValueTree;
@@ -221,8 +221,8 @@ fn damage_is_refused_for_many_reasons_and_sometimes_harmless() {
     assert!(met["harmless"] > 100, "{met:#?}");
 }
 
-/// The bytes are a function of the state, not of the way to it: which levels of the slab are in
-/// use, and in which places the names are, differs between a book and one restored from it.
+/// The saved bytes depend only on the logical state. A restored book uses other level slots and
+/// ClOrdID lanes than the original, and must still save the same bytes.
 #[test]
 fn a_book_and_one_restored_from_it_are_saved_alike_ever_after() {
     let mut venue = busy::<Book>(3);

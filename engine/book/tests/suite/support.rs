@@ -1,5 +1,5 @@
-//! A venue for tests: makes records, gives machines as little room as allowed, and holds what comes
-//! out against laws that every report stream obeys.
+//! A venue for tests: builds records, gives the book as little outbox space as allowed, and checks
+//! the invariants that hold for every report stream.
 
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, LiveOrder};
@@ -16,7 +16,7 @@ pub(crate) type Shown = Vec<(i64, u64)>;
 /// What a test needs of either implementation.
 pub(crate) trait Subject: OrderMachine {
     fn make(plan: &BookPlan) -> Self;
-    /// Checks the state against itself.
+    /// Checks the state's invariants.
     fn check(&self);
     fn live(&self) -> Vec<LiveOrder>;
 }
@@ -81,7 +81,7 @@ impl StateSink for Held {
     }
 }
 
-/// What is left to be read of one.
+/// The unread rest of a saved state.
 pub(crate) struct Left<'a>(pub(crate) &'a [u8]);
 
 impl StateSource for Left<'_> {
@@ -94,26 +94,26 @@ impl StateSource for Left<'_> {
     }
 }
 
-/// The state of a machine.
+/// The saved state of a machine.
 pub(crate) fn saved(machine: &impl Machine) -> Vec<u8> {
     let mut held = Held::default();
     machine.save(&mut held);
     held.0
 }
 
-/// One machine and the log it lives from.
+/// A book under test, and the counters of its log and reports.
 pub(crate) struct Venue<M> {
     pub(crate) machine: M,
     index: u64,
     execs: u64,
     matches: u64,
-    /// Slots that a paused machine finds free.
+    /// The outbox space that a paused book gets when it resumes.
     pub(crate) room: usize,
     /// How often the machine paused.
     pub(crate) pauses: usize,
     /// Check the state after every record (takes time in proportion to it).
     pub(crate) checked: bool,
-    /// Hold the reports against the laws, whose counters begin at nothing.
+    /// Check the reports' invariants, which assume that all counters started at 0.
     pub(crate) lawful: bool,
     mass_reports: u64,
 }
@@ -123,7 +123,7 @@ impl<M: Subject> Venue<M> {
         Self::of(M::make(plan))
     }
 
-    /// A venue of a machine that may have a past.
+    /// A venue around a book that may already hold orders.
     pub(crate) fn of(machine: M) -> Self {
         Self {
             machine,
@@ -138,7 +138,7 @@ impl<M: Subject> Venue<M> {
         }
     }
 
-    /// Another venue that goes on from the state of this one, and remembers what this one does.
+    /// A copy of this venue whose book is restored from this one's saved state.
     pub(crate) fn fork(&self, plan: &BookPlan) -> Self {
         let bytes = saved(&self.machine);
         let mut machine = M::make(plan);
@@ -150,20 +150,20 @@ impl<M: Subject> Venue<M> {
         Self { machine, ..*self }
     }
 
-    /// Applies one command to its end.
+    /// Applies one command, resuming until it is done.
     pub(crate) fn run(&mut self, command: Command) -> Vec<Report> {
         let is_mass = command.kind == CommandKind::MassAction.code();
         self.drive(BURST, is_mass, |machine, stamp, out| {
             let record = LogRecord { stamp, command };
-            // Whatever it is, looking at it changes nothing.
+            // Prefetching any command must change nothing.
             machine.prefetch(&[record; 3]);
             machine.apply(&record, out)
         })
     }
 
-    /// Cancels all that a session has, as when it lost its connection.
+    /// Cancels all of a session's orders, as on a lost connection.
     pub(crate) fn end_session(&mut self, session: u32) -> Vec<Report> {
-        // Its record may have filled the outbox already.
+        // The record that ends the session may have filled the outbox already.
         let (session, room) = (SessionSlot(session), self.room);
         let why = CancelReason::CancelOnDisconnect;
         let reports = self.drive(room, true, |machine, stamp, out| {
@@ -173,7 +173,7 @@ impl<M: Subject> Venue<M> {
         reports
     }
 
-    /// Ends a symbol's move, if there is one: its orders are this venue's.
+    /// Ends a symbol's move, if there is one, so that this venue owns its orders.
     pub(crate) fn thaw(&mut self, symbol: SymbolId) {
         let (step, owner) = (MoveStep::Thaw, SessionSlot::NONE);
         let row = gavel_contract::MoveRow { symbol, step, owner, rank: 0, bytes: [0; _] };
@@ -195,7 +195,7 @@ impl<M: Subject> Venue<M> {
         let mut progress = begin(&mut self.machine, stamp, &mut out);
         let (mut before, mut idle_turns) = (0, 0);
         while progress == StepResult::Paused {
-            // A mass cancel may also have looked at enough orders for one turn.
+            // A mass cancel may also pause because it examined enough orders for one step.
             assert!(out.free < 2 || is_mass, "a machine pauses when the next step has no room");
             idle_turns = if out.reports.len() > before { 0 } else { idle_turns + 1 };
             assert!(idle_turns < if is_mass { 100 } else { 3 }, "a resumed machine gets on");
@@ -214,7 +214,7 @@ impl<M: Subject> Venue<M> {
         out.reports
     }
 
-    /// What is true of every record's reports.
+    /// Checks the invariants of one record's reports.
     fn laws(&mut self, stamp: Stamp, reports: &[Report]) {
         let mut aggressor: Option<ExecTrade> = None;
         for report in reports {
@@ -271,7 +271,7 @@ impl<M: Subject> Venue<M> {
         self.depth_of(symbol, 64)
     }
 
-    /// The best levels alone, so many a side.
+    /// The best `levels` levels of each side.
     pub(crate) fn depth_of(&mut self, symbol: u32, levels: u8) -> (Shown, Shown) {
         let reports = self.run(market_data(9, symbol, levels));
         let mut levels = Vec::new();
@@ -317,7 +317,7 @@ fn pair_law(aggressor: &ExecTrade, maker: &ExecTrade) {
     assert!(maker.last_qty > Qty(0));
 }
 
-/// A new limit order, good till cancel, of symbol 1; change what should differ.
+/// A Gtc limit order in symbol 1, for tests to adjust.
 pub(crate) fn limit(name: u64, side: Side, qty: u64, price: i64) -> NewOrder {
     NewOrder {
         cl_ord_id: ClOrdId(name),
@@ -389,7 +389,7 @@ pub(crate) fn replace(session: u32, request: ReplaceOrder) -> Command {
     Command::replace(SessionSlot(session), SeqNo(1), &request)
 }
 
-/// Cancels all orders of the session; change what should be left out.
+/// A request to cancel all orders of the session, for tests to narrow.
 pub(crate) fn all_orders(name: u64) -> MassAction {
     MassAction {
         cl_ord_id: ClOrdId(name),
@@ -406,7 +406,7 @@ pub(crate) fn mass_action(session: u32, request: MassAction) -> Command {
     Command::mass_action(SessionSlot(session), SeqNo(1), &request)
 }
 
-/// Asks by ClOrdID.
+/// A status query by ClOrdID.
 pub(crate) fn status_of(name: u64, side: Side) -> OrderStatusQuery {
     OrderStatusQuery {
         cl_ord_id: ClOrdId(name),

@@ -1,5 +1,5 @@
-//! The fast book against the naive one, command by command: all reports, all digests. A second fast
-//! book takes the general path always: both must save the same bytes.
+//! Compares the fast book with the naive one after every command: all reports and digests. A second
+//! fast book always takes the general path, and must save the same bytes as the first.
 
 use crate::support::*;
 use gavel_book::Book;
@@ -9,7 +9,7 @@ use gavel_types::*;
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 
-/// One random command; small numbers make orders meet.
+/// One random command. The value ranges are small, so that orders often match.
 #[derive(Clone, Debug)]
 enum Step {
     Enter {
@@ -44,7 +44,7 @@ enum Step {
     EndSession {
         session: u32,
     },
-    /// Both are saved; from here on those that are restored run beside them.
+    /// Saves both books; restored copies then run alongside them.
     Fork,
 }
 
@@ -52,7 +52,7 @@ enum Step {
 #[derive(Clone, Copy, Debug)]
 enum By {
     Name,
-    /// The nth OrderID that was ever given, live or stale.
+    /// The nth newest OrderID, live or stale.
     Handle(usize),
 }
 
@@ -71,7 +71,7 @@ fn side() -> impl Strategy<Value = Side> {
     prop_oneof![Just(Side::Buy), Just(Side::Sell)]
 }
 
-/// Mostly a symbol's own; 3 is unknown, and so is 2 in a plan of one symbol.
+/// Mostly a defined symbol; 3 is unknown, and so is 2 in a plan of one symbol.
 fn symbol() -> impl Strategy<Value = SymbolId> {
     prop_oneof![8 => Just(1), 3 => Just(2), 1 => Just(3)].prop_map(SymbolId)
 }
@@ -98,14 +98,14 @@ fn new_order() -> impl Strategy<Value = NewOrder> {
     })
 }
 
-/// 0 is what most orders have, and means every account in a request.
+/// Most orders have account 0; in a mass cancel, 0 means every account.
 fn account() -> impl Strategy<Value = Account> {
     prop_oneof![2 => Just(0), 1 => Just(7), 1 => Just(8)].prop_map(Account)
 }
 
 fn mass() -> impl Strategy<Value = MassAction> {
     let scope = prop_oneof![Just(MassActionScope::AllOrders), Just(MassActionScope::Security)];
-    // 9 is no side.
+    // 9 is an invalid side.
     let side = prop_oneof![4 => Just(0), 2 => Just(b'1'), 2 => Just(b'2'), 1 => Just(9)];
     (scope, symbol(), side, account()).prop_map(|(scope, symbol, side, account)| MassAction {
         scope,
@@ -150,12 +150,12 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// Most machines of a kind that run beside each other.
+/// Maximum number of copies of each implementation that run at once.
 const FORKS_MAX: usize = 3;
 
 struct Twins {
     plan: BookPlan,
-    /// The first one began empty; each other one was restored from the one before it.
+    /// The first book began empty; each later one was restored from its predecessor.
     fast: Vec<Venue<Book>>,
     /// A fast book without its fast path.
     general: Venue<Book>,
@@ -163,7 +163,7 @@ struct Twins {
     forks: usize,
     handles: Vec<(OrderId, SymbolId, Side)>,
     names: u64,
-    /// What came out, and how often.
+    /// How often each outcome occurred.
     met: BTreeMap<String, u32>,
 }
 
@@ -181,7 +181,7 @@ impl Twins {
         };
         twins.general.machine.take_general_path_always();
         (twins.fast[0].room, twins.general.room) = (room, room);
-        // The naive twin gets other rooms: reports must not depend on them.
+        // The naive book gets a different outbox size: reports must not depend on it.
         twins.naive[0].room = room + 3;
         twins
     }
@@ -208,7 +208,7 @@ impl Twins {
         }
     }
 
-    /// Lets every machine do the same; all must say the same and be the same then.
+    /// Runs one operation on every book, and checks that reports and digests are equal.
     fn all(
         &mut self,
         what: &str,
@@ -279,7 +279,7 @@ impl Twins {
         }
     }
 
-    /// Counted from the newest, so that small numbers are likely to be live.
+    /// The order that `by` selects, counted from the newest so that it is likely to be live.
     fn handle(&self, by: By) -> Option<(OrderId, SymbolId, Side)> {
         let By::Handle(back) = by else { return None };
         self.handles.iter().rev().nth(back).copied()
@@ -334,7 +334,7 @@ fn outcome(report: &Report) -> String {
     }
 }
 
-/// A property that never meets the hard cases proves little: this run counts them.
+/// Checks that the random steps reach every outcome, without which the comparison proves little.
 #[test]
 fn random_flow_meets_every_outcome() {
     use proptest::strategy::ValueTree;

@@ -1,6 +1,6 @@
-//! Restores a naive book from untrusted words.
+//! Restores a naive book from untrusted 64-bit words.
 //!
-//! Invariants: each part is checked against itself and the plan when it is read, and all of them
+//! Invariants: each part is validated, also against the plan, as it is read; the parts are checked
 //! against each other at the end.
 
 use super::super::order::{Order, some_price};
@@ -213,7 +213,7 @@ impl ReferenceBook {
         Ok(order)
     }
 
-    /// A slot is live, or free, or used up.
+    /// Checks that every slot is exactly one of live, free and retired.
     fn check_slots(&self) -> Result<(), BadState> {
         let mut taken = alloc::vec![false; self.generations.len()];
         let mut take = |slot: u32, generation: u64| -> Result<(), BadState> {
@@ -240,7 +240,8 @@ impl ReferenceBook {
         )
     }
 
-    /// Ladders have room for their levels, no book is crossed, and no stop order is overdue.
+    /// Checks the level and page limits, that no trading book is crossed, and that no stop is
+    /// overdue.
     fn check_prices(&self) -> Result<(), BadState> {
         let levels_max = self.plan.levels_max as usize;
         let fits = self.levels().into_iter().all(|levels| levels <= levels_max);

@@ -1,5 +1,5 @@
-//! Random commands of every kind: whatever comes, the naive book stays sound, quantity is conserved
-//! and a book that is restored goes on as the one that was saved.
+//! Random commands of every kind: the naive book stays consistent, quantity is conserved, and a
+//! restored book continues like the saved one.
 
 use super::*;
 use alloc::collections::BTreeMap;
@@ -13,7 +13,7 @@ use gavel_types::{
 /// Draws commands and their fields.
 struct Dice {
     random: Random,
-    /// The last new order, which comes again now and then.
+    /// The last new order, which is sometimes repeated.
     last: Option<NewOrder>,
 }
 
@@ -261,7 +261,7 @@ fn saved(book: &ReferenceBook) -> Vec<u8> {
     bytes.0
 }
 
-/// Runs so many commands; counts what came out.
+/// Runs `commands` random commands and counts their outcomes in `met`.
 fn make_noise(seed: u64, plan: &BookPlan, commands: u64, met: &mut BTreeMap<String, u64>) {
     let mut dice = Dice { random: Random::new(seed), last: None };
     let mut book = ReferenceBook::new(plan);
@@ -284,7 +284,7 @@ fn make_noise(seed: u64, plan: &BookPlan, commands: u64, met: &mut BTreeMap<Stri
             *met.entry(outcome).or_default() += 1;
         }
         book.verify();
-        // The rare commands that stop everything are taken back before long.
+        // Clear kill switches and risk limits regularly, or they would block most orders.
         if index % 400 == 0 {
             book.killed = false;
             book.symbols.values_mut().for_each(|symbol| symbol.killed = false);
@@ -303,7 +303,7 @@ fn make_noise(seed: u64, plan: &BookPlan, commands: u64, met: &mut BTreeMap<Stri
 }
 
 #[test]
-fn noise_leaves_a_sound_book() {
+fn random_commands_keep_the_book_consistent() {
     let mut met = BTreeMap::new();
     let second = SymbolSpec { symbol: SymbolId(2), stp: StpInstruction::Decrement, ..symbol() };
     for seed in 1..=64 {
@@ -329,7 +329,7 @@ fn noise_leaves_a_sound_book() {
         };
         make_noise(seed, &plan, 2_000, &mut met);
     }
-    // Every reason there is to cancel but those that only callers have, and every kind of report.
+    // Every cancel reason occurred, except those that only callers of the book supply.
     for reason in [0, 1, 2, 3, 5, 6, 7, 8, 9, 10, 11] {
         assert!(met.contains_key(&format!("Canceled {reason}")), "{reason}: {met:#?}");
     }

@@ -8,19 +8,19 @@ use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSource};
 use gavel_types::{Nanos, Price, Qty, SessionSlot, Side, StpInstruction, TimeInForce};
 
-/// Flags that an order has or has not; RISK_TRACKED follows from accounts.
+/// The flags that are saved. RISK_TRACKED is derived from the accounts instead.
 const FLAGS: u8 = !flag::RISK_TRACKED;
 
-/// Several passes over a chunk, all but the last short: so the reads of far memory that each begins
-/// with do not wait for each other, and the last one finds everything near. In one pass it took
-/// twice as long.
+/// Restores the orders. Each chunk takes several passes, all short except the last, so that cache
+/// misses overlap and the last pass finds its data cached. A single pass took twice as long.
 pub(super) fn take(
     book: &mut Book,
     head: &Head,
     head2: &Head2,
     from: &mut impl StateSource,
 ) -> Result<(), BadState> {
-    // Orders wait for their extras: where they belong depends on them.
+    // If there are extras, queue the orders only after reading them: a stop's level depends on
+    // them.
     let mut waiting: Vec<Slot> =
         Vec::with_capacity(if head2.extras > 0 { head.live as usize } else { 0 });
     take_rows(from, Section::Orders, head.live, |rows: &[OrderRow]| {
@@ -67,10 +67,10 @@ pub(super) fn take(
     Ok(())
 }
 
-/// What the number in a refusal counts.
+/// The label of the slot number in an error message.
 const SLOT: &str = "order slot";
 
-/// The order of a row, if it may be one of this book.
+/// Decodes and validates an order's row.
 fn order_of(book: &Book, row: &OrderRow) -> Result<Order, BadState> {
     let bad = |what| BadState::new(what);
     let place = book.book_of(row.symbol).ok_or(bad("an order's symbol is unknown"))?;
@@ -111,7 +111,7 @@ fn order_of(book: &Book, row: &OrderRow) -> Result<Order, BadState> {
         is_extra || !needs_extra,
         "an order's extra fields (StopPx, DisplayQty, ExpireTime, SMPID) are missing",
     )?;
-    // Neither what waits nor what trades whole has filled, and what trades whole shows all of it.
+    // Untriggered stops and all-or-none orders have no fills, and the latter are never icebergs.
     let is_whole = order.is(flag::ALL_OR_NONE);
     let has_filled = order.leaves != order.qty;
     let is_iceberg = order.is(flag::ICEBERG);
@@ -173,7 +173,7 @@ fn extra_of(book: &Book, head2: &Head2, row: &ExtraRow) -> Result<Extra, BadStat
     let hides = (row.hidden == Qty(0) || iceberg) && rules.is_legal_qty(row.hidden);
     let sum = row.hidden.0.checked_add(order.leaves.0);
     let is_within = sum.is_some_and(|open| open <= order.qty.0);
-    // What waits hides nothing yet.
+    // An untriggered stop has no hidden quantity yet.
     let waits_whole = !order.is(flag::WAITS) || order.leaves == order.qty && row.hidden == Qty(0);
     check(
         displays && hides && is_within && waits_whole,
@@ -203,7 +203,7 @@ fn extra_of(book: &Book, head2: &Head2, row: &ExtraRow) -> Result<Extra, BadStat
     })
 }
 
-/// Puts an order behind those of its level that came so far.
+/// Appends an order to its level's queue, if the level and page limits allow it.
 fn place(book: &mut Book, slot: Slot) -> Result<(), BadState> {
     let (place, which, price) = book.home_of(slot);
     let symbol = &book.books[place.index()];
@@ -217,7 +217,7 @@ fn place(book: &mut Book, slot: Slot) -> Result<(), BadState> {
     Ok(())
 }
 
-/// Two passes over a chunk, as in [`take`].
+/// Restores each session's entry order, in two passes per chunk for the same reason as [`take`].
 pub(super) fn take_entered(
     book: &mut Book,
     head: &Head,

@@ -1,4 +1,4 @@
-//! Limits of risk, switches and positions from bytes.
+//! Restores risk limits, kill switches and positions.
 
 use super::super::{Head2, PartyRow, PositionRow, Section, check, take_rows};
 use crate::book::Book;
@@ -10,7 +10,7 @@ use gavel_contract::{BadState, StateSource};
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
 use gavel_types::{Account, Qty};
 
-/// A position beyond this is none: it could not be traded to. Whatever is open fits on top.
+/// No real trading reaches a larger net position. Adding open quantities to it cannot overflow.
 const NET_MAX: u128 = 1 << 120;
 
 pub(super) fn take(
@@ -60,7 +60,7 @@ pub(super) fn take(
     Ok(())
 }
 
-/// Marks the live orders of accounts that were named, and counts them.
+/// Flags the live orders of tracked accounts with RISK_TRACKED, and counts them.
 fn know_accounts(book: &mut Book) {
     if book.risk.accounts.is_empty() {
         return;

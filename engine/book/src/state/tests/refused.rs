@@ -1,4 +1,4 @@
-//! Every rule that a saved state keeps, broken once.
+//! Breaks each validity rule of a saved state once, and checks that the restore fails.
 
 use super::*;
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
@@ -13,7 +13,7 @@ fn a_state_that_is_cut_is_refused_wherever_it_is_cut() {
 }
 
 #[test]
-fn a_section_that_is_another_one_is_refused() {
+fn a_corrupt_section_header_is_refused() {
     let bytes = saved(&sound());
     let mut at = size_of::<Head>() + size_of::<Head2>();
     for section_bytes in Parts::of(&bytes).sizes() {
@@ -50,21 +50,21 @@ fn a_refusal_names_the_order_that_is_wrong() {
     assert_eq!(refused.to_string(), format!("an order's side is unknown (order slot {slot})"));
 }
 
-// The rows of orders: A1, B3 (iceberg), A2, B1 (ask), A7 (stop), B5 (all or none), A6 (Gtd, SMPID);
-// of extras: B3, A7, A6; of what was entered: slots 0 1 4 6 of A, 2 3 5 of B.
+// Rows in the fixture. Orders: A1, B3 (iceberg), A2, B1 (ask), A7 (stop), B5 (all or none), A6
+// (Gtd, SMPID). Extras: B3, A7, A6. Entry order: slots 0 1 4 6 of session A, 2 3 5 of session B.
 
-// The heads.
+// The headers.
 refuses! {
     "the state does not begin with the book's magic number" {
-        something_else: |parts| parts.head.magic ^= 1;
+        a_wrong_magic_number: |parts| parts.head.magic ^= 1;
     }
     "this build cannot read the format version of the book's state" {
-        a_version_to_come: |parts| parts.head.version += 1;
+        a_future_version: |parts| parts.head.version += 1;
         no_version: |parts| parts.head.version = 0;
     }
     "orders_max or levels_max differs from that of the saved book" {
-        another_slab: |parts| parts.head.orders_max += 1;
-        other_ladders: |parts| parts.head.levels_max += 1;
+        another_orders_max: |parts| parts.head.orders_max += 1;
+        another_levels_max: |parts| parts.head.levels_max += 1;
     }
     "the saved symbols do not match the configured ones" {
         fewer_instruments: |parts| parts.head.symbols = 1;
@@ -83,10 +83,10 @@ refuses! {
         fewer_reports_than_orders: |parts| parts.head.exec = 8;
     }
     "a flag of risk limits or of the venue's kill switch is invalid" {
-        a_switch_half_on: |parts| parts.head2.is_armed = 2;
-        a_venue_half_killed: |parts| parts.head2.is_venue_killed = 2;
-        limits_that_are_not_asked: |parts| parts.head2.is_armed = 0;
-        a_kill_that_is_not_asked: |parts| {
+        an_armed_flag_of_2: |parts| parts.head2.is_armed = 2;
+        a_venue_kill_flag_of_2: |parts| parts.head2.is_venue_killed = 2;
+        limits_while_risk_is_not_armed: |parts| parts.head2.is_armed = 0;
+        a_kill_while_risk_is_not_armed: |parts| {
             (parts.head2.sessions, parts.head2.accounts, parts.head2.is_armed) = (0, 0, 0);
             parts.head2.is_venue_killed = 1;
         };
@@ -107,17 +107,17 @@ refuses! {
         no_lot: |parts| parts.symbols[1].lot = 0;
         no_tick: |parts| parts.symbols[1].tick = 0;
         no_price_at_all: |parts| parts.symbols[1].price_max = 0;
-        more_than_fits: |parts| parts.symbols[1].qty_max = u64::MAX;
+        an_overflowing_qty_max: |parts| parts.symbols[1].qty_max = u64::MAX;
         an_unknown_default: |parts| parts.symbols[0].stp = 99;
         a_default_of_default: |parts| parts.symbols[0].stp = StpInstruction::Default.code();
         an_unknown_phase: |parts| parts.symbols[0].phase = 99;
         an_unknown_action: |parts| parts.symbols[0].action = 99;
-        a_reference_of_none: |parts| parts.symbols[0].reference = Price(0);
-        a_trade_at_nothing: |parts| parts.symbols[0].last = Price(-1);
+        a_reference_price_of_0: |parts| parts.symbols[0].reference = Price(0);
+        a_negative_last_price: |parts| parts.symbols[0].last = Price(-1);
         a_band_upside_down: |parts| parts.symbols[0].low = Price(901);
-        a_band_below_nothing: |parts| parts.symbols[0].low = Price(-1);
-        a_narrow_band: |parts| parts.symbols[0].dynamic = Price(-1);
-        a_symbol_half_killed: |parts| parts.symbols[2].is_killed = 2;
+        a_negative_static_band: |parts| parts.symbols[0].low = Price(-1);
+        a_negative_dynamic_band: |parts| parts.symbols[0].dynamic = Price(-1);
+        a_symbol_kill_flag_of_2: |parts| parts.symbols[2].is_killed = 2;
         a_reserved_byte_of_a_symbol: |parts| parts.symbols[2].reserved[5] = 1;
         an_unknown_custody: |parts| parts.symbols[2].custody = 4;
     }
@@ -144,7 +144,7 @@ refuses! {
         an_order_in_a_slot_that_is_used_up: |parts| parts.orders[0].slot = 9;
         two_orders_in_a_slot: |parts| parts.orders[0].slot = 1;
         an_order_in_an_unused_slot: |parts| parts.orders[0].slot = 10;
-        an_order_nowhere: |parts| parts.orders[0].slot = u32::MAX;
+        an_order_slot_out_of_range: |parts| parts.orders[0].slot = u32::MAX;
     }
     "an order's symbol is unknown" {
         an_unknown_symbol: |parts| parts.orders[0].symbol = SymbolId(2);
@@ -162,7 +162,7 @@ refuses! {
         an_order_that_is_immediate: |parts| parts.orders[0].time_in_force = TimeInForce::Ioc.code();
         a_market_order: |parts| parts.orders[0].price = Price::NULL;
         a_price_beyond_the_limits: |parts| parts.orders[0].price = Price(0);
-        a_stop_with_a_price_beyond: |parts| parts.orders[4].price = Price(0);
+        a_stop_with_an_illegal_limit_price: |parts| parts.orders[4].price = Price(0);
     }
     "an order's OrderQty or LeavesQty is invalid" {
         nothing_left: |parts| parts.orders[0].leaves = Qty(0);
@@ -174,10 +174,10 @@ refuses! {
         an_unknown_session: |parts| parts.orders[0].session = SessionSlot(3);
     }
     "an order's time of entry is later than the state" {
-        an_order_to_come: |parts| parts.orders[3].entered = 1;
+        an_entry_time_in_the_future: |parts| parts.orders[3].entered = 1;
     }
     "a reserved byte is not zero" {
-        an_order_that_says_it_is_known: |parts| parts.orders[2].flags |= flag::RISK_TRACKED;
+        a_saved_risk_tracked_flag: |parts| parts.orders[2].flags |= flag::RISK_TRACKED;
     }
     "an order's extra fields (StopPx, DisplayQty, ExpireTime, SMPID) are missing" {
         a_stop_without_extras: |parts| parts.orders[0].flags = flag::WAITS;
@@ -185,22 +185,22 @@ refuses! {
         an_expiry_without_extras: |parts| parts.orders[0].time_in_force = TimeInForce::Gtd.code();
     }
     "an order's ExecInst flags contradict each other" {
-        post_only_and_whole: |parts| parts.orders[5].flags |= flag::POST_ONLY;
+        post_only_and_all_or_none: |parts| parts.orders[5].flags |= flag::POST_ONLY;
     }
     "an order's kind cannot have its filled or hidden quantity" {
-        a_whole_order_in_parts: |parts| parts.orders[5].leaves.0 -= 2;
-        a_whole_order_that_hides: |parts| parts.orders[5].flags |= flag::ICEBERG | flag::EXTRA;
+        a_partly_filled_all_or_none_order: |parts| parts.orders[5].leaves.0 -= 2;
+        an_all_or_none_iceberg: |parts| parts.orders[5].flags |= flag::ICEBERG | flag::EXTRA;
         a_stop_that_filled: |parts| parts.orders[4].leaves.0 -= 2;
     }
     "an order's ExecInst flags contradict each other" {
-        a_whole_stop: |parts| parts.orders[4].flags |= flag::ALL_OR_NONE;
+        an_all_or_none_stop: |parts| parts.orders[4].flags |= flag::ALL_OR_NONE;
     }
     "two live orders of a session have the same ClOrdID" {
-        one_name_twice: |parts| parts.orders[2].cl_ord_id = ClOrdId(1);
+        one_cl_ord_id_twice: |parts| parts.orders[2].cl_ord_id = ClOrdId(1);
     }
     "a side has more price levels than levels_max or pages_max allows" {
         a_level_too_many: |parts| {
-            // 100, 100, 99 and 101 become bids at four prices.
+            // Turn the orders at 100, 100, 99 and 101 into bids at four different prices.
             for (row, price) in parts.orders[..4].iter_mut().zip([90, 91, 92, 93]) {
                 (row.side, row.price) = (Side::Buy.code(), Price(price));
             }
@@ -210,8 +210,8 @@ refuses! {
         a_crossed_book: |parts| parts.orders[3].price = Price(100);
     }
     "the sequence of entry names a slot without a live order" {
-        a_locked_out_order: |parts| parts.entered[0] = 7;
-        an_entry_nowhere: |parts| parts.entered[0] = 10;
+        an_entry_of_a_freed_slot: |parts| parts.entered[0] = 7;
+        an_entry_of_an_unused_slot: |parts| parts.entered[0] = 10;
     }
     "the sequence of entry is not sorted by session" {
         an_entry_of_another_session: |parts| parts.entered.swap(3, 4);
@@ -221,7 +221,7 @@ refuses! {
     }
 }
 
-// What few orders have.
+// Extra fields.
 refuses! {
     "extra fields name a slot without an order that has any" {
         extras_of_a_plain_order: |parts| parts.extras[0].slot = 0;
@@ -245,13 +245,13 @@ refuses! {
     }
     "an order's StopPx is invalid" {
         a_stop_without_a_price: |parts| parts.extras[1].stop_px = Price::NULL;
-        a_stop_price_beyond: |parts| parts.extras[1].stop_px = Price(1_001);
+        a_stop_price_above_price_max: |parts| parts.extras[1].stop_px = Price(1_001);
     }
     "an order's ExpireTime is invalid" {
         a_time_that_is_over: |parts| parts.extras[2].expire_time = Nanos(parts.head2.now);
         no_time: |parts| parts.extras[2].expire_time = Nanos(0);
-        a_time_for_ever: |parts| parts.extras[0].expire_time = Nanos(u64::MAX);
-        an_entry_to_come: |parts| parts.extras[2].entry = 2;
+        an_expire_time_without_gtd: |parts| parts.extras[0].expire_time = Nanos(u64::MAX);
+        an_entry_number_beyond_the_counter: |parts| parts.extras[2].entry = 2;
     }
     "an order's SMPID does not match its flags" {
         no_smp_id: |parts| parts.extras[2].smp_id = 0;
@@ -265,8 +265,8 @@ refuses! {
 // Limits and positions.
 refuses! {
     "a session with risk limits is unknown or out of sequence" {
-        a_session_beyond: |parts| parts.sessions[0].party = 3;
-        sessions_that_fall: |parts| {
+        a_session_beyond_sessions_max: |parts| parts.sessions[0].party = 3;
+        sessions_in_descending_order: |parts| {
             parts.sessions.push(PartyRow { party: 0, ..parts.sessions[0] });
             parts.head2.sessions = 2;
         };
@@ -275,23 +275,23 @@ refuses! {
         a_position_of_a_session: |parts| parts.sessions[0].position_max = 1;
     }
     "the risk limits of a session or account are invalid" {
-        a_narrow_collar: |parts| parts.sessions[0].collar = -1;
+        a_negative_collar: |parts| parts.sessions[0].collar = -1;
         a_rate_without_a_burst: |parts| {
             (parts.sessions[0].rate_burst, parts.sessions[0].units) = (0, 0);
         };
         a_bucket_that_runs_over: |parts| parts.accounts[0].units = 3_000_000_001;
-        a_party_half_killed: |parts| parts.accounts[1].is_killed = 2;
+        a_party_kill_flag_of_2: |parts| parts.accounts[1].is_killed = 2;
         a_last_order_of_no_side: |parts| parts.accounts[0].last_side = 0;
         a_last_order_of_no_symbol: |parts| parts.accounts[0].last_symbol = 3;
-        half_a_last_order: |parts| parts.accounts[0].has_last = 0;
-        a_last_order_and_a_half: |parts| parts.accounts[0].has_last = 2;
+        a_last_order_without_its_flag: |parts| parts.accounts[0].has_last = 0;
+        a_last_order_flag_of_2: |parts| parts.accounts[0].has_last = 2;
         a_reserved_byte_of_a_party: |parts| parts.accounts[0].reserved[3] = 1;
     }
     "an account with risk limits is 0, repeated or beyond accounts_max" {
         account_0: |parts| parts.accounts[1].party = 0;
         an_account_twice: |parts| parts.accounts[1].party = 70;
         an_account_too_many: |parts| {
-            // Two may have limits, and a kill switch finds room for others.
+            // The limit is two accounts, plus `ACCOUNT_SWITCHES_MAX` for kill switches.
             let more = 72..=72 + ACCOUNT_SWITCHES_MAX as u32;
             let like = parts.accounts[1];
             parts.accounts.extend(more.map(|party| PartyRow { party, ..like }));
@@ -299,8 +299,8 @@ refuses! {
         };
     }
     "a position is repeated, beyond positions_max, or of an unknown account or symbol" {
-        a_position_of_nobody: |parts| parts.positions[0].account = 2;
-        a_position_in_nothing: |parts| parts.positions[0].place = 3;
+        a_position_of_an_unknown_account: |parts| parts.positions[0].account = 2;
+        a_position_in_an_unknown_symbol: |parts| parts.positions[0].place = 3;
         a_position_twice: |parts| {
             parts.positions.push(parts.positions[0]);
             parts.head2.positions = 2;
@@ -314,17 +314,17 @@ refuses! {
     }
 }
 
-// What is remembered: three orders of session 2 that were cancelled, the one that traded there.
+// The order history. In the fixture, session 2 has three cancelled orders and one filled order.
 refuses! {
     "an ended order's session is unknown or out of sequence" {
-        an_end_of_nobody: |parts| parts.ended[3].session = SessionSlot(3);
+        an_ended_order_of_an_unknown_session: |parts| parts.ended[3].session = SessionSlot(3);
         ends_out_of_order: |parts| parts.ended[3].session = SessionSlot(0);
     }
     "a reserved byte is not zero" {
         an_end_with_a_reserved_word: |parts| parts.ended[0].reserved = 1;
     }
     "an ended order's OrdStatus, side, OrderID or quantities are invalid" {
-        an_end_that_is_none: |parts| {
+        an_ended_order_with_status_new: |parts| {
             parts.ended[0].order.status = gavel_types::OrdStatus::New.code();
         };
         an_end_on_no_side: |parts| parts.ended[0].order.side = 0;
@@ -333,28 +333,28 @@ refuses! {
         filled_in_part: |parts| parts.ended[3].order.cum_qty = Qty(2);
     }
     "a session has more ended orders than are kept" {
-        a_memory_too_long: |parts| {
+        a_history_longer_than_ended_max: |parts| {
             let row = parts.ended[3];
             parts.ended = vec![row; crate::ENDED_MAX + 1];
             parts.head2.ended = parts.ended.len() as u32;
         };
     }
     "the list of sessions with forgotten orders is invalid" {
-        a_session_that_forgot_twice: |parts| {
+        an_incomplete_history_listed_twice: |parts| {
             parts.forgetful = vec![1, 1];
             parts.head2.forgetful = 2;
         };
-        a_session_beyond_that_forgot: |parts| {
+        an_incomplete_history_of_an_unknown_session: |parts| {
             parts.forgetful = vec![3];
             parts.head2.forgetful = 1;
         };
     }
     "a reserved byte is not zero" {
-        version_2_with_more_than_it_knew: |parts| parts.head.version = 2;
+        version_2_with_an_order_history: |parts| parts.head.version = 2;
     }
 }
 
-/// What an account holds is added to: one that no trades can have made is refused.
+/// An impossibly large net position must not overflow when later orders and trades add to it.
 #[test]
 fn an_absurd_position_is_refused() {
     for (net_low, net_high) in [(u64::MAX, i64::MAX), (0, i64::MIN)] {

@@ -1,8 +1,8 @@
-//! "An all-or-none aggressor" and "Second chance".
+//! Examples for RULES.md, "An all-or-none aggressor" and "Second chance".
 
 use super::*;
 
-fn one_that_finds_enough_trades_whole<M: Subject>() {
+fn an_order_with_enough_liquidity_fills_completely<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, sell(1, 4, 99)), (B, sell(1, 7, 100))]);
     assert_eq!(
@@ -17,11 +17,11 @@ fn one_that_finds_enough_trades_whole<M: Subject>() {
     );
 }
 
-fn one_that_does_not_rests_and_may_cross<M: Subject>() {
+fn an_order_without_enough_liquidity_rests_and_may_cross<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, sell(1, 4, 99)), (C, whole(buy(1, 10, 100)))]);
     assert_eq!(desk.depth(), [(100, 10), (99, 4)]);
-    // Smaller orders pass over it.
+    // A smaller aggressor skips the all-or-none order.
     assert_eq!(
         desk.enter(B, ioc(sell(1, 9, 100))),
         ["B new 1 9@100", "B canceled 1 ImmediateOrCancel",]
@@ -32,7 +32,7 @@ fn one_that_does_not_rests_and_may_cross<M: Subject>() {
     );
 }
 
-fn what_is_passed_over_keeps_its_place<M: Subject>() {
+fn a_skipped_order_keeps_its_priority<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, whole(sell(1, 10, 100))), (B, sell(1, 4, 100))]);
     assert_eq!(
@@ -42,7 +42,7 @@ fn what_is_passed_over_keeps_its_place<M: Subject>() {
     assert_eq!(desk.live(), ["A1 sell 10+0@100", "B1 sell 1+0@100"]);
 }
 
-fn only_what_is_displayed_counts<M: Subject>() {
+fn only_displayed_quantity_counts<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, iceberg(sell(1, 10, 100), 4))]);
     desk.rest(&[(C, whole(buy(1, 5, 100)))]);
@@ -50,14 +50,14 @@ fn only_what_is_displayed_counts<M: Subject>() {
         desk.enter(C, whole(buy(2, 4, 100)))[1..],
         ["C trade 2 4@100 left 0 Y", "A trade 1 4@100 left 6 N",]
     );
-    // It displays 4 anew, which is no order that comes to rest.
+    // The iceberg refills to 4, but a refill does not retry all-or-none orders.
     assert_eq!(desk.live(), ["C1 buy 5+0@100", "A1 sell 4+2@100"]);
 }
 
-fn the_row_gives_less_so_that_the_last_can_trade_whole<M: Subject>() {
+fn earlier_orders_fill_partly_so_that_the_last_fills_completely<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, sell(1, 4, 99)), (B, whole(sell(1, 7, 100)))]);
-    // 7 closes the walk if the row gives 3.
+    // The all-or-none 7 completes the fill if the first order supplies only 3.
     assert_eq!(
         desk.enter(C, whole(buy(1, 10, 100))),
         [
@@ -71,10 +71,10 @@ fn the_row_gives_less_so_that_the_last_can_trade_whole<M: Subject>() {
     assert_eq!(desk.live(), ["A1 sell 1+0@99"]);
 }
 
-fn whole_orders_of_a_row_give_all_or_nothing<M: Subject>() {
+fn all_or_none_counterparties_are_never_split<M: Subject>() {
     let mut desk = Desk::<M>::new();
-    // 5 closes it if the row gives 5: 2 of the first are too few for the 4 of the second, so that
-    // the third gives them.
+    // The all-or-none 5 completes the fill if earlier orders supply 5. After the first order's 2,
+    // the all-or-none 4 no longer fits, so the third order supplies the remaining 3.
     desk.rest(&[(A, sell(1, 2, 99)), (A, whole(sell(2, 4, 99))), (A, sell(3, 3, 99))]);
     desk.rest(&[(B, whole(sell(1, 5, 100)))]);
     assert_eq!(
@@ -92,18 +92,18 @@ fn whole_orders_of_a_row_give_all_or_nothing<M: Subject>() {
     assert_eq!(desk.live(), ["A2 sell 4+0@99"]);
 }
 
-fn a_row_that_cannot_give_exactly_closes_nothing<M: Subject>() {
+fn nothing_trades_if_the_quantities_cannot_add_up_exactly<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, whole(sell(1, 4, 99))), (B, whole(sell(1, 7, 100)))]);
-    // 7 wants 3 of the row, which is 4 whole; and 11 is larger than all.
+    // The 7 needs exactly 3 more, but the 4 cannot be split; the 11 exceeds the whole order.
     desk.rest(&[(B, whole(sell(2, 11, 100)))]);
     assert_eq!(desk.enter(C, whole(buy(1, 10, 100))), ["C new 1 10@100"]);
     assert_eq!(desk.depth(), [(100, 10), (99, 4), (100, 18)]);
 }
 
-/// The row 4 and 7 is worth more than the 10 that are wanted, but they exclude each other: it gives
-/// 4, then (of the first 3 behind it) 7, and the last order has the rest.
-fn a_row_worth_more_than_is_wanted_gives_what_it_can<M: Subject>() {
+/// The all-or-none orders 4 and 7 exceed the 10 wanted, so only the 4 is used. Adding an order of 3
+/// gives 7, and the last order supplies the rest.
+fn a_counterparty_that_does_not_fit_is_skipped<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, whole(sell(1, 4, 99))), (B, whole(sell(1, 7, 100)))]);
     desk.rest(&[(C, whole(buy(1, 10, 100)))]);
@@ -123,7 +123,7 @@ fn a_row_worth_more_than_is_wanted_gives_what_it_can<M: Subject>() {
     assert_eq!(desk.live(), ["B1 sell 7+0@100", "A3 sell 2+0@100"]);
 }
 
-fn its_owners_orders_are_passed_over<M: Subject>() {
+fn orders_of_the_same_owner_are_skipped<M: Subject>() {
     let mut desk = Desk::<M>::new();
     let own = |order| prevented(order, StpInstruction::CancelAggressor);
     desk.rest(&[(C, sell(1, 5, 99)), (B, sell(1, 5, 100))]);
@@ -148,14 +148,14 @@ fn prices_outside_the_dynamic_band_are_passed_over<M: Subject>() {
     assert_eq!(desk.enter(C, buy(3, 1, 50)), ["C new 3 1@50"], "nothing halted");
 }
 
-fn an_order_that_rests_gives_a_second_chance<M: Subject>() {
+fn a_newly_resting_order_causes_a_retry<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, whole(sell(1, 10, 100))), (C, buy(1, 4, 100))]);
     assert_eq!(
         desk.enter(C, buy(2, 7, 101)),
         [
             "C new 2 7@101",
-            // What waited is the aggressor, at the prices of those that rest.
+            // The retried all-or-none order is the aggressor, and trades at the others' prices.
             "A trade 1 7@101 left 3 Y",
             "C trade 2 7@101 left 0 N",
             "A trade 1 3@100 left 0 Y",
@@ -165,7 +165,7 @@ fn an_order_that_rests_gives_a_second_chance<M: Subject>() {
     assert_eq!(desk.live(), ["C1 buy 1+0@100"]);
 }
 
-fn one_that_is_reduced_tries_again<M: Subject>() {
+fn a_reduced_order_is_retried<M: Subject>() {
     let reduced = |by| ReduceOrder {
         cl_ord_id: ClOrdId(9),
         orig_cl_ord_id: ClOrdId(1),
@@ -178,13 +178,13 @@ fn one_that_is_reduced_tries_again<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, sell(1, 7, 100)), (C, whole(buy(1, 10, 101))), (C, whole(buy(2, 9, 101)))]);
     assert_eq!(desk.reduce(C, reduced(2)), ["C replaced 1 8@101 was 1 left 8"]);
-    // Still too much: it is where it was.
+    // Still too large to fill, so the order keeps its queue position.
     assert_eq!(desk.live(), ["C1 buy 8+0@101", "C2 buy 9+0@101", "A1 sell 7+0@100"]);
     assert_eq!(
         desk.reduce(C, reduced(2)),
         ["C replaced 1 6@101 was 1 left 6", "C trade 1 6@100 left 0 Y", "A trade 1 6@100 left 1 N",]
     );
-    // Not while nothing trades.
+    // There is no retry during a halt, only when trading resumes.
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, sell(1, 7, 100)), (C, whole(buy(1, 10, 101)))]);
     desk.phase(TradingPhase::Halt, None);
@@ -195,12 +195,12 @@ fn one_that_is_reduced_tries_again<M: Subject>() {
     );
 }
 
-fn all_get_a_chance_when_trading_begins<M: Subject>() {
+fn orders_are_retried_when_continuous_trading_begins<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, whole(buy(1, 8, 103))), (A, whole(buy(2, 5, 104)))]);
     desk.phase(TradingPhase::PreOpen, None);
     desk.rest(&[(B, sell(1, 9, 102)), (B, sell(2, 4, 105)), (C, buy(1, 4, 101))]);
-    // 5 go to the better bid; the other would need 8.
+    // The better bid takes 5; the other needs 8, and only 4 are left.
     assert_eq!(
         desk.phase(TradingPhase::Continuous, None),
         ["J steered Done 0", "A trade 2 5@102 left 0 Y", "B trade 1 5@102 left 4 N"]
@@ -209,7 +209,7 @@ fn all_get_a_chance_when_trading_begins<M: Subject>() {
         desk.live(),
         ["A1 buy 8+0@103", "C1 buy 4+0@101", "B1 sell 4+0@102", "B2 sell 4+0@105"]
     );
-    // Asks as well, and then their trades elect stops.
+    // Asks are retried too, and their trades trigger stop orders.
     desk.rest(&[(B, whole(sell(3, 4, 106)))]);
     desk.phase(TradingPhase::PreOpen, None);
     desk.rest(&[(C, buy(2, 12, 107)), (C, stop(buy(3, 1, 0), 107))]);
@@ -229,7 +229,7 @@ fn all_get_a_chance_when_trading_begins<M: Subject>() {
     );
 }
 
-fn second_chances_go_by_price_then_time<M: Subject>() {
+fn retries_go_by_price_then_time<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, whole(sell(1, 8, 100))), (A, whole(sell(2, 8, 99)))]);
     desk.rest(&[(B, whole(sell(1, 8, 99))), (B, whole(sell(2, 8, 101)))]);
@@ -250,10 +250,10 @@ fn second_chances_go_by_price_then_time<M: Subject>() {
     );
 }
 
-fn several_second_chances_may_be_taken<M: Subject>() {
+fn successive_retries_fill_successive_orders<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, whole(sell(1, 4, 100))), (A, whole(sell(2, 5, 100)))]);
-    // Alone, 3 are less than either. What rests is 3 and then 6: 4 and 5 are both served.
+    // The bid of 3 fills neither ask. A post-only bid that crosses them is still rejected.
     desk.rest(&[(C, buy(1, 3, 100))]);
     assert_eq!(desk.enter(C, post_only(buy(2, 6, 100))), ["C rejected 2 PostOnly"]);
     desk.cancel(A, cancel_of(9, 1, Side::Sell));
@@ -274,7 +274,7 @@ fn several_second_chances_may_be_taken<M: Subject>() {
     assert_eq!(desk.enter(C, buy(5, 7, 100))[1], "A trade 2 2@100 left 6 Y");
 }
 
-fn a_whole_order_that_rests_gives_one_too<M: Subject>() {
+fn a_newly_resting_all_or_none_order_causes_a_retry<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, whole(sell(1, 10, 100))), (C, whole(buy(1, 4, 100)))]);
     assert_eq!(
@@ -289,7 +289,7 @@ fn a_whole_order_that_rests_gives_one_too<M: Subject>() {
     );
 }
 
-fn one_that_is_replaced_to_ioc_does_not_rest<M: Subject>() {
+fn an_order_replaced_to_ioc_does_not_rest<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(C, whole(buy(1, 4, 100)))]);
     let to_ioc = ReplaceOrder { time_in_force: TimeInForce::Ioc, ..replace_of(2, 1, 4, 100) };
@@ -299,7 +299,7 @@ fn one_that_is_replaced_to_ioc_does_not_rest<M: Subject>() {
     );
 }
 
-fn an_iceberg_in_a_row_gives_what_it_displays<M: Subject>() {
+fn an_iceberg_counterparty_trades_only_its_displayed_quantity<M: Subject>() {
     let asks = [(A, iceberg(sell(1, 10, 100), 4)), (B, sell(1, 7, 100))];
     for iceberg_keeps_place in [false, true] {
         let conventions = Conventions { iceberg_keeps_place, ..Conventions::default() };
@@ -320,13 +320,13 @@ fn an_iceberg_in_a_row_gives_what_it_displays<M: Subject>() {
             live.reverse();
         }
         assert_eq!(desk.live(), live);
-        // 6 are displayed; 8 rest, so that 2 are hidden.
+        // The asks total 8, but only the 6 displayed count, so an order for 7 rests.
         assert_eq!(desk.enter(C, whole(buy(2, 7, 100))), ["C new 2 7@100"]);
     }
 }
 
-/// A row that closes with an iceberg: its last trade takes less than all of what is displayed.
-fn an_iceberg_may_close_a_row<M: Subject>() {
+/// An iceberg can be the last counterparty of an all-or-none order.
+fn an_iceberg_may_be_the_last_counterparty<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(B, sell(1, 3, 99)), (A, iceberg(sell(1, 10, 100), 4)), (B, sell(2, 1, 100))]);
     assert_eq!(
@@ -336,7 +336,7 @@ fn an_iceberg_may_close_a_row<M: Subject>() {
     assert_eq!(desk.live(), ["B2 sell 1+0@100", "A1 sell 4+2@100"]);
 }
 
-fn an_iceberg_displays_anew_among_whole_orders_that_are_passed_over<M: Subject>() {
+fn an_iceberg_refills_among_skipped_all_or_none_orders<M: Subject>() {
     let asks = [(A, whole(sell(1, 10, 100))), (B, iceberg(sell(1, 6, 100), 2))];
     let more = [(A, whole(sell(2, 10, 100)))];
     for iceberg_keeps_place in [false, true] {
@@ -359,14 +359,14 @@ fn an_iceberg_displays_anew_among_whole_orders_that_are_passed_over<M: Subject>(
             live.swap(1, 2);
         }
         assert_eq!(desk.live(), live);
-        // All that it hides, but none of the whole orders.
+        // The aggressor takes the whole iceberg, but none of the all-or-none orders.
         assert_eq!(desk.enter(C, buy(2, 9, 100)).last().unwrap(), "B trade 1 2@100 left 0 N");
         assert_eq!(desk.depth(), [(100, 6), (100, 20)]);
     }
 }
 
-/// 256 in the row and one that closes it are 257; a row of 257 there is not.
-fn a_row_has_an_end<M: Subject>() {
+/// An all-or-none order can trade with 257 counterparties (256 and the last), but not with 258.
+fn at_most_257_counterparties_fill_one_order<M: Subject>() {
     for (sellers, trades) in [(257, true), (258, false)] {
         let mut desk = Desk::<M>::of(BookPlan { orders_max: 300, ..plan() });
         desk.is_restored = false;
@@ -380,7 +380,7 @@ fn a_row_has_an_end<M: Subject>() {
     }
 }
 
-fn second_chances_have_an_end<M: Subject>() {
+fn at_most_64_orders_are_retried<M: Subject>() {
     for (larger, trades) in [(63, true), (64, false)] {
         let mut desk = Desk::<M>::of(BookPlan { orders_max: 100, ..plan() });
         desk.rest(&[(C, buy(1, 2, 100))]);
@@ -394,26 +394,26 @@ fn second_chances_have_an_end<M: Subject>() {
 }
 
 examples!(
-    a_row_has_an_end,
-    second_chances_have_an_end,
-    one_that_finds_enough_trades_whole,
-    one_that_does_not_rests_and_may_cross,
-    what_is_passed_over_keeps_its_place,
-    only_what_is_displayed_counts,
-    the_row_gives_less_so_that_the_last_can_trade_whole,
-    whole_orders_of_a_row_give_all_or_nothing,
-    a_row_that_cannot_give_exactly_closes_nothing,
-    a_row_worth_more_than_is_wanted_gives_what_it_can,
-    its_owners_orders_are_passed_over,
+    at_most_257_counterparties_fill_one_order,
+    at_most_64_orders_are_retried,
+    an_order_with_enough_liquidity_fills_completely,
+    an_order_without_enough_liquidity_rests_and_may_cross,
+    a_skipped_order_keeps_its_priority,
+    only_displayed_quantity_counts,
+    earlier_orders_fill_partly_so_that_the_last_fills_completely,
+    all_or_none_counterparties_are_never_split,
+    nothing_trades_if_the_quantities_cannot_add_up_exactly,
+    a_counterparty_that_does_not_fit_is_skipped,
+    orders_of_the_same_owner_are_skipped,
     prices_outside_the_dynamic_band_are_passed_over,
-    an_order_that_rests_gives_a_second_chance,
-    one_that_is_reduced_tries_again,
-    all_get_a_chance_when_trading_begins,
-    second_chances_go_by_price_then_time,
-    several_second_chances_may_be_taken,
-    a_whole_order_that_rests_gives_one_too,
-    one_that_is_replaced_to_ioc_does_not_rest,
-    an_iceberg_in_a_row_gives_what_it_displays,
-    an_iceberg_may_close_a_row,
-    an_iceberg_displays_anew_among_whole_orders_that_are_passed_over,
+    a_newly_resting_order_causes_a_retry,
+    a_reduced_order_is_retried,
+    orders_are_retried_when_continuous_trading_begins,
+    retries_go_by_price_then_time,
+    successive_retries_fill_successive_orders,
+    a_newly_resting_all_or_none_order_causes_a_retry,
+    an_order_replaced_to_ioc_does_not_rest,
+    an_iceberg_counterparty_trades_only_its_displayed_quantity,
+    an_iceberg_may_be_the_last_counterparty,
+    an_iceberg_refills_among_skipped_all_or_none_orders,
 );

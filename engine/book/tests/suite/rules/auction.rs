@@ -1,10 +1,10 @@
-//! "The uncross".
+//! Examples for RULES.md, "The uncross".
 
 use super::*;
 use TradingPhase::{Continuous, Halt, PreOpen};
 
-/// Collects the orders, uncrosses under the reference, and tells the price (0 if nothing traded)
-/// and how much traded.
+/// Enters the orders in PreOpen and uncrosses with this reference price. Returns the auction price
+/// (0 if nothing traded) and volume.
 fn uncross<M: Subject>(
     desk: &mut Desk<M>,
     orders: &[NewOrder],
@@ -35,14 +35,14 @@ fn uncross<M: Subject>(
     (price, total / 2)
 }
 
-fn most_trades<M: Subject>() {
-    // D: 15, 15, 10, 10 at 99, 100, 101, 102; S: 8, 8, 15, 15.
+fn the_price_with_the_highest_volume_wins<M: Subject>() {
+    // At 99, 100, 101 and 102, demand is 15, 15, 10, 10 and supply is 8, 8, 15, 15.
     let orders = [buy(0, 10, 102), buy(0, 5, 100), sell(0, 8, 99), sell(0, 7, 101)];
     assert_eq!(uncross(&mut Desk::<M>::new(), &orders, None), (101, 10));
 }
 
-fn then_the_least_is_left_over<M: Subject>() {
-    // 10 trade at 99, 100 and 102; |D - S| is 2, 2 and 0.
+fn on_equal_volume_the_smallest_imbalance_wins<M: Subject>() {
+    // 10 trade at 99, 100 and 102; the imbalances are 2, 2 and 0.
     let orders = [buy(0, 10, 102), sell(0, 10, 99), buy(0, 2, 100)];
     assert_eq!(uncross(&mut Desk::<M>::new(), &orders, Some(99)), (102, 10));
     // 10 trade up to 101, and 21, 21, 3 are left over at 99, 100, 101; at 102 only 5 trade.
@@ -50,14 +50,14 @@ fn then_the_least_is_left_over<M: Subject>() {
     assert_eq!(uncross(&mut Desk::<M>::new(), &orders, None), (101, 10));
 }
 
-fn then_the_nearest_to_the_reference<M: Subject>() {
+fn on_equal_imbalance_the_price_nearest_the_reference_wins<M: Subject>() {
     let orders = [buy(0, 10, 104), sell(0, 10, 100)];
-    // (reference, price): every price from 100 to 104 would do.
+    // (reference, auction price). Every price from 100 to 104 has the same volume.
     let cases = [(None, 100), (Some(101), 101), (Some(90), 100), (Some(150), 104)];
     for (reference, price) in cases {
         assert_eq!(uncross(&mut Desk::<M>::new(), &orders, reference), (price, 10));
     }
-    // One that is no legal price is no candidate; of two equally near, the higher.
+    // An off-tick reference is not a candidate; of two equally near prices, the higher wins.
     let mut desk = Desk::<M>::new();
     desk.define(DefineSymbol { tick: Price(4), ..definition() });
     assert_eq!(uncross(&mut desk, &orders, Some(102)), (104, 10));
@@ -66,13 +66,13 @@ fn then_the_nearest_to_the_reference<M: Subject>() {
     assert_eq!(uncross(&mut desk, &orders, Some(101)), (100, 10));
 }
 
-fn or_to_the_last_trade<M: Subject>() {
+fn without_a_reference_the_price_nearest_the_last_trade_wins<M: Subject>() {
     let orders = [buy(0, 10, 104), sell(0, 10, 100)];
     let mut desk = Desk::<M>::new();
     desk.rest(&[(B, sell(1, 1, 103))]);
     desk.enter(C, buy(1, 1, 103));
     assert_eq!(uncross(&mut desk, &orders, None), (103, 10));
-    // A reference goes before it, also one of a request before.
+    // A reference price, even from an earlier request, takes precedence over the last trade.
     let mut desk = Desk::<M>::new();
     desk.rest(&[(B, sell(1, 1, 103))]);
     desk.enter(C, buy(1, 1, 103));
@@ -87,16 +87,16 @@ fn the_surplus_may_decide_before_the_reference<M: Subject>() {
         assert_eq!(with, (surplus, 10), "{reference:?}");
         uncross(&mut Desk::<M>::new(), orders, reference).0
     };
-    // Everything from 100 to 104 trades 10 and leaves 5 bids over: the highest.
+    // Every price from 100 to 104 trades 10 with a bid surplus of 5, so the highest wins.
     let bids = [buy(0, 15, 104), sell(0, 10, 100)];
     assert_eq!(price(&bids, Some(101), 104), 101);
     assert_eq!(price(&bids, Some(90), 104), 100);
     assert_eq!(price(&bids, None, 104), 100);
-    // Or 5 asks: the lowest.
+    // With an ask surplus of 5, the lowest price wins.
     let asks = [buy(0, 10, 104), sell(0, 15, 100)];
     assert_eq!(price(&asks, Some(103), 100), 103);
     assert_eq!(price(&asks, Some(999), 100), 104);
-    // Bids up to 101 and asks from 103 on, as many: the reference chooses from these two.
+    // Equal surpluses, of bids up to 101 and of asks from 103: the reference picks 101 or 103.
     let both = [buy(0, 10, 104), buy(0, 5, 101), sell(0, 10, 100), sell(0, 5, 103)];
     assert_eq!(price(&both, Some(100), 101), 100);
     assert_eq!(price(&both, Some(999), 103), 104);
@@ -118,7 +118,8 @@ fn pairs_go_by_price_then_time<M: Subject>() {
     desk.phase(PreOpen, None);
     desk.rest(&[(A, buy(1, 4, 100)), (B, buy(1, 6, 102)), (A, buy(2, 6, 100))]);
     desk.rest(&[(C, sell(1, 9, 99)), (C, sell(2, 3, 98))]);
-    // D: 16 up to 100; S: 3, then 12: 12 trade at 99 and 100, 6 at 102. 99 is the lowest.
+    // Demand is 16 up to 100; supply is 3, then 12. So 12 trade at 99 and 100, and 6 at 102.
+    // Without a reference price the lowest, 99, wins.
     assert_eq!(
         desk.phase(Halt, None),
         [
@@ -148,7 +149,7 @@ fn an_iceberg_takes_part_whole_and_displays_anew_in_its_place<M: Subject>() {
     assert_eq!(desk.live(), ["A1 buy 2+0@100", "B1 buy 5+0@100"]);
 }
 
-fn whole_orders_are_passed_over_and_own_ones_trade<M: Subject>() {
+fn all_or_none_orders_are_skipped_and_self_trades_allowed<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.define(DefineSymbol { stp: StpInstruction::CancelBoth, ..definition() });
     desk.rest(&[(B, whole(sell(1, 7, 90))), (B, whole(buy(2, 9, 110)))]);
@@ -161,7 +162,7 @@ fn whole_orders_are_passed_over_and_own_ones_trade<M: Subject>() {
     assert_eq!(desk.live(), ["B2 buy 9+0@110", "B1 sell 7+0@90"]);
 }
 
-fn its_price_is_the_last_trade_and_elects_stops<M: Subject>() {
+fn the_auction_price_triggers_stops<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.phase(PreOpen, None);
     desk.rest(&[(A, buy(1, 5, 100)), (B, sell(1, 6, 100)), (C, stop(buy(1, 9, 0), 100))]);
@@ -180,14 +181,14 @@ fn its_price_is_the_last_trade_and_elects_stops<M: Subject>() {
 }
 
 examples!(
-    most_trades,
-    then_the_least_is_left_over,
-    then_the_nearest_to_the_reference,
-    or_to_the_last_trade,
+    the_price_with_the_highest_volume_wins,
+    on_equal_volume_the_smallest_imbalance_wins,
+    on_equal_imbalance_the_price_nearest_the_reference_wins,
+    without_a_reference_the_price_nearest_the_last_trade_wins,
     the_surplus_may_decide_before_the_reference,
     nothing_trades_if_nothing_crosses,
     pairs_go_by_price_then_time,
     an_iceberg_takes_part_whole_and_displays_anew_in_its_place,
-    whole_orders_are_passed_over_and_own_ones_trade,
-    its_price_is_the_last_trade_and_elects_stops,
+    all_or_none_orders_are_skipped_and_self_trades_allowed,
+    the_auction_price_triggers_stops,
 );

@@ -1,9 +1,9 @@
-//! "The trading day".
+//! Examples for RULES.md, "The trading day".
 
 use super::*;
 use TradingPhase::{Closed, Continuous, OpeningAuction, PreOpen};
 
-/// A sale and a purchase at a price, and whether they trade.
+/// Enters a sell and a buy at `price`; true if they trade.
 fn trades<M: Subject>(desk: &mut Desk<M>, price: i64) -> bool {
     desk.rest(&[(A, sell(1, 1, price))]);
     let lines = desk.enter(B, buy(1, 1, price));
@@ -11,13 +11,13 @@ fn trades<M: Subject>(desk: &mut Desk<M>, price: i64) -> bool {
     lines.iter().any(|line| line.contains("trade"))
 }
 
-fn a_reference_is_newer_than_the_trades_before_it<M: Subject>() {
+fn a_new_reference_price_supersedes_earlier_trades<M: Subject>() {
     let mut desk = Desk::<M>::new();
     assert!(trades(&mut desk, 1_000));
     desk.bands(bands_of(0, None, 50, BandAction::Reject));
     desk.risk(SetRisk { collar: Price(60), ..limits_of(RiskScope::Session, A) });
     desk.phase(Closed, None);
-    // One share has become ten.
+    // A ten-for-one stock split.
     desk.phase(OpeningAuction, Some(100));
     desk.phase(Continuous, None);
     assert!(trades(&mut desk, 100), "bands and collars are measured from the reference");
@@ -30,7 +30,7 @@ fn a_reference_while_trading_goes_on_counts_as_well<M: Subject>() {
     desk.bands(bands_of(0, None, 50, BandAction::Reject));
     desk.phase(Continuous, Some(100));
     assert!(trades(&mut desk, 100));
-    // The next trade is newer than the reference.
+    // The trade at 100 has superseded the reference as the centre of the band.
     desk.phase(Continuous, None);
     desk.rest(&[(A, sell(5, 1, 151))]);
     assert_eq!(desk.enter(B, buy(5, 1, 151)), ["B new 5 1@151", "B canceled 5 PriceBand"]);
@@ -43,7 +43,7 @@ fn without_a_reference_a_day_begins_with_the_last_price_of_the_one_before<M: Sub
     desk.bands(bands_of(0, None, 10, BandAction::Reject));
     desk.phase(Closed, None);
     desk.phase(PreOpen, None);
-    // Yesterday's trade elects none of today's stop orders.
+    // Yesterday's trade triggers none of today's stop orders.
     desk.rest(&[(A, stop(buy(2, 1, 0), 150)), (A, stop(sell(3, 1, 0), 250))]);
     assert_eq!(desk.phase(Continuous, None), ["J steered Done 0"]);
     desk.rest(&[(C, sell(4, 1, 205)), (C, buy(6, 1, 150))]);
@@ -63,8 +63,8 @@ fn the_last_price_of_a_closing_auction_is_the_next_reference<M: Subject>() {
     assert!(trades(&mut desk, 305));
 }
 
-/// Records without rules of their own are answered as they were when they were made.
-fn a_log_of_before_is_answered_as_it_was<M: Subject>() {
+/// Records written under the first rules version replay with their original results.
+fn a_log_of_the_first_rules_version_replays_unchanged<M: Subject>() {
     let mut desk = Desk::<M>::new();
     under(&mut desk, RulesVersion::FIRST);
     assert!(trades(&mut desk, 1_000));
@@ -79,7 +79,7 @@ fn a_log_of_before_is_answered_as_it_was<M: Subject>() {
     assert!(desk.enter(A, stop(buy(2, 1, 0), 120)).len() > 1, "and elects stop orders");
 }
 
-/// Trading hours move symbol 1.
+/// Sends symbol 1 a phase change from the trading schedule.
 fn by_hours<M: Subject>(desk: &mut Desk<M>, phase: TradingPhase) -> Vec<String> {
     let (reference, symbol) = (Price::NULL, SymbolId(1));
     let request = SetPhase { request_id: 0, reference, symbol, phase, reserved: [0; 3] };
@@ -110,7 +110,7 @@ fn trading_hours_end_no_halt<M: Subject>() {
     assert_eq!(desk.phase(Continuous, None), ["J steered Done 0"]);
 }
 
-fn day_orders_of_before_are_counted<M: Subject>() {
+fn day_orders_entered_before_a_time_are_counted<M: Subject>() {
     const S: u64 = 1_000_000_000;
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, day(buy(1, 5, 100))), (A, buy(2, 5, 100)), (B, day(stop(buy(1, 5, 0), 200)))]);
@@ -128,10 +128,10 @@ fn day_orders_of_before_are_counted<M: Subject>() {
 examples!(
     trading_hours_end_a_day_and_begin_the_next,
     trading_hours_end_no_halt,
-    day_orders_of_before_are_counted,
-    a_reference_is_newer_than_the_trades_before_it,
+    day_orders_entered_before_a_time_are_counted,
+    a_new_reference_price_supersedes_earlier_trades,
     a_reference_while_trading_goes_on_counts_as_well,
     without_a_reference_a_day_begins_with_the_last_price_of_the_one_before,
     the_last_price_of_a_closing_auction_is_the_next_reference,
-    a_log_of_before_is_answered_as_it_was,
+    a_log_of_the_first_rules_version_replays_unchanged,
 );

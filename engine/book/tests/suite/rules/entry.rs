@@ -1,4 +1,4 @@
-//! "A new order", "Kinds of orders", "Room for a level".
+//! Examples for RULES.md, "A new order", "Kinds of orders" and "Room for a level".
 
 use super::*;
 
@@ -113,24 +113,24 @@ fn a_post_only_order_never_trades<M: Subject>() {
     desk.rest(&[(B, sell(1, 5, 105)), (A, post_only(buy(1, 5, 104)))]);
     assert_eq!(desk.enter(A, post_only(buy(2, 5, 105))), ["A rejected 2 PostOnly"]);
     assert_eq!(desk.enter(A, post_only(buy(2, 5, 106))), ["A rejected 2 PostOnly"]);
-    // One that trades whole or not at all counts like any other.
+    // Crossing an all-or-none order also counts, even if no trade would result.
     desk.rest(&[(B, whole(sell(2, 50, 101)))]);
     assert_eq!(desk.enter(A, post_only(buy(2, 5, 101))), ["A rejected 2 PostOnly"]);
     assert_eq!(desk.enter(B, post_only(sell(3, 5, 104))), ["B rejected 3 PostOnly"]);
 }
 
-fn a_sliding_order_gives_way<M: Subject>() {
+fn a_sliding_order_is_repriced_instead_of_trading<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(B, sell(1, 5, 105))]);
     assert_eq!(desk.enter(A, sliding(buy(1, 5, 107))), ["A new 1 5@104"]);
     assert_eq!(desk.enter(A, sliding(buy(2, 5, 103))), ["A new 2 5@103"]);
     assert_eq!(desk.enter(B, sliding(sell(2, 5, 100))), ["B new 2 5@105"]);
     assert_eq!(desk.depth(), [(104, 5), (103, 5), (105, 10)]);
-    // One tick less good than the lowest price is no price.
+    // An order cannot slide below the lowest legal price.
     let mut desk = Desk::<M>::new();
     desk.rest(&[(B, sell(1, 5, 1))]);
     assert_eq!(desk.enter(A, sliding(buy(1, 5, 7))), ["A rejected 1 PostOnly"]);
-    // The new price counts: there is no room for it.
+    // The level limit is checked at the price after the slide.
     let mut desk = Desk::<M>::of(BookPlan { levels_max: 1, ..plan() });
     desk.rest(&[(B, sell(1, 5, 105)), (A, buy(1, 5, 106 - 2))]);
     assert_eq!(desk.enter(A, sliding(buy(2, 5, 107))), ["A new 2 5@104"]);
@@ -144,7 +144,7 @@ fn a_sliding_order_gives_way<M: Subject>() {
     assert_eq!(rejected.order.price, Price(104), "its new price counts in what is reported");
 }
 
-fn room_is_a_slot_a_level_and_two_pages<M: Subject>() {
+fn an_order_needs_a_slot_a_level_and_two_free_pages<M: Subject>() {
     let mut desk = Desk::<M>::of(BookPlan { orders_max: 2, ..plan() });
     desk.rest(&[(A, buy(1, 5, 100)), (A, buy(2, 5, 100))]);
     assert_eq!(desk.enter(A, buy(3, 5, 100)), ["A rejected 3 BookFull"]);
@@ -153,26 +153,26 @@ fn room_is_a_slot_a_level_and_two_pages<M: Subject>() {
     let mut desk = Desk::<M>::of(BookPlan { levels_max: 1, ..plan() });
     desk.rest(&[(A, buy(1, 5, 100)), (A, buy(2, 5, 100)), (A, sell(3, 5, 110))]);
     assert_eq!(desk.enter(A, buy(4, 5, 101)), ["A rejected 4 BookFull"]);
-    // Stops have ladders of their own; a stop order needs no level at its price.
+    // Stops have their own ladders, so a stop order needs no level at its limit price.
     desk.rest(&[(A, stop_limit(buy(4, 5, 101), 120)), (A, stop(buy(5, 5, 0), 120))]);
     assert_eq!(desk.enter(A, stop(buy(6, 5, 0), 121)), ["A rejected 6 BookFull"]);
     desk.rest(&[(A, stop(sell(6, 5, 0), 90))]);
-    // What never rests needs none.
+    // An order that never rests needs no level.
     assert_eq!(
         desk.enter(A, ioc(buy(7, 5, 101))),
         ["A new 7 5@101", "A canceled 7 ImmediateOrCancel"]
     );
 
-    // Prices 10 and 70 are in groups 0 and 1: a page each, and one where they part.
+    // Prices 10 and 70 are in groups 0 and 1: one leaf page each, and one inner page.
     let mut desk = Desk::<M>::of(BookPlan { pages_max: 3, ..plan() });
     desk.rest(&[(A, buy(1, 5, 10)), (A, buy(2, 5, 70))]);
     assert_eq!(desk.enter(A, buy(3, 5, 11)), ["A rejected 3 BookFull"]);
     assert_eq!(desk.enter(A, sell(3, 5, 200)), ["A rejected 3 BookFull"], "pages of all ladders");
     desk.rest(&[(A, buy(3, 5, 10))]);
-    // Without 70 there is one page.
+    // Without the order at 70, only one page is in use.
     desk.cancel(A, cancel_of(9, 2, Side::Buy));
     desk.rest(&[(A, buy(4, 5, 11)), (A, sell(5, 5, 200))]);
-    // Two now: one is free, and two are asked for.
+    // Two pages are in use and one is free, but a new level requires two free pages.
     assert_eq!(desk.enter(A, buy(6, 5, 12)), ["A rejected 6 BookFull"]);
 }
 
@@ -194,7 +194,7 @@ examples!(
     fields_that_do_not_go_together_are_refused,
     the_first_check_that_fails_is_the_reason,
     a_post_only_order_never_trades,
-    a_sliding_order_gives_way,
-    room_is_a_slot_a_level_and_two_pages,
+    a_sliding_order_is_repriced_instead_of_trading,
+    an_order_needs_a_slot_a_level_and_two_free_pages,
     the_slot_freed_last_is_taken_first,
 );

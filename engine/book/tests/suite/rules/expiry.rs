@@ -1,8 +1,8 @@
-//! "Records": what is due ends before the record's own command.
+//! Examples for RULES.md, "Records": due orders expire before the record's own command.
 
 use super::*;
 
-fn what_is_due_ends_first<M: Subject>() {
+fn due_orders_expire_before_the_command<M: Subject>() {
     let mut desk = Desk::<M>::new();
     assert_eq!(desk.machine.due(), Nanos(u64::MAX));
     desk.rest(&[(A, gtd(buy(1, 5, 100), 3_000)), (B, gtd(buy(1, 5, 100), 2_000))]);
@@ -26,7 +26,7 @@ fn what_is_due_ends_first<M: Subject>() {
     assert_eq!(desk.machine.due(), Nanos(u64::MAX));
 }
 
-fn any_record_ends_it<M: Subject>() {
+fn any_record_expires_due_orders<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, gtd(buy(1, 5, 100), 2_000)), (A, gtd(buy(2, 5, 100), 3_000))]);
     desk.rest(&[(A, gtd(buy(3, 5, 100), 4_000))]);
@@ -36,14 +36,14 @@ fn any_record_ends_it<M: Subject>() {
     let skip = Command::skip(SessionSlot(A), SeqNo(1), &SkipSequence { until: SeqNo(9) });
     assert_eq!(desk.run(skip), ["A canceled 2 Expired"]);
     desk.now = 4_000;
-    // It is gone before the request is looked at, in a phase that takes no orders as well.
+    // The order expires before the cancel request is processed.
     assert_eq!(
         desk.cancel(A, cancel_of(9, 3, Side::Buy)),
         ["A canceled 3 Expired", "A refused 9 TooLateToCancel"]
     );
 }
 
-fn a_replace_may_take_the_time_away<M: Subject>() {
+fn a_replace_may_remove_the_expire_time<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, gtd(buy(1, 5, 100), 2_000)), (A, gtd(buy(2, 5, 100), 2_000))]);
     let keep = |name, orig| ReplaceOrder {
@@ -57,4 +57,8 @@ fn a_replace_may_take_the_time_away<M: Subject>() {
     assert_eq!(desk.run(Command::tick()), ["A canceled 4 Expired"]);
 }
 
-examples!(what_is_due_ends_first, any_record_ends_it, a_replace_may_take_the_time_away);
+examples!(
+    due_orders_expire_before_the_command,
+    any_record_expires_due_orders,
+    a_replace_may_remove_the_expire_time
+);

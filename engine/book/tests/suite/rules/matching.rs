@@ -1,4 +1,4 @@
-//! "The aggressor" and "Coming to rest": icebergs, and the rest of market orders.
+//! Examples for RULES.md, "The aggressor" and "Coming to rest": icebergs, market order remainders.
 
 use super::*;
 
@@ -50,7 +50,7 @@ fn an_iceberg_hides_when_it_comes_to_rest<M: Subject>() {
     assert_eq!(desk.depth(), [(100, 4), (99, 10)]);
 }
 
-fn what_never_rests_is_cancelled<M: Subject>() {
+fn the_remainder_of_an_ioc_or_market_order_is_cancelled<M: Subject>() {
     for order in [ioc(buy(1, 5, 100)), market(buy(1, 5, 0)), day(market(buy(1, 5, 0)))] {
         let mut desk = Desk::<M>::new();
         desk.rest(&[(A, sell(1, 3, 100))]);
@@ -75,18 +75,18 @@ fn the_rest_of_a_market_order_may_rest<M: Subject>() {
         desk.rest(&asks);
         assert_eq!(desk.enter(C, order).len(), 5, "nothing is said of it");
         assert_eq!(desk.live(), ["C1 buy 3+0@102"]);
-        // It is a limit order now.
+        // The remainder is a limit order now, so it can be replaced.
         let lines = desk.replace(C, replace_of(2, 1, 9, 101));
         assert_eq!(lines, ["C replaced 2 9@101 was 1 left 3"]);
     }
     let mut desk = Desk::<M>::with(conventions);
     desk.rest(&asks);
     assert_eq!(desk.enter(C, ioc(market(buy(1, 9, 0))))[5], "C canceled 1 ImmediateOrCancel");
-    // No room for the level.
+    // The remainder is cancelled if there is no room for its level.
     let mut desk = Desk::<M>::of(BookPlan { conventions, levels_max: 1, ..plan() });
     desk.rest(&[(A, sell(1, 3, 100)), (B, buy(1, 1, 90))]);
     assert_eq!(desk.enter(C, market(buy(1, 9, 0)))[3], "C canceled 1 ImmediateOrCancel");
-    // It did not trade.
+    // A market order that did not trade has no price to rest at.
     let mut desk = Desk::<M>::with(conventions);
     desk.rest(&[(A, whole(sell(1, 30, 100)))]);
     assert_eq!(
@@ -103,11 +103,11 @@ fn the_rest_of_a_market_order_with_min_qty_may_rest_too<M: Subject>() {
     let min = NewOrder { min_qty: Qty(1), ..market(buy(1, 9, 0)) };
     assert_eq!(desk.enter(C, min).len(), 5);
     assert_eq!(desk.live(), ["C1 buy 3+0@102"]);
-    // Of a limit order MinQty is no condition.
+    // MinQty no longer applies once the remainder rests.
     assert_eq!(desk.enter(A, sell(3, 2, 102))[1], "A trade 3 2@102 left 0 Y");
 }
 
-fn the_reports_of_a_match_say_who_came<M: Subject>() {
+fn trade_reports_identify_the_aggressor<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, iceberg(sell(1, 10, 100), 4))]);
     let reports = desk.reports(Command::new_order(SessionSlot(C), SeqNo(1), &buy(1, 2, 101)));
@@ -126,8 +126,8 @@ examples!(
     an_iceberg_displays_anew_behind_the_others,
     an_iceberg_may_keep_its_place,
     an_iceberg_hides_when_it_comes_to_rest,
-    what_never_rests_is_cancelled,
+    the_remainder_of_an_ioc_or_market_order_is_cancelled,
     the_rest_of_a_market_order_may_rest,
     the_rest_of_a_market_order_with_min_qty_may_rest_too,
-    the_reports_of_a_match_say_who_came,
+    trade_reports_identify_the_aggressor,
 );

@@ -1,4 +1,4 @@
-//! "Order history".
+//! Examples for RULES.md, "Order history".
 
 use super::*;
 
@@ -16,7 +16,7 @@ fn by_id(order_id: u64, side: Side) -> OrderStatusQuery {
     OrderStatusQuery { order_id: OrderId(order_id), ..status(99, side) }
 }
 
-/// What is answered: name, status, how much has filled of how much.
+/// Sends a status query; returns the ClOrdID, status, and filled, total and open quantity.
 fn ask<M: Subject>(desk: &mut Desk<M>, session: u32, asked: OrderStatusQuery) -> String {
     ask_under(desk, session, asked, RulesVersion::CURRENT)
 }
@@ -50,11 +50,11 @@ fn ask_under<M: Subject>(
     }
 }
 
-fn an_order_that_ended_is_told_as_it_ended<M: Subject>() {
+fn an_ended_order_reports_its_final_status<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, buy(1, 10, 100)), (A, buy(2, 10, 99)), (A, gtd(buy(3, 10, 98), 5_000))]);
     desk.rest(&[(A, buy(4, 10, 97)), (A, iceberg(buy(5, 10, 96), 2))]);
-    // One fills, one in part, then everything ends in a way of its own.
+    // One order fills and another partly fills; then each of the rest ends in a different way.
     desk.enter(B, sell(1, 13, 99));
     assert_eq!(ask(&mut desk, A, status(1, Side::Buy)), "1 Filled 10/10 left 0");
     assert_eq!(ask(&mut desk, A, by_id(1 << 32, Side::Buy)), "1 Filled 10/10 left 0");
@@ -81,7 +81,7 @@ fn an_order_that_ended_is_told_as_it_ended<M: Subject>() {
     assert_eq!(ask(&mut desk, A, status(6, Side::Buy)), "6 Canceled 0/10 left 0");
 }
 
-fn what_never_was_is_still_unknown<M: Subject>() {
+fn an_order_that_never_existed_is_unknown<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.enter(A, ioc(buy(1, 5, 100)));
     let never = "Rejected 0/0 left 0";
@@ -91,10 +91,10 @@ fn what_never_was_is_still_unknown<M: Subject>() {
     assert_eq!(ask(&mut desk, A, by_id(7 << 32, Side::Buy)), format!("99 {never}"));
 }
 
-fn a_name_that_was_given_up_leads_to_the_order<M: Subject>() {
+fn a_replaced_cl_ord_id_still_finds_the_order<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, buy(1, 10, 100)), (B, buy(1, 1, 90))]);
-    // It moves; then it stays where it is; then it moves again, the long way.
+    // Two replaces change the ClOrdID: the first requeues the order, the second does not.
     desk.replace(A, replace_of(2, 1, 10, 101));
     desk.replace(A, replace_of(3, 2, 8, 101));
     for name in [1, 2, 3] {
@@ -105,12 +105,12 @@ fn a_name_that_was_given_up_leads_to_the_order<M: Subject>() {
     for name in [1, 2, 3] {
         assert_eq!(ask(&mut desk, A, status(name, Side::Buy)), format!("{name} Filled 8/8 left 0"));
     }
-    // Its name is free: the newest that had it is meant.
+    // A reused ClOrdID refers to the newest order that has it.
     desk.rest(&[(A, buy(1, 4, 80))]);
     assert_eq!(ask(&mut desk, A, status(1, Side::Buy)), "1 New 0/4 left 4");
 }
 
-fn requests_about_what_ended_come_too_late<M: Subject>() {
+fn requests_for_an_ended_order_are_too_late<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, buy(1, 5, 100))]);
     desk.enter(B, sell(1, 5, 100));
@@ -137,7 +137,7 @@ fn requests_about_what_ended_come_too_late<M: Subject>() {
     assert_eq!(then, "1 Rejected 0/0 left 0", "as logs of before were answered");
 }
 
-fn beyond_its_bound_a_memory_says_that_it_does_not_know<M: Subject>() {
+fn a_query_beyond_the_history_gets_a_business_reject<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.is_restored = false;
     let most = gavel_book::ENDED_MAX as u64;
@@ -153,13 +153,13 @@ fn beyond_its_bound_a_memory_says_that_it_does_not_know<M: Subject>() {
     assert_eq!(ask(&mut desk, A, status(2, Side::Buy)), "2 Canceled 0/5 left 0");
     assert_eq!(desk.cancel(A, cancel_of(9, 1, Side::Buy)), ["A refused 9 TooLateToCancel"]);
     assert_eq!(ask(&mut desk, B, status(1, Side::Buy)), "1 Rejected 0/0 left 0", "each its own");
-    // The next session in this slot has no past.
+    // The next session in this slot starts with an empty history.
     desk.machine.begin_session(SessionSlot(A));
     assert_eq!(ask(&mut desk, A, status(most, Side::Buy)), format!("{most} Rejected 0/0 left 0"));
 }
 
-/// Else a start from a state of then, which knows no past, would answer otherwise than another.
-fn a_log_of_before_leaves_no_past<M: Subject>() {
+/// Old rules keep no history, so that a full replay agrees with a start from an old snapshot.
+fn the_first_rules_version_keeps_no_history<M: Subject>() {
     let mut desk = Desk::<M>::new();
     under(&mut desk, RulesVersion::FIRST);
     desk.enter(A, ioc(buy(1, 5, 100)));
@@ -176,10 +176,10 @@ fn a_log_of_before_leaves_no_past<M: Subject>() {
 }
 
 examples!(
-    a_log_of_before_leaves_no_past,
-    an_order_that_ended_is_told_as_it_ended,
-    what_never_was_is_still_unknown,
-    a_name_that_was_given_up_leads_to_the_order,
-    requests_about_what_ended_come_too_late,
-    beyond_its_bound_a_memory_says_that_it_does_not_know,
+    the_first_rules_version_keeps_no_history,
+    an_ended_order_reports_its_final_status,
+    an_order_that_never_existed_is_unknown,
+    a_replaced_cl_ord_id_still_finds_the_order,
+    requests_for_an_ended_order_are_too_late,
+    a_query_beyond_the_history_gets_a_business_reject,
 );

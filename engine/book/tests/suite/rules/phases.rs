@@ -1,9 +1,9 @@
-//! "Phases", and bands.
+//! Examples for RULES.md, "Phases", and for price bands.
 
 use super::*;
 use TradingPhase::{Closed, ClosingAuction, Continuous, Halt, OpeningAuction, PreOpen};
 
-fn what_each_phase_takes<M: Subject>() {
+fn each_phase_accepts_only_its_kinds_of_orders<M: Subject>() {
     let resting = [day(buy(1, 5, 100)), buy(1, 5, 100), gtd(buy(1, 5, 100), 9_000)];
     let stops = [stop(buy(1, 5, 0), 300), ioc(stop_limit(buy(1, 5, 100), 300))];
     let collected = || resting.iter().chain(&stops);
@@ -30,12 +30,12 @@ fn what_each_phase_takes<M: Subject>() {
     }
 }
 
-fn what_is_collected_does_not_trade<M: Subject>() {
+fn orders_do_not_trade_in_a_call_phase<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.phase(PreOpen, None);
     desk.rest(&[(A, sell(1, 5, 100)), (B, iceberg(buy(1, 9, 105), 4))]);
     assert_eq!(desk.live(), ["B1 buy 4+5@105", "A1 sell 5+0@100"]);
-    // From one phase that collects to another nothing happens.
+    // Changing from one call phase to another does not uncross the book.
     assert_eq!(desk.phase(OpeningAuction, None), ["J steered Done 0"]);
     assert_eq!(desk.cancel(A, cancel_of(9, 1, Side::Sell)), ["A canceled 1 Requested by 9"]);
 }
@@ -84,7 +84,7 @@ fn closing_uncrosses_before_it_ends_the_day<M: Subject>() {
     );
 }
 
-fn refusals_of_a_phase<M: Subject>() {
+fn invalid_phase_changes_are_refused<M: Subject>() {
     let mut desk = Desk::<M>::new();
     assert_eq!(desk.phase(Halt, Some(0)), ["J steered ValueIncorrect 0"]);
     assert_eq!(desk.phase(Halt, Some(-1)), ["J steered ValueIncorrect 0"]);
@@ -111,14 +111,14 @@ fn a_static_band_rejects_or_halts<M: Subject>() {
             assert_eq!(desk.enter(A, buy(1, 5, price)), ["A rejected 1 PriceExceedsBand"]);
             assert_eq!(desk.enter(A, buy(2, 5, 150)), [then]);
         }
-        // A stop order's limit as well; not its StopPx, and no order without a price.
+        // The band applies to a stop order's limit price too, but not to its StopPx.
         let mut desk = Desk::<M>::new();
         desk.bands(bands_of(50, Some(150), 0, action));
         desk.rest(&[(A, stop(buy(3, 5, 0), 200)), (A, stop_limit(buy(4, 5, 100), 200))]);
         let lines = desk.enter(A, stop_limit(buy(5, 5, 151), 200));
         assert_eq!(lines, ["A rejected 5 PriceExceedsBand"]);
     }
-    // A band of none on one side.
+    // A band may be open on one side.
     let mut desk = Desk::<M>::new();
     desk.bands(bands_of(0, Some(10), 0, BandAction::Reject));
     desk.rest(&[(A, buy(1, 5, 1))]);
@@ -133,10 +133,10 @@ fn a_dynamic_band_ends_an_aggressor<M: Subject>() {
         let mut desk = Desk::<M>::new();
         desk.rest(&[(A, sell(1, 5, 100)), (A, sell(2, 5, 104)), (A, sell(3, 5, 106))]);
         desk.bands(bands_of(0, None, 4, action));
-        // Neither a trade nor a reference: no band. Then 100 is the middle, 104 the end.
+        // With no trade and no reference there is no band. After this trade it is 96 to 104.
         assert_eq!(desk.enter(C, buy(1, 2, 100)).len(), 3);
         assert_eq!(desk.enter(C, fok(buy(2, 9, 110))), ["C rejected 2 FillOrKill"]);
-        // As it was when it began: the trade at 104 does not widen it.
+        // The band is fixed when the sweep begins, so the trade at 104 does not move it.
         assert_eq!(
             desk.enter(C, buy(2, 12, 110)),
             [
@@ -157,7 +157,7 @@ fn the_middle_of_a_dynamic_band_is_the_reference_without_a_trade<M: Subject>() {
     desk.phase(Continuous, Some(100));
     desk.bands(bands_of(0, None, 4, BandAction::Reject));
     desk.rest(&[(A, buy(1, 5, 95)), (A, buy(2, 5, 96)), (B, whole(buy(1, 50, 97)))]);
-    // What is passed over leaves no band; below 96 it ends.
+    // The all-or-none bid is skipped, and the sweep stops below 96.
     assert_eq!(
         desk.enter(C, sell(1, 6, 90)),
         [
@@ -169,7 +169,7 @@ fn the_middle_of_a_dynamic_band_is_the_reference_without_a_trade<M: Subject>() {
     );
 }
 
-fn a_static_band_halts_what_is_continuous_only<M: Subject>() {
+fn a_static_band_halts_only_continuous_trading<M: Subject>() {
     for phase in [PreOpen, OpeningAuction, ClosingAuction] {
         let mut desk = Desk::<M>::new();
         desk.phase(phase, None);
@@ -184,12 +184,12 @@ fn a_static_band_halts_what_is_continuous_only<M: Subject>() {
     desk.rest(&[(A, buy(9, 5, 50))]);
     assert_eq!(desk.replace(A, replace_of(9, 9, 5, 49)), ["A refused 9 PriceExceedsBand"]);
     assert_eq!(desk.enter(A, buy(2, 5, 150)), ["A rejected 2 ExchangeClosed"]);
-    // What may be done in every phase is never held against a band.
+    // A plain decrease, which every phase allows, is not checked against the band.
     desk.bands(bands_of(60, Some(150), 0, BandAction::Halt));
     assert_eq!(desk.replace(A, replace_of(9, 9, 4, 50)), ["A replaced 9 4@50 was 9 left 4"]);
 }
 
-/// What became a day order when the day was over stays until it is over again.
+/// An order that becomes a day order after the close expires only at the next close.
 fn a_day_ends_once<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, buy(1, 5, 100))]);
@@ -202,14 +202,14 @@ fn a_day_ends_once<M: Subject>() {
 }
 
 examples!(
-    what_each_phase_takes,
-    what_is_collected_does_not_trade,
+    each_phase_accepts_only_its_kinds_of_orders,
+    orders_do_not_trade_in_a_call_phase,
     day_orders_end_with_the_day,
     closing_uncrosses_before_it_ends_the_day,
-    refusals_of_a_phase,
+    invalid_phase_changes_are_refused,
     a_static_band_rejects_or_halts,
     a_dynamic_band_ends_an_aggressor,
     the_middle_of_a_dynamic_band_is_the_reference_without_a_trade,
-    a_static_band_halts_what_is_continuous_only,
+    a_static_band_halts_only_continuous_trading,
     a_day_ends_once,
 );

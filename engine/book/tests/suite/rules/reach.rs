@@ -1,4 +1,4 @@
-//! "Reach": fill-or-kill, MinQty, budgets; and the limit of a market order.
+//! Examples for RULES.md, "Reach": fill-or-kill, MinQty, budgets, and market order protection.
 
 use super::*;
 use StpInstruction::{CancelAggressor, CancelBoth, CancelResting, Decrement};
@@ -21,7 +21,7 @@ fn fill_or_kill_is_all_or_nothing<M: Subject>() {
     );
 }
 
-fn reach_counts_what_is_hidden<M: Subject>() {
+fn hidden_quantity_is_fillable<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, iceberg(sell(1, 5, 100), 2))]);
     assert_eq!(desk.enter(C, fok(buy(1, 6, 100))), ["C rejected 1 FillOrKill"]);
@@ -39,7 +39,7 @@ fn reach_counts_what_is_hidden<M: Subject>() {
     );
 }
 
-fn reach_passes_over_what_is_larger_and_whole<M: Subject>() {
+fn a_larger_all_or_none_order_is_not_fillable<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, whole(sell(1, 8, 100))), (A, sell(2, 5, 101))]);
     assert_eq!(desk.enter(C, fok(buy(1, 6, 101))), ["C rejected 1 FillOrKill"]);
@@ -60,7 +60,7 @@ fn reach_passes_over_what_is_larger_and_whole<M: Subject>() {
     );
 }
 
-fn reach_considers_orders_of_its_owner<M: Subject>() {
+fn self_trade_prevention_limits_the_fillable_quantity<M: Subject>() {
     for stp in [CancelAggressor, CancelBoth, Decrement] {
         let mut desk = Desk::<M>::new();
         desk.rest(&[(C, sell(9, 5, 100)), (B, sell(1, 5, 101))]);
@@ -157,8 +157,8 @@ fn sums_are_exact<M: Subject>() {
     assert_eq!(desk.enter(C, order(budget)).len(), 3);
 }
 
-/// What a level hides is behind all that it displays, and the walk ends before it.
-fn reach_ends_at_an_own_order_before_what_its_level_hides<M: Subject>() {
+/// Hidden quantity trades after a level's displayed orders, so an own order there blocks it.
+fn an_own_order_blocks_the_hidden_quantity_of_its_level<M: Subject>() {
     let order = |qty| prevented(fok(buy(9, qty, 101)), CancelAggressor);
     let asks = [(A, iceberg(sell(1, 10, 100), 4)), (C, sell(8, 5, 100)), (B, sell(1, 9, 101))];
     let mut desk = Desk::<M>::new();
@@ -168,9 +168,9 @@ fn reach_ends_at_an_own_order_before_what_its_level_hides<M: Subject>() {
         desk.enter(C, order(4)),
         ["C new 9 4@101", "C trade 9 4@100 left 0 Y", "A trade 1 4@100 left 6 N"]
     );
-    // Now the own order is the first one, and nothing can be reached.
+    // Now the own order is first in the queue, so nothing is fillable.
     assert_eq!(desk.enter(C, order(1)), ["C rejected 9 FillOrKill"]);
-    // What keeps its place is met with all that it hides.
+    // With `iceberg_keeps_place`, the iceberg's hidden quantity comes before the own order.
     let conventions = Conventions { iceberg_keeps_place: true, ..Conventions::default() };
     let mut desk = Desk::<M>::with(conventions);
     desk.rest(&asks);
@@ -180,8 +180,8 @@ fn reach_ends_at_an_own_order_before_what_its_level_hides<M: Subject>() {
     assert_eq!(desk.live(), ["C8 sell 5+0@100", "B1 sell 9+0@101"]);
 }
 
-/// Own orders are passed over with what they hide; what others hide counts.
-fn reach_passes_over_what_own_orders_hide<M: Subject>() {
+/// With CancelResting, an own iceberg is skipped entirely; others' hidden quantity counts.
+fn hidden_quantity_of_own_orders_is_not_fillable<M: Subject>() {
     let order = |qty| prevented(fok(buy(9, qty, 100)), CancelResting);
     let mut desk = Desk::<M>::new();
     desk.rest(&[(C, iceberg(sell(8, 10, 100), 4)), (A, iceberg(sell(1, 10, 100), 4))]);
@@ -191,16 +191,16 @@ fn reach_passes_over_what_own_orders_hide<M: Subject>() {
     assert_eq!(desk.live().len(), 0);
 }
 
-/// All-or-none orders are measured by what is still wanted when they are met: before anything that
-/// their level hides.
-fn reach_measures_whole_orders_before_what_is_hidden<M: Subject>() {
+/// An all-or-none order is compared with the quantity still wanted at its queue position, before
+/// the level's hidden quantity is counted.
+fn all_or_none_orders_are_counted_before_hidden_quantity<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, iceberg(sell(1, 6, 100), 2)), (B, whole(sell(1, 5, 100)))]);
-    // 2 displayed, 5 whole, 4 hidden.
+    // The level has 2 displayed, 5 all-or-none and 4 hidden.
     assert_eq!(desk.enter(C, fok(buy(1, 12, 100))), ["C rejected 1 FillOrKill"]);
     assert_eq!(desk.enter(C, fok(buy(1, 11, 100)))[2], "A trade 1 2@100 left 4 N");
     assert_eq!(desk.live().len(), 0);
-    // Of 6, 4 are wanted when the whole 5 are met.
+    // An order for 6 wants only 4 more when it reaches the all-or-none 5, and skips it.
     desk.rest(&[(A, iceberg(sell(1, 6, 100), 2)), (B, whole(sell(1, 5, 100)))]);
     assert_eq!(desk.enter(C, fok(buy(1, 6, 100))).len(), 7);
     assert_eq!(desk.live(), ["B1 sell 5+0@100"]);
@@ -208,14 +208,14 @@ fn reach_measures_whole_orders_before_what_is_hidden<M: Subject>() {
 
 examples!(
     fill_or_kill_is_all_or_nothing,
-    reach_counts_what_is_hidden,
-    reach_passes_over_what_is_larger_and_whole,
-    reach_considers_orders_of_its_owner,
+    hidden_quantity_is_fillable,
+    a_larger_all_or_none_order_is_not_fillable,
+    self_trade_prevention_limits_the_fillable_quantity,
     min_qty_trades_at_once_or_nothing_does,
     a_budget_is_kept,
     a_market_order_goes_as_far_as_its_protection,
     sums_are_exact,
-    reach_ends_at_an_own_order_before_what_its_level_hides,
-    reach_passes_over_what_own_orders_hide,
-    reach_measures_whole_orders_before_what_is_hidden,
+    an_own_order_blocks_the_hidden_quantity_of_its_level,
+    hidden_quantity_of_own_orders_is_not_fillable,
+    all_or_none_orders_are_counted_before_hidden_quantity,
 );

@@ -1,4 +1,4 @@
-//! "Cancel, reduce, replace".
+//! Examples for RULES.md, "Cancel, reduce, replace".
 
 use super::*;
 use TradingPhase::{Continuous, Halt, PreOpen};
@@ -12,7 +12,7 @@ fn requests_name_an_order_of_their_session<M: Subject>() {
     assert_eq!(desk.cancel(A, cancel_of(9, 1, Side::Sell)), ["A refused 9 Mismatch"]);
     let other = CancelOrder { symbol: SymbolId(2), ..cancel };
     assert_eq!(desk.cancel(A, other), ["A refused 9 Mismatch"]);
-    // The OrderID goes before the name.
+    // The OrderID takes precedence over the OrigClOrdID.
     let by_id = |slot: u64| CancelOrder { order_id: OrderId(1 << 32 | slot), ..cancel };
     assert_eq!(desk.cancel(A, by_id(1)), ["A refused 9 UnknownOrder"]);
     assert_eq!(desk.reduce(A, reduce_of(9, 1, Side::Sell, 1)), ["A refused 9 Mismatch"]);
@@ -28,7 +28,7 @@ fn a_reduce_takes_hidden_quantity_first_and_keeps_the_place<M: Subject>() {
     let reduce = |by| reduce_of(9, 1, Side::Buy, by);
     assert_eq!(desk.reduce(A, reduce(5)), ["A replaced 1 5@100 was 1 left 5"]);
     assert_eq!(desk.live(), ["A1 buy 4+1@100", "B1 buy 5+0@100"]);
-    // In any phase.
+    // A reduce works in any phase.
     desk.phase(Halt, None);
     assert_eq!(desk.reduce(A, reduce(2)), ["A replaced 1 3@100 was 1 left 3"]);
     assert_eq!(desk.live(), ["A1 buy 3+0@100", "B1 buy 5+0@100"]);
@@ -38,7 +38,7 @@ fn a_reduce_takes_hidden_quantity_first_and_keeps_the_place<M: Subject>() {
         desk.reduce(B, reduce_of(9, 1, Side::Buy, u64::MAX)),
         ["B canceled 1 Requested by 9"]
     );
-    // A stop that waits; what is no multiple of the lot.
+    // An untriggered stop can be reduced too, but only by whole lots.
     desk.phase(Continuous, None);
     let coarse = |order| NewOrder { symbol: SymbolId(2), ..order };
     desk.rest(&[(A, coarse(stop(buy(1, 30, 0), 100)))]);
@@ -48,7 +48,7 @@ fn a_reduce_takes_hidden_quantity_first_and_keeps_the_place<M: Subject>() {
     assert_eq!(desk.reduce(A, reduce(20)), ["A replaced 1 10@mkt was 1 left 10"]);
 }
 
-/// A1 5@100 before B1 5@100.
+/// A desk with two bids of 5@100: A's order 1, then B's order 1.
 fn desk_of_two<M: Subject>(conventions: Conventions) -> Desk<M> {
     let mut desk = Desk::<M>::with(conventions);
     desk.rest(&[(A, buy(1, 5, 100)), (B, buy(1, 5, 100))]);
@@ -77,7 +77,7 @@ fn keeping_priority<M: Subject>() {
         let is_first = desk.live()[0].starts_with("A2");
         assert_eq!(is_first, keeps || price > Price(100), "{request:?}");
     }
-    // One that is whole never keeps it.
+    // An all-or-none order always loses its priority.
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, whole(buy(1, 5, 100))), (B, buy(1, 5, 100))]);
     desk.replace(A, replace_of(2, 1, 5, 100));
@@ -93,12 +93,12 @@ fn a_decrease_takes_hidden_quantity_first<M: Subject>() {
     assert_eq!(desk.live()[0], "A2 buy 3+2@100");
     desk.replace(A, replace_of(2, 2, 3, 100));
     assert_eq!(desk.live()[0], "A2 buy 2+0@100");
-    // What goes in again displays anew.
+    // A requeued iceberg refills its displayed quantity.
     desk.replace(A, replace_of(2, 2, 12, 100));
     assert_eq!(desk.live(), ["B1 buy 5+0@100", "A2 buy 4+7@100"]);
 }
 
-fn what_goes_in_again_is_an_aggressor<M: Subject>() {
+fn a_requeued_order_is_an_aggressor<M: Subject>() {
     let mut desk = desk_of_two::<M>(Conventions::default());
     desk.rest(&[(C, sell(1, 3, 105))]);
     assert_eq!(
@@ -112,7 +112,7 @@ fn what_goes_in_again_is_an_aggressor<M: Subject>() {
     );
 }
 
-fn no_more_than_has_filled<M: Subject>() {
+fn a_replace_to_the_filled_quantity_cancels_or_is_refused<M: Subject>() {
     let refuse = Conventions { refuse_replace_to_filled: true, ..Conventions::default() };
     for (conventions, line) in [
         (Conventions::default(), "A canceled 1 ReplacedToFilled by 2"),
@@ -121,7 +121,7 @@ fn no_more_than_has_filled<M: Subject>() {
         for qty in [0, 2, 3] {
             let mut desk = desk_of_two::<M>(conventions);
             desk.enter(C, ioc(sell(1, 3, 100)));
-            // In any phase, at any price that is legal.
+            // Such a replace is handled in any phase, and at any legal price.
             desk.phase(Halt, None);
             assert_eq!(desk.replace(A, replace_of(2, 1, qty, 200)), [line]);
         }
@@ -160,7 +160,7 @@ fn checks_of_a_replace_in_their_order<M: Subject>() {
         let line = format!("A refused {} {reason}", request.cl_ord_id);
         assert_eq!(desk.replace(A, request), [line], "{request:?}");
     }
-    // Room: its own level is free if it is alone there.
+    // At the level limit, an order's old level counts as free if the order is alone there.
     desk.rest(&[(A, buy(3, 5, 99))]);
     assert_eq!(desk.replace(A, replace_of(3, 3, 6, 98)), ["A refused 3 BookFull"]);
     assert_eq!(desk.replace(A, replace_of(1, 1, 6, 98)), ["A replaced 1 6@98 was 1 left 6"]);
@@ -169,7 +169,7 @@ fn checks_of_a_replace_in_their_order<M: Subject>() {
 fn two_pages_must_be_free_for_a_replace_too<M: Subject>() {
     let mut desk = Desk::<M>::of(BookPlan { pages_max: 2, ..plan() });
     desk.rest(&[(A, buy(1, 5, 100))]);
-    // Its own page is in use as long as it is there.
+    // The order's own page does not count as free.
     assert_eq!(desk.replace(A, replace_of(1, 1, 6, 101)), ["A refused 1 BookFull"]);
     assert_eq!(desk.replace(A, replace_of(1, 1, 6, 100)), ["A replaced 1 6@100 was 1 left 6"]);
 }
@@ -218,16 +218,16 @@ fn a_stop_that_waits_is_replaced_among_the_stops<M: Subject>() {
     assert_eq!(desk.replace(A, marked(3, 1, 5)), ["A refused 3 Unsupported"]);
     let illegal = stop_px(-1, replace_of(3, 1, 5, 100));
     assert_eq!(desk.replace(A, illegal), ["A refused 3 InvalidPriceIncrement"]);
-    // No larger, same prices: it keeps its place.
+    // With the same prices and no larger quantity, the stop keeps its priority.
     desk.replace(A, stop_px(200, replace_of(3, 1, 4, 100)));
     desk.replace(A, marked(4, 2, 4));
     assert_eq!(desk.live(), ["A3 buy 4@100 stop 200", "A4 buy 4 stop 200"]);
-    // Another price or StopPx: it does not.
+    // With another price or StopPx, the stop loses its priority.
     desk.replace(A, replace_of(3, 3, 4, 101));
     assert_eq!(desk.live(), ["A4 buy 4 stop 200", "A3 buy 4@101 stop 200"]);
     desk.replace(A, stop_px(201, marked(4, 4, 4)));
     assert_eq!(desk.live(), ["A3 buy 4@101 stop 200", "A4 buy 4 stop 201"]);
-    // It may be elected at once.
+    // A replaced stop may trigger at once.
     desk.rest(&[(B, sell(1, 1, 100))]);
     desk.enter(C, buy(1, 1, 100));
     assert_eq!(
@@ -236,7 +236,7 @@ fn a_stop_that_waits_is_replaced_among_the_stops<M: Subject>() {
     );
 }
 
-fn the_order_of_entry_stays<M: Subject>() {
+fn a_replace_keeps_the_entry_order<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, buy(1, 5, 100)), (A, buy(2, 5, 99)), (A, stop(buy(3, 5, 0), 200))]);
     desk.replace(A, replace_of(4, 1, 9, 98));
@@ -251,13 +251,13 @@ examples!(
     a_reduce_takes_hidden_quantity_first_and_keeps_the_place,
     keeping_priority,
     a_decrease_takes_hidden_quantity_first,
-    what_goes_in_again_is_an_aggressor,
-    no_more_than_has_filled,
+    a_requeued_order_is_an_aggressor,
+    a_replace_to_the_filled_quantity_cancels_or_is_refused,
     checks_of_a_replace_in_their_order,
     two_pages_must_be_free_for_a_replace_too,
     phases_and_replaces,
     a_band_may_halt,
     a_replace_that_would_trade_may_be_refused,
     a_stop_that_waits_is_replaced_among_the_stops,
-    the_order_of_entry_stays,
+    a_replace_keeps_the_entry_order,
 );

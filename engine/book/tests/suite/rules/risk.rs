@@ -1,4 +1,4 @@
-//! "Risk".
+//! Examples for RULES.md, "Risk".
 
 use super::*;
 
@@ -18,7 +18,7 @@ fn limits_bind_a_session_or_an_account<M: Subject>() {
         assert_eq!(desk.enter(A, order(11)), ["A rejected 1 RiskQty"]);
         assert_eq!(desk.enter(A, order(10)), ["A new 1 10@100"]);
         assert_eq!(desk.enter(B, buy(1, 11, 100)), ["B new 1 11@100"]);
-        // The whole quantity of a replace.
+        // For a replace, the limit applies to the new total quantity.
         assert_eq!(desk.replace(A, replace_of(2, 1, 11, 100)), ["A refused 2 RiskQty"]);
     }
 }
@@ -27,7 +27,7 @@ fn a_rate_is_a_bucket_of_tokens<M: Subject>() {
     for limits in [session(A), account(7)] {
         let mut desk = Desk::<M>::new();
         let order = |name| of_account(buy(name, 1, 100), 7);
-        // Two at once, then one each 100 ms.
+        // A burst of two orders, then one every 100 ms.
         desk.risk(SetRisk { rate_per_s: 10, rate_burst: 2, ..limits });
         desk.rest(&[(A, order(1))]);
         assert_eq!(desk.replace(A, replace_of(1, 1, 2, 100))[0], "A replaced 1 2@100 was 1 left 2");
@@ -39,18 +39,18 @@ fn a_rate_is_a_bucket_of_tokens<M: Subject>() {
         assert_eq!(desk.enter(A, order(3)), ["A rejected 3 RiskRate"]);
         desk.now += 1;
         desk.rest(&[(A, order(3))]);
-        // It is full after 200 ms, and never more than full.
+        // The bucket is full after 200 ms, and holds no more than the burst.
         desk.now += 1_000 * MS;
         desk.rest(&[(A, order(4)), (A, order(5))]);
         assert_eq!(desk.enter(A, order(6)), ["A rejected 6 RiskRate"]);
-        // New limits fill it anew.
+        // Setting new limits refills the bucket.
         desk.risk(SetRisk { rate_per_s: 10, rate_burst: 1, ..limits });
         desk.rest(&[(A, order(6))]);
         assert_eq!(desk.enter(A, order(7)), ["A rejected 7 RiskRate"]);
     }
 }
 
-fn only_what_passes_all_checks_takes_a_token<M: Subject>() {
+fn only_orders_that_pass_the_risk_checks_take_a_token<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.risk(SetRisk { rate_per_s: 1, rate_burst: 1, qty_max: Qty(10), ..session(A) });
     desk.risk(SetRisk { rate_per_s: 1, rate_burst: 1, ..account(7) });
@@ -59,15 +59,15 @@ fn only_what_passes_all_checks_takes_a_token<M: Subject>() {
     desk.now += 500 * MS;
     assert_eq!(desk.enter(B, of_account(buy(1, 10, 100), 7)), ["B rejected 1 RiskRate"]);
     desk.now += 500 * MS;
-    // The account's bucket refuses B, so that C, then A, find theirs as they were.
+    // B takes the account's token, so A's order is rejected, and A's session keeps its token.
     assert_eq!(desk.enter(B, of_account(buy(1, 10, 100), 7)), ["B new 1 10@100"]);
     assert_eq!(desk.enter(A, of_account(buy(2, 10, 100), 7)), ["A rejected 2 RiskRate"]);
     assert_eq!(desk.enter(A, buy(2, 10, 100)), ["A new 2 10@100"]);
-    // What a check after risk refuses has taken its token.
+    // An order that fails a later check has already taken its token.
     desk.now += 1_000 * MS;
     assert_eq!(desk.enter(A, fok(buy(3, 10, 100))), ["A rejected 3 FillOrKill"]);
     assert_eq!(desk.enter(A, buy(3, 10, 100)), ["A rejected 3 RiskRate"]);
-    // What a check before it refuses has not.
+    // An order that fails an earlier check takes no token.
     desk.now += 1_000 * MS;
     assert_eq!(desk.enter(A, buy(2, 10, 100)), ["A rejected 2 DuplicateOrder"]);
     assert_eq!(desk.enter(A, buy(3, 10, 100)), ["A new 3 10@100"]);
@@ -81,7 +81,7 @@ fn a_notional_is_price_times_quantity<M: Subject>() {
     desk.rest(&[(A, buy(1, 10, 100))]);
     assert_eq!(desk.enter(A, stop_limit(buy(2, 10, 101), 50)), refused(2), "its price, not StopPx");
     assert_eq!(desk.enter(A, stop(buy(2, 10, 0), 101)), refused(2));
-    // Without a price: nothing is known, then the reference, the last trade, the other side's best.
+    // A market order is valued at the opposite best, else the last trade, else the reference price.
     assert_eq!(desk.enter(A, market(buy(3, 1_000, 0))), ["A rejected 3 NoLiquidity"]);
     desk.phase(TradingPhase::Continuous, Some(2));
     assert_eq!(desk.enter(A, market(buy(3, 501, 0))), refused(3));
@@ -92,7 +92,7 @@ fn a_notional_is_price_times_quantity<M: Subject>() {
     desk.rest(&[(B, sell(2, 1, 200))]);
     assert_eq!(desk.enter(A, market(buy(3, 6, 0))), refused(3));
     assert_eq!(desk.enter(A, ioc(market(buy(3, 5, 0)))).len(), 4);
-    // Of a replace, what would be open.
+    // A replace is valued at the quantity that would be open.
     desk.enter(C, ioc(sell(2, 4, 100)));
     assert_eq!(desk.replace(A, replace_of(1, 1, 15, 100)), ["A refused 1 RiskNotional"]);
     assert_eq!(desk.replace(A, replace_of(1, 1, 14, 100)), ["A replaced 1 14@100 was 1 left 10"]);
@@ -123,20 +123,20 @@ fn a_position_counts_what_is_open_as_well<M: Subject>() {
     assert_eq!(desk.enter(A, own(buy(1, 11, 100))), ["A rejected 1 RiskPosition"]);
     desk.rest(&[(A, own(buy(1, 6, 100))), (B, own(stop(buy(2, 2, 0), 200)))]);
     assert_eq!(desk.enter(A, own(buy(3, 3, 90))), ["A rejected 3 RiskPosition"]);
-    // The other side is another matter, and so is another symbol.
+    // The other side and other symbols are counted separately.
     desk.rest(&[(A, own(sell(4, 10, 150)))]);
     assert_eq!(desk.enter(A, own(sell(5, 1, 150))), ["A rejected 5 RiskPosition"]);
     desk.rest(&[(A, NewOrder { symbol: SymbolId(2), ..own(buy(6, 10, 100)) })]);
-    // A replace: this order as it would be.
+    // A replace counts the order's new quantity instead of its old one.
     assert_eq!(desk.replace(A, replace_of(1, 1, 9, 100)), ["A refused 1 RiskPosition"]);
     assert_eq!(desk.replace(A, replace_of(1, 1, 8, 100))[0], "A replaced 1 8@100 was 1 left 8");
-    // It buys 5: net 5, open buys 3 and 2.
+    // The account buys 5: net 5, open buys 3 and 2.
     desk.enter(C, ioc(sell(1, 5, 100)));
     assert_eq!(desk.enter(A, own(buy(7, 1, 90))), ["A rejected 7 RiskPosition"]);
-    // A sale: open 10 + 5 - 5.
+    // For a sell: 10 open + 5 new - 5 net is just within the limit.
     desk.rest(&[(A, own(sell(8, 5, 160)))]);
     assert_eq!(desk.enter(A, own(sell(9, 1, 160))), ["A rejected 9 RiskPosition"]);
-    // It sells 10: net -5, so that buys of 15 are allowed; 5 are open.
+    // The account sells 10: net -5, so buys of 15 are allowed, of which 5 are open.
     desk.enter(C, ioc(buy(2, 10, 150)));
     assert_eq!(desk.enter(A, own(buy(7, 11, 90))), ["A rejected 7 RiskPosition"]);
     desk.rest(&[(A, own(buy(7, 10, 90)))]);
@@ -149,7 +149,7 @@ fn positions_are_counted_as_long_as_there_is_room<M: Subject>() {
     desk.rest(&[(A, own(buy(1, 5, 100), 7)), (A, own(buy(2, 9, 90), 7))]);
     desk.enter(C, ioc(sell(1, 2, 100)));
     desk.kill(KillScope::Account, 7, KillAction::Reinstate);
-    // It begins with a trade, which is counted: net 3.
+    // Tracking starts with this trade, which is included: net 3.
     desk.enter(C, ioc(sell(1, 3, 100)));
     desk.risk(SetRisk { position_max: Qty(15), ..account(7) });
     assert_eq!(desk.enter(A, own(buy(3, 4, 90), 7)), ["A rejected 3 RiskPosition"]);
@@ -173,7 +173,7 @@ fn a_collar_is_around_the_last_trade<M: Subject>() {
     assert_eq!(desk.enter(A, sell(2, 1, 106)), ["A rejected 2 RiskCollar"]);
     desk.rest(&[(A, buy(2, 1, 95)), (A, sell(3, 1, 105)), (A, stop(buy(4, 1, 0), 200))]);
     assert_eq!(desk.replace(A, replace_of(5, 2, 1, 94)), ["A refused 5 RiskCollar"]);
-    // The last trade goes before the reference.
+    // The last trade price takes precedence over the reference price.
     desk.enter(C, buy(1, 1, 105));
     assert_eq!(desk.enter(A, buy(5, 1, 99)), ["A rejected 5 RiskCollar"]);
     desk.rest(&[(A, buy(5, 1, 100))]);
@@ -190,14 +190,14 @@ fn the_same_order_again_is_refused_for_a_while<M: Subject>() {
         assert_eq!(desk.enter(A, ioc(order(2, 100))), ["A rejected 2 RiskDuplicate"]);
         desk.now += 1;
         desk.rest(&[(A, order(2, 100))]);
-        // Any difference will do, and only the last order counts.
+        // Any difference makes an order distinct, and only the previous order is compared.
         desk.rest(&[(A, order(3, 99)), (A, order(4, 100))]);
         desk.rest(&[(A, NewOrder { side: Side::Sell, ..order(5, 101) })]);
         desk.rest(&[(A, stop_limit(order(6, 101), 200)), (A, stop_limit(order(7, 101), 201))]);
-        // A replace is none, and does not count as one.
+        // A replace is not checked for duplicates, and does not become the previous order.
         desk.replace(A, replace_of(8, 1, 9, 100));
         assert_eq!(desk.enter(A, stop_limit(order(9, 101), 201)), ["A rejected 9 RiskDuplicate"]);
-        // One that passed risk counts, whatever came then.
+        // An order that passed the risk checks counts as the previous one, even if rejected later.
         assert_eq!(desk.enter(A, fok(order(10, 50))), ["A rejected 10 FillOrKill"]);
         assert_eq!(desk.enter(A, order(11, 50)), ["A rejected 11 RiskDuplicate"]);
         desk.risk(SetRisk { duplicate_ms: 10, ..limits });
@@ -219,7 +219,7 @@ fn checks_of_risk_in_their_order<M: Subject>() {
         duplicate_ms: 10_000,
         ..account(7)
     };
-    // What is broken by (11 at 90): all but the rate; each step takes the first limit away.
+    // The order for 11 at 90 breaks five limits; each step lifts the one that was reported.
     desk.rest(&[(B, of_account(buy(1, 5, 90), 7))]);
     let order = of_account(buy(1, 11, 90), 7);
     let mut limits = all;
@@ -251,7 +251,7 @@ fn checks_of_risk_in_their_order<M: Subject>() {
     assert_eq!(desk.enter(A, NewOrder { cl_ord_id: ClOrdId(2), ..order }), ["A rejected 2 Killed"]);
 }
 
-/// Also if it does not pass; and what is refused before it has not come to it.
+/// An order starts a position even if it fails a risk check, but not if it is rejected earlier.
 fn a_position_is_counted_from_the_first_order_that_is_checked<M: Subject>() {
     let other = |order: NewOrder| NewOrder { symbol: SymbolId(2), ..order };
     for refusal in [SetRisk { qty_max: Qty(10), ..account(7) }, account(7)] {
@@ -264,18 +264,18 @@ fn a_position_is_counted_from_the_first_order_that_is_checked<M: Subject>() {
         assert_eq!(desk.enter(A, order(1, 20)), ["A rejected 1 DuplicateOrder"]);
         let lines = desk.enter(A, order(2, 20));
         assert_eq!(lines[0].contains("RiskQty"), refusal.qty_max > Qty(0), "{lines:?}");
-        // It took the only position there is, whether it passed or not.
+        // Account 7 took the only position, whether its order passed or not.
         let late = other(of_account(buy(3, 10, 100), 8));
         assert_eq!(desk.enter(B, late), ["B rejected 3 RiskPosition"]);
     }
-    // Without it, there is room.
+    // Without account 7's order, there is room for account 8's position.
     let mut desk = Desk::<M>::of(BookPlan { positions_max: 1, ..plan() });
     desk.risk(account(7));
     desk.risk(SetRisk { position_max: Qty(500), ..account(8) });
     desk.rest(&[(B, other(of_account(buy(3, 10, 100), 8)))]);
 }
 
-/// A decrease that keeps priority does not come to the check of risk, another replace does.
+/// A decrease that keeps priority skips the risk checks; any other replace runs them.
 fn a_replace_begins_a_position_if_it_is_checked<M: Subject>() {
     for (price, is_checked) in [(100, false), (101, true)] {
         let mut desk = Desk::<M>::of(BookPlan { positions_max: 1, ..plan() });
@@ -290,10 +290,10 @@ fn a_replace_begins_a_position_if_it_is_checked<M: Subject>() {
     }
 }
 
-/// Whose position begins with a trade between two orders of its own holds what it held.
+/// If tracking starts with a trade between two orders of one account, its net position stays 0.
 fn a_position_may_begin_with_a_trade_within_an_account<M: Subject>() {
     let own = |order| of_account(order, 7);
-    // In an auction.
+    // The trade happens in an auction.
     let mut desk = Desk::<M>::new();
     desk.phase(TradingPhase::PreOpen, None);
     desk.rest(&[(A, own(buy(1, 5, 100))), (B, own(sell(2, 5, 100)))]);
@@ -302,7 +302,7 @@ fn a_position_may_begin_with_a_trade_within_an_account<M: Subject>() {
     desk.risk(SetRisk { position_max: Qty(5), ..account(7) });
     assert_eq!(desk.enter(A, own(buy(3, 6, 100))), ["A rejected 3 RiskPosition"]);
     desk.rest(&[(A, own(buy(3, 5, 100))), (A, own(sell(4, 5, 101)))]);
-    // And by a stop order.
+    // The trade comes from a triggered stop order.
     let mut desk = Desk::<M>::new();
     desk.rest(&[(B, sell(1, 1, 100)), (A, own(sell(1, 5, 100)))]);
     desk.rest(&[(A, own(stop(buy(2, 5, 0), 100)))]);
@@ -317,7 +317,7 @@ examples!(
     a_position_may_begin_with_a_trade_within_an_account,
     limits_bind_a_session_or_an_account,
     a_rate_is_a_bucket_of_tokens,
-    only_what_passes_all_checks_takes_a_token,
+    only_orders_that_pass_the_risk_checks_take_a_token,
     a_notional_is_price_times_quantity,
     live_orders_are_counted,
     a_position_counts_what_is_open_as_well,

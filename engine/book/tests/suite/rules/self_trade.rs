@@ -1,9 +1,9 @@
-//! "The aggressor", 2, and "Owner".
+//! Examples of self-trade prevention: RULES.md, "The aggressor" (step 2) and "Owner".
 
 use super::*;
 use StpInstruction::{Allow, CancelAggressor, CancelBoth, CancelResting, Decrement, Default};
 
-/// A's own 5@100, B's 5@100 behind it.
+/// A desk with two asks of 5@100: A's, then B's.
 fn desk_of_two<M: Subject>() -> Desk<M> {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, sell(1, 5, 100)), (B, sell(1, 5, 100))]);
@@ -73,14 +73,14 @@ fn both_are_made_smaller<M: Subject>() {
     assert_eq!(desk.live(), ["B1 sell 5+0@100"]);
 }
 
-fn what_an_iceberg_displays_is_made_smaller<M: Subject>() {
+fn decrement_reduces_the_displayed_quantity_of_an_iceberg<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, iceberg(sell(1, 10, 100), 4)), (B, sell(1, 1, 100))]);
     assert_eq!(
         desk.enter(A, prevented(buy(2, 6, 100), Decrement)),
         [
             "A new 2 6@100",
-            // It displays anew, behind B.
+            // The iceberg refills, behind B's order.
             "A restated 1 6@100 left 6",
             "A restated 2 2@100 left 2",
             "A trade 2 1@100 left 1 Y",
@@ -92,7 +92,7 @@ fn what_an_iceberg_displays_is_made_smaller<M: Subject>() {
     assert_eq!(desk.live(), ["A1 sell 3+2@100"]);
 }
 
-fn what_is_whole_is_cancelled_instead_of_made_smaller<M: Subject>() {
+fn decrement_cancels_an_all_or_none_order<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, whole(sell(1, 5, 100)))]);
     assert_eq!(
@@ -100,7 +100,7 @@ fn what_is_whole_is_cancelled_instead_of_made_smaller<M: Subject>() {
         ["A new 2 8@100", "A canceled 1 SelfTrade", "A restated 2 3@100 left 3",]
     );
     assert_eq!(desk.live(), ["A2 buy 3+0@100"]);
-    // One that is larger than what is left is not met.
+    // An all-or-none order larger than the aggressor is skipped, not cancelled.
     desk.rest(&[(A, whole(buy(3, 9, 101)))]);
     let order = prevented(ioc(sell(4, 3, 100)), Decrement);
     assert_eq!(
@@ -109,7 +109,7 @@ fn what_is_whole_is_cancelled_instead_of_made_smaller<M: Subject>() {
     );
 }
 
-fn what_is_allowed_trades<M: Subject>() {
+fn allow_permits_a_self_trade<M: Subject>() {
     let mut desk = desk_of_two::<M>();
     assert_eq!(
         desk.enter(A, prevented(buy(2, 5, 100), Allow)),
@@ -129,7 +129,8 @@ fn an_owner_is_an_smpid_or_an_account_or_a_session<M: Subject>() {
         stp_id,
         ..of_account(prevented(order, CancelBoth), account)
     };
-    // (session, SMPID, account) of the resting order and the aggressor; whether they are one.
+    // (session, SMPID, account) of the resting order and the aggressor; whether the owner is the
+    // same.
     let cases = [
         ((A, 0, 0), (A, 0, 0), true),
         ((A, 0, 0), (B, 0, 0), false),
@@ -139,7 +140,7 @@ fn an_owner_is_an_smpid_or_an_account_or_a_session<M: Subject>() {
         ((A, 5, 7), (B, 5, 8), true),
         ((A, 5, 7), (A, 6, 7), false),
         ((A, 5, 7), (A, 0, 7), false),
-        // An SMPID of 7 is no account 7.
+        // SMPID 7 and account 7 are different owners.
         ((A, 7, 0), (A, 0, 7), false),
     ];
     for (resting, aggressor, is_one) in cases {
@@ -150,8 +151,8 @@ fn an_owner_is_an_smpid_or_an_account_or_a_session<M: Subject>() {
     }
 }
 
-/// What ends keeps its quantity in its report; what is made smaller does not.
-fn what_ends_ends_with_its_quantity_as_it_was<M: Subject>() {
+/// With Decrement, a Canceled report keeps the order's quantity; a Restated one shows it reduced.
+fn an_order_cancelled_by_decrement_keeps_its_quantity<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, sell(1, 5, 100)), (A, sell(2, 5, 100))]);
     desk.enter(B, ioc(buy(1, 2, 100)));
@@ -165,11 +166,12 @@ fn what_ends_ends_with_its_quantity_as_it_was<M: Subject>() {
             other => panic!("{other:?}"),
         })
         .collect();
-    // 1 ends by 3; 3 is 1 then, by which 2 is made smaller; 3 ends with the 1 that it was.
+    // Order 1 is cancelled, and order 3 drops to 1. Order 2 then drops by 1, and order 3 is
+    // cancelled with its quantity of 1.
     assert_eq!(shown, [(5, 2, 0), (1, 0, 1), (4, 0, 4), (1, 0, 0)]);
 }
 
-/// The others of its level stay in front of what an iceberg displays anew, or behind it.
+/// With `iceberg_keeps_place`, an iceberg that refills after a decrement stays at the front.
 fn an_iceberg_that_is_made_smaller_may_keep_its_place<M: Subject>() {
     let conventions = Conventions { iceberg_keeps_place: true, ..Conventions::default() };
     let mut desk = Desk::<M>::with(conventions);
@@ -192,11 +194,11 @@ examples!(
     the_aggressor_is_cancelled,
     both_are_cancelled,
     both_are_made_smaller,
-    what_an_iceberg_displays_is_made_smaller,
-    what_is_whole_is_cancelled_instead_of_made_smaller,
-    what_is_allowed_trades,
+    decrement_reduces_the_displayed_quantity_of_an_iceberg,
+    decrement_cancels_an_all_or_none_order,
+    allow_permits_a_self_trade,
     default_is_what_the_symbol_says,
     an_owner_is_an_smpid_or_an_account_or_a_session,
-    what_ends_ends_with_its_quantity_as_it_was,
+    an_order_cancelled_by_decrement_keeps_its_quantity,
     an_iceberg_that_is_made_smaller_may_keep_its_place,
 );

@@ -1,4 +1,4 @@
-//! "Steering": definitions, bands, limits of risk, kill switches; and what they refuse.
+//! Examples for RULES.md, "Steering": definitions, bands, risk limits, kill switches.
 
 use super::*;
 use KillAction::{HaltTrading, Reinstate, Suspend};
@@ -32,12 +32,12 @@ fn a_definition_is_checked<M: Subject>() {
         DefineSymbol { price_max: Price(0), ..good },
         DefineSymbol { price_max: Price::NULL, ..good },
         DefineSymbol { qty_max: Qty(0), ..good },
-        // There are 50 orders at most.
+        // `qty_max` times the plan's 50 orders would overflow.
         DefineSymbol { qty_max: Qty(u64::MAX / 50 + 1), ..good },
         DefineSymbol { qty_scale: 19, ..good },
         DefineSymbol { stp: StpInstruction::Default, ..good },
         DefineSymbol { protection: Price(-1), ..good },
-        // Before there is room or not.
+        // Values are checked before the symbol limit.
         DefineSymbol { symbol: SymbolId(7), tick: Price(0), ..good },
     ];
     for request in wrong {
@@ -49,7 +49,7 @@ fn a_definition_is_checked<M: Subject>() {
     );
 }
 
-fn live_orders_keep_what_they_were_made_under<M: Subject>() {
+fn price_and_quantity_rules_cannot_change_while_orders_are_live<M: Subject>() {
     let good = definition();
     let others = [
         DefineSymbol { tick: Price(2), ..good },
@@ -73,7 +73,7 @@ fn live_orders_keep_what_they_were_made_under<M: Subject>() {
             assert_eq!(desk.define(request), ["J steered Done 0"], "{request:?}");
         }
     }
-    // What else a symbol has stays: bands, phase, reference.
+    // A new definition keeps the symbol's bands, phase and reference price.
     let mut desk = Desk::<M>::new();
     desk.bands(bands_of(50, Some(60), 0, BandAction::Reject));
     desk.define(good);
@@ -113,7 +113,7 @@ fn limits_are_checked<M: Subject>() {
     for (request, result) in cases {
         assert_eq!(desk.risk(request), [format!("J steered {result} 0")], "{request:?}");
     }
-    // A kill switch names accounts too.
+    // Reinstating an unknown account also needs room in the account table.
     assert_eq!(desk.kill(KillScope::Account, 9, Reinstate), ["J steered NoRoom 0"]);
 }
 
@@ -125,7 +125,7 @@ fn a_kill_switch_is_checked<M: Subject>() {
     assert_eq!(kill(&mut desk, KillScope::Symbol, 3), ["J steered UnknownSymbol 0"]);
 }
 
-fn each_switch_refuses_and_is_taken_back<M: Subject>() {
+fn each_kill_switch_refuses_orders_until_it_is_lifted<M: Subject>() {
     let switches = [
         (KillScope::Venue, 0),
         (KillScope::Symbol, 1),
@@ -139,7 +139,7 @@ fn each_switch_refuses_and_is_taken_back<M: Subject>() {
         assert_eq!(desk.kill(scope, target, HaltTrading), ["J steered Done 0"]);
         assert_eq!(desk.enter(A, order(2)), ["A rejected 2 Killed"]);
         assert_eq!(desk.replace(A, replace_of(2, 1, 6, 100)), ["A refused 2 Killed"]);
-        // What makes less of it is never refused.
+        // A kill switch never refuses a request that only reduces an order.
         let lines = desk.replace(A, replace_of(2, 1, 4, 100));
         assert_eq!(lines, ["A replaced 2 4@100 was 1 left 4"]);
         let lines = desk.reduce(A, reduce_of(3, 2, Side::Buy, 1));
@@ -177,10 +177,10 @@ fn a_suspension_cancels_what_is_in_scope<M: Subject>() {
 examples!(
     a_new_symbol_is_closed,
     a_definition_is_checked,
-    live_orders_keep_what_they_were_made_under,
+    price_and_quantity_rules_cannot_change_while_orders_are_live,
     bands_are_checked,
     limits_are_checked,
     a_kill_switch_is_checked,
-    each_switch_refuses_and_is_taken_back,
+    each_kill_switch_refuses_orders_until_it_is_lifted,
     a_suspension_cancels_what_is_in_scope,
 );

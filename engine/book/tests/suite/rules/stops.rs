@@ -1,8 +1,8 @@
-//! "Stops".
+//! Examples for RULES.md, "Stops".
 
 use super::*;
 
-fn a_trade_elects_and_its_trades_elect_more<M: Subject>() {
+fn trades_of_a_triggered_stop_trigger_more_stops<M: Subject>() {
     let mut desk = Desk::<M>::new();
     for (name, price) in [(1, 100), (2, 101), (3, 102), (4, 103)] {
         desk.rest(&[(B, sell(name, 1, price))]);
@@ -43,7 +43,7 @@ fn buys_go_before_sells_and_the_first_reached_first<M: Subject>() {
     assert_eq!(desk.live(), ["A4 buy 1 stop 101", "A7 sell 1 stop 99"]);
 }
 
-fn what_is_triggered_may_come_to_nothing<M: Subject>() {
+fn a_triggered_stop_may_be_cancelled_without_a_trade<M: Subject>() {
     let mut desk = Desk::<M>::of(BookPlan { levels_max: 1, ..plan() });
     desk.rest(&[(A, fok(stop(buy(1, 5, 0), 100))), (A, fok(stop_limit(buy(2, 5, 120), 100)))]);
     desk.rest(&[(A, stop_limit(buy(3, 5, 80), 100)), (A, ioc(stop_limit(buy(4, 5, 80), 100)))]);
@@ -66,7 +66,7 @@ fn what_is_triggered_may_come_to_nothing<M: Subject>() {
     );
 }
 
-fn what_is_triggered_rests_as_any_other<M: Subject>() {
+fn a_triggered_stop_rests_like_any_other_order<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, iceberg(stop_limit(buy(1, 9, 100), 100), 4)), (B, sell(1, 2, 100))]);
     assert_eq!(desk.live()[1], "A1 buy 9@100 stop 100", "what waits hides nothing");
@@ -74,7 +74,7 @@ fn what_is_triggered_rests_as_any_other<M: Subject>() {
     assert_eq!(desk.live(), ["A1 buy 4+5@100"]);
 }
 
-fn one_that_comes_too_late_triggers_at_once<M: Subject>() {
+fn a_stop_whose_price_is_already_reached_triggers_at_once<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(B, sell(1, 2, 100)), (B, sell(2, 2, 105))]);
     desk.enter(C, buy(1, 2, 100));
@@ -93,10 +93,10 @@ fn one_that_comes_too_late_triggers_at_once<M: Subject>() {
     );
 }
 
-fn or_it_is_refused<M: Subject>() {
+fn a_stop_whose_price_is_already_reached_may_be_refused<M: Subject>() {
     let conventions = Conventions { refuse_stop_beyond_last: true, ..Conventions::default() };
     let mut desk = Desk::<M>::with(conventions);
-    // Nothing traded yet.
+    // Before the first trade, any stop price is accepted.
     desk.rest(&[(A, stop(buy(1, 1, 0), 50)), (B, sell(1, 2, 100))]);
     desk.cancel(A, cancel_of(9, 1, Side::Buy));
     desk.enter(C, buy(1, 2, 100));
@@ -107,7 +107,7 @@ fn or_it_is_refused<M: Subject>() {
     desk.rest(&[(A, stop(buy(2, 1, 0), 101)), (A, stop(sell(3, 1, 0), 99))]);
 }
 
-fn they_wait_while_trading_does<M: Subject>() {
+fn stops_trigger_only_in_continuous_trading<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(B, sell(1, 2, 100))]);
     desk.enter(C, buy(1, 2, 100));
@@ -139,7 +139,7 @@ fn a_halt_ends_a_cascade<M: Subject>() {
     assert_eq!(desk.enter(C, buy(2, 1, 1)), ["C rejected 2 ExchangeClosed"]);
 }
 
-fn a_status_shows_its_price<M: Subject>() {
+fn an_untriggered_stop_has_a_status_but_no_depth<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.rest(&[(A, stop(buy(1, 1, 0), 100)), (A, stop_limit(buy(2, 3, 90), 100))]);
     let status = |desk: &mut Desk<M>, name| {
@@ -172,13 +172,13 @@ fn a_status_shows_its_price<M: Subject>() {
 }
 
 examples!(
-    a_trade_elects_and_its_trades_elect_more,
+    trades_of_a_triggered_stop_trigger_more_stops,
     buys_go_before_sells_and_the_first_reached_first,
-    what_is_triggered_may_come_to_nothing,
-    what_is_triggered_rests_as_any_other,
-    one_that_comes_too_late_triggers_at_once,
-    or_it_is_refused,
-    they_wait_while_trading_does,
+    a_triggered_stop_may_be_cancelled_without_a_trade,
+    a_triggered_stop_rests_like_any_other_order,
+    a_stop_whose_price_is_already_reached_triggers_at_once,
+    a_stop_whose_price_is_already_reached_may_be_refused,
+    stops_trigger_only_in_continuous_trading,
     a_halt_ends_a_cascade,
-    a_status_shows_its_price,
+    an_untriggered_stop_has_a_status_but_no_depth,
 );
