@@ -11,28 +11,28 @@
 //! ```
 //!
 //! Where keys are configured, Negotiate and Establish pass through Verifying first, until
-//! [`Acceptor::on_verified`]. A session that is finished may be established again: it fetches
-//! reports, keeps itself alive, and may say FinishedSending again if it missed the answer; an
-//! application message, or a number beyond its last one, ends the connection.
+//! [`Acceptor::on_verified`]. A finished session may be established again, to fetch reports, send
+//! heartbeats, and repeat FinishedSending if it missed the answer. An application message, or a
+//! sequence number beyond its last one, closes the connection.
 //!
 //! A Negotiate with a known session id is always refused as DuplicateId, also after a restart: FIXP
 //! negotiates an id once. A client unsure whether its first Negotiate arrived treats DuplicateId as
 //! success and sends Establish, where its key is compared with the negotiating key.
 //!
-//! A client that did not hear an answer in time may ask again on the same connection. What has been
-//! answered by then is refused as redundant (DuplicateId, AlreadyEstablished), whatever else the
-//! repeated message says, and the connection goes on as it was.
+//! A client that got no answer in time may repeat its request on the same connection. A request
+//! that was already answered is refused as redundant (DuplicateId, AlreadyEstablished), whatever
+//! its other fields say, and the connection continues unchanged.
 //!
-//! Inputs -> outputs: decoded messages, the answers of machine and authenticator and monotone time
-//! in; a [`Verdict`] for each message, and [`Close`] when time is up, out.
+//! Inputs -> outputs: decoded messages, answers of the machine and the authenticator, and monotonic
+//! time -> a [`Verdict`] for each message, and [`Close`] on a timeout.
 //! Invariants: nothing is logged for a closing connection. Every application message of an
 //! established, unfinished session is logged under its implicit sequence number; the machine
 //! detects duplicates. The connection is not read while a verification or a session command is
 //! pending. With keys configured, nothing is logged before a signature is verified.
-//! Limits: [`REFUSALS_MAX`] refused answers a connection, redundant messages aside; [`SEQ_MAX`];
+//! Limits: [`REFUSALS_MAX`] refusals per connection, not counting redundant messages; [`SEQ_MAX`];
 //! those in [`Limits`].
-//! Not here: bytes, buffers, clocks; what sessions exist (the machine knows); whose key is good
-//! (the authenticator knows); the server's heartbeat and retransmission (egress).
+//! Not here: bytes, buffers, clocks; the set of sessions (the machine); checking keys (the
+//! authenticator); the server's heartbeat and retransmission (egress).
 //! Source: FIXP 1.1: session initiation, sequence, keep-alive, finalization.
 
 mod ask;
@@ -47,72 +47,71 @@ use gavel_types::{
     Nanos, NegotiationRejectCode, SeqNo, SessionSlot, SessionUuid, SkipSequence, TerminationCode,
 };
 
-/// A client that is silent for more than so many of its keep-alive intervals is gone. FIXP asks for
-/// some leniency, because the two sides' timers differ.
+/// A client that is silent for more than this many keep-alive intervals is disconnected. FIXP asks
+/// for some leniency, because the two sides' timers differ.
 pub const SILENCE_INTERVALS: u64 = 2;
 
-/// Most answers of refusal to one connection; what it asks after that closes it.
+/// Maximum refusals per connection; a further Negotiate or Establish closes it.
 pub const REFUSALS_MAX: u8 = 3;
 
-/// Highest number that a client may give to a message: half of what a u64 holds, so that counting
-/// on from it never overflows.
+/// The highest sequence number that a client may use: half of `u64::MAX`, so that counting on from
+/// it never overflows.
 pub const SEQ_MAX: SeqNo = SeqNo(u64::MAX / 2);
 
-/// Highest type of cancel-on-disconnect: bit 0 is a loss of the connection, bit 1 a Terminate of
-/// the client.
+/// The highest CancelOnDisconnectType. Bit 0 cancels on a lost connection, bit 1 on the client's
+/// Terminate.
 pub const COD_TYPE_MAX: u8 = 3;
 
-/// A spare connection on which no operator has opened a session by then is closed (ms).
+/// The time that an operator has to establish a session on a spare connection (ms).
 pub const SPARE_MS: u32 = 1_000;
 
-/// What the configuration says of sessions.
+/// The configured limits of sessions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
     /// Shortest keep-alive interval that a client may ask for (ms), at least 1.
     pub keepalive_min_ms: u32,
     /// Longest keep-alive interval that a client may ask for (ms).
     pub keepalive_max_ms: u32,
-    /// A connection that has not established a session by then is closed (ms).
+    /// The time that a connection has to establish a session before it is closed (ms).
     pub establish_timeout_ms: u32,
     /// Longest cancel-on-disconnect window that a client may ask for (ms).
     pub cod_window_max_ms: u32,
-    /// Whether only a holder of a key may negotiate and establish.
+    /// Whether Negotiate and Establish must be signed with a key.
     pub needs_credentials: bool,
 }
 
 /// A client's claimed identity and its signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Claim {
-    /// The session.
     pub uuid: SessionUuid,
     /// The message's timestamp.
     pub timestamp: Nanos,
-    /// Which message it is.
+    /// The kind of message that was signed.
     pub message: Signed,
     /// Key and signature.
     pub credentials: Credentials,
 }
 
-/// End of a connection.
+/// Why a connection closes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Close {
-    /// What the client is told in Terminate.
+    /// The code sent to the client in Terminate.
     pub code: TerminationCode,
-    /// What the log says of it.
+    /// The cause recorded in the log.
     pub cause: DisconnectCause,
-    /// What the client said, if it said Terminate.
+    /// The code in the client's own Terminate; `Finished` if it sent none.
     pub said: TerminationCode,
 }
 
 impl Close {
-    /// An end that the client did not ask for.
+    /// A close that the client did not request.
     #[must_use]
     pub const fn of(code: TerminationCode, cause: DisconnectCause) -> Self {
         Self { code, cause, said: TerminationCode::Finished }
     }
 
-    /// The code for readers that know only the older ones: members of an earlier build, which read
-    /// the log, and clients of schema versions 0 to 2.
+    /// The code mapped to one that older readers know: nodes of an earlier build, which read the
+    /// log, and clients of schema versions 0 to 2.
     #[must_use]
     pub const fn older_code(&self) -> TerminationCode {
         match self.code {
@@ -123,42 +122,40 @@ impl Close {
     }
 }
 
-/// What is to be done about a message.
+/// What the gateway must do with a client's message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 pub enum Verdict {
-    /// This goes to the log.
+    /// Append this command to the log.
     Log(Command),
-    /// This is to be verified: [`Acceptor::on_verified`] goes on.
+    /// Have the authenticator verify this claim, then call [`Acceptor::on_verified`].
     Verify(Claim),
-    /// Egress is to send reports again, or to say why not.
+    /// Have egress retransmit the reports, or reject the request.
     Retransmit(RetransmitRequest),
-    /// Answer NegotiationReject; the connection stays.
+    /// Send NegotiationReject; the connection stays open.
     RefuseNegotiate {
-        /// The session.
         uuid: SessionUuid,
         /// The request's timestamp.
         timestamp: Nanos,
         code: NegotiationRejectCode,
     },
-    /// Answer EstablishmentReject; the connection stays.
+    /// Send EstablishmentReject; the connection stays open.
     RefuseEstablish {
-        /// The session.
         uuid: SessionUuid,
         /// The request's timestamp.
         timestamp: Nanos,
         code: EstablishmentRejectCode,
     },
-    /// Nothing.
+    /// No action is needed.
     Nothing,
-    /// Say Terminate and close the connection. [`Acceptor::on_gone`] makes the log's record of it.
+    /// Send Terminate and close the connection. [`Acceptor::on_gone`] builds the command to log.
     Close(Close),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
     Connected,
-    /// The answer decides whether this is asked of the log.
+    /// Waiting for the authenticator; `ask` is logged if the signature is valid.
     Verifying {
         negotiated: bool,
         ask: Ask,
@@ -176,16 +173,16 @@ enum State {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Established {
     slot: SessionSlot,
-    /// The client has said FinishedSending.
+    /// True once the client has sent FinishedSending.
     is_finished: bool,
     keepalive_ns: u64,
     /// Number of the next application message.
     next: SeqNo,
-    /// One more than the highest number given on this connection, given by message or skipped.
+    /// One more than the highest sequence number used or skipped on this connection.
     high: SeqNo,
 }
 
-/// One connection.
+/// The session state machine of one connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Acceptor {
     conn: ConnId,
@@ -194,14 +191,14 @@ pub struct Acceptor {
     uuid: SessionUuid,
     /// Session that the log has bound, or is asked to bind, to this connection.
     bound: Option<SessionSlot>,
-    /// One of the spare connections reserved for operators.
+    /// True for one of the spare connections reserved for operators.
     is_spare: bool,
     opened: Nanos,
     heard: Nanos,
     refusals: u8,
 }
 
-/// There is no room for this connection.
+/// The close of a connection for which the node has no room.
 pub const NO_ROOM: Close = Close::of(TerminationCode::NoRoom, DisconnectCause::ProtocolError);
 
 const fn ns(ms: u32) -> u64 {
@@ -215,7 +212,7 @@ const fn protocol_error(code: TerminationCode) -> Verdict {
 const INVALID_STATE: Verdict = protocol_error(TerminationCode::InvalidState);
 
 impl Acceptor {
-    /// A connection that opened `now` (monotone).
+    /// A connection that opened at `now` (monotonic).
     #[must_use]
     pub fn new(conn: ConnId, limits: Limits, now: Nanos) -> Self {
         assert!(limits.keepalive_min_ms >= 1, "a keep-alive interval takes time");
@@ -241,13 +238,12 @@ impl Acceptor {
         Self { is_spare: true, ..Self::new(conn, limits, now) }
     }
 
-    /// True for a connection that only operators may use, and on which there is none yet.
+    /// True for a spare connection on which no operator has established a session yet.
     #[must_use]
     pub fn is_on_trial(&self) -> bool {
         self.is_spare && self.slot().is_none() && !self.is_closing()
     }
 
-    /// The connection.
     #[must_use]
     pub fn conn(&self) -> ConnId {
         self.conn
@@ -268,30 +264,31 @@ impl Acceptor {
         }
     }
 
-    /// True while others decide: the gateway does not read the connection meanwhile.
+    /// True while an answer of the authenticator or the machine is pending. The gateway does not
+    /// read the connection meanwhile.
     #[must_use]
     pub fn is_waiting(&self) -> bool {
         let state = self.state;
         matches!(state, State::Verifying { .. } | State::Negotiating | State::Establishing { .. })
     }
 
-    /// True while the answer to Negotiate is awaited: the log knows nothing of the connection that
-    /// [`Acceptor::on_gone`] could end, yet an answer to it is on its way.
+    /// True while the answer to Negotiate is pending. The connection is not bound in the log, so
+    /// [`Acceptor::on_gone`] logs nothing, yet an answer addressed to it will still arrive.
     #[must_use]
     pub fn is_negotiating(&self) -> bool {
         self.state == State::Negotiating
     }
 
-    /// True once a verdict or a timer has closed it.
+    /// True once a verdict or a timeout has closed the connection.
     #[must_use]
     pub fn is_closing(&self) -> bool {
         self.state == State::Closing
     }
 
-    /// Decides about one message of the client, received at `now` (monotone).
+    /// Handles one client message, received at `now` (monotonic).
     ///
     /// # Panics
-    /// If the machine's answer is awaited: the gateway keeps what it has read until then.
+    /// If [`Acceptor::is_waiting`] is true: the gateway must hold back messages until the answer.
     pub fn on_message(&mut self, now: Nanos, message: &ClientMessage) -> Verdict {
         assert!(!self.is_waiting(), "a connection is not read while others decide");
         self.heard = now;
@@ -316,7 +313,7 @@ impl Acceptor {
         verdict
     }
 
-    /// The machine answered Negotiate. Without effect if the connection is closing.
+    /// Takes the machine's answer to Negotiate. Has no effect if the connection is closing.
     ///
     /// # Panics
     /// If no answer to Negotiate is awaited.
@@ -332,9 +329,10 @@ impl Acceptor {
         }
     }
 
-    /// The machine bound the session: `client_next_seq` is the number with which the client said
-    /// that it will begin, `ended_at` the number behind the last of its flow, if that is finished:
-    /// the client may have asked with an older one. Without effect if the connection is closing.
+    /// Takes the machine's acceptance of Establish. Has no effect if the connection is closing.
+    ///
+    /// `client_next_seq` is the first sequence number that the client announced. If the client's
+    /// flow is finished, `ended_at` is the number after its last one, which may be higher.
     ///
     /// # Panics
     /// If no answer to Establish is awaited.
@@ -361,7 +359,7 @@ impl Acceptor {
         }
     }
 
-    /// The machine did not bind the session. Without effect if the connection is closing.
+    /// Takes the machine's refusal of Establish. Has no effect if the connection is closing.
     ///
     /// # Panics
     /// If no answer to Establish is awaited.
@@ -377,18 +375,19 @@ impl Acceptor {
         }
     }
 
-    /// The gateway did not read the connection until `now`, for a reason of its own (rings full,
-    /// intake stopped): the silence is not the client's, and its time to establish begins anew.
+    /// Restarts the keep-alive and establish timeouts, because the gateway itself stopped reading
+    /// the connection until `now` (rings full, intake stopped).
     pub fn on_not_read(&mut self, now: Nanos) {
         self.heard = now;
         self.opened = now;
     }
 
-    /// Checks the time (monotone). The connection is closing from the first Some on.
+    /// Checks the timeouts at `now` (monotonic). Once this returns `Some`, the connection is
+    /// closing.
     pub fn on_timer(&mut self, now: Nanos) -> Option<Close> {
         let late = match self.state {
             State::Closing => false,
-            // There always is an answer; the client cannot be heard until it comes.
+            // An answer always arrives, and the connection is not read until then.
             State::Verifying { .. } | State::Negotiating | State::Establishing { .. } => {
                 self.heard = now;
                 false
@@ -411,8 +410,8 @@ impl Acceptor {
         Some(Close::of(TerminationCode::KeepaliveTimeout, DisconnectCause::KeepaliveTimeout))
     }
 
-    /// The connection is over, by a verdict, a timer or the peer: the record that the log needs, if
-    /// the log knows of the connection. Gives it once.
+    /// Ends the connection after a verdict, a timeout or the peer's close. Returns the Disconnect
+    /// command, once, if the log has bound the connection or was asked to.
     #[must_use]
     pub fn on_gone(&mut self, close: Close) -> Option<Command> {
         self.state = State::Closing;
@@ -443,8 +442,8 @@ impl Acceptor {
         }
     }
 
-    /// FIXP FinishedSending: no number beyond the last one follows, and none that this connection
-    /// has seen lies beyond it. Said again it is logged again: the client missed the answer.
+    /// FIXP FinishedSending: `last` is the final sequence number, so this connection must not have
+    /// used a higher one. A repeat is logged again, because the client missed the answer.
     fn finish(&mut self, mut session: Established, last: SeqNo) -> Verdict {
         let from = session.high;
         if last > SEQ_MAX || last.0 + 1 < from.0 || last.0 + 1 > from.0.saturating_add(GAP_MAX) {
@@ -457,7 +456,7 @@ impl Acceptor {
         Verdict::Log(Command::finish(session.slot, SeqNo(0), &body))
     }
 
-    /// The number is implicit: the place in the flow.
+    /// Logs an application message under its implicit sequence number: its position in the flow.
     fn application(&mut self, mut session: Established, message: &Application) -> Verdict {
         let seq = session.next;
         if session.is_finished || seq > SEQ_MAX {
@@ -469,8 +468,8 @@ impl Acceptor {
         Verdict::Log(message.command(session.slot, seq))
     }
 
-    /// Beyond what this connection has seen: the numbers between are skipped, and burnt. Below:
-    /// what follows has its numbers, and the machine knows the duplicates.
+    /// Handles Sequence. A jump past the highest number seen skips the numbers in between for good.
+    /// A lower number renumbers the following messages, and the machine detects duplicates.
     fn sequence(&mut self, mut session: Established, next: SeqNo) -> Verdict {
         if !(SeqNo(1)..=SEQ_MAX).contains(&next) {
             return INVALID_STATE;

@@ -12,18 +12,16 @@
 use crate::template::{self as wire, Template};
 use gavel_types::{Nanos, SessionUuid};
 
-/// Keeps these bytes apart from anything else that a key may be made to sign.
+/// A domain separator, so that a signature made for another purpose is not valid here.
 const DOMAIN: &[u8; 16] = b"GAVEL-SESSION-01";
 
-/// Length of what is signed.
+/// The length of the signed bytes.
 pub const SIGNED_BYTES: usize = 16 + 32 + 16 + 8 + 2;
 
 /// Which message carries the signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Signed {
-    /// Negotiate.
     Negotiate,
-    /// Establish.
     Establish,
 }
 
@@ -36,8 +34,8 @@ impl Signed {
     }
 }
 
-/// What is signed: domain, nonce, session, timestamp of the message, its template id; numbers
-/// little endian.
+/// The bytes to sign: domain separator, nonce, session id, and the message's timestamp and template
+/// id. Numbers are little endian.
 #[must_use]
 pub fn signed_bytes(
     nonce: &[u8; 32],
@@ -62,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whatever_differs_is_signed() {
+    fn every_input_changes_the_signed_bytes() {
         let uuid = SessionUuid([3; 16]);
         let base = signed_bytes(&[1; 32], uuid, Nanos(7), Signed::Negotiate);
         for other in [

@@ -7,10 +7,10 @@
 //! ```
 //!
 //! Inputs -> outputs: the front of a byte stream in, one [`Frame`] that borrows from it out.
-//! Invariants: a fault is found as soon as the bytes that show it are there, and no later bytes
-//! change the verdict.
-//! Limits: a frame is at least [`PREAMBLE_BYTES`] and at most what the caller's side may send.
-//! Not here: meaning of the block; resynchronisation (after a fault the stream is over).
+//! Invariants: a fault is reported as soon as the bytes that show it have arrived, and later bytes
+//! never change the result.
+//! Limits: a frame is at least [`PREAMBLE_BYTES`], and at most the limit for its direction.
+//! Not here: the meaning of the block; resynchronisation (a fault ends the stream).
 //! Source: SOFH 1.0; SBE 1.0, message structure.
 
 use crate::numbers::Numbers;
@@ -25,8 +25,8 @@ pub const SCHEMA_ID: u16 = 18262;
 /// Version of the schema that this build speaks.
 pub const SCHEMA_VERSION: u16 = 3;
 
-/// Version in the header of what this build writes: no message has changed since, and clients of
-/// that version may refuse a later one. Only Negotiate and Establish name [`SCHEMA_VERSION`].
+/// The version that this build writes in headers. No message has changed since that version, and
+/// its clients may refuse a later one. Only Negotiate and Establish carry [`SCHEMA_VERSION`].
 pub const WRITTEN_VERSION: u16 = 2;
 
 /// First version that has the codes KeyWithdrawn and OperatorRequest.
@@ -35,11 +35,11 @@ pub const EXACT_CODES_VERSION: u16 = 3;
 /// SOFH encoding type of SBE 1.0, little endian.
 pub const ENCODING_SBE_LE: u16 = 0xEB50;
 
-/// SOFH and SBE message header.
+/// The combined length of the SOFH and the SBE message header.
 pub const PREAMBLE_BYTES: usize = 14;
 
-/// Longest frame that a client may send: the longest of this version is below 200 bytes, the rest
-/// is room for newer ones.
+/// The longest frame that a client may send. This version's frames are below 200 bytes; the rest is
+/// room for newer versions.
 pub const MAX_CLIENT_FRAME_BYTES: usize = 512;
 
 #[derive(FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
@@ -62,28 +62,28 @@ pub struct Frame<'a> {
     pub template: u16,
     /// Version of the schema that the sender speaks.
     pub version: u16,
-    /// Bytes of the whole frame: where the next one begins.
+    /// The length of the whole frame, and so the offset of the next one.
     pub whole_bytes: usize,
-    /// The root block, as long as the sender says.
+    /// The root block, with the length that the header gives.
     pub block: &'a [u8],
-    /// What follows the root block: groups.
+    /// The repeating groups that follow the root block.
     pub groups: &'a [u8],
 }
 
-/// Bytes that are no frame of ours. The stream cannot be read on.
+/// A framing error, after which the stream cannot be read any further.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FrameFault {
-    /// Shorter than its own headers, or longer than the limit.
+    /// The frame is shorter than its headers, or longer than the limit.
     Length {
         /// Length as found.
         bytes: u32,
     },
-    /// Not SBE 1.0 little endian.
+    /// The encoding is not SBE 1.0 little endian.
     Encoding {
         /// Encoding type as found.
         found: u16,
     },
-    /// Another schema.
+    /// The schema id is not [`SCHEMA_ID`].
     Schema {
         /// Schema id as found.
         found: u16,
@@ -115,7 +115,7 @@ impl core::fmt::Display for FrameFault {
     }
 }
 
-/// The first frame of what a client sent; None if it is not whole yet.
+/// Splits the first frame off a client's byte stream; `None` if it is not complete yet.
 ///
 /// # Errors
 /// [`FrameFault`]: close the connection.
@@ -124,7 +124,7 @@ pub fn split(bytes: &[u8]) -> Result<Option<Frame<'_>>, FrameFault> {
     split_within(bytes, MAX_CLIENT_FRAME_BYTES)
 }
 
-/// The first frame of what a server sent; None if it is not whole yet.
+/// Splits the first frame off a server's byte stream; `None` if it is not complete yet.
 ///
 /// # Errors
 /// [`FrameFault`]: close the connection.
@@ -167,12 +167,13 @@ fn split_within(bytes: &[u8], max_bytes: usize) -> Result<Option<Frame<'_>>, Fra
 pub(crate) enum BlockFault {
     /// Fields of the template are missing.
     Short,
-    /// There is more than the template has, though the sender speaks our version.
+    /// The frame has extra bytes, although the sender's version is not newer than ours.
     Long,
 }
 
 impl<'a> Frame<'a> {
-    /// True if the sender's schema is newer, so that it may say more than this build knows.
+    /// True if the sender's schema is newer, so that the frame may have fields unknown to this
+    /// build.
     #[must_use]
     pub fn is_newer(&self) -> bool {
         self.version > SCHEMA_VERSION
@@ -186,13 +187,13 @@ impl<'a> Frame<'a> {
         self.view_with_groups()
     }
 
-    /// Whose numbers the codes in it are.
+    /// The numbering of enumeration codes that the frame's version uses.
     #[must_use]
     pub fn numbers(&self) -> Numbers {
         Numbers::of(self.version)
     }
 
-    /// The root block of a template that has grown: what an older sender does not say is absent.
+    /// The root block of a template that has grown. Fields that an older sender lacks get defaults.
     #[inline(always)]
     pub(crate) fn view_grown<T: Grown>(&self) -> Result<T, BlockFault> {
         if self.version >= T::GROWN_IN {
@@ -227,7 +228,7 @@ pub(crate) fn put<T: Template>(block: &T, out: &mut [u8]) -> usize {
     put_with_groups(block, 0, out)
 }
 
-/// As [`put`], for a message whose header tells the node which version its client reads.
+/// Like [`put`], but writes [`SCHEMA_VERSION`], to tell the node which version the client reads.
 pub(crate) fn put_opening<T: Template>(block: &T, out: &mut [u8]) -> usize {
     let whole_bytes = put(block, out);
     let (preamble, _) = Preamble::mut_from_prefix(out).expect("a frame has a preamble");
@@ -235,8 +236,8 @@ pub(crate) fn put_opening<T: Template>(block: &T, out: &mut [u8]) -> usize {
     whole_bytes
 }
 
-/// Writes a frame's headers and block, and leaves `groups_bytes` behind it to the caller; returns
-/// the length of the whole.
+/// Writes a frame's headers and root block, and returns the whole frame's length. The caller then
+/// writes `groups_bytes` of groups after the block.
 ///
 /// # Panics
 /// If `out` is shorter than the frame.
@@ -261,7 +262,7 @@ pub(crate) fn put_with_groups<T: Template>(
     whole_bytes
 }
 
-/// The part of a block that `B` lays over its beginning, in a frame that was encoded here.
+/// A mutable view of the start of the root block as `B`, in a frame that this crate encoded.
 pub(crate) fn block_prefix_mut<B: Block>(frame: &mut [u8]) -> Option<&mut B> {
     let block = frame.get_mut(PREAMBLE_BYTES..)?;
     B::mut_from_prefix(block).ok().map(|(prefix, _)| prefix)

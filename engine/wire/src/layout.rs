@@ -10,13 +10,13 @@ pub use crate::template::TEMPLATES;
 /// One field of a block.
 #[derive(Clone, Copy, Debug)]
 pub struct Field {
-    /// Name as the struct has it: the schema's, in lower case, words joined by `_`.
+    /// The Rust field name: the schema's name in snake case.
     pub name: &'static str,
-    /// From the beginning of the block, or of the enclosing field.
+    /// The offset from the start of the block, or of the enclosing field.
     pub offset_bytes: usize,
-    /// Bytes that it takes.
+    /// The field's size.
     pub bytes: usize,
-    /// Fields inside it, if it is a block shared by several templates; else empty.
+    /// The nested fields, if this field is a block shared by several templates; else empty.
     pub inner: &'static [Field],
 }
 
@@ -40,12 +40,12 @@ pub struct TemplateLayout {
     pub id: u16,
     /// Bytes of the root block.
     pub block_bytes: usize,
-    /// Bytes that it had in the first version with this template.
+    /// The root block's size in the first version that had this template.
     pub first_bytes: usize,
-    /// Version of the schema in which it has `block_bytes`; 0 if it never grew.
+    /// The schema version in which the block grew to `block_bytes`; 0 if it never grew.
     pub grown_in: u16,
     /// Fields of the root block.
     pub fields: &'static [Field],
-    /// Groups that follow it, in order.
+    /// The groups that follow the root block, in order.
     pub groups: &'static [GroupLayout],
 }

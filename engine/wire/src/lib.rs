@@ -3,9 +3,9 @@
 //!
 //! Inputs -> outputs: bytes in, [`client::ClientMessage`] or [`server::ServerMessage`] out; reports
 //! in, bytes out; [`acceptor::Acceptor`] turns a connection's messages into commands.
-//! Invariants: no byte sequence panics a decoder; nothing that a client asks for is left out in
-//! silence (what the engine cannot do is refused, and the refusal takes the client's number);
-//! structs and schema agree, which a test checks field by field.
+//! Invariants: no byte sequence panics a decoder; no part of a client's request is silently ignored
+//! (an unsupported request is refused, and still takes a client sequence number); structs and
+//! schema agree, which a test checks field by field.
 //! Limits: [`frame::MAX_CLIENT_FRAME_BYTES`], [`server::MAX_SERVER_FRAME_BYTES`],
 //! [`acceptor::REFUSALS_MAX`], [`acceptor::SEQ_MAX`].
 //! Not here: sockets, clocks, buffers of connections, retransmission windows, session state that

@@ -1,14 +1,14 @@
-//! The numbers of codes on the wire, by version of the schema.
+//! The wire values of enumeration codes, by schema version.
 //!
 //! From version 2 on, a code is FIXP's or FIX's where either defines it. Other codes start at 100,
 //! the range that FIX reserves for bilateral use. Versions 0 and 1 number some codes differently,
 //! and their clients keep getting those numbers.
 //!
-//! Inputs -> outputs: a code of the vocabulary and [`Numbers`] in, a byte out; and back.
-//! Invariants: within one enumeration and version two codes never share a number. The vocabulary's
-//! own numbers, which logs and snapshots hold, are those of version 1 and never change.
+//! Inputs -> outputs: a gavel-types enum value and [`Numbers`] <-> a byte.
+//! Invariants: within one enumeration and version two codes never share a number. The numbers in
+//! gavel-types, which logs and snapshots hold, are those of version 1 and never change.
 //! Limits: none.
-//! Not here: where in a message a code lies (`server/retell.rs` knows).
+//! Not here: the position of a code in a message (`server/retell.rs`).
 //! Source: FIXP 1.1, FIX 5.0 SP2 (Reserved100Plus).
 
 use gavel_types::{
@@ -16,24 +16,24 @@ use gavel_types::{
     NegotiationRejectCode, StpInstruction,
 };
 
-/// Whose numbers a client reads and writes. The version in each message's header says it.
+/// The code numbering that a client uses, given by the version in each message's header.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Numbers {
-    /// Those of versions 0 and 1.
+    /// The numbering of versions 0 and 1.
     #[default]
     Early,
-    /// FIXP's and FIX's, from version 2 on.
+    /// The FIXP and FIX numbering, from version 2 on.
     Standard,
 }
 
 impl Numbers {
-    /// Those of a version.
+    /// The numbering of a schema version.
     #[must_use]
     pub const fn of(version: u16) -> Self {
         if version < 2 { Self::Early } else { Self::Standard }
     }
 
-    /// The version that a message with them names in its header.
+    /// The schema version written in the header of a message with this numbering.
     #[must_use]
     pub const fn version(self) -> u16 {
         match self {
@@ -45,7 +45,7 @@ impl Numbers {
 
 /// A code whose number depends on the version.
 pub trait Numbered: Copy {
-    /// Its number.
+    /// The code's wire value in this numbering.
     fn number(self, numbers: Numbers) -> u8;
 
     /// The code with that number, if there is one.
@@ -134,12 +134,12 @@ numbered! {
     }
 }
 
-/// Tag 378 in a Restated report: less is left of the order, by self-trade prevention. FIX: partial
-/// decline of OrderQty.
+/// ExecRestatementReason (tag 378) in a Restated report, after self-trade prevention reduced the
+/// order. FIX calls it a partial decline of OrderQty.
 pub(crate) const PARTIAL_DECLINE: u8 = 5;
 
-/// Tag 150 of an order that ended without a trade. FIX has a type of its own for the end of its
-/// time, which versions 0 and 1 call Canceled.
+/// ExecType (tag 150) of a cancelled or expired order. FIX has a separate type for expiry, which
+/// versions 0 and 1 report as Canceled.
 pub(crate) const fn exec_type_of_end(reason: CancelReason, numbers: Numbers) -> u8 {
     match (reason, numbers) {
         (CancelReason::Expired, Numbers::Standard) => b'C',
@@ -147,11 +147,11 @@ pub(crate) const fn exec_type_of_end(reason: CancelReason, numbers: Numbers) -> 
     }
 }
 
-/// Tag 103 in an answer to OrderStatusRequest that found the order. FIX has 0 for a broker's
-/// option, and 100 to 117 are reasons of rejects.
+/// OrdRejReason (tag 103) in a status report whose order was found. FIX uses 0 for "broker option",
+/// and 100 to 117 are our reject reasons.
 const NOTHING_WRONG: u8 = 120;
 
-/// Tag 103 in an answer to OrderStatusRequest, where the vocabulary has 0 for no reason.
+/// The wire value of OrdRejReason (tag 103) in a status report. A `detail` of 0 means no reason.
 pub(crate) const fn status_reason_number(detail: u8, numbers: Numbers) -> u8 {
     match (detail, numbers) {
         (0, Numbers::Standard) => NOTHING_WRONG,

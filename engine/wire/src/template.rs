@@ -1,10 +1,10 @@
-//! The messages as they lie on the wire: one struct for each template, without padding.
+//! The wire layouts of the messages: one struct for each template, without padding.
 //!
 //! Inputs -> outputs: none; layouts only.
 //! Invariants: alignment 1, no padding, sizes equal to the schema's blockLength; templates grow at
 //! their end only.
 //! Limits: none.
-//! Not here: meaning; `client` and `server` turn these into the vocabulary and back.
+//! Not here: meaning; `client` and `server` convert these to and from the types of gavel-types.
 //! Source: `schema/gavel.xml`, which explains every field.
 
 use crate::layout::{Field, GroupLayout, TemplateLayout};
@@ -13,7 +13,7 @@ use gavel_types::Price;
 use zerocopy::little_endian::{I64, U16, U32, U64};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout, Unaligned};
 
-/// Anything that can be laid over bytes.
+/// A type that can be read and written in place in a byte slice.
 pub(crate) trait Block: FromBytes + IntoBytes + Immutable + KnownLayout + Unaligned {}
 impl<T: FromBytes + IntoBytes + Immutable + KnownLayout + Unaligned> Block for T {}
 
@@ -23,17 +23,17 @@ pub(crate) trait Template: Block {
     const ID: u16;
     /// Length of the block in the first version that has it.
     const FIRST_BYTES: usize;
-    /// Version of the schema in which the block has the length of today.
+    /// The schema version in which the block reached its current length.
     const GROWN_IN: u16;
 }
 
 /// A template that has grown since the first version that has it.
 pub(crate) trait Grown: Template + Copy {
-    /// A block whose newer fields say nothing: what an older sender means by not having them.
+    /// A block whose newer fields hold the defaults for an older sender that lacks them.
     fn absent() -> Self;
 }
 
-/// What a field's type says of the fields inside it.
+/// The nested fields of a field's type; none for a primitive type.
 trait Parts {
     const FIELDS: &'static [Field] = &[];
 }
@@ -133,8 +133,8 @@ block! {
     }
 }
 block! {
-    /// What every sequenced server message begins with. From `sender_term` on it is the envelope,
-    /// stamped when the message is sent (SAFETY 8).
+    /// The common prefix of every sequenced server message. The fields from `sender_term` on are
+    /// the envelope, stamped when the message is sent (SAFETY 8).
     Common(50) {
         msg_seq_num: U64,
         log_index: U64,
@@ -147,7 +147,7 @@ block! {
     }
 }
 block! {
-    /// What every execution report says of its order.
+    /// The order fields that every execution report has.
     OrderBlock(63) {
         order_id: U64,
         cl_ord_id: U64,
@@ -473,7 +473,7 @@ impl Grown for OrderCancelReplaceRequest {
 }
 
 impl Grown for ExecutionReportRestated {
-    /// Self-trade prevention was all that restated an order.
+    /// Before version 2, self-trade prevention was the only reason to restate an order.
     fn absent() -> Self {
         Self { exec_restatement_reason: PARTIAL_DECLINE, ..Self::new_zeroed() }
     }

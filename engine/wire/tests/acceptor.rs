@@ -1,5 +1,4 @@
-//! The rules of a session, as scripts: what the client says, what the machine answers, what becomes
-//! of it.
+//! Session rules, as scripts of client messages, machine answers and expected verdicts.
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
 mod samples;
@@ -197,10 +196,10 @@ fn sequence_opens_gaps_and_repeats() {
     let number = |acceptor: &mut Acceptor| logged(acceptor.on_message(ms(2), &order())).client_seq;
     assert_eq!(number(&mut acceptor), SeqNo(9));
 
-    // Back to 7: what follows is numbered lower, and the machine knows what it has seen.
+    // Back to 7: the following messages are renumbered, and the machine detects duplicates.
     assert_eq!(acceptor.on_message(ms(2), &sequence(7)), Verdict::Nothing);
     assert_eq!(number(&mut acceptor), SeqNo(7));
-    // Forward again within what was seen: no gap. Beyond it: a gap from there on.
+    // Moving forward within the numbers already seen is no gap; moving past them is.
     assert_eq!(acceptor.on_message(ms(2), &sequence(10)), Verdict::Nothing);
     assert_eq!(acceptor.on_message(ms(2), &sequence(6)), Verdict::Nothing);
     let skip = logged(acceptor.on_message(ms(2), &sequence(12)));
@@ -218,7 +217,7 @@ fn a_gap_has_a_limit() {
 }
 
 #[test]
-fn numbers_have_an_end() {
+fn sequence_numbers_stop_at_seq_max() {
     let mut acceptor = established_at(SEQ_MAX);
     let past = sequence(SEQ_MAX.0 + 1);
     assert_eq!(acceptor.clone().on_message(ms(2), &past), invalid_state());
@@ -228,7 +227,7 @@ fn numbers_have_an_end() {
 }
 
 #[test]
-fn what_a_state_does_not_allow_closes() {
+fn a_message_in_the_wrong_state_closes_the_connection() {
     let request = ClientMessage::RetransmitRequest(samples::retransmit_request());
     let heartbeat = ClientMessage::UnsequencedHeartbeat;
     for message in [order(), sequence(1), request, heartbeat] {
@@ -240,9 +239,9 @@ fn what_a_state_does_not_allow_closes() {
     }
 }
 
-/// A client that did not hear the answer asks again, as often as it likes, and in other words.
+/// A client that missed the answer may repeat its request any number of times, even with changes.
 #[test]
-fn what_is_asked_again_is_refused_as_redundant_and_ends_nothing() {
+fn a_repeated_request_is_refused_and_the_connection_stays_open() {
     let Negotiate { uuid, timestamp, .. } = samples::negotiate();
     let known = NegotiationRejectCode::DuplicateId;
     let refused_again = Verdict::RefuseNegotiate { uuid, timestamp, code: known };
@@ -363,7 +362,7 @@ fn refusals_are_bounded() {
 }
 
 #[test]
-fn a_refused_establish_leaves_the_negotiation() {
+fn establish_may_be_retried_after_a_refusal() {
     let mut acceptor = fresh();
     logged(acceptor.on_message(ms(1_001), &negotiate()));
     acceptor.on_negotiated(true);
@@ -375,7 +374,7 @@ fn a_refused_establish_leaves_the_negotiation() {
 }
 
 #[test]
-fn an_end_while_the_machine_decides_is_recorded() {
+fn a_disconnect_while_establish_is_pending_is_logged() {
     let end = Close::of(TerminationCode::Finished, DisconnectCause::PeerClosed);
     let mut acceptor = fresh();
     logged(acceptor.on_message(ms(1_001), &establish()));
@@ -386,7 +385,7 @@ fn an_end_while_the_machine_decides_is_recorded() {
     assert_eq!(acceptor.on_gone(end), None);
 }
 
-/// The time that a connection closes of itself, looking every millisecond.
+/// The time (ms) at which the connection times out, polling every millisecond.
 fn silent_until(acceptor: &mut Acceptor, from: u64) -> u64 {
     (from..from + 100_000)
         .find(|&now| acceptor.on_timer(ms(now)).is_some())
@@ -404,7 +403,7 @@ fn silence_ends_a_session() {
 }
 
 #[test]
-fn silence_of_the_gateway_is_not_the_clients() {
+fn a_pause_in_reading_restarts_the_timeouts() {
     let mut acceptor = established();
     acceptor.on_not_read(ms(10_000));
     assert_eq!(silent_until(&mut acceptor, 10_000), 12_001);
@@ -416,7 +415,7 @@ fn silence_of_the_gateway_is_not_the_clients() {
 #[test]
 fn a_session_must_be_established_in_time() {
     assert_eq!(silent_until(&mut fresh(), 1_000), 6_001);
-    // Talking does not help.
+    // Sending Negotiate does not extend the timeout.
     let mut acceptor = fresh();
     logged(acceptor.on_message(ms(5_000), &negotiate()));
     acceptor.on_negotiated(true);
@@ -424,7 +423,7 @@ fn a_session_must_be_established_in_time() {
 }
 
 #[test]
-fn a_machine_that_takes_its_time_costs_the_client_nothing() {
+fn a_slow_answer_does_not_time_the_client_out() {
     let mut acceptor = fresh();
     logged(acceptor.on_message(ms(1_001), &establish()));
     for now in 1_002..90_000 {
@@ -455,7 +454,7 @@ fn after_finished_sending_no_application_message_is_taken() {
     let body = FinishSending { conn: CONN, last_seq: SeqNo(5) };
     assert_eq!(command.parse(), Ok(Body::Finish(&body)));
     assert_eq!((command.session, command.client_seq), (SLOT, SeqNo(0)), "it takes no number");
-    // What a session still may do: say so again, live, and fetch reports.
+    // A finished session may still send heartbeats, repeat FinishedSending, and fetch reports.
     assert_eq!(acceptor.on_message(ms(3), &sequence(6)), Verdict::Nothing);
     assert_eq!(logged(acceptor.on_message(ms(3), &finished(5))).parse(), Ok(Body::Finish(&body)));
     let request = samples::retransmit_request();
@@ -467,13 +466,13 @@ fn after_finished_sending_no_application_message_is_taken() {
 }
 
 #[test]
-fn finished_sending_tells_of_numbers_that_never_came() {
+fn finished_sending_may_skip_numbers_within_the_gap_limit() {
     let mut acceptor = established();
     let command = logged(acceptor.on_message(ms(2), &finished(9)));
     let body = FinishSending { conn: CONN, last_seq: SeqNo(9) };
     assert_eq!(command.parse(), Ok(Body::Finish(&body)));
     for wrong in [finished(3), finished(4 + GAP_MAX + 1), finished(u64::MAX)] {
-        // Below what this connection has numbered, or beyond any gap that is believed.
+        // The last number is below one already used, or beyond the largest allowed gap.
         assert_eq!(established().on_message(ms(2), &wrong), invalid_state(), "{wrong:?}");
     }
     let uuid = SessionUuid([9; 16]);
@@ -538,7 +537,7 @@ fn bad_keys_are_tried_a_bounded_number_of_times() {
 }
 
 #[test]
-fn an_end_while_a_key_is_verified_is_not_recorded() {
+fn a_disconnect_during_verification_is_not_logged() {
     let end = Close::of(TerminationCode::Finished, DisconnectCause::PeerClosed);
     let mut acceptor = guarded();
     let ask = ClientMessage::Establish(Establish { credentials: signed(), ..ask() });
@@ -561,7 +560,7 @@ fn a_spare_connection_is_an_operators_alone() {
     let mut operator = spare(false);
     logged(operator.on_message(ms(1_001), &ClientMessage::Negotiate(says_so)));
 
-    // Where there are keys, the key decides and nothing else.
+    // With keys configured, only the key's role decides, not the session id.
     for role in [KeyRole::Trade, KeyRole::Read, KeyRole::Admin] {
         let mut acceptor = spare(true);
         let message = ClientMessage::Negotiate(Negotiate { credentials: signed(), ..says_so });

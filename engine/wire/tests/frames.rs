@@ -1,4 +1,4 @@
-//! Frames cut anywhere, joined, and spoilt; blocks shorter and longer than ours.
+//! Frames that are split anywhere, concatenated or corrupted; blocks shorter and longer than ours.
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
 mod samples;
@@ -51,7 +51,7 @@ fn a_stream_of_frames_arrives_in_pieces_of_any_size() {
     }
 }
 
-/// The fault, and how many bytes it takes to show it.
+/// Asserts that `fault` is reported for exactly the prefixes of at least `shown_by` bytes.
 #[track_caller]
 fn assert_fault(bytes: &[u8], shown_by: usize, fault: FrameFault) {
     for cut in 0..=bytes.len() {
@@ -122,7 +122,7 @@ fn reason_of(message: ClientMessage) -> BusinessRejectReason {
 }
 
 #[test]
-fn a_newer_client_may_say_more_and_an_equal_one_may_not() {
+fn only_a_newer_client_may_send_extra_bytes() {
     for (name, message) in samples::client_messages() {
         let frame = samples::client_frame(&message, samples::NOTE_TIME).unwrap();
         let block_bytes = frame.len() - PREAMBLE_BYTES;
@@ -165,7 +165,7 @@ fn a_block_that_is_too_short_is_refused_whatever_the_version() {
     }
 }
 
-/// What a sender of version 0 sends has the length that the template had then, whatever it has now.
+/// A version 0 sender's block must have the template's original length, not its current one.
 #[test]
 fn a_block_of_version_0_has_the_length_of_version_0() {
     use BusinessRejectReason::{ConditionallyRequiredFieldMissing as Missing, Other};
@@ -194,7 +194,7 @@ fn a_block_of_version_0_has_the_length_of_version_0() {
 }
 
 #[test]
-fn what_version_0_does_not_say_is_absent() {
+fn fields_that_version_0_lacks_get_defaults() {
     let order = Application::NewOrder(samples::budget_order());
     let frame = samples::client_frame(&ClientMessage::Application(order), samples::NOTE_TIME);
     let older = resized(&samples::early_client_frame(&frame.unwrap(), 0), 85, 0);
@@ -211,7 +211,7 @@ fn what_version_0_does_not_say_is_absent() {
 }
 
 #[test]
-fn a_newer_server_may_say_more_in_blocks_and_entries() {
+fn only_a_newer_server_may_send_longer_blocks() {
     for (name, frame) in samples::server_frames() {
         let block_bytes = usize::from(u16::from_le_bytes([frame[6], frame[7]]));
         let newer = resized(&frame, block_bytes + 3, NEWER);
@@ -227,7 +227,7 @@ fn a_servers_frame_with_a_spoilt_group_is_a_fault() {
     let frames = samples::server_frames();
     let (_, frame) = frames.iter().find(|(name, _)| name.starts_with("120")).unwrap();
     let group = PREAMBLE_BYTES + usize::from(u16::from_le_bytes([frame[6], frame[7]]));
-    // Entry length, count of bids, count of asks, nothing after the bids.
+    // Corrupt the entry length, the number of bids, and the number of asks.
     let asks = group + 4 + 3 * 16;
     for (at, value) in
         [(group, 15), (group, 17), (group + 2, 65), (group + 2, 4), (asks + 2, 3), (asks + 2, 1)]
@@ -240,7 +240,7 @@ fn a_servers_frame_with_a_spoilt_group_is_a_fault() {
     }
 }
 
-/// A market data frame laid by hand: `entry_bytes` an entry, level i of a side being (i, i).
+/// A hand-built market data frame with entries of `entry_bytes`; level i of a side is (i, i).
 fn market_data(version: u16, entry_bytes: u16, (bids, asks): (u16, u16)) -> Vec<u8> {
     let (_, sample) =
         samples::server_frames().into_iter().find(|(name, _)| name.starts_with("120")).unwrap();
@@ -285,7 +285,7 @@ fn entries_of_a_newer_server_are_read_by_their_own_length() {
     assert_eq!((book.bids.iter().len(), book.asks.iter().len()), (3, 2));
 }
 
-/// What becomes of a good order (or request) when one field of it is changed.
+/// Overwrites one field of a valid message, and asserts the reason and tag of its refusal.
 #[track_caller]
 fn assert_refused(
     message: ClientMessage,
@@ -303,7 +303,7 @@ fn assert_refused(
 }
 
 #[test]
-fn nothing_that_an_order_asks_for_is_left_out_in_silence() {
+fn invalid_order_fields_are_refused_with_their_tag() {
     use BusinessRejectReason::{
         ConditionallyRequiredFieldMissing as Missing, ValueIncorrect as Bad,
     };
@@ -320,7 +320,7 @@ fn nothing_that_an_order_asks_for_is_left_out_in_silence() {
         ((12, b"5"), (Bad, 54)),
         ((13, &[0]), (Missing, 40)),
         ((13, b"5"), (Bad, 40)),
-        ((13, b"3"), (Bad, 44)),     // a Stop, and yet a price
+        ((13, b"3"), (Bad, 44)),     // a Stop with a limit price
         ((13, b"4"), (Missing, 99)), // a StopLimit without StopPx
         ((14, &[0]), (Missing, 59)),
         ((14, b"2"), (Bad, 59)),
@@ -338,7 +338,7 @@ fn nothing_that_an_order_asks_for_is_left_out_in_silence() {
 }
 
 #[test]
-fn nothing_that_a_request_asks_for_is_left_out_in_silence() {
+fn invalid_request_fields_are_refused_with_their_tag() {
     use BusinessRejectReason::{
         ConditionallyRequiredFieldMissing as Missing, ValueIncorrect as Bad,
     };
@@ -361,7 +361,7 @@ fn nothing_that_a_request_asks_for_is_left_out_in_silence() {
         ((40, &null[..4]), (Missing, 48)),
         ((44, b"0"), (Bad, 54)),
         ((45, b"2"), (Bad, 59)),
-        ((47, zero), (Bad, 99)), // 0 is how a command says that there is none
+        ((47, zero), (Bad, 99)), // 0 is reserved for "no StopPx" in commands
     ] {
         assert_refused(replace, (at, with), answer);
     }
@@ -387,7 +387,7 @@ fn nothing_that_a_request_asks_for_is_left_out_in_silence() {
 }
 
 #[test]
-fn nothing_that_a_mass_action_or_a_status_asks_for_is_left_out_in_silence() {
+fn invalid_mass_action_and_status_fields_are_refused_with_their_tag() {
     use BusinessRejectReason::{
         ConditionallyRequiredFieldMissing as Missing, ValueIncorrect as Bad,
     };
@@ -397,7 +397,7 @@ fn nothing_that_a_mass_action_or_a_status_asks_for_is_left_out_in_silence() {
         ((0, zero), (Missing, 11)),
         ((8, &[1][..]), (Bad, 1373)),
         ((9, &[2]), (Bad, 1374)),
-        ((9, &[7]), (Bad, 48)), // all orders, and yet a symbol
+        ((9, &[7]), (Bad, 48)), // the scope is all orders, but a symbol is given
         ((10, &null[..4]), (Missing, 48)),
         ((18, b"3"), (Bad, 54)),
     ] {
@@ -415,7 +415,7 @@ fn nothing_that_a_mass_action_or_a_status_asks_for_is_left_out_in_silence() {
 }
 
 #[test]
-fn nothing_that_steers_the_venue_is_left_out_in_silence() {
+fn invalid_steering_fields_are_refused_with_their_tag() {
     use BusinessRejectReason::{
         ConditionallyRequiredFieldMissing as Missing, ValueIncorrect as Bad,
     };
@@ -455,7 +455,7 @@ fn nothing_that_steers_the_venue_is_left_out_in_silence() {
 }
 
 #[test]
-fn templates_of_nobody_and_of_the_other_side() {
+fn unknown_and_server_templates_from_a_client_are_refused() {
     let (_, mut frame) = samples::client_frames().remove(0);
     for template in 0..=u16::MAX {
         frame[8..10].copy_from_slice(&template.to_le_bytes());

@@ -1,5 +1,4 @@
-//! Any bytes, and any order of messages: no panic, and what is understood is written back as it
-//! came.
+//! Fuzzes bytes and message orders: nothing panics, and whatever decodes re-encodes identically.
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
 mod samples;
@@ -11,7 +10,7 @@ use gavel_wire::client::{self, Application, ClientMessage, Credentials, Establis
 use gavel_wire::frame::{PREAMBLE_BYTES, WRITTEN_VERSION, split, split_server};
 use gavel_wire::server;
 
-/// A sample with some bytes changed: valid enough to get far, wrong enough to matter.
+/// A sample frame with a few bytes changed, so that it is invalid but passes the first checks.
 #[derive(Clone, Debug, TypeGenerator)]
 struct Spoilt {
     sample: u8,
@@ -41,7 +40,7 @@ impl Spoilt {
     }
 }
 
-/// What a client sent is understood, refused or a fault; understood, it encodes to the same bytes.
+/// Decodes client bytes; a valid message must re-encode to the same bytes. True if it was valid.
 fn try_client(bytes: &[u8]) -> bool {
     let Ok(Some(frame)) = split(bytes) else { return false };
     assert!((PREAMBLE_BYTES..=bytes.len()).contains(&frame.whole_bytes));
@@ -50,7 +49,7 @@ fn try_client(bytes: &[u8]) -> bool {
         assert!(frame.template < 100, "an application message is never a fault");
         return false;
     };
-    // TransactTime is the client's note, which decoding leaves out.
+    // Decoding drops TransactTime, so take it from the frame.
     let note = match message {
         ClientMessage::Application(Application::NewOrder(_)) => {
             frame.block[77..85].try_into().unwrap()
@@ -104,7 +103,7 @@ fn fuzz_server_decode() {
     });
 }
 
-/// A verdict about a prefix stands, whatever follows.
+/// Once `split` returns a frame or a fault for a prefix, more bytes do not change the result.
 #[test]
 fn fuzz_split_is_monotone() {
     let frames = samples::client_frames();
@@ -182,7 +181,7 @@ fn message(step: Step, needs_credentials: bool) -> Option<ClientMessage> {
     })
 }
 
-/// What the fuzz knows of a connection without looking inside.
+/// The fuzzer's black-box model of a connection.
 #[derive(Default)]
 struct Seen {
     now_ms: u64,
@@ -190,7 +189,7 @@ struct Seen {
     negotiates: u32,
     establishes: u32,
     disconnects: u32,
-    /// Number of the next application message, as a naive count has it; None before Establish.
+    /// The expected number of the next application message; `None` before Establish.
     next: Option<u64>,
     /// The highest that `next` has been.
     high: Option<u64>,
@@ -276,7 +275,7 @@ fn answer(acceptor: &mut Acceptor, seen: &mut Seen, is_yes: bool) {
         }
         return;
     }
-    // The newest request is the one that waits: Establish if it was logged last.
+    // The pending request is an Establish exactly if closing now would log a Disconnect.
     let waits_to_establish = acceptor.clone().on_gone(END).is_some();
     match (waits_to_establish, is_yes) {
         (true, true) => {

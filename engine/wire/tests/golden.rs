@@ -1,8 +1,8 @@
-//! Golden bytes: what a frame looks like today it looks like tomorrow. The foreign codec reads the
-//! same files.
+//! Golden bytes: the encoding of every frame must stay the same. The Python codec in tests/foreign
+//! reads the same files.
 //!
-//! `GAVEL_GOLDEN=write cargo test -p gavel-wire --test golden` writes them anew, after a change
-//! that is meant; the difference is then reviewed like code.
+//! After an intended change, `GAVEL_GOLDEN=write cargo test -p gavel-wire --test golden` rewrites
+//! them; the difference is then reviewed like code.
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
 mod samples;
@@ -48,7 +48,7 @@ fn frames_are_the_golden_bytes() {
     assert_eq!(found, names, "every golden file has its message");
 }
 
-/// Written down by hand from the specifications, so that no encoder of ours is its own judge.
+/// The expected bytes are written by hand from the specifications, independently of our encoder.
 #[test]
 fn a_sequence_message_byte_by_byte() {
     let (_, frame) =
@@ -62,7 +62,7 @@ fn a_sequence_message_byte_by_byte() {
     assert_eq!(frame, expected);
 }
 
-/// The same, for an order.
+/// An order's expected bytes, also written by hand from the specifications.
 #[test]
 fn an_order_byte_by_byte() {
     let (_, frame) = samples::client_frames()
@@ -96,10 +96,10 @@ fn bytes_of(version: u8, name: &str) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
-/// What was sent, and what was kept for retransmission, by older versions. Their files are never
-/// written again.
+/// Frames that older versions sent or stored still decode the same. Their files are never
+/// rewritten.
 #[test]
-fn frames_of_older_versions_say_what_they_said() {
+fn frames_of_older_versions_decode_to_the_same_messages() {
     for version in [0, 1] {
         let mut files = 0;
         for (name, message) in samples::client_messages() {
@@ -125,10 +125,10 @@ fn retold(frame: &[u8], numbers: Numbers) -> Vec<u8> {
     bytes
 }
 
-/// Clients that were generated from version 1 get the bytes that they got before there was a
-/// version 2, and what was kept then reaches today's clients as if it were made today.
+/// Version 1 clients get the same bytes as before version 2 existed, and frames stored by older
+/// versions convert to exactly today's encoding.
 #[test]
-fn what_is_retold_is_byte_for_byte_what_the_other_version_says() {
+fn converted_frames_equal_the_golden_bytes_of_the_other_version() {
     let mut compared = 0;
     for (name, frame) in samples::server_frames() {
         let early = retold(&frame, Numbers::Early);
@@ -147,9 +147,9 @@ fn what_is_retold_is_byte_for_byte_what_the_other_version_says() {
     assert!(compared >= 25, "every message of version 1 was compared: {compared}");
 }
 
-/// What a log of version 1 kept is stamped anew before it is sent again: its client knows one rule.
+/// A stored report is restamped before it is resent, but version 0 and 1 clients know only Local.
 #[test]
-fn clients_of_the_first_versions_are_told_one_rule_whatever_is_stamped() {
+fn clients_of_versions_0_and_1_always_get_the_local_ack_rule() {
     let (commit, held) = (Index(u64::MAX), Some(Index(u64::MAX)));
     let stamps = Stamps { sender_term: Term(9), commit, held };
     let mut reports = 0;

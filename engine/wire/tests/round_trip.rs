@@ -1,4 +1,4 @@
-//! Every message, with any values that it may hold, survives its frame.
+//! Every message, with any valid values, is unchanged by encoding and decoding.
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
 mod samples;
@@ -14,7 +14,7 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use samples::{client_frame, decode_client, decode_server, framed, server_frame};
 
-/// A name, a required quantity: anything but null.
+/// A valid id: any value except 0 and null.
 fn name() -> impl Strategy<Value = u64> {
     prop_oneof![1..10_u64, 1..u64::MAX]
 }
@@ -386,7 +386,7 @@ fn codes<T: Copy + std::fmt::Debug + 'static>(
     select(all).prop_map(code)
 }
 
-/// Reports of every sequenced kind, in all their parts; the stamp and the number come later.
+/// Reports of every sequenced kind, in all their parts; the test sets the stamp and number.
 fn report() -> impl Strategy<Value = Vec<Report>> {
     let (at, to) = (samples::stamp(), SessionSlot(3));
     let exec_new = (order_state(Just(0)), any::<u64>()).prop_map(move |(order, exec_id)| {
@@ -634,7 +634,7 @@ fn every_sample_survives_its_frame() {
 }
 
 #[test]
-fn who_leads_has_an_address_that_can_be_reached() {
+fn a_redirect_needs_a_usable_leader_address() {
     let (uuid, term) = (samples::UUID, Term(u64::MAX));
     let frame_of = |address: &str| {
         let address = address.parse().unwrap();
@@ -703,7 +703,7 @@ fn every_code_of_a_session_answer_survives_its_frame() {
     }
 }
 
-/// The longest answer there is fills the longest frame there is, to the byte.
+/// A market data reply with both sides full is exactly `MAX_SERVER_FRAME_BYTES` long.
 #[test]
 fn a_full_book_fits_exactly() {
     let side: Vec<_> = (1..=64).map(|n| samples::level(n, n as u64)).collect();

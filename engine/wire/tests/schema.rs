@@ -1,5 +1,5 @@
-//! The schema that foreign clients generate from, against the structs: every offset, every length,
-//! every value of every enumeration.
+//! Compares the schema, from which clients are generated, with the structs: every offset, length
+//! and enumeration value.
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
 use gavel_types::*;
@@ -82,7 +82,7 @@ fn fields_match(doc: &Document<'_>, node: Node<'_, '_>, fields: &[Field], block_
         .collect();
     assert_eq!(ours, theirs, "{node:?}");
     assert_eq!(number::<usize>(node, "blockLength"), block_bytes, "{node:?}");
-    // Contiguous: foreign encoders that know no offsets lay fields one behind the other.
+    // Fields must be contiguous, because some third-party encoders ignore offsets.
     let mut end = 0;
     for (name, offset, bytes) in theirs {
         assert_eq!(offset, end, "{name} of {node:?} leaves no gap");
@@ -153,7 +153,8 @@ fn ids_are_unique_where_they_must_be() {
         ids.dedup();
         assert_eq!(ids.len(), count, "a field id occurs once in {message:?}");
     }
-    // One name has one id in the whole schema, but for Code: its enumeration is the message's.
+    // A field name has one id in the whole schema, except Code, whose enumeration varies by
+    // message.
     let mut names: BTreeMap<&str, u16> = BTreeMap::new();
     for field in doc.descendants().filter(|node| node.tag_name().name() == "field") {
         let name = field.attribute("name").unwrap();
@@ -227,7 +228,7 @@ fn every_enumeration_has_the_values_of_ours() {
         "SteeringResult" = SteeringResult,
     }
     .into();
-    // Those whose numbers differ from the vocabulary's.
+    // Enumerations whose wire values differ from their values in gavel-types.
     ours.extend([
         ("FlowType", numbered(FlowType::ALL)),
         ("NegotiationRejectCode", numbered(NegotiationRejectCode::ALL)),
@@ -238,7 +239,7 @@ fn every_enumeration_has_the_values_of_ours() {
     ]);
     ours.entry("ExecRestatementReason").or_default().push(("PartialDecline".to_owned(), 5));
     ours.entry("ExecType").or_default().push(("Expired".to_owned(), b'C'));
-    // Enumerations that the vocabulary holds as plain codes.
+    // Enumerations that gavel-types stores as plain bytes.
     let plain = |values: &[(&str, u8)]| values.iter().map(|&(n, v)| (n.to_owned(), v)).collect();
     ours.insert("Flag", plain(&[("No", 0), ("Yes", 1)]));
     ours.insert("StatusRejReason", plain(&[("None", 120), ("UnknownOrder", 5)]));
@@ -282,7 +283,7 @@ fn every_enumeration_has_the_values_of_ours() {
     assert_eq!(seen, ours.len(), "the schema has every enumeration of ours");
 }
 
-/// Codes of FIXP 1.1 and FIX 5.0 SP2, those of them that are used here, by our names for them.
+/// The codes of FIXP 1.1 and FIX 5.0 SP2 that this schema uses, under our names.
 const STANDARD: &[(&str, &[(u8, &str)])] = &[
     ("FlowType", &[(0, "Recoverable"), (1, "Idempotent"), (2, "Unsequenced"), (3, "None")]),
     (
@@ -393,7 +394,7 @@ fn codes_below_100_are_those_of_the_standards() {
     }
 }
 
-/// SBE 1.0's `sbe.xsd`, as far as this schema goes: element, its attributes, elements within it.
+/// The relevant part of SBE 1.0's `sbe.xsd`: each element, its attributes and its child elements.
 const FORM: &[(&str, &str, &str)] = &[
     (
         "messageSchema",

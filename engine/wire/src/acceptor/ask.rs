@@ -1,6 +1,6 @@
-//! Negotiate and Establish: what is refused at once, what is verified, what goes to the log.
+//! Negotiate and Establish: immediate refusals, signature verification, and the command to log.
 //!
-//! Not here: what the machine makes of it, the flow of an established session (acceptor.rs).
+//! Not here: the machine's answers, the flow of an established session (acceptor.rs).
 
 use super::{
     Acceptor, COD_TYPE_MAX, Claim, INVALID_STATE, NO_ROOM, REFUSALS_MAX, SEQ_MAX, State, Verdict,
@@ -27,7 +27,7 @@ impl Acceptor {
     /// is closing.
     ///
     /// # Panics
-    /// If no answer of it is awaited.
+    /// If no verification is pending.
     pub fn on_verified(&mut self, identity: Option<Identity>) -> Verdict {
         let (negotiated, ask) = match self.state {
             State::Closing => return Verdict::Nothing,
@@ -62,7 +62,8 @@ impl Acceptor {
         } else if client_flow != FlowType::Idempotent {
             Some(NegotiationRejectCode::FlowTypeNotSupported)
         } else if self.limits.needs_credentials == (credentials == Credentials::NONE) {
-            // Without keys none can be checked, and none is accepted unchecked.
+            // Credentials are required if keys are configured, and refused if they cannot be
+            // checked.
             Some(NegotiationRejectCode::Credentials)
         } else {
             None
@@ -79,7 +80,7 @@ impl Acceptor {
         self.claim(Ask::Negotiate(body), claim)
     }
 
-    /// A connection negotiates one session. Another one needs a connection of its own.
+    /// Refuses a second Negotiate: each connection negotiates only one session.
     pub(super) fn negotiate_again(&self, message: &Negotiate) -> Verdict {
         let Negotiate { uuid, timestamp, .. } = *message;
         let code = if uuid == self.uuid {
@@ -90,7 +91,7 @@ impl Acceptor {
         Verdict::RefuseNegotiate { uuid, timestamp, code }
     }
 
-    /// Asks the log, or the authenticator first.
+    /// Logs the request, or first has its signature verified if keys are configured.
     fn claim(&mut self, ask: Ask, claim: Claim) -> Verdict {
         let negotiated = self.state == State::Negotiated;
         if !self.limits.needs_credentials {

@@ -1,7 +1,7 @@
-//! From a frame straight to its command, for the orders, cancels and replaces of a session.
+//! The fast path from a frame straight to its command, for orders, cancels and replaces.
 //!
 //! Invariants: the command and the state afterwards equal those of `decode`, `check_form` and
-//! [`Acceptor::on_message`], which copy a message four times on its way.
+//! [`Acceptor::on_message`], which together copy a message four times.
 //! Not here: every other frame, and every refusal.
 
 use super::{Acceptor, SEQ_MAX, State};
@@ -10,8 +10,8 @@ use crate::frame::Frame;
 use gavel_types::{Command, Nanos, SeqNo};
 
 impl Acceptor {
-    /// Gives the frame's command to `log`. False, and nothing has changed, if the frame is one for
-    /// [`Acceptor::on_message`].
+    /// Passes the frame's command to `log`. Returns false, with nothing changed, if the frame must
+    /// go through [`Acceptor::on_message`].
     #[inline(always)]
     pub fn on_order(&mut self, now: Nanos, frame: &Frame<'_>, log: impl FnOnce(Command)) -> bool {
         let State::Established(session) = &mut self.state else { return false };

@@ -1,7 +1,7 @@
 //! AckRuleRequest: a client asks for a stronger acknowledgement rule than its cluster's.
 //!
-//! It is a message of its own and not a field of Establish: a node that does not know it closes the
-//! connection, where it would skip an unknown field and acknowledge under the weaker rule.
+//! It is a separate message rather than a field of Establish, so that a node that does not know it
+//! closes the connection. A node would skip an unknown field and acknowledge under the weaker rule.
 
 use super::decode::session_block;
 use crate::frame::{Frame, put};

@@ -1,4 +1,4 @@
-//! Frames of clients -> messages.
+//! Decodes client frames into messages.
 
 use super::{
     Application, ClientMessage, Credentials, DecodeFault, Establish, LastReport, Negotiate,
@@ -17,11 +17,11 @@ use gavel_types::{
     SessionSlot, SessionUuid, Side, StpInstruction, SymbolId, Term, TerminationCode, TimeInForce,
 };
 
-/// The message in a frame of a client.
+/// Decodes a client's frame.
 ///
 /// # Errors
-/// [`DecodeFault`] for a session message that makes no sense: close the connection. Application
-/// messages are never faults (see the module).
+/// [`DecodeFault`] for an invalid session message: close the connection. An invalid application
+/// message decodes to [`Application::Refused`] instead.
 pub fn decode(frame: &Frame<'_>) -> Result<ClientMessage, DecodeFault> {
     if frame.template >= APPLICATION_FIRST {
         return Ok(ClientMessage::Application(application(frame)));
@@ -106,7 +106,7 @@ fn establish(frame: &Frame<'_>) -> Result<ClientMessage, DecodeFault> {
     }))
 }
 
-/// What is wrong with an application message: a reason (tag 380) and a tag (371).
+/// Why an application message is refused: BusinessRejectReason (tag 380) and RefTagID (tag 371).
 pub(super) type Refusal = (BusinessRejectReason, u32);
 
 pub(super) const fn missing(tag: u32) -> Refusal {
@@ -130,7 +130,7 @@ fn application(frame: &Frame<'_>) -> Application {
         _ => steering::decode(frame),
     };
     outcome.unwrap_or_else(|(reason, ref_tag)| {
-        // Every template that a client may send begins with the name that it goes by.
+        // Every client application message begins with its id, such as the ClOrdID.
         let is_known = reason != BusinessRejectReason::UnsupportedMessageType;
         let name = frame.block.first_chunk::<8>().filter(|_| is_known);
         Application::Refused(RejectedMessage {
@@ -143,7 +143,7 @@ fn application(frame: &Frame<'_>) -> Application {
     })
 }
 
-/// Hands over the command of a valid order, cancel or replace. None for every other frame.
+/// Passes the command of a valid order, cancel or replace to `to`; `None` for any other frame.
 #[inline(always)]
 pub(crate) fn order_command<T>(
     frame: &Frame<'_>,
@@ -176,7 +176,7 @@ pub(super) fn application_block<'a, T: Template>(frame: &Frame<'a>) -> Result<&'
     frame.view().map_err(size_refusal)
 }
 
-/// A name that the client gives (or refers to by necessity): 0 and SBE's null are none.
+/// Validates a required id, such as a ClOrdID: 0 and SBE's null count as missing.
 pub(super) fn name(value: u64, tag: u32) -> Result<u64, Refusal> {
     if value == 0 || value == u64::MAX { Err(missing(tag)) } else { Ok(value) }
 }
@@ -195,17 +195,17 @@ fn time_in_force(code: u8) -> Result<TimeInForce, Refusal> {
     TimeInForce::from_code(code).ok_or(if code == 0 { missing(59) } else { incorrect(59) })
 }
 
-/// A quantity that has to be there. Zero is one, and the machine has its own reject for it.
+/// Validates a required quantity. Zero passes here; the machine has its own reject for it.
 pub(super) fn quantity(value: u64, tag: u32) -> Result<Qty, Refusal> {
     if value == u64::MAX { Err(missing(tag)) } else { Ok(Qty(value)) }
 }
 
-/// A price that has to be there.
+/// Validates a required price.
 pub(super) fn price(value: i64, tag: u32) -> Result<Price, Refusal> {
     if Price(value) == Price::NULL { Err(missing(tag)) } else { Ok(Price(value)) }
 }
 
-/// What the client says must not be there.
+/// Refuses the field `tag` if it is present.
 fn absent(is_there: bool, tag: u32) -> Result<(), Refusal> {
     if is_there { Err(incorrect(tag)) } else { Ok(()) }
 }
@@ -215,7 +215,7 @@ pub(super) fn stp(number: u8, numbers: Numbers) -> Result<StpInstruction, Refusa
     StpInstruction::from_number(number, numbers).ok_or(incorrect(2964))
 }
 
-/// Price and StopPx, those that the order's type needs. What else a type forbids the machine says.
+/// Validates Price and StopPx for the order type. A StopPx that the type forbids is refused later.
 #[inline(always)]
 fn prices(ord_type: OrdType, limit: i64, stop_px: i64) -> Result<(Price, Price), Refusal> {
     let limit = match ord_type {
@@ -262,7 +262,7 @@ fn new_order(frame: &Frame<'_>) -> Result<NewOrder, Refusal> {
     })
 }
 
-/// OrigClOrdID and OrderID: one of them names the order.
+/// Validates OrigClOrdID and OrderID, at least one of which must identify the order.
 #[inline(always)]
 fn target(orig_cl_ord_id: u64, order_id: u64) -> Result<(ClOrdId, OrderId), Refusal> {
     if order_id == 0 {
@@ -296,7 +296,7 @@ fn replace(frame: &Frame<'_>) -> Result<ReplaceOrder, Refusal> {
         cl_ord_id: ClOrdId(name(block.cl_ord_id.get(), 11)?),
         orig_cl_ord_id,
         order_id,
-        // Null for a Stop that waits; which order it is only the machine knows.
+        // May be null for an untriggered Stop. Only the machine knows the order's type.
         price: Price(block.price.get()),
         qty: quantity(block.order_qty.get(), 38)?,
         symbol: symbol(block.security_id.get())?,
@@ -322,7 +322,7 @@ fn reduce(frame: &Frame<'_>) -> Result<ReduceOrder, Refusal> {
     })
 }
 
-/// A symbol is named exactly if the scope is one symbol.
+/// Decodes a mass action. A symbol must not be given if the scope is all orders.
 fn mass_action(frame: &Frame<'_>) -> Result<MassAction, Refusal> {
     let block: &wire::OrderMassActionRequest = application_block(frame)?;
     let scope = MassActionScope::from_code(block.mass_action_scope).ok_or(incorrect(1374))?;

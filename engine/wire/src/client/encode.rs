@@ -1,5 +1,5 @@
-//! Messages -> frames of clients. All panic if `out` is shorter than the frame, and return its
-//! length; [`MAX_CLIENT_FRAME_BYTES`](crate::frame::MAX_CLIENT_FRAME_BYTES) always suffices.
+//! Encodes client messages. Every encoder returns the frame's length, and panics if `out` is too
+//! short; [`MAX_CLIENT_FRAME_BYTES`](crate::frame::MAX_CLIENT_FRAME_BYTES) always suffices.
 
 use super::steering::{
     encode_define_symbol, encode_kill, encode_set_bands, encode_set_phase, encode_set_risk,
@@ -17,7 +17,6 @@ fn credentials(credentials: &Credentials) -> WireCredentials {
     WireCredentials { public_key: credentials.public_key, signature: credentials.signature }
 }
 
-/// Negotiate.
 pub fn encode_negotiate(message: &Negotiate, out: &mut [u8]) -> usize {
     let block = wire::Negotiate {
         session_id: message.uuid.0,
@@ -28,7 +27,6 @@ pub fn encode_negotiate(message: &Negotiate, out: &mut [u8]) -> usize {
     put_opening(&block, out)
 }
 
-/// Establish.
 pub fn encode_establish(message: &Establish, out: &mut [u8]) -> usize {
     let block = wire::Establish {
         session_id: message.uuid.0,
@@ -45,17 +43,15 @@ pub fn encode_establish(message: &Establish, out: &mut [u8]) -> usize {
     put_opening(&block, out)
 }
 
-/// Sequence: the number of the next application message.
+/// Encodes Sequence, which announces the number of the next application message.
 pub fn encode_sequence(next: SeqNo, out: &mut [u8]) -> usize {
     put(&wire::Sequence { next_seq_no: next.0.into() }, out)
 }
 
-/// UnsequencedHeartbeat.
 pub fn encode_unsequenced_heartbeat(out: &mut [u8]) -> usize {
     put(&wire::UnsequencedHeartbeat {}, out)
 }
 
-/// RetransmitRequest.
 pub fn encode_retransmit_request(message: &RetransmitRequest, out: &mut [u8]) -> usize {
     let block = wire::RetransmitRequest {
         session_id: message.uuid.0,
@@ -66,17 +62,15 @@ pub fn encode_retransmit_request(message: &RetransmitRequest, out: &mut [u8]) ->
     put(&block, out)
 }
 
-/// Terminate.
 pub fn encode_terminate(uuid: SessionUuid, code: TerminationCode, out: &mut [u8]) -> usize {
     put(&wire::Terminate { session_id: uuid.0, code: code.code() }, out)
 }
 
-/// FinishedSending.
 pub fn encode_finished_sending(uuid: SessionUuid, last: SeqNo, out: &mut [u8]) -> usize {
     put(&wire::FinishedSending { session_id: uuid.0, last_seq_no: last.0.into() }, out)
 }
 
-/// NewOrderSingle. `transact_time` (tag 60) is the client's own note: the engine does not read it.
+/// Encodes NewOrderSingle. The engine does not read `transact_time` (tag 60).
 pub fn encode_new_order(order: &NewOrder, transact_time: Nanos, out: &mut [u8]) -> usize {
     let block = wire::NewOrderSingle {
         cl_ord_id: order.cl_ord_id.0.into(),
@@ -100,7 +94,7 @@ pub fn encode_new_order(order: &NewOrder, transact_time: Nanos, out: &mut [u8]) 
     put(&block, out)
 }
 
-/// OrderCancelRequest.
+/// Encodes OrderCancelRequest.
 pub fn encode_cancel(request: &CancelOrder, out: &mut [u8]) -> usize {
     let block = wire::OrderCancelRequest {
         cl_ord_id: request.cl_ord_id.0.into(),
@@ -112,7 +106,7 @@ pub fn encode_cancel(request: &CancelOrder, out: &mut [u8]) -> usize {
     put(&block, out)
 }
 
-/// OrderCancelReplaceRequest. A StopPx of 0 leaves the order's as it is: null on the wire.
+/// Encodes OrderCancelReplaceRequest. A StopPx of 0 means unchanged, and is sent as null.
 pub fn encode_replace(request: &ReplaceOrder, out: &mut [u8]) -> usize {
     let stop_px = if request.stop_px == Price(0) { Price::NULL } else { request.stop_px };
     let block = wire::OrderCancelReplaceRequest {
@@ -130,7 +124,7 @@ pub fn encode_replace(request: &ReplaceOrder, out: &mut [u8]) -> usize {
     put(&block, out)
 }
 
-/// OrderReduceRequest.
+/// Encodes OrderReduceRequest.
 pub fn encode_reduce(request: &ReduceOrder, out: &mut [u8]) -> usize {
     let block = wire::OrderReduceRequest {
         cl_ord_id: request.cl_ord_id.0.into(),
@@ -143,7 +137,7 @@ pub fn encode_reduce(request: &ReduceOrder, out: &mut [u8]) -> usize {
     put(&block, out)
 }
 
-/// OrderMassActionRequest.
+/// Encodes OrderMassActionRequest.
 pub fn encode_mass_action(request: &MassAction, out: &mut [u8]) -> usize {
     let block = wire::OrderMassActionRequest {
         cl_ord_id: request.cl_ord_id.0.into(),
@@ -156,7 +150,7 @@ pub fn encode_mass_action(request: &MassAction, out: &mut [u8]) -> usize {
     put(&block, out)
 }
 
-/// OrderStatusRequest.
+/// Encodes OrderStatusRequest.
 pub fn encode_order_status(query: &OrderStatusQuery, out: &mut [u8]) -> usize {
     let block = wire::OrderStatusRequest {
         cl_ord_id: query.cl_ord_id.0.into(),
@@ -167,7 +161,7 @@ pub fn encode_order_status(query: &OrderStatusQuery, out: &mut [u8]) -> usize {
     put(&block, out)
 }
 
-/// MarketDataRequest.
+/// Encodes MarketDataRequest.
 pub fn encode_market_data(query: &MarketDataQuery, out: &mut [u8]) -> usize {
     let block = wire::MarketDataRequest {
         md_req_id: query.md_req_id.0.into(),
@@ -177,7 +171,7 @@ pub fn encode_market_data(query: &MarketDataQuery, out: &mut [u8]) -> usize {
     put(&block, out)
 }
 
-/// Any application message; None if it is [`Application::Refused`], which has no form on the wire.
+/// Encodes any application message; `None` for [`Application::Refused`], which has no wire form.
 pub fn encode_application(
     message: &Application,
     transact_time: Nanos,

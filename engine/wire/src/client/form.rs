@@ -1,8 +1,8 @@
-//! Which fields of an order contradict each other: the reject names the one that is wrong.
+//! Refuses new orders whose fields contradict each other, and names the offending field.
 //!
-//! Inputs -> outputs: a message that was decoded in, the same message or its refusal out.
-//! Invariants: what is refused here the machine would refuse as well, without a tag to name the
-//! field by (ExecutionReportRejected has none).
+//! Inputs -> outputs: a decoded message -> the same message, or its refusal.
+//! Invariants: the machine would reject the same orders, but could not name the field, because
+//! ExecutionReportRejected has no place for a tag.
 //! Limits: none.
 //! Not here: values outside a field's type (decode.rs), and whatever depends on the instrument or
 //! the book (the machine).
@@ -13,7 +13,7 @@ use super::{Application, ClientMessage};
 use crate::template::{NewOrderSingle, Template};
 use gavel_types::{NewOrder, OrdType, Price, RejectedMessage, TimeInForce, exec_inst};
 
-/// The message, or its refusal if its fields do not go together.
+/// Returns the message, or its refusal if it is a new order with contradictory fields.
 #[must_use]
 pub fn check_form(message: ClientMessage) -> ClientMessage {
     let ClientMessage::Application(Application::NewOrder(order)) = &message else { return message };
@@ -27,7 +27,7 @@ pub fn check_form(message: ClientMessage) -> ClientMessage {
     }))
 }
 
-/// A field that this kind of order does not have.
+/// Refuses the field `tag` if it is present although this kind of order may not have it.
 fn only_if(may: bool, is_there: bool, tag: u32) -> Result<(), Refusal> {
     if is_there && !may { Err(incorrect(tag)) } else { Ok(()) }
 }

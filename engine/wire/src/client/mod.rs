@@ -2,12 +2,12 @@
 //!
 //! Inputs -> outputs: a [`Frame`](crate::frame::Frame) in, a [`ClientMessage`] out; a message in, a
 //! frame's bytes out.
-//! Invariants: a frame in the application range (100 and up) always decodes: what cannot be done as
-//! asked becomes [`Application::Refused`], which takes the client's number like any other (SAFETY
-//! 17). Only session messages can be faults.
+//! Invariants: a frame in the application range (100 and up) always decodes. An invalid one becomes
+//! [`Application::Refused`], which takes a client sequence number like any other (SAFETY 17). Only
+//! session messages can be faults.
 //! Limits: [`crate::frame::MAX_CLIENT_FRAME_BYTES`].
-//! Not here: numbers of the client's flow (implicit, see [`crate::acceptor`]); what depends on a
-//! symbol or on the book, which the machine decides.
+//! Not here: client sequence numbers (implicit, see [`crate::acceptor`]); checks that depend on a
+//! symbol or on the book (the machine).
 //! Source: FIXP 1.1; FIX 5.0 SP2 for the fields of orders.
 
 mod ack_rule;
@@ -41,57 +41,49 @@ use gavel_types::{
 /// A message of a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClientMessage {
-    /// A session id is to be known.
+    /// Registers a new session id.
     Negotiate(Negotiate),
-    /// A session is to be bound to this connection.
+    /// Binds a session to this connection.
     Establish(Establish),
     /// Number of the next application message; also the heartbeat of the client's flow.
-    Sequence {
-        /// That number.
-        next_seq: SeqNo,
-    },
-    /// A sign of life.
+    Sequence { next_seq: SeqNo },
+    /// A heartbeat without a sequence number.
     UnsequencedHeartbeat,
-    /// Reports that the client has not.
+    /// Asks for missed reports to be sent again.
     RetransmitRequest(RetransmitRequest),
     /// The client ends the session's connection.
-    Terminate {
-        /// The session.
-        uuid: SessionUuid,
-        code: TerminationCode,
-    },
+    Terminate { uuid: SessionUuid, code: TerminationCode },
     /// The client will send no more application messages.
     FinishedSending {
-        /// The session.
         uuid: SessionUuid,
-        /// Number of its last one.
+        /// The sequence number of the client's last application message.
         last_seq: SeqNo,
     },
-    /// A message that takes a number of the client's flow.
+    /// A message that takes a client sequence number.
     Application(Application),
 }
 
 /// A client's proof of identity: a challenge signed with Ed25519. All zero if none is offered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Credentials {
-    /// Whose signature it is.
+    /// The signer's public key.
     pub public_key: [u8; 32],
     pub signature: [u8; 64],
 }
 
 impl Credentials {
-    /// None is offered.
+    /// The all-zero value, which means that no credentials are offered.
     pub const NONE: Self = Self { public_key: [0; 32], signature: [0; 64] };
 }
 
 /// FIXP Negotiate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Negotiate {
-    /// The client's name for the session.
+    /// The session id that the client chose.
     pub uuid: SessionUuid,
     /// The client's timestamp (UTC), to be echoed.
     pub timestamp: Nanos,
-    /// What the client promises of its flow.
+    /// The delivery guarantee of the client's flow.
     pub client_flow: FlowType,
     pub credentials: Credentials,
 }
@@ -99,9 +91,9 @@ pub struct Negotiate {
 /// The last report that a client has; all 0 if none.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LastReport {
-    /// Term of its record.
+    /// The term of the log record that produced the report.
     pub term: Term,
-    /// Index of its record.
+    /// The index of the log record that produced the report.
     pub index: Index,
     pub number: ReportNo,
 }
@@ -109,7 +101,6 @@ pub struct LastReport {
 /// FIXP Establish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Establish {
-    /// The session.
     pub uuid: SessionUuid,
     /// The client's timestamp (UTC), to be echoed.
     pub timestamp: Nanos,
@@ -117,29 +108,28 @@ pub struct Establish {
     pub keepalive_ms: u32,
     /// Number of the first message that the client will send.
     pub next_seq: SeqNo,
-    /// What happens to the session's orders when it loses its connection (0 = nothing).
+    /// When the session's orders are cancelled on disconnect (0 = never).
     pub cod_type: u8,
-    /// How long the session may take to return before it happens (ms).
+    /// How long the session has to reconnect before its orders are cancelled (ms).
     pub cod_window_ms: u64,
-    /// Where the client's knowledge of its reports ends (SAFETY 18).
+    /// The last report that the client received (SAFETY 18).
     pub last: LastReport,
     pub credentials: Credentials,
 }
 
-/// FIXP RetransmitRequest. The range is as the client says: zero, beyond the end and overflowing
-/// are all possible, and all answered by RetransmitReject.
+/// FIXP RetransmitRequest. The range is not validated here: it may be empty, past the end or
+/// overflowing, and is then answered by RetransmitReject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RetransmitRequest {
-    /// The session.
     pub uuid: SessionUuid,
     /// The client's timestamp (UTC), to be echoed.
     pub timestamp: Nanos,
-    /// First report.
+    /// The number of the first report to retransmit.
     pub from: ReportNo,
     pub count: u64,
 }
 
-/// A message that takes a number of the client's flow.
+/// A message that takes a client sequence number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Application {
     /// NewOrderSingle (D).
@@ -166,12 +156,12 @@ pub enum Application {
     SetRisk(SetRisk),
     /// PartyActionRequest (DH).
     Kill(Kill),
-    /// A message that cannot be done as asked: to be answered by BusinessMessageReject.
+    /// An invalid or refused message, to be answered by BusinessMessageReject.
     Refused(RejectedMessage),
 }
 
 impl Application {
-    /// The command that carries it into the log.
+    /// The log command for this message.
     #[must_use]
     pub fn command(&self, session: SessionSlot, client_seq: SeqNo) -> Command {
         match self {
@@ -192,7 +182,7 @@ impl Application {
     }
 }
 
-/// Template of the message that a client's command came in, or none if it is no client's.
+/// The template id of the application message for a command kind; `None` if there is none.
 #[must_use]
 pub const fn template_of(kind: CommandKind) -> Option<u16> {
     Some(match kind {
@@ -223,16 +213,16 @@ pub const fn template_of(kind: CommandKind) -> Option<u16> {
     })
 }
 
-/// The refusal of an application message that was understood, but will not be done.
+/// Builds the refusal of a valid application message that will not be executed.
 ///
 /// # Panics
-/// If the command is no client's application message: a bug.
+/// If the command is not a client's application message, which is a bug.
 #[must_use]
 pub fn refusal(command: &Command, reason: BusinessRejectReason) -> RejectedMessage {
     let ref_template = CommandKind::from_code(command.kind)
         .and_then(template_of)
         .expect("only a client's application message is refused");
-    // As on the wire, every body begins with the name that the message goes by.
+    // As on the wire, every body begins with the message's id, such as the ClOrdID.
     let name = command.body.first_chunk::<8>().map(|bytes| u64::from_le_bytes(*bytes));
     let ref_id = name.expect("a body holds a name");
     RejectedMessage { ref_template, reason, reserved: 0, ref_tag: 0, ref_id }
@@ -245,14 +235,11 @@ pub fn business_reject(ref_seq: SeqNo, why: &RejectedMessage) -> BusinessReject 
     BusinessReject { ref_seq, ref_id, ref_tag, ref_template, reason, reserved: 0 }
 }
 
-/// Why a session message, or a server's message, makes no sense.
+/// Why a client's session message, or a server's message, cannot be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DecodeFault {
-    /// No template of this side has that number.
-    Template {
-        /// The number.
-        template: u16,
-    },
+    /// The template id is unknown for this direction.
+    Template { template: u16 },
     /// The block or its groups are too short or too long for the template and version.
     Size { template: u16 },
     /// A field holds a value that its type does not have.

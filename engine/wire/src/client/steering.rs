@@ -93,7 +93,7 @@ fn kill(frame: &Frame<'_>) -> Result<Kill, Refusal> {
     })
 }
 
-/// SecurityDefinitionRequest.
+/// Encodes SecurityDefinitionRequest.
 pub fn encode_define_symbol(request: &DefineSymbol, out: &mut [u8]) -> usize {
     let block = wire::SecurityDefinitionRequest {
         security_req_id: request.request_id.into(),
@@ -110,7 +110,7 @@ pub fn encode_define_symbol(request: &DefineSymbol, out: &mut [u8]) -> usize {
     put(&block, out)
 }
 
-/// SecurityStatusRequest.
+/// Encodes SecurityStatusRequest.
 pub fn encode_set_phase(request: &SetPhase, out: &mut [u8]) -> usize {
     let block = wire::SecurityStatusRequest {
         security_status_req_id: request.request_id.into(),
@@ -121,7 +121,7 @@ pub fn encode_set_phase(request: &SetPhase, out: &mut [u8]) -> usize {
     put(&block, out)
 }
 
-/// PriceBandsRequest.
+/// Encodes PriceBandsRequest.
 pub fn encode_set_bands(request: &SetBands, out: &mut [u8]) -> usize {
     let block = wire::PriceBandsRequest {
         price_bands_req_id: request.request_id.into(),
@@ -134,7 +134,7 @@ pub fn encode_set_bands(request: &SetBands, out: &mut [u8]) -> usize {
     put(&block, out)
 }
 
-/// PartyRiskLimitsRequest.
+/// Encodes PartyRiskLimitsRequest.
 pub fn encode_set_risk(request: &SetRisk, out: &mut [u8]) -> usize {
     let block = wire::PartyRiskLimitsRequest {
         risk_limit_request_id: request.request_id.into(),
@@ -152,7 +152,7 @@ pub fn encode_set_risk(request: &SetRisk, out: &mut [u8]) -> usize {
     put(&block, out)
 }
 
-/// PartyActionRequest.
+/// Encodes PartyActionRequest.
 pub fn encode_kill(request: &Kill, out: &mut [u8]) -> usize {
     let block = wire::PartyActionRequest {
         party_action_request_id: request.request_id.into(),

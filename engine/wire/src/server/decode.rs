@@ -1,4 +1,4 @@
-//! Frames of servers -> messages.
+//! Decodes server frames into messages.
 
 use super::{
     Entries, Envelope, EstablishmentAck, EstablishmentReject, Levels, MarketDataSnapshot, Primary,
@@ -24,10 +24,10 @@ use gavel_types::{
 };
 use zerocopy::FromBytes;
 
-/// The message in a frame of a server.
+/// Decodes a server's frame.
 ///
 /// # Errors
-/// [`DecodeFault`] for a frame that makes no sense: close the connection.
+/// [`DecodeFault`] for an invalid frame: close the connection.
 pub fn decode<'a>(frame: &Frame<'a>) -> Result<ServerMessage<'a>, DecodeFault> {
     match frame.template {
         wire::NegotiationResponse::ID | wire::NegotiationReject::ID => negotiation_answer(frame),
@@ -418,7 +418,7 @@ fn status<'a>(frame: &Frame<'a>) -> Result<Parsed<'a>, DecodeFault> {
         .filter(|reason| *reason == 0 || *reason == OrderRejectReason::UnknownOrder.code());
     let reason = known(reason, frame, "OrdRejReason")?;
     let (order, exec_id) = order_state(frame, &block.order, ExecType::OrderStatus, reason)?;
-    // A status is no execution.
+    // A status report is not an execution, so its ExecID must be 0.
     known((exec_id == ExecId(0)).then_some(()), frame, "ExecID")?;
     Ok((&block.common, SequencedBody::Status(ExecStatus { order })))
 }

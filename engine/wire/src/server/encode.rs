@@ -1,5 +1,5 @@
-//! Reports and facts -> frames of servers. All panic if `out` is shorter than the frame, and return
-//! its length; [`MAX_SERVER_FRAME_BYTES`](super::MAX_SERVER_FRAME_BYTES) always suffices.
+//! Encodes server messages. Every encoder returns the frame's length, and panics if `out` is too
+//! short; [`MAX_SERVER_FRAME_BYTES`](super::MAX_SERVER_FRAME_BYTES) always suffices.
 
 use super::{Envelope, Primary, Stamps, TERM_RUNS_MAX, TermRun};
 use crate::client::template_of;
@@ -19,10 +19,10 @@ use gavel_types::{
 };
 use zerocopy::IntoBytes;
 
-/// The whole frame of one sequenced report, given all its parts.
+/// Encodes one sequenced report, given all its parts, as one frame.
 ///
 /// # Panics
-/// If the report is unsequenced, has no meaning, or its parts are not all there: bugs.
+/// If the report is unsequenced, cannot be parsed, or lacks a part. Each is a bug.
 pub fn encode_report(parts: &[Report], envelope: &Envelope, out: &mut [u8]) -> usize {
     let first = parts.first().expect("a report has a part");
     assert!(first.is_sequenced(), "an unsequenced message has its own encoder");
@@ -89,7 +89,7 @@ pub fn encode_report(parts: &[Report], envelope: &Envelope, out: &mut [u8]) -> u
 /// Stamps the envelope of a frame that [`encode_report`] made, in place.
 ///
 /// # Panics
-/// If `frame` is too short to be one.
+/// If `frame` is too short for a sequenced message.
 pub fn reenvelope(frame: &mut [u8], envelope: &Envelope, poss_resend: bool) {
     let common: &mut Common =
         block_prefix_mut(frame).expect("a sequenced frame holds the common block");
@@ -99,10 +99,10 @@ pub fn reenvelope(frame: &mut [u8], envelope: &Envelope, poss_resend: bool) {
     common.poss_resend = u8::from(poss_resend);
 }
 
-/// Stamps a frame that [`encode_report`] made with what the sender knows now, in place.
+/// Updates the envelope of a frame from [`encode_report`] in place, from the current `stamps`.
 ///
 /// # Panics
-/// If `frame` is too short to be one.
+/// If `frame` is too short for a sequenced message.
 pub fn restamp(frame: &mut [u8], stamps: &Stamps, poss_resend: bool) {
     let common: &mut Common =
         block_prefix_mut(frame).expect("a sequenced frame holds the common block");
@@ -151,7 +151,7 @@ fn trade(common: Common, body: &ExecTrade, out: &mut [u8]) -> usize {
     put(&block, out)
 }
 
-/// FIX's way to name a cancelled order: ClOrdID is the request's, OrigClOrdID the order's.
+/// Encodes a Canceled report. As in FIX, ClOrdID is the request's and OrigClOrdID the order's.
 fn canceled(common: Common, body: &ExecCanceled, out: &mut [u8]) -> usize {
     let reason = CancelReason::from_code(body.order.detail).expect("an order ends for a reason");
     let mut order = order_block(&body.order, body.exec_id, ExecType::Canceled);
@@ -208,7 +208,7 @@ fn mass_action(common: Common, body: &MassActionReport, out: &mut [u8]) -> usize
     put(&block, out)
 }
 
-/// The request is named by its template, as in BusinessMessageReject.
+/// Encodes a SteeringReport, which names the request by template id like BusinessMessageReject.
 fn steering(common: Common, body: &SteeringReport, out: &mut [u8]) -> usize {
     let asked = CommandKind::from_code(body.command).and_then(template_of);
     let block = wire::SteeringReport {
@@ -282,7 +282,6 @@ fn market_data(common: Common, head: &MarketDataPart, parts: &[Report], out: &mu
     whole_bytes
 }
 
-/// NegotiationResponse.
 pub fn negotiation_response(body: &NegotiationAccepted, out: &mut [u8]) -> usize {
     let block = wire::NegotiationResponse {
         session_id: body.uuid.0,
@@ -292,7 +291,6 @@ pub fn negotiation_response(body: &NegotiationAccepted, out: &mut [u8]) -> usize
     put(&block, out)
 }
 
-/// NegotiationReject.
 pub fn negotiation_reject(body: &NegotiationRefused, out: &mut [u8]) -> usize {
     let block = wire::NegotiationReject {
         session_id: body.uuid.0,
@@ -350,7 +348,7 @@ pub fn challenge(nonce: &[u8; 32], out: &mut [u8]) -> usize {
     put(&wire::Challenge { nonce: *nonce }, out)
 }
 
-/// Redirect: another node leads.
+/// Redirect: tells the client that another node is the leader.
 pub fn redirect(uuid: SessionUuid, primary: &Primary, out: &mut [u8]) -> usize {
     put(&wire::Redirect { session_id: uuid.0, primary: wire_primary(primary) }, out)
 }
@@ -374,7 +372,6 @@ fn wire_primary(primary: &Primary) -> WirePrimary {
     }
 }
 
-/// FinishedReceiving.
 pub fn finished_receiving(body: &FlowFinished, out: &mut [u8]) -> usize {
     let block =
         wire::FinishedReceiving { session_id: body.uuid.0, next_seq_no: body.next_number.0.into() };
@@ -386,7 +383,7 @@ pub fn sequence(next: ReportNo, out: &mut [u8]) -> usize {
     put(&wire::Sequence { next_seq_no: next.0.into() }, out)
 }
 
-/// Retransmission: `count` reports from number `next` on follow.
+/// Retransmission: announces `count` retransmitted reports, starting with number `next`.
 pub fn retransmission(
     uuid: SessionUuid,
     timestamp: Nanos,
@@ -420,12 +417,12 @@ pub fn retransmit_reject(
     put(&block, out)
 }
 
-/// Terminate. The session is all zero if the connection has none.
+/// Encodes Terminate. `uuid` is all zero if the connection has no session.
 pub fn terminate(uuid: SessionUuid, code: TerminationCode, out: &mut [u8]) -> usize {
     put(&wire::Terminate { session_id: uuid.0, code: code.code() }, out)
 }
 
-/// IntakeStatus: whether application messages are taken now.
+/// IntakeStatus: whether the node currently accepts application messages.
 pub fn intake_status(state: IntakeState, reason: IntakeReason, out: &mut [u8]) -> usize {
     put(&wire::IntakeStatus { status: state.code(), reason: reason.code() }, out)
 }

@@ -1,12 +1,13 @@
 //! What servers send: encoders (for egress) and the decoder (for clients).
 //!
-//! Inputs -> outputs: the machine's reports and a few facts in, frames' bytes out; a frame in, a
-//! [`ServerMessage`] out.
-//! Invariants: the bytes of a sequenced message are a function of its report, but for the envelope,
-//! which is stamped when they are sent and can be stamped again in place.
+//! Inputs -> outputs: the machine's reports and session events -> frames; a frame -> a
+//! [`ServerMessage`].
+//! Invariants: the bytes of a sequenced message depend only on its report, except for the envelope,
+//! which is stamped at send time and can be stamped again in place.
 //! Limits: [`MAX_SERVER_FRAME_BYTES`], [`TERM_RUNS_MAX`].
-//! Not here: whether and when a message may leave; what is kept for retransmission.
-//! Source: FIXP 1.1; FIX 5.0 SP2 for the fields of reports; SAFETY 8, 18, 19 for ours.
+//! Not here: whether and when a message may be sent; what is kept for retransmission.
+//! Source: FIXP 1.1; FIX 5.0 SP2 for the fields of reports; SAFETY 8, 18, 19 for Gavel's own
+//! fields.
 
 mod decode;
 mod encode;
@@ -33,11 +34,11 @@ use gavel_types::{
     SteeringReport, SymbolId, Term, TerminationCode,
 };
 
-/// Most term runs in one message. A client whose history is longer is told the newest.
+/// Maximum number of term runs in one message. If the log has more, the newest are sent.
 pub const TERM_RUNS_MAX: usize = 64;
 
-/// Terms that one generation of a cluster may have: those of the next begin behind them, so that no
-/// term is in two.
+/// The size of each cluster generation's range of terms. The ranges do not overlap, so a term
+/// belongs to exactly one generation.
 pub const TERMS_PER_GENERATION: u64 = 1 << 32;
 
 /// The generation that a term is in.
@@ -63,7 +64,7 @@ const _: () = assert!(
         <= MAX_SERVER_FRAME_BYTES
 );
 
-/// What is stamped on a report when it is sent, and is no part of it (SAFETY 8).
+/// The fields stamped on a report at send time, which are not part of the report (SAFETY 8).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Envelope {
     /// Term in which the sender leads.
@@ -74,20 +75,20 @@ pub struct Envelope {
     pub rule: AckRule,
 }
 
-/// What a sender knows of its log at one moment: the envelope of every report follows from it.
+/// The sender's current log progress, from which each report's envelope is computed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stamps {
     /// Term in which the sender leads.
     pub sender_term: Term,
-    /// Up to here its log is committed.
+    /// The sender's commit index.
     pub commit: Index,
     /// The last index received by a majority and durable on one node. None on a single node.
     pub held: Option<Index>,
 }
 
 impl Stamps {
-    /// The envelope of a report of this record. It names the strongest rule that the record meets,
-    /// whichever rule let the report go.
+    /// The envelope for a report of this record. It names the strongest acknowledgement rule that
+    /// the record meets, whichever rule released the report.
     #[must_use]
     #[inline]
     pub fn envelope(&self, record: Index) -> Envelope {
@@ -103,10 +104,10 @@ impl Stamps {
 /// The cluster's leader, as known to the sender.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Primary {
-    /// Where clients reach it.
+    /// The leader's address for clients.
     pub address: SocketAddr,
     pub term: Term,
-    /// Which cluster under this name it leads: a higher one has taken the place of all lower ones
+    /// The cluster's generation. A higher one supersedes all lower ones of the same name
     /// (SAFETY 16).
     pub generation: u32,
 }
@@ -114,16 +115,14 @@ pub struct Primary {
 /// A message of a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ServerMessage<'a> {
-    /// The session id is known now.
+    /// The session id was accepted.
     NegotiationResponse {
-        /// The session.
         uuid: SessionUuid,
         /// The request's timestamp.
         timestamp: Nanos,
     },
     /// The session id is not accepted.
     NegotiationReject {
-        /// The session.
         uuid: SessionUuid,
         /// The request's timestamp.
         timestamp: Nanos,
@@ -133,38 +132,32 @@ pub enum ServerMessage<'a> {
     EstablishmentAck(EstablishmentAck<'a>),
     /// The session is not bound to this connection.
     EstablishmentReject(EstablishmentReject<'a>),
-    /// What a client with a key signs on this connection.
+    /// The challenge that a client with a key signs on this connection.
     Challenge {
-        /// Never used before, and not to be guessed.
+        /// A unique and unpredictable value.
         nonce: [u8; 32],
     },
-    /// The client's flow is finished, and the log holds that.
+    /// The client's FinishedSending is in the log.
     FinishedReceiving {
-        /// The session.
         uuid: SessionUuid,
         /// Number of the session's next report.
         next: ReportNo,
     },
     /// Number of the next report; also the heartbeat of the server's flow.
-    Sequence {
-        /// That number.
-        next: ReportNo,
-    },
-    /// A sign of life.
+    Sequence { next: ReportNo },
+    /// A heartbeat without a sequence number.
     UnsequencedHeartbeat,
-    /// What was asked for follows, number by number.
+    /// The requested reports follow, in order.
     Retransmission {
-        /// The session.
         uuid: SessionUuid,
         /// The request's timestamp.
         timestamp: Nanos,
-        /// Number of the first.
+        /// The number of the first retransmitted report.
         next: ReportNo,
         count: u64,
     },
-    /// What was asked for is not there.
+    /// The RetransmitRequest is refused.
     RetransmitReject {
-        /// The session.
         uuid: SessionUuid,
         /// The request's timestamp.
         timestamp: Nanos,
@@ -173,36 +166,30 @@ pub enum ServerMessage<'a> {
         code: RetransmitRejectCode,
     },
     /// The server ends the session's connection.
-    Terminate {
-        /// The session.
-        uuid: SessionUuid,
-        code: TerminationCode,
-    },
-    /// Whether application messages are taken now.
+    Terminate { uuid: SessionUuid, code: TerminationCode },
+    /// Whether the node currently accepts application messages.
     IntakeStatus { state: IntakeState, reason: IntakeReason },
-    /// The server does not lead. From version 2 on; the connection then closes.
+    /// The server is not the leader. Sent from version 2 on; the connection then closes.
     Redirect {
         /// The session that the client named.
         uuid: SessionUuid,
         primary: Primary,
     },
-    /// The server does not lead any more. From version 2 on; the connection then closes.
+    /// The server is no longer the leader. Sent from version 2 on; the connection then closes.
     NewLeader {
-        /// The session.
         uuid: SessionUuid,
         primary: Primary,
-        /// The terms of the sender's log since the one in which it served the client, oldest
-        /// first.
+        /// The term runs of the sender's log, oldest first, from the term in which it served the
+        /// client.
         runs: TermRuns<'a>,
     },
-    /// A message that takes a number of the server's flow.
+    /// A message that takes a server sequence number.
     Sequenced(Sequenced<'a>),
 }
 
-/// EstablishmentAck.
+/// The fields of an EstablishmentAck.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EstablishmentAck<'a> {
-    /// The session.
     pub uuid: SessionUuid,
     /// The request's timestamp.
     pub timestamp: Nanos,
@@ -216,10 +203,9 @@ pub struct EstablishmentAck<'a> {
     pub runs: TermRuns<'a>,
 }
 
-/// EstablishmentReject.
+/// The fields of an EstablishmentReject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EstablishmentReject<'a> {
-    /// The session.
     pub uuid: SessionUuid,
     /// The request's timestamp.
     pub timestamp: Nanos,
@@ -228,27 +214,27 @@ pub struct EstablishmentReject<'a> {
     pub next_number: ReportNo,
     /// Number that the engine expects next from the client; 0 if it knows no such session.
     pub expected_seq: SeqNo,
-    /// A record that the log holds, the newest when it was answered; 0 if the log was not asked.
+    /// The index of the newest log record at the time of the answer; 0 if the request was refused
+    /// before it reached the log.
     pub log_index: Index,
     /// The log's term runs, oldest first.
     pub runs: TermRuns<'a>,
 }
 
-/// A message that takes a number of the server's flow.
+/// A message that takes a server sequence number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sequenced<'a> {
     pub number: ReportNo,
-    /// Index, term and time of the record that it answers.
+    /// Index, term and time of the log record that produced the message.
     pub stamp: Stamp,
-    /// What was stamped when it was sent.
+    /// The fields stamped at send time.
     pub envelope: Envelope,
-    /// True if it is sent again.
+    /// True if the message is a retransmission.
     pub poss_resend: bool,
-    /// What it says.
     pub body: SequencedBody<'a>,
 }
 
-/// What a sequenced message says.
+/// The body of a sequenced message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SequencedBody<'a> {
     /// NotApplied.
@@ -284,7 +270,7 @@ pub enum SequencedBody<'a> {
 /// MarketDataSnapshotFullRefresh: the top of one book.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MarketDataSnapshot<'a> {
-    /// The request's name.
+    /// The id of the request.
     pub md_req_id: MdReqId,
     /// The instrument.
     pub symbol: SymbolId,
@@ -294,7 +280,7 @@ pub struct MarketDataSnapshot<'a> {
     pub asks: Levels<'a>,
 }
 
-/// The entries of a group as they lie in the frame. Two are equal if their bytes are.
+/// A group's raw entries in the frame. Two values are equal if their bytes are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Entries<'a> {
     bytes: &'a [u8],
@@ -329,8 +315,8 @@ impl<'a> Levels<'a> {
 pub struct TermRuns<'a>(Entries<'a>);
 
 impl<'a> TermRuns<'a> {
-    /// True if the log, which reaches as far as `end`, has a record of `term` at `index` (SAFETY
-    /// 19). A record before the oldest run that is told here is not known, and counts as there.
+    /// True if the log, which ends at `end`, has a record of `term` at `index` (SAFETY 19). A
+    /// record before the oldest of these runs cannot be checked, and is assumed to be present.
     #[must_use]
     pub fn hold(self, term: Term, index: Index, end: Index) -> bool {
         let runs = self.iter().take_while(|run| run.first_index <= index);

@@ -3,13 +3,13 @@
 //! Reports are stored for retransmission as they were encoded. They are converted when sent,
 //! because a session's schema version can change between connections.
 //!
-//! Inputs -> outputs: a whole frame of any version in, the same message in the numbers wanted out,
-//! in place.
+//! Inputs -> outputs: a whole frame of any version -> the same message in the wanted numbering,
+//! converted in place.
 //! Invariants: a round trip gives the same bytes, except for the acknowledgement rule, which has
-//! one value in versions 0 and 1. A frame that already has the wanted numbers is otherwise
+//! one value in versions 0 and 1. A frame that already has the wanted numbering is otherwise
 //! unchanged.
 //! Limits: [`RETOLD_GROWTH_MAX`].
-//! Not here: which numbers those are (`numbers.rs`), whose they are (egress knows its clients).
+//! Not here: the numberings themselves (`numbers.rs`), each client's version (egress).
 
 use crate::frame::{PREAMBLE_BYTES, Preamble, block_prefix_mut};
 use crate::numbers::{Numbered, Numbers, exec_type_of_end, status_reason, status_reason_number};
@@ -22,12 +22,12 @@ use zerocopy::FromBytes;
 /// First template id of an application message of the server.
 const REPORT_FIRST: u16 = wire::ExecutionReportNew::ID;
 
-/// Most bytes by which a frame grows.
+/// The maximum number of bytes by which [`retell`] lengthens a frame.
 pub const RETOLD_GROWTH_MAX: usize =
     size_of::<ExecutionReportRestated>() - ExecutionReportRestated::FIRST_BYTES;
 
-/// Puts the frame at the front of `frame` into the numbers wanted; returns its length, which may
-/// have changed. What lies behind the frame is room for that.
+/// Converts the frame at the start of `frame` to `numbers`, and returns its new length. The rest of
+/// the slice is room for the frame to grow.
 ///
 /// # Panics
 /// If there is no whole frame, or it would grow and there is no room.
@@ -40,8 +40,8 @@ pub fn retell(frame: &mut [u8], numbers: Numbers) -> usize {
         head.version = numbers.version().into();
     }
     if numbers == Numbers::Early && is_report {
-        // The only rule that those versions know, and the weakest: the others hold it as well. What
-        // was kept in their numbers is stamped anew as well.
+        // Versions 0 and 1 know only Local, the weakest rule, which the other rules imply. This
+        // also applies to frames stored in the early numbering, because they are restamped.
         let common: &mut Common = block(frame);
         common.ack_rule = AckRule::Local.code();
     }
@@ -86,13 +86,12 @@ fn block<B: Block>(frame: &mut [u8]) -> &mut B {
     block_prefix_mut(frame).expect("a frame that was encoded here holds its block")
 }
 
-/// A number that its version does not have stays as it is: the client is to see what there is.
+/// Converts one code. An unknown value is left as it is, so that the client sees the original.
 fn renumber<T: Numbered>(number: &mut u8, from: Numbers, to: Numbers) {
     *number = T::from_number(*number, from).map_or(*number, |code| code.number(to));
 }
 
-/// Cuts a block without groups to the length that it has in the numbers wanted, or fills it up to
-/// that.
+/// Truncates or extends a block without groups to its length in the version of `numbers`.
 fn resize<T: Grown>(frame: &mut [u8], numbers: Numbers) -> usize {
     let is_whole = numbers.version() >= T::GROWN_IN;
     let block_bytes = if is_whole { size_of::<T>() } else { T::FIRST_BYTES };

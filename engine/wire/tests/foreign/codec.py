@@ -1,4 +1,4 @@
-"""The client protocol as a stranger speaks it: PyPI's `sbe`, and nothing but schema/gavel.xml.
+"""An independent codec of the client protocol: PyPI's `sbe`, and nothing but schema/gavel.xml.
 
 encode(name, fields) -> one frame's bytes; decode(bytes) -> (name, fields); Frames cuts a stream.
 
@@ -24,7 +24,7 @@ PREAMBLE_BYTES = SOFH.size + 8
 with SCHEMA_PATH.open() as file:
     SCHEMA = sbe.Schema.parse(file)
 VERSION = int(SCHEMA.version)
-# What a client of version 0 is sent names version 1.
+# Frames sent to a version 0 client carry version 1 in their header.
 VERSION_MAX = max(VERSION, 1)
 BY_NAME = {message.name: message for message in SCHEMA.messages.values()}
 

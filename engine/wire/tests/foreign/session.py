@@ -25,7 +25,7 @@ UNSEQUENCED = {"Sequence", "UnsequencedHeartbeat", "IntakeStatus"}
 
 
 class Unexpected(Exception):
-    """The node said something else than it should have, or nothing."""
+    """The node sent an unexpected message, or none."""
 
 
 def need(holds, rule, fields):
@@ -84,7 +84,7 @@ class Connection:
 
 
 def establish(node, session, next_seq_no=1, last=(0, 0, 0), on_loss="DoNotCancel"):
-    """Establish; the answer may be either of two."""
+    """Sends Establish, which the node may accept or reject."""
     node.send(
         "Establish",
         SessionID=session,
@@ -179,7 +179,7 @@ def trade(node, options):
 
 
 def query(node, options):
-    """The book, where neither order is any more."""
+    """Checks that the book no longer holds either order."""
     node.send("MarketDataRequest", MDReqID=7, SecurityID=options.security_id, MarketDepth=5)
     book = node.expect("MarketDataSnapshotFullRefresh")
     need(book["MDReqID"] == 7, "the answer names the request", book)
@@ -189,7 +189,7 @@ def query(node, options):
 
 
 def ask_and_cancel(node, options):
-    """An order that rests: how it stands, and its end together with all others."""
+    """Queries the status of a resting order, then mass cancels it."""
     order(node, 3, "Buy", options)
     node.send(
         "OrderStatusRequest",
@@ -227,7 +227,7 @@ def reject(node, options):
 
 
 def expire(node, options):
-    """An order that ends by its time."""
+    """An order that expires at its ExpireTime."""
     if not codec.has("NewOrderSingle", "TimeInForce", "Gtd"):
         return
     soon = time.time_ns() + 300_000_000
@@ -271,7 +271,7 @@ def is_in_book(node, options):
 
 
 def lose_and_resume(observer, options):
-    """A session whose connection is lost, and with it its order, comes back and is told."""
+    """A session loses its connection, reconnects, and learns that its order was cancelled."""
     session = uuid.uuid4().bytes
     lost = Connection(options.host, options.port, options.timeout)
     begin(lost, session, on_loss="CancelOnDisconnectOnly")
@@ -296,7 +296,7 @@ def lose_and_resume(observer, options):
 
 
 def steer(node, options):
-    """The instrument goes on trading."""
+    """Sends a SecurityStatusRequest that leaves the instrument trading."""
     if not codec.has("SecurityStatusRequest"):
         return
     node.send(

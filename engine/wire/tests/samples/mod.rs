@@ -1,5 +1,4 @@
-//! One message of every template, the frames they make, and the way back from a decoded message to
-//! its frame.
+//! A sample message for every template, their frames, and helpers to re-encode decoded messages.
 #![allow(dead_code, reason = "each test file uses its part")]
 
 use gavel_types::*;
@@ -59,7 +58,7 @@ pub(crate) fn market_order() -> NewOrder {
     }
 }
 
-/// Says something in every field that an order may have.
+/// An order with most optional fields set.
 pub(crate) fn stop_limit_order() -> NewOrder {
     NewOrder {
         min_qty: Qty(110),
@@ -413,7 +412,7 @@ fn mass_report() -> MassActionReport {
     }
 }
 
-/// Those that came with version 1.
+/// The reports that were added in schema version 1.
 fn newer_reports() -> Vec<(&'static str, Vec<Report>)> {
     let (stamp, slot, exec_id) = (stamp(), SessionSlot(3), ExecId(17_000));
     let order = order_state(0);
