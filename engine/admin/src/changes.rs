@@ -15,13 +15,16 @@ use crate::node::Progress;
 use crate::primitives::lock;
 use crate::problem::Problem;
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, mpsc};
+use std::time::Duration;
 
 /// Most characters of a reason, and of the path and the body in an audit record.
 pub(crate) const TEXT_CHARS_MAX: usize = 1_024;
 const OPERATIONS_MAX: usize = 256;
 /// Most accepted changes whose outcome is awaited for the audit trail, each by a thread.
 const FOLLOWED_MAX: usize = 8;
+/// Longest time for which a caller of the control socket waits for its audit record.
+const AUDIT_WAIT: Duration = Duration::from_millis(500);
 
 /// Reads the typed change out of a call.
 pub(crate) type Parse = fn(&Call) -> Result<Change, Problem>;
@@ -93,7 +96,10 @@ impl Changes {
                 Ok(Outcome::Applied(applied))
             }
         });
-        outcome.inspect_err(|problem| _ = self.audit(&record, problem.status, &problem.detail))
+        outcome.inspect_err(|Problem { status, detail, .. }| match until {
+            Until::Accepted => self.audit_aside(&record, *status, detail, |_, _| ()),
+            _ => _ = self.audit(&record, *status, detail),
+        })
     }
 
     /// Checks a long operation and runs it on its own thread. Only one operation of each kind runs
@@ -135,21 +141,42 @@ impl Changes {
     /// Audits a change that the node has accepted, and later its outcome. Returns the expected
     /// result.
     fn follow(self: &Arc<Self>, progress: Progress, record: &AuditRecord) -> Applied {
-        let Some(wait) = progress.pending else {
-            self.audit(record, 200, &progress.applied.summary);
-            return progress.applied;
+        let Progress { applied, pending } = progress;
+        let Some(wait) = pending else {
+            self.audit_aside(record, 200, &applied.summary, |_, _| ());
+            return applied;
         };
-        let operation = Some(self.audit(record, 202, "Accepted."));
-        let (own, record) = (Arc::clone(self), AuditRecord { operation, ..record.clone() });
-        if Arc::strong_count(&self.followers) <= FOLLOWED_MAX {
-            let follower = Arc::clone(&self.followers);
-            // Without the thread the change still takes effect; only its second record is missing.
-            let _ = operation_thread().spawn(move || {
+        let has_room = Arc::strong_count(&self.followers) <= FOLLOWED_MAX;
+        let follower = has_room.then(|| Arc::clone(&self.followers));
+        self.audit_aside(record, 202, "Accepted.", move |own, record| {
+            if follower.is_some() {
                 own.conclude(&record, wait(false));
-                drop(follower);
-            });
+            }
+        });
+        applied
+    }
+
+    /// Audits on another thread, and waits at most [`AUDIT_WAIT`] for it: an operator must be able
+    /// to take the lead away from a node whose disk has stalled. The thread then runs `next`.
+    fn audit_aside(
+        self: &Arc<Self>,
+        record: &AuditRecord,
+        status: u16,
+        result: &str,
+        next: impl FnOnce(&Self, AuditRecord) + Send + 'static,
+    ) {
+        let (stored, is_stored) = mpsc::channel::<()>();
+        let (own, copy, text) = (Arc::clone(self), record.clone(), result.to_owned());
+        let spawned = operation_thread().spawn(move || {
+            let operation = Some(own.audit(&copy, status, &text));
+            drop(stored);
+            next(&own, AuditRecord { operation, ..copy });
+        });
+        match spawned {
+            Ok(_) => _ = is_stored.recv_timeout(AUDIT_WAIT),
+            // The change still takes effect; only the record of its outcome is missing.
+            Err(_) => _ = self.audit(record, status, result),
         }
-        progress.applied
     }
 
     /// Records the end of a change that was answered earlier.
@@ -206,4 +233,36 @@ fn audit_record(call: &Call) -> Result<AuditRecord, Problem> {
         reason,
         ..AuditRecord::default()
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::LocalRequest;
+
+    #[test]
+    fn a_stalled_disk_delays_the_audit_record_and_not_the_control_sockets_answer() {
+        let data = tempfile::tempdir().unwrap();
+        let (disk, (reported, statuses)) = (Arc::new(Mutex::new(())), mpsc::channel());
+        let (shared, stall) = (Arc::clone(&disk), lock(&disk));
+        let report = move |record: &AuditRecord, _: Option<&std::io::Error>| {
+            drop(lock(&shared));
+            reported.send(record.status).unwrap();
+        };
+        let changes = Changes::new(data.path(), Box::new(report));
+        let begin: Begin = Arc::new(|change, _| match change {
+            Change::Promote => Ok(Applied::new(true, "Done.").into()),
+            _ => Err(Problem::conflict("refused", "No.")),
+        });
+        let submit = |route| {
+            let body = serde_json::json!({});
+            let request =
+                LocalRequest { source: "test", route, body, dry_run: false, reason: None };
+            request.submit(&changes, &begin).is_ok()
+        };
+        assert!(submit("POST /admin/promote_to_primary"));
+        assert!(!submit("POST /admin/transfer_leadership"));
+        drop(stall);
+        assert_eq!(statuses.iter().take(2).sum::<u16>(), 200 + 409);
+    }
 }
