@@ -1,4 +1,4 @@
-//! Names of profiles and planted bugs from earlier releases, and the names that they stand for.
+//! Names of profiles, faults and planted bugs from earlier releases, and the names that they stand for.
 
 type Aliases = &'static [(&'static str, &'static str)];
 
@@ -33,6 +33,7 @@ pub(crate) const BUGS: Aliases = &[
     ("archive-after-truncation", "cut-without-archive"),
     ("held-counts-witness", "core-witness-counts"),
     ("held-survives-restart", "core-received-survives"),
+    ("reads-by-expired-lease", "reads-locally"),
     ("read-ignores-release", "reads-miss-released"),
     ("release-before-own-term", "core-release-before-own-commit"),
     ("old-completions", "core-old-completion-counts"),
@@ -44,6 +45,15 @@ pub(crate) const BUGS: Aliases = &[
     ("runs-too-early", "terms-reused"),
     ("newest-run-only", "terms-reused"),
     ("turn-forgotten", "recovery-drops-last-block"),
+];
+
+/// The fault that now has the effect of a fault of the former cluster world.
+pub(crate) const FAULTS: Aliases = &[
+    ("drop", "lossy_link"),
+    ("duplicate", "lossy_link"),
+    ("delay", "lossy_link"),
+    ("demote", "member_change"),
+    ("forgets", "wipe"),
 ];
 
 /// Returns the name that an alias stands for, or `name` itself if it is no alias.

@@ -176,6 +176,7 @@ mod tests {
         for (old, new) in aliases::PROFILES {
             assert_eq!(Kind::named(old).map(Kind::name), Some(*new));
         }
+        assert!(aliases::FAULTS.iter().all(|(_, new)| venue::fault_names().any(|it| it == *new)));
         for (old, new) in aliases::BUGS {
             assert_eq!(Bug::named(old).map(Bug::name).as_deref(), Some(*new));
         }

@@ -20,6 +20,7 @@ mod planted;
 mod shrink;
 mod sweep;
 
+use crate::aliases;
 use crate::shared::countdown::FailCall;
 use crate::shared::reduction::Reduction;
 use crate::{Bug, Kind};
@@ -119,7 +120,12 @@ impl Cli {
 /// Runs a command line.
 #[must_use]
 pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let cli = Cli::parse_from(words);
+    let mut cli = Cli::parse_from(words);
+    if cli.profile.as_ref().is_some_and(|name| name.starts_with("cluster-")) {
+        for fault in &mut cli.reduction.without {
+            *fault = aliases::resolve(aliases::FAULTS, fault).to_owned();
+        }
+    }
     failure::hook(&cli);
     if cli.list {
         messages::list();
