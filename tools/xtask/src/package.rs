@@ -28,6 +28,11 @@ const FILES: &[(&str, &str)] = &[
     ("README.md", "usr/share/doc/gavel/README.md"),
     ("CHANGELOG.md", "usr/share/doc/gavel/CHANGELOG.md"),
     ("docs", "usr/share/doc/gavel/docs"),
+    // The manual links to these by their paths in the repository.
+    ("ARCHITECTURE.md", "usr/share/doc/gavel/ARCHITECTURE.md"),
+    ("engine/book/RULES.md", "usr/share/doc/gavel/engine/book/RULES.md"),
+    ("replication/architecture.svg", "usr/share/doc/gavel/replication/architecture.svg"),
+    ("replication/failover-sequence.svg", "usr/share/doc/gavel/replication/failover-sequence.svg"),
 ];
 
 /// Shells, and where each looks for the completions of a program.

@@ -9,7 +9,7 @@ use crate::workspace::{Package, RootKind};
 
 /// Folders that may contain unsafe code, and what for.
 const UNSAFE_ROOMS: &[(&str, &str)] =
-    &[("engine/io", "system calls"), ("engine/simd", "intrinsics"), ("tuning", "system calls")];
+    &[("engine/io", "system calls"), ("engine/simd", "intrinsics")];
 
 /// Fewest lines of a library's header comment.
 const HEAD_LINES_MIN: usize = 4;
