@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 #[global_allocator]
 static GUARD: HotGuard = HotGuard;
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// What `act` allocates and frees on this thread.
 fn counted(act: impl FnOnce()) -> u64 {
@@ -58,7 +58,7 @@ fn store_allocates(mode: DurableMode, uring: UringFlavour) -> u64 {
                     Some(LogDone::Written(_)) => break,
                     Some(LogDone::Prepared(_)) => prepared = true,
                     Some(_) => std::process::abort(),
-                    None if since.elapsed() > PATIENCE => std::process::abort(),
+                    None if since.elapsed() > TIMEOUT => std::process::abort(),
                     None => std::thread::yield_now(),
                 }
             }
@@ -84,7 +84,7 @@ fn tcp_allocates() -> u64 {
         let since = Instant::now();
         let mut over = 0;
         while over < 20 {
-            if since.elapsed() > PATIENCE {
+            if since.elapsed() > TIMEOUT {
                 std::process::abort();
             }
             let Some(IngressEvent::Readable(conn)) = ingress.poll(clock.now()) else {

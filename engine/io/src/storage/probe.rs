@@ -3,12 +3,12 @@
 //! Inputs -> outputs: a directory and what is wanted of it -> an engine that works there, and notes
 //! for the operator on what does not.
 //! Invariants: a full disk does not make the probe refuse a start.
-//! Limits: one file of one page, removed again; [`PATIENCE`] for it to be written.
+//! Limits: one file of one page, removed again; [`TIMEOUT`] for it to be written.
 //! Not here: the engines (uring.rs, writer.rs).
 
 use super::buffers::{ALIGNMENT_BYTES, Buffers};
 use super::fault::fault;
-use super::store::{Engine, Job, PATIENCE};
+use super::store::{Engine, Job, TIMEOUT};
 use super::uring::Uring;
 use super::writer::{Habits, Writer};
 use super::{DurableMode, StoreOptions, access, room, segment};
@@ -229,7 +229,7 @@ fn write_page(
         if let Some(landed) = engine.poll() {
             break landed;
         }
-        if since.elapsed() > PATIENCE {
+        if since.elapsed() > TIMEOUT {
             buffers.leak();
             // Leak the engine: the hung write may still use its file.
             std::mem::forget(engine);

@@ -29,7 +29,7 @@ use std::time::{Duration, Instant};
 const BUFFERS_MAX: usize = 256;
 
 /// How long a closing store, and a probe, wait for the device.
-pub(super) const PATIENCE: Duration = Duration::from_secs(5);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// One write, as an engine sees it.
 #[derive(Clone, Copy)]
@@ -422,7 +422,7 @@ impl Drop for FileLogStore {
     /// Waits for what is in flight: the device may still be reading the buffers.
     fn drop(&mut self) {
         let since = Instant::now();
-        while self.buffers.any_in_flight() && since.elapsed() < PATIENCE {
+        while self.buffers.any_in_flight() && since.elapsed() < TIMEOUT {
             match self.engine.poll() {
                 Some(landed) => drop(self.finish(&landed)),
                 None => std::thread::yield_now(),

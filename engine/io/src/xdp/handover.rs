@@ -6,7 +6,7 @@
 //! ```
 //!
 //! Invariants: the loader compares the request with its own configuration and parses nothing.
-//! Limits: a message has [`MESSAGE_BYTES`]; an answer is awaited for [`PATIENCE`].
+//! Limits: a message has [`MESSAGE_BYTES`]; an answer is awaited for [`TIMEOUT`].
 
 use super::interface::Interface;
 use super::socket::Socket;
@@ -25,7 +25,7 @@ use std::time::Duration;
 
 const MESSAGE_BYTES: usize = 512;
 const CONTROL_BYTES: usize = rustix::cmsg_space!(ScmRights(QUEUES_MAX));
-const PATIENCE: Duration = Duration::from_secs(15);
+const TIMEOUT: Duration = Duration::from_secs(15);
 /// The prefix of a message with which the loader refuses a node.
 pub(super) const REFUSED: &str = "refused: ";
 
@@ -68,7 +68,7 @@ pub(super) fn request(redirects: &[Redirect]) -> String {
 
 impl LoaderLink {
     pub(super) fn new(stream: UnixStream) -> io::Result<Self> {
-        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
         Ok(Self(stream))
     }
 
@@ -95,7 +95,7 @@ impl LoaderLink {
         match retry_on_intr(|| recvmsg(&self.0, into, &mut control, RecvFlags::CMSG_CLOEXEC)) {
             Ok(received) if received.bytes == MESSAGE_BYTES => {}
             Err(rustix::io::Errno::AGAIN) => {
-                let what = format!("no answer in {PATIENCE:?}; a loader serves one node at a time");
+                let what = format!("no answer in {TIMEOUT:?}; a loader serves one node at a time");
                 return Err(io::Error::new(io::ErrorKind::TimedOut, what));
             }
             _ => return Err(io::Error::other("the connection between node and loader broke")),

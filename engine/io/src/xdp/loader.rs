@@ -2,7 +2,7 @@
 //!
 //! Invariants: programs stay attached between nodes, because attaching resets the link on many
 //! cards. The loader never reads a frame.
-//! Limits: [`BUSY_PATIENCE`].
+//! Limits: [`BUSY_TIMEOUT`].
 
 use super::handover::{LoaderLink, REFUSED, request};
 use super::interface::Interface;
@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 
 /// How long to retry binding to a busy queue. The kernel frees the previous node's queue in the
 /// background, after that node's memory.
-const BUSY_PATIENCE: Duration = Duration::from_secs(10);
+const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
 const BUSY_RETRY: Duration = Duration::from_millis(5);
 
 /// Attaches the XDP programs and hands out sockets. Needs CAP_BPF, CAP_NET_ADMIN and CAP_NET_RAW.
@@ -108,7 +108,7 @@ fn bind(socket: &OwnedFd, address: &SocketAddrXdp) -> Result<(), Errno> {
     let began = Instant::now();
     loop {
         match rustix::net::bind(socket, address) {
-            Err(Errno::BUSY) if began.elapsed() < BUSY_PATIENCE => {
+            Err(Errno::BUSY) if began.elapsed() < BUSY_TIMEOUT => {
                 std::thread::park_timeout(BUSY_RETRY);
             }
             bound => return bound,

@@ -1,7 +1,7 @@
 //! What every transport must do, against clients on kernel sockets.
 
 use crate::network::can_bypass;
-use crate::server::{Kind, PATIENCE, Server, connect, drain, send_all};
+use crate::server::{Kind, Server, TIMEOUT, connect, drain, send_all};
 use gavel_contract::{Clock, Deadline, Egress, Ingress, IngressEvent, Received, Sent};
 use gavel_types::{ConnId, Nanos};
 use std::collections::{HashMap, HashSet};
@@ -240,7 +240,7 @@ fn the_last_bytes_arrive_although_the_client_goes_on_sending(kind: Kind) {
     while !reader.is_finished() {
         server.ingress.poll(server.clock.now());
         assert_eq!(server.ingress.recv(conn, &mut [0]), Received::Closed, "it has been released");
-        assert!(since.elapsed() < PATIENCE, "the connection never ends");
+        assert!(since.elapsed() < TIMEOUT, "the connection never ends");
         std::thread::yield_now();
     }
     assert_eq!(reader.join().unwrap(), sent);
@@ -274,7 +274,7 @@ fn one_client_too_many_is_closed_and_counted_and_room_made_is_used(kind: Kind) {
     let since = Instant::now();
     while server.ingress.counters().refused == 0 {
         assert!(!matches!(server.ingress.poll(server.clock.now()), Some(IngressEvent::Opened(_))));
-        assert!(since.elapsed() < PATIENCE);
+        assert!(since.elapsed() < TIMEOUT);
     }
     match third.read(&mut [0; 1]) {
         Ok(bytes) => assert_eq!(bytes, 0),

@@ -1,7 +1,7 @@
 //! The peer network between a node with AF_XDP and one without.
 
 use crate::network::{CLIENT, Network, ORDERS, bypass, can_bypass, kernel_count, run};
-use crate::server::PATIENCE;
+use crate::server::TIMEOUT;
 use gavel_contract::{Clock, Ingress, Lane, PEER_FRAME_BYTES_MAX, PeerEvent, Peers};
 use gavel_io::clock::SystemClock;
 use gavel_io::peers::{ClusterKey, PeerNet, PeerOptions};
@@ -38,7 +38,7 @@ struct Pair {
 impl Pair {
     /// The frames that each node gets in a round.
     fn round(&mut self) -> [Vec<Vec<u8>>; 2] {
-        assert!(self.began.elapsed() < PATIENCE, "frames are missing");
+        assert!(self.began.elapsed() < TIMEOUT, "frames are missing");
         assert_eq!(self.orders.poll(self.clock.now()), None);
         self.nodes.each_mut().map(|node| {
             let mut frames = Vec::new();

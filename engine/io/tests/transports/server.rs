@@ -11,7 +11,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};
 
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Kind {
@@ -145,8 +145,8 @@ impl Server {
 }
 
 pub(crate) fn connect(address: SocketAddr) -> TcpStream {
-    let stream = TcpStream::connect_timeout(&address, PATIENCE).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    let stream = TcpStream::connect_timeout(&address, TIMEOUT).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     stream.set_nodelay(true).unwrap();
     stream
 }
@@ -157,7 +157,7 @@ pub(crate) fn next(ingress: &mut Reader, clock: &SystemClock) -> IngressEvent {
         if let Some(event) = ingress.poll(clock.now()) {
             return event;
         }
-        assert!(since.elapsed() < PATIENCE, "nothing happens");
+        assert!(since.elapsed() < TIMEOUT, "nothing happens");
     }
 }
 
@@ -181,6 +181,6 @@ pub(crate) fn send_all(egress: &mut TcpEgress, conn: ConnId, mut bytes: &[u8]) {
             Sent::Full => std::thread::yield_now(),
             other => panic!("{other:?}"),
         }
-        assert!(since.elapsed() < PATIENCE, "nothing is sent");
+        assert!(since.elapsed() < TIMEOUT, "nothing is sent");
     }
 }
