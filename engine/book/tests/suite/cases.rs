@@ -198,11 +198,11 @@ fn the_cases_hold<M: Subject>() {
                 Outcome::Held => held += 1,
                 Outcome::Lacks(feature) => {
                     skipped += 1;
-                    println!("SKIPPED {}: needs {feature}", case[0]);
+                    println!("{} is left to `gavel lab cases`: it needs {feature}", case[0]);
                 }
                 Outcome::Unsayable => {
                     skipped += 1;
-                    println!("SKIPPED {}: the protocol cannot say it", case[0]);
+                    println!("{} cannot be expressed in the protocol", case[0]);
                 }
             }
         }

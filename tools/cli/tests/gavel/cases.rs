@@ -181,7 +181,7 @@ fn the_conventions_are_listed() {
     let output = gavel(dir.path(), &["cases", "--list"]);
     let said = String::from_utf8(output.stdout).unwrap();
     assert!(said.contains("iceberg_keeps_place") && said.contains("Gavel:"), "{said}");
-    let output = gavel(dir.path(), &["--help"]);
+    let output = gavel(dir.path(), &["lab", "--help"]);
     assert!(String::from_utf8(output.stdout).unwrap().contains("cases"), "the verb is named");
 }
 

@@ -19,7 +19,7 @@ fn every_alert_has_a_test_and_a_section_of_the_runbook() {
         let name = rule.lines().next().unwrap();
         assert!(RULE_TESTS.contains(&format!("alertname=\"{name}\"")), "{name} has no test");
         assert!(RUNBOOK.contains(&format!("\n### {name}\n")), "{name} is not in the runbook");
-        assert!(rule.contains(&format!("runbook.md#{}\n", name.to_lowercase())), "{rule}");
+        assert!(rule.contains(&format!("monitoring.md#{}\n", name.to_lowercase())), "{rule}");
     }
 }
 

@@ -356,7 +356,7 @@ refuses! {
 
 /// An impossibly large net position must not overflow when later orders and trades add to it.
 #[test]
-fn an_absurd_position_is_refused() {
+fn an_absurd_position_is_refused_or_does_not_overflow() {
     for (net_low, net_high) in [(u64::MAX, i64::MAX), (0, i64::MIN)] {
         let mut parts = Parts::of(&saved(&sound()));
         parts.positions[0] = PositionRow { net_low, net_high, ..parts.positions[0] };
