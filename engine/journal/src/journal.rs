@@ -311,8 +311,8 @@ impl<S: LogStore> Journal<S> {
         block.completed = true;
         self.refused -= usize::from(block.refused != Refused::Never);
         self.free.push(write.buffer);
+        let after = block.after.position;
         if planted!(self, DurableByAnyCompletion) {
-            let after = block.after.position;
             self.links.durable.raise(after.max(self.links.durable.at()));
         }
         while let Some(block) = self.in_flight.front().filter(|block| block.completed) {
