@@ -8,7 +8,7 @@ use super::cluster_changes::{Cluster, socket_text};
 use crate::control::members::{Change, Role};
 use crate::control::{Answer, Envelope, Request, socket};
 use crate::events::event;
-use gavel_admin::{Begin, Changes, LocalRequest};
+use gavel_admin::{Begin, Changes, LocalRequest, Problem};
 use gavel_contract::CopyRule;
 use gavel_types::SetAck;
 use serde_json::{Value, json};
@@ -30,17 +30,22 @@ impl Control {
         let Some((route, body)) = route(request) else { return self.read(request) };
         let dry_run = envelope.dry_run || matches!(request, Request::CheckMembers(_));
         let cluster = Arc::clone(&self.cluster);
-        let begin: Begin = Arc::new(move |change, dry_run| cluster.begin(change, dry_run));
+        let begin: Begin = Arc::new(move |change, dry_run| {
+            let progress = cluster.begin(change, dry_run)?;
+            // Over HTTP this is a success without a change. Released scripts expect a refusal here.
+            if matches!(request, Request::Transfer(_)) && !progress.applied.changed {
+                let why = "that node cannot take over: it is the primary already";
+                return Err(Problem::conflict("no_successor", why));
+            }
+            Ok(progress)
+        });
         let local = LocalRequest { source, route, body, dry_run, reason };
         match (local.submit(&self.changes, &begin), request) {
             (Err(problem), _) => Answer::Refused(socket_text(problem)),
             (Ok(applied), _) if envelope.dry_run => Answer::Checked(applied.summary),
-            (Ok(applied), Request::Transfer(_)) => match applied.leader {
-                Some(successor) if applied.changed => Answer::Transferring(successor),
-                _ => {
-                    Answer::Refused("that node cannot take over: it is the primary already".into())
-                }
-            },
+            (Ok(applied), Request::Transfer(_)) => {
+                applied.leader.map_or(Answer::Proposed, Answer::Transferring)
+            }
             (Ok(_), _) => Answer::Proposed,
         }
     }

@@ -38,7 +38,11 @@ impl Service {
         new: &Definition,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        let symbol = self.symbol_id(name)?;
+        let symbol = self.symbol_id(name).map_err(|mut unknown| {
+            unknown.detail +=
+                " To add one, give it a number: only the configuration names symbols.";
+            unknown
+        })?;
         let before = self.settings_to_change(symbol)?;
         let base = before.map_or_else(|| new_symbol(symbol, new), Ok)?;
         let definition = overlay(base.definition, new)?;

@@ -43,7 +43,7 @@ impl Node {
             }
         };
         let client = Client::new(&url, &args.user.credentials()?).map_err(|error| {
-            anyhow!("cannot use {url:?} as an admin URL or a data directory: {error}")
+            anyhow!("{url:?} is no directory that exists, and no admin URL: {error}")
         })?;
         Ok(Self { url, client })
     }

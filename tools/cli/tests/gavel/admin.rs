@@ -112,6 +112,15 @@ fn the_api_and_the_control_socket_share_their_checks_and_their_audit_trail() {
         })
     });
     assert!(trail["broken_at"].is_null() && !trail.to_string().contains(":\\\"local"), "{trail}");
+
+    // The first transfer matters only if an election has come between.
+    gavel(dir, &["cluster", "transfer", ".", "--to", &primary.to_string()]);
+    crate::members::refused(dir, &format!("transfer . --to {primary}"), "the primary already");
+    cluster.until(&[primary], "node audit", |_, audit| {
+        audit["records"].as_array().into_iter().flatten().any(|record| {
+            record["status"] == 409 && record["result"].to_string().contains("the primary already")
+        })
+    });
 }
 
 #[test]
