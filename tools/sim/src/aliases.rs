@@ -1,4 +1,4 @@
-//! Names of profiles, faults and planted bugs from earlier releases, and the names that they stand for.
+//! The names that earlier releases gave profiles, faults and planted bugs, with their present ones.
 
 type Aliases = &'static [(&'static str, &'static str)];
 

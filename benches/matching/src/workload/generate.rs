@@ -200,7 +200,7 @@ impl Making {
         self.live.ids[self.random.below(self.live.ids.len() as u32) as usize]
     }
 
-    /// Swaps orders and cancels when needed, to keep about [`LIVE`] orders in the book.
+    /// Turns a new order into a cancel, or the reverse, to keep about [`LIVE`] orders in the book.
     fn balanced(&self, kind: OpKind) -> OpKind {
         let live = self.live.ids.len();
         match kind {
@@ -210,8 +210,8 @@ impl Making {
         }
     }
 
-    /// Swaps orders and cancels when needed, to keep `live` orders in the book, give or take
-    /// `margin`.
+    /// Turns a new order into a cancel, or the reverse, to keep `live` orders in the book, give or
+    /// take `margin`.
     pub(super) fn kept_to(&self, kind: OpKind, live: usize, margin: usize) -> OpKind {
         match kind {
             OpKind::Gtc if self.live.ids.len() > live + margin => OpKind::Cancel,
@@ -290,7 +290,7 @@ impl Live {
     }
 }
 
-/// The draws of the workloads. Their files depend on the exact arithmetic here.
+/// The workloads' random numbers. Any change to this arithmetic changes the workload files.
 pub(super) struct Random(gavel_types::Random);
 
 impl Random {
@@ -315,7 +315,7 @@ impl Random {
 mod tests {
     use super::*;
 
-    /// Applies a workload again; the live orders and levels at its end, and the shares of kinds.
+    /// Replays a workload. Returns the final book, and the share of each kind of operation.
     fn looked_at(made: &Workload) -> (TextBook, [f64; 6]) {
         let mut book = TextBook::default();
         let mut counts = [0_u32; 6];

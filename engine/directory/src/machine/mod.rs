@@ -33,7 +33,7 @@ use sessions::Sessions;
 use xxhash_rust::xxh3::Xxh3Default;
 
 messages! {
-    /// The memory that the store may use. Each leader logs its own.
+    /// The memory that the store may use. Each new leader logs the values of its configuration.
     pub struct Quota {
         /// Limit on live keys and leases. Above it, puts and grants are refused.
         1 live_bytes: u64,
@@ -60,7 +60,8 @@ impl Quota {
 pub(crate) enum Notice {
     /// The entry with this number was applied.
     Applied(u64, Result<Reply, Error>),
-    /// The entry with this number is in the log, and waits for cache holds.
+    /// The write with this number is logged, but delayed until clients drop the key from their
+    /// caches.
     Parked(u64),
     /// A write waits for this holder to release this key.
     Recalled(u64, Bytes),
@@ -261,8 +262,8 @@ impl Machine for Directory {
         hash.digest()
     }
 
-    /// The serving copy and the shadow are compared by their totals. The shadows of different
-    /// nodes are compared by the whole digest.
+    /// Shows the store's revision and sizes, by which a node compares its serving store with the
+    /// copy that writes snapshots. Different nodes compare the whole digest.
     fn audit(&self, slots: Range<u32>, mut show: impl FnMut(&AuditedOrder)) -> u32 {
         if slots.contains(&0) {
             let Usage { revision, live_bytes, history_bytes, .. } = self.usage();

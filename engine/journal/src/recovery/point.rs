@@ -38,8 +38,9 @@ pub struct LogPoint {
     pub marked: LogPosition,
     /// The highest commit index in any earlier block.
     pub commit: Index,
-    /// An upper bound of the log's end before damage; the origin if there was none. While it is
-    /// beyond `last` the log is *unsure*, and its points are not stored.
+    /// After damage, the highest position that the log may have reached; otherwise the origin.
+    /// Until `last` reaches it, the log may lack acknowledged records and no snapshot stores this
+    /// point.
     pub floor: LogId,
 }
 
@@ -115,8 +116,8 @@ impl LogPoint {
         Ok(())
     }
 
-    /// Applies a truncation block. It may lower the durable mark's index, because the generation
-    /// compares first (SAFETY 1, 3).
+    /// Applies a truncation block. The durable index may fall here: positions compare by generation
+    /// first, and a truncation raises the generation (SAFETY 1, 3).
     fn truncate(
         &mut self,
         fields: &BlockFields,

@@ -9,7 +9,7 @@ use crate::recovery::{self, LogPoint};
 use gavel_contract::SegmentNo;
 use std::sync::LazyLock;
 
-/// A log of four segments: full blocks, small ones, seals, a cut and what it left behind.
+/// A log of four segments, with full, small and empty blocks, and the remains of a torn write.
 static LOG: LazyLock<Image> = LazyLock::new(|| {
     let mut image = Image::new(4);
     for n in 0..30 {
@@ -98,7 +98,7 @@ fn number(n: u8) -> SegmentNo {
     SegmentNo(u64::from(n) % 4 + 1)
 }
 
-/// Copies bytes within a disk, as far as both places are there.
+/// Copies bytes within a disk, if both ranges exist.
 fn copy_bytes(disk: &MemoryDisk, from: (SegmentNo, usize), to: (SegmentNo, usize), len: usize) {
     let bytes = disk.bytes(from.0).get(from.1..from.1 + len).map(<[u8]>::to_vec);
     let fits = disk.bytes(to.0).len() >= to.1 + len;
@@ -159,7 +159,8 @@ fn fuzz_log_mutated() {
         let found = recovery::scan(&mut reader, bytes, &LogPoint::ORIGIN, &mut |r| read.push(*r));
         assert!(read.len() <= written.len());
         assert_eq!(read, written[..read.len()], "what is handed out is what was written");
-        // Damage within one unit never loses a record silently: the seal marks all blocks durable.
+        // A single edit within 4 KiB never loses a record silently, because the log's last block
+        // marks all earlier ones as durable.
         let in_one_unit = |edit: &Edit| !edit.is_of_segments();
         if found.is_ok() && edits.len() == 1 && edits.iter().all(in_one_unit) {
             assert_eq!(read.len(), written.len(), "damage is refused, not cut");

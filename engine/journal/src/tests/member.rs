@@ -267,7 +267,8 @@ fn damaged(disk: &MemoryDisk, vouched: &DurableMark) -> (Damaged, Recovered, Log
 
 const TOLD: LogId = LogId { term: Term(2), index: Index(12) };
 
-// SAFETY 3: a damaged durable block is not treated as torn, and `floor` covers the later records.
+// SAFETY 3: a damaged durable block is not cut like a torn one, and recovery reports how far the
+// log may have reached.
 #[test]
 fn a_damaged_log_ends_before_the_damage_and_is_unsure_up_to_where_it_reached() {
     for which in 0..4 {
@@ -360,8 +361,8 @@ fn a_torn_truncation_block_does_not_hide_the_damage() {
     }
 }
 
-/// After a crash the log has all durable records of the newest durable generation, and beyond those
-/// only records that were issued.
+/// After a crash the log has every durable record that no durable truncation has removed, and
+/// beyond those only records whose write was begun.
 #[test]
 fn a_member_s_log_survives_crashes_at_any_moment() {
     for seed in 0..200 {

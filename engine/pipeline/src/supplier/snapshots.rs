@@ -107,7 +107,8 @@ impl<F: FileStore, C: Codec> Snapshots<F, C> {
                 self.links.news.push(SnapshotNews::Kept { snapshot, base });
                 self.told = now;
             }
-            // The next cycle retries, after a repair if need be.
+            // The snapshot's header is unreadable: ask for a scrub, and read it again in the next
+            // cycle.
             Err(_) => self.is_suspect |= core::mem::replace(&mut self.repeated, now.0) != now.0,
         }
     }
@@ -115,7 +116,8 @@ impl<F: FileStore, C: Codec> Snapshots<F, C> {
     fn read(&mut self, part: &mut Part) -> Result<(), StoreFault> {
         let index = part.mark.index;
         let is_again = self.handed.0 == index && part.offset_bytes == 0;
-        // A receiver begins again when the file has failed its checks.
+        // A peer asks for the start again after the file has failed its checks there, so the local
+        // file may be damaged.
         self.is_suspect |= is_again && core::mem::replace(&mut self.repeated, index) != index;
         if self.handed.0 != index || is_again {
             let name = FileName::Snapshot(index);

@@ -1,7 +1,9 @@
-//! A router's session with one cluster: which request each answer belongs to, and the fence.
+//! A router's session with one cluster. It matches each answer to its request.
 //!
-//! Invariants: `routing::SYNC` is sent only when every earlier request has its answer, so no
-//! request passes the fence ahead of one that was rejected.
+//! After a symbol has moved, the cluster rejects the session's requests for it until the router
+//! sends `routing::SYNC` (the *fence*).
+//! Invariants: that message is sent only when every earlier request has its answer, so a later
+//! request cannot overtake a rejected one that is to be sent again.
 
 use super::{RouterError, Routes, Sink};
 use gavel_client::{
@@ -96,7 +98,8 @@ impl Link {
             match event {
                 Event::Established(established) => {
                     flow.old_reports.get_or_insert(established.missing);
-                    // The cluster's rules may have been upgraded.
+                    // Send the fence again: an upgraded cluster honours it, where the old one
+                    // ignored it.
                     flow.is_synced = false;
                 }
                 Event::RolledBack { .. } => flow.failure = Some("its log was set back"),
