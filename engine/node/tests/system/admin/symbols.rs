@@ -11,7 +11,7 @@ fn a_new_symbol_keeps_what_a_request_leaves_out_and_survives_a_crash() {
     let new = r#"{"tick":"0.01","price_max":"500","lot":5}"#;
     assert_eq!(api.ok("PATCH /admin/symbols/77?dry_run=true", new)["changed"], true);
     assert_eq!(api.status("GET /admin/symbols/77", ""), 404);
-    let (_, by_name) = api.send("PATCH /admin/symbols/ACME", &[], new);
+    let (_, by_name) = api.send("PATCH /admin/symbols/ACME?dry_run=true", &[], new);
     assert!(by_name["detail"].as_str().unwrap().contains("give it a number"), "{by_name}");
     assert_eq!(api.ok("PATCH /admin/symbols/77", new)["symbol"]["phase"], "closed");
     assert_eq!(api.ok("PATCH /admin/symbols/77", new)["changed"], false);
