@@ -1,4 +1,4 @@
-//! The floor of a durable commit: one 4 KiB write, durable, into a pre-written file.
+//! The least that a durable commit can cost: one durable 4 KiB write into a pre-written file.
 
 use anyhow::{Context, Result};
 use rustix::fs::{Mode, OFlags};

@@ -1,4 +1,5 @@
-//! The floor of a TCP round trip on loopback: two threads that spin, messages as long as ours.
+//! The least that a TCP round trip on loopback can cost: two spinning threads that exchange
+//! messages of an order's size.
 
 use crate::disk::Disk;
 use anyhow::Result;

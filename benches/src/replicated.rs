@@ -1,5 +1,5 @@
-//! The floor of a replicated commit: a program that has a replicated order's sockets and writes,
-//! and nothing else.
+//! The least that a replicated commit can cost: a program that has a replicated order's sockets and
+//! writes, and nothing else.
 //!
 //! ```text
 //! client --message--> first --message--> second, third

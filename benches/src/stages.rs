@@ -1,9 +1,9 @@
 //! Where the time of one order goes: reads the trace of a node that one client sends one order at a
 //! time.
 //!
-//! A node started with `--trace FILE` writes a line `agent,start_ns,end_ns` for every duty cycle
-//! that did something. With one order in flight, the cycles are: gateway, sequencer, journal
-//! (submit), executor, journal (durable) and egress (send).
+//! A node started with `--trace FILE` writes a line `agent,start_ns,end_ns` whenever one of its
+//! agents (pipeline components) did some work. With one order in flight, the lines are: gateway,
+//! sequencer, journal (submit), executor, journal (durable) and egress (send).
 
 use crate::figures::Times;
 use anyhow::{Context, Result};

@@ -107,7 +107,7 @@ impl Raft {
             if self.excuses(waited_ns) {
                 return;
             }
-            // Another voter may have heard from the leader a little later, and still refuse votes.
+            // Ask again soon: a voter that heard from the leader a little later may still refuse.
             self.asks_again_ns = ASK_AGAIN_STEPS * self.options.timing.suspect_step_ns;
         }
         self.draw_timeout();
@@ -253,8 +253,8 @@ impl Raft {
             && !self.is_promised()
             && !self.is_barred()
             && self.is_up_to_date(last);
-        // Two simultaneous pre-candidates would both succeed and split the vote, so one yields. A
-        // node that was already refused yields.
+        // Two simultaneous pre-candidates with equal logs would both succeed and split the vote.
+        // The one with the higher id yields, unless it has already refused the other.
         let asks_too = self.role == Role::PreCandidate;
         let goes_first = self.options.id < from && !self.denied.has(from);
         let granted = may && !(asks_too && goes_first && self.log.last() == last);

@@ -52,7 +52,8 @@ impl Raft {
                 is_gone: false,
             };
         }
-        // SAFETY 12: only what the holder itself announced, in a heartbeat that was seen here.
+        // SAFETY 12: only the leader's own heartbeat, received here, shows that its initial wait
+        // for older leases is over.
         self.holder.was_open |= says_open;
         // Redraw the timeout if the leader was suspected but is alive, or the timeout adapted.
         let mut is_new = self.waits_ns < self.options.timing.election_ns;
@@ -235,8 +236,8 @@ impl Raft {
         durable: Index,
         out: &mut Output,
     ) {
-        // SAFETY 15: the next leader can then detect that this one's disk was restored from an old
-        // copy.
+        // SAFETY 15: remember how much of this leader's log was committed and durable, so that the
+        // next leader can detect if that disk is restored from an old copy.
         self.holder.kept = self.holder.kept.max(commit.min(durable));
         self.advance_commit(commit);
         let (progress, last) = (self.progress(), self.log.last().index.max(self.unsure.index));
@@ -276,7 +277,7 @@ impl Raft {
         self.configs_restored(mark.index, *config, keeps_tail);
         self.commit = mark.index;
         self.snapshot = mark;
-        // What is committed is in every leader's log.
+        // The snapshot is committed, so the log matches every leader's up to its last entry.
         self.verified = self.verified.max(mark.index);
         let generation = self.log.generation();
         out.restored = Some(Restored { mark, keeps_tail, generation });

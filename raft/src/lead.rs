@@ -342,7 +342,7 @@ impl Raft {
         let peer = &mut self.peers[usize::from(node.0)];
         if peer.state == PeerState::Snapshot {
             peer.probe(peer.received);
-            // Tried again with the next heartbeat, not at once.
+            // Pause the peer, so that the probe is retried with the next heartbeat and not at once.
             peer.is_paused = true;
             peer.probed_at = self.lead.round;
         }
@@ -375,7 +375,8 @@ impl Raft {
     pub(crate) fn settle_commit(&mut self, out: &mut Output) {
         let own = Progress { received: self.log.last().index, durable: self.log.durable() };
         let reached = self.quorum_progress(own);
-        // SAFETY 6, Raft 5.4.2: count copies only of this term's entries; earlier ones follow.
+        // SAFETY 6, Raft 5.4.2: count copies only of this term's entries; earlier entries commit
+        // with them.
         let own_first = self.lead.own_first;
         let is_own = |index: Index| own_first > Index(0) && index >= own_first;
         if reached.received > self.lead.held && is_own(reached.received) {

@@ -102,7 +102,7 @@ impl Raft {
         }
         let strangers = after.members().iter().filter(|node| !is_same(*node));
         for node in strangers {
-            // A new disk counts its incarnations from the start.
+            // Forget the node's last incarnation number, because a new disk restarts the count.
             let place = usize::from(node.0);
             if self.hard.seen[place].0 != 0 {
                 self.hard.seen[place].0 = 0;

@@ -52,7 +52,7 @@ pub struct Entry {
     pub payload: Payload,
 }
 
-/// All entries up to a mark, and the configuration in force there.
+/// A snapshot: all entries up to some index, and the configuration in force there.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Snapshot {
     /// The last entry.
@@ -446,8 +446,8 @@ impl Host {
     /// Makes the oldest pending write of entries durable without telling the core.
     pub fn land_log(&mut self) -> Option<LogPosition> {
         let write = self.log_writes.pop_front()?;
-        // A snapshot that was installed meanwhile holds all up to its mark: a write that is older
-        // neither cuts that off nor writes it again.
+        // Entries in a snapshot that was installed after this write began are neither truncated nor
+        // written again.
         let keep = write.keep.max(self.disk.snapshot);
         let is_held = (keep.0 - write.keep.0) as usize;
         self.disk.entries.truncate(keep.0 as usize);

@@ -36,7 +36,7 @@ pub enum Mutation {
     LeaseFromReceipt,
     /// A lease grows with the timeout that follows the gaps between heartbeats.
     LeaseGrows,
-    /// A new leader skips its hold-back.
+    /// A new leader skips its hold-back: the wait for the previous leader's lease to expire.
     NoHoldBack,
     /// Evidence of death counts for a leader that had not said that its own hold-back was over.
     EvidenceUnannounced,

@@ -28,7 +28,8 @@ impl Raft {
             && !config.witnesses.has(to)
             && !self.hard.barred.has(to)
             && to != self.options.id;
-        // Until the target is told, the operator may choose another; the first may be too slow.
+        // Until `TimeoutNow` is sent, the operator may choose another successor, since the first
+        // may be too slow.
         let is_under_way = |handover: Handover| handover.is_notified || handover.to == to;
         out.refused = match self.role {
             Role::Leader if self.lead.handover.is_some_and(is_under_way) => {

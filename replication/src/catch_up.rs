@@ -9,6 +9,9 @@
 //! A member builds its state by recovery only, so installing a snapshot takes a restart. The member
 //! does not acknowledge the snapshot before its log is truncated to it.
 //!
+//! The supplier is the agent that does the disk I/O for lagging members: log reads and snapshot
+//! files.
+//!
 //! Inputs -> outputs: the core's fetch requests, peers' notes, results of file operations -> notes,
 //! snapshot parts, and the log's truncation.
 //! Invariants: the log is truncated only to a fully checked snapshot that is beyond the local

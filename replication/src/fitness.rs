@@ -25,8 +25,8 @@ const RELUCTANT_TIMEOUTS: u64 = 4;
 
 /// Heartbeats for which a node stays reluctant after an impairment has passed.
 const HOLD_HEARTBEATS: u64 = 128;
-/// The hold time for a node that was hard to reach. Leading may have been the cause, so the time
-/// doubles with each episode, at most `REACH_DOUBLINGS_MAX` times.
+/// How long a node that was hard to reach stays reluctant, in heartbeats. Leading may have been the
+/// cause, so the time doubles with each episode, at most `REACH_DOUBLINGS_MAX` times.
 const REACH_HOLD_HEARTBEATS: u64 = 6_000;
 const REACH_DOUBLINGS_MAX: u32 = 6;
 /// Heartbeats for which an impaired leader waits for its rings to drain.
@@ -85,7 +85,8 @@ impl Fitness {
         let mut hold = HOLD_HEARTBEATS;
         match why {
             Impairment::DiskStalled => self.stalled_until = self.stalled_until.max(self.beats + 1),
-            // The host checks its tiles less often than once per heartbeat.
+            // A stalled tile is reported less often than once per heartbeat, so it counts for
+            // longer.
             Impairment::TileStalled => self.stalled_until = self.beats + hold,
             Impairment::ClockOff | Impairment::HardToReach => {}
         }
@@ -161,7 +162,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             return;
         }
         self.fitness.led_at = Some(self.mono);
-        // A ring that feeds a stalled or full disk never drains.
+        // Limit the wait for the rings to drain: one that feeds a stalled or full disk never does.
         let is_hindered = self.is_unfit() || self.fitness.impairment().is_some();
         let is_draining = is_hindered && self.successor.is_some() && !self.is_drained;
         self.fitness.draining_for = if is_draining { self.fitness.draining_for + 1 } else { 0 };

@@ -11,6 +11,8 @@
 //! | a newer history | this member stops permanently, and so does every member that it informs |
 //! | an older history, or none | the peer is not added, and its messages do not count |
 //!
+//! A summary is a peer's periodic message about its data directory and settings.
+//!
 //! Inputs -> outputs: peers' summaries and handshakes -> which peers are ignored; [`Directories`].
 //! Invariants: a node with a log of its own takes nothing from a cluster that it does not belong
 //! to.
@@ -99,8 +101,9 @@ pub(crate) struct History {
     origin: Origin,
     /// The peers whose last summary was of another history.
     pub(crate) others: NodeSet,
-    /// A leader does not count this directory, and no peer has a disk that it knows. Clusters that
-    /// older builds founded all have the same generation.
+    /// True if this data directory seems to belong to another cluster: a leader does not list its
+    /// disk id, and no peer has a disk id that it knows. The generation cannot show this, because
+    /// all clusters that older builds founded have the same one.
     pub(crate) is_foreign: bool,
     /// When this node's directory was last found to be an old copy.
     pub(crate) renamed_at: Option<Nanos>,
@@ -187,7 +190,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             it.generation == generation && it.says(Fact::Leads) && it.your_disk != disk.0
         });
         let known = self.summaries.nodes(|node, it| config.disk_of(node).0 == it.disk);
-        // A node that catches up passes through configurations that are older than all disks.
+        // Require this node's own disk in its configuration: a node that catches up passes through
+        // old configurations, which know none of the current disks.
         config.disk_of(self.raft.id()) == disk && !disowning.is_empty() && known.is_empty()
     }
 

@@ -161,7 +161,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         match Note::read(bytes, from, self.raft.id()) {
             Some(Note::Summary(summary)) => self.on_summary(from, summary),
             Some(Note::Hello(hello)) => self.on_hello(from, hello),
-            // An older build sends no summary by which it could be trusted again.
+            // Stop treating an older build as being of another history: it sends no summary that
+            // could clear it.
             Some(Note::Advert(advert)) if advert.reads < READS_SUMMARIES => {
                 self.history.others = self.history.others.without(NodeSet::one(from));
                 self.on_advert(from, &advert);

@@ -335,7 +335,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     fn has_enough_voters(&mut self) -> bool {
-        // Only a cluster that was complete edits its roster.
+        // The roster is edited only after the cluster has had enough voters, so an edit proves
+        // that.
         if self.members.roster.is_edited() {
             return true;
         }
@@ -346,7 +347,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let joining = count(|member| member.role == MemberRole::Voter);
         let (at, commit) = (self.raft.config_at(), self.raft.commit());
         let voters = at.config.voters.len();
-        // Three voters commit on two disks, but a planned cluster of five promises three.
+        // The current majority must be as large as the planned one: three voters commit on two
+        // disks, but a planned cluster of five promises three.
         let is_too_few = match planted!(self, MajorityOfFew) {
             true => voters * 2 <= planned,
             false => voters * 2 <= planned || voters / 2 < planned / 2,

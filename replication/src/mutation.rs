@@ -41,7 +41,8 @@ pub enum Mutation {
     ExecutorTrusted,
     /// A member that a majority contradicts keeps running.
     MinorityTrusted,
-    /// A member that is rebuilt keeps taking records, so no snapshot reaches beyond its log.
+    /// A member with a wrong state keeps accepting records while it waits for a snapshot, so no
+    /// snapshot reaches beyond its log.
     RebuiltUnfenced,
     /// A node reads at its own commit index.
     ReadsLocally,

@@ -96,7 +96,7 @@ pub(crate) enum Note<'a> {
     LeadWanted(Term),
     /// The leader is asked for a round of verification.
     RoundWanted,
-    /// The sender is rebuilt, and needs a snapshot beyond this record.
+    /// The sender's state is wrong, and it needs a snapshot beyond this record to rebuild it.
     SnapshotWanted(Index),
     /// The leader's newest snapshot; the cluster can commit without the receiver.
     SnapshotOffer(LogId),
@@ -104,7 +104,7 @@ pub(crate) enum Note<'a> {
     Ping { number: u64, durable: Index },
     /// The answer to a `Ping`.
     Pong(Pong),
-    /// A slice of the state of a sender that was outvoted.
+    /// The digests of one part of the state of a sender whose digest differs from the majority's.
     Slice(SliceSums),
     /// The sender's directory and settings. Its bytes follow the head.
     Summary(Summary),

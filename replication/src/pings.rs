@@ -23,8 +23,8 @@ use gavel_types::{Index, Nanos, NodeId};
 const PING_HEARTBEATS: u64 = 4;
 /// Pings of one period. The last sixteen periods count.
 const PERIOD_PINGS: u64 = 16;
-/// A peer is poor if it missed some pings in at least `POOR_PERIODS` periods, and clean if in at
-/// most `CLEAN_PERIODS`. One long pause affects two periods.
+/// A link is poor if the peer missed some pings in at least `POOR_PERIODS` periods, and good if it
+/// did so in at most `CLEAN_PERIODS`. One long pause affects two periods.
 const POOR_PERIODS: u32 = 10;
 const CLEAN_PERIODS: u32 = 2;
 /// Answers in a row that must agree about the clocks.

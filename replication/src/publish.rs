@@ -13,7 +13,7 @@ use gavel_contract::{CopyRule, Peers, TailArchive, VoteStore};
 use gavel_link::{LogPosition, WatermarkWriter};
 use gavel_types::{Index, Nanos, planted};
 
-/// Moves a watermark to where it belongs: back only into a new generation.
+/// Sets a watermark to `index`. Lowering it also raises its generation.
 fn set(mark: &mut WatermarkWriter, index: Index) {
     let at = mark.at();
     if index > at.index {
@@ -111,8 +111,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             _ => self.counted(rule, may),
         };
         let local = match promise {
-            // If a session's first record were lost with a tail, its client could not be told of
-            // the other losses (SAFETY 18).
+            // Release ahead of the commit index only once every session's first record is
+            // committed: if that record were lost, its client could not be told of the other losses
+            // (SAFETY 18).
             AckRule::Local if self.negotiated <= commit || planted!(self, SessionExposed) => {
                 let durable = may.local.min(counted);
                 self.exposure.local(self.now, durable, commit, self.bounds)

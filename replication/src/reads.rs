@@ -110,7 +110,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if is_idle || self.mono < self.reads.retry_at || self.has_diverged() {
             return 0;
         }
-        // A leader of an older build omits records released ahead of `commit` from its index.
+        // Under a rule weaker than `quorum`, do not ask a leader of an older build: its read index
+        // omits records that were acknowledged before their commit.
         let current = self.builds.reading(READS_PINGS).or(NodeSet::one(self.raft.id()));
         if self.promise() < AckRule::Quorum && !self.raft.leader().is_some_and(|it| current.has(it))
         {
@@ -149,7 +150,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 return;
             }
         }
-        // The next leader may lack the record that is waited for.
+        // Drop an answer from an earlier term: the new leader may lack the record that it names.
         if question.term != self.raft.term() {
             return;
         }

@@ -394,7 +394,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     fn take_durable(&mut self) -> usize {
         let at = self.links.durable.read();
         let log = self.raft.log();
-        // The journal may write a record before the replicator has taken it.
+        // Cap the durable index at the core's last record: the journal may write a record before
+        // the replicator has seen it.
         let index = at.index.min(log.last().index);
         let is_old = at.generation != self.generation();
         let at = LogPosition { generation: log.generation(), index };

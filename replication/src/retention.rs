@@ -6,7 +6,7 @@
 //! ever.
 //!
 //! Inputs -> outputs: peers' progress and requests for parts -> [`crate::Needed`].
-//! Limits: [`STALLED_NS`]. A full disk ends every hold.
+//! Limits: [`STALLED_NS`]. On a full disk nothing is kept for other members.
 //! Not here: removing files (gavel-pipeline).
 
 use crate::replicator::Replicator;
@@ -15,8 +15,8 @@ use gavel_raft::limits::NODES_MAX;
 use gavel_raft::{LogPosition, NodeSet};
 use gavel_types::{Index, Nanos, NodeId, planted};
 
-/// How long a member may make no progress before its hold ends. It covers a restart with the
-/// largest book.
+/// How long a snapshot and the log after it are kept for a member that makes no progress. It covers
+/// a restart with the largest book.
 const STALLED_NS: u64 = 300_000_000_000;
 
 /// A member that catches up by a snapshot of this leader.
@@ -28,7 +28,7 @@ struct Hold {
     progressed_at: Nanos,
 }
 
-/// The holds, by node id.
+/// The snapshot that is kept for each member, by node id.
 #[derive(Debug, Default)]
 pub(crate) struct Holds([Option<Hold>; NODES_MAX]);
 

@@ -10,6 +10,9 @@
 //! before truncation, so the vote file must first record the terms that may contain them
 //! (`ExposedTerms`). A change to a weak rule takes effect at a leader only after that write.
 //!
+//! The sequencer stamps a command by giving it an index, a term and a time. A record is released
+//! once its reports may be sent to clients.
+//!
 //! Inputs -> outputs: the configuration's rule, records of the log, how far that is committed ->
 //! the rule in force.
 //! Invariants: the rule in force is a function of what is committed. A leader proposes a rule only

@@ -5,6 +5,9 @@
 //! receiver: frame -> REPLICATOR -> Part -> files, checked as a whole -> log truncated to it
 //! ```
 //!
+//! The supplier is the agent that does the disk I/O for lagging members: log reads and snapshot
+//! files.
+//!
 //! Inputs -> outputs: none; types.
 //! Invariants: a [`Part`] is made once and handed back: a hot thread takes no memory for one.
 //! Limits: [`PART_BYTES`]; one part on its way to others, and one from them.

@@ -100,7 +100,8 @@ impl ReplicatorStart<'_> {
         }
         let stored = membership(self.vote).and_then(|it| it.config);
         let voted = &stored.as_ref().unwrap_or(founding).config;
-        // The log may have a configuration that the vote was not written for.
+        // The log's configuration may be newer than the vote file's. Forget what the vote file says
+        // of disks that were replaced in between.
         let hard = forgetting(
             hard,
             replaced_disks(voted, &self.configs.last().unwrap_or(founding).config),

@@ -5,6 +5,8 @@
 //!   -> write an archive; hold the append until the archive is durable; then accept it
 //! ```
 //!
+//! The window holds the newest log records in memory.
+//!
 //! Inputs -> outputs: the records to be truncated -> archives.
 //! Invariants: an archive is durable before what it holds is cut off; it is never
 //! replayed.

@@ -12,6 +12,8 @@
 //!
 //! Limits rise in the same way, without a command, once every member has memory for them.
 //!
+//! A summary is a peer's periodic message about its data directory and settings.
+//!
 //! Inputs -> outputs: the log's first records of terms, answers to pings, summaries -> this node's
 //! opening.
 //! Invariants: version and limits never fall; a member takes no record that it cannot apply.
@@ -223,7 +225,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let next = self.versions.next();
         let (for_rules, for_limits) = (next != self.versions.logged, self.raises_limits());
         let in_doubt = self.summaries.saying(Fact::NeedsNewTerm).and(self.answering());
-        // A summary may be older than this term.
+        // Wait some heartbeat rounds first, since a peer's summary may date from before this term.
         let for_repair = !in_doubt.is_empty() && self.raft.heartbeat_round() > SETTLED_ROUNDS;
         if !(for_rules || for_limits || for_repair) {
             return;

@@ -1,4 +1,5 @@
-//! The newest records of the log, by index: what is shipped, and what a tail is archived from.
+//! The newest records of the log, in memory. They are sent to peers from here, and archived from
+//! here before a truncation.
 //!
 //! Inputs -> outputs: records in log order -> slices of them.
 //! Invariants: what it holds is the end of the log, without a gap.

@@ -77,7 +77,8 @@ pub(crate) fn ethtool(args: &[&str]) -> io::Result<Output> {
 fn value(shown: &str, name: &str) -> Option<String> {
     let label = LABELS.iter().find(|(known, _)| *known == name).map_or(name, |(_, label)| label);
     let shown = shown.replace("Adaptive RX:", "adaptive-rx:").replace("  TX:", "\nadaptive-tx:");
-    // From the end: rings and channels list their maximums first.
+    // Search from the end: for rings and channels, ethtool lists the maximums before the current
+    // values.
     let mut pairs = shown.lines().rev().filter_map(|line| line.split_once(':'));
     let (_, text) = pairs.find(|(key, _)| key.eq_ignore_ascii_case(label))?;
     let value = text.split_whitespace().next()?;

@@ -69,7 +69,7 @@ struct Venue {
     process: u32,
     one_at_a_time: Times,
     per_s: Vec<f64>,
-    /// CPU time of its hot thread (ns a message).
+    /// CPU time of the primary's order-processing thread (ns a message).
     cpu_ns: Vec<f64>,
 }
 
@@ -108,7 +108,7 @@ impl Venue {
     }
 }
 
-/// CPU time that a node's hot threads have had (ns).
+/// The CPU time of a node's order-processing threads, which are named `gavel-hot` (ns).
 fn hot_ns(process: u32) -> Result<u64> {
     let mut sum = 0;
     for task in std::fs::read_dir(format!("/proc/{process}/task"))? {

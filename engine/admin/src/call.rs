@@ -20,7 +20,7 @@ pub(crate) struct Call {
     pub(crate) request: String,
     /// `None` only at an open health probe.
     pub(crate) user: Option<User>,
-    /// The caller's address, or the name of a local way in.
+    /// The caller's address, or the name of a local channel such as the control socket.
     pub(crate) source: String,
     /// The route's path parameter, if it has one.
     pub(crate) parameter: String,

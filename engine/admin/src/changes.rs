@@ -50,7 +50,7 @@ pub(crate) enum Outcome {
     Started(Operation),
 }
 
-/// A node's audit trail and long operations, shared by all ways in.
+/// A node's audit trail and long operations, shared by HTTP and the control socket.
 pub struct Changes {
     pub(crate) audit: AuditTrail,
     report: Report,
@@ -209,7 +209,7 @@ fn operation_thread() -> std::thread::Builder {
 /// Checks the caller's role and the names of the query's parameters.
 fn admit(call: &Call, role: Role) -> Result<(), Problem> {
     call.user().require(role)?;
-    // A misspelt dry_run must not make a real change.
+    // Refuse unknown parameters: with a misspelt `dry_run`, the change would really be made.
     match call.query.iter().find(|(name, _)| name != "dry_run" && name != "reason") {
         None => Ok(()),
         Some((name, _)) => Err(Problem::malformed(format!(

@@ -10,10 +10,10 @@ use crate::route::Handler;
 use crate::routes::ROUTES;
 use std::sync::Arc;
 
-/// A change from a caller whose right to it the way in has checked, as the control socket does by
-/// its file mode.
+/// A change from a local caller. The channel that it came by has already authorised the caller; the
+/// control socket does so by its file mode.
 pub struct LocalRequest {
-    /// The way in, which the audit trail shows as actor and source.
+    /// The name of that channel, which the audit trail shows as actor and source.
     pub source: &'static str,
     /// Method and path of a route that makes a change.
     pub route: &'static str,

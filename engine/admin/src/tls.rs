@@ -43,7 +43,7 @@ impl ServerTls {
     pub fn new(identity: &Identity, client_ca_pem: Option<&str>) -> Result<Self, String> {
         let verifier = match client_ca_pem {
             None => WebPkiClientVerifier::no_client_auth(),
-            // Users with tokens have no certificate.
+            // A client certificate is optional, because users with tokens have none.
             Some(pem) => {
                 WebPkiClientVerifier::builder_with_provider(roots(pem)?.into(), provider())
                     .with_crls(revocation_lists(pem)?)

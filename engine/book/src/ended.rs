@@ -183,7 +183,8 @@ impl Ended {
         ring.name_tags[at] = tag(order.cl_ord_id.0);
         ring.id_tags[at] = tag(order.order_id.0);
         ring.entries[at] = order;
-        // A ring is as large as an L1 cache, so the next entries to overwrite have been evicted.
+        // Prefetch the next entries to overwrite: a ring is as large as an L1 cache, so they have
+        // been evicted since their last use.
         gavel_simd::prefetch(&ring.entries, at + 2);
     }
 

@@ -1,4 +1,5 @@
-//! The optional fast path of plain orders, cancels and replaces: one function each.
+//! The optional fast path of new orders, cancels and replaces: one function each. It handles only
+//! *plain* orders: Day, Gtc or Ioc limit orders without optional fields.
 //!
 //! Inputs -> outputs: as entry.rs, matching.rs, cancel.rs and replace.rs.
 //! Invariants: every result equals that of the general path in those files. **If you change a rule

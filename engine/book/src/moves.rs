@@ -1,4 +1,6 @@
-//! A symbol's move between clusters: freezing, opening and deleting its book.
+//! A symbol's move between clusters. The source *freezes* its book, the target *stages* a copy that
+//! does not trade yet, and then one of them opens its book and the other deletes it.
+//! A *ladder* is a symbol's sorted price levels for its bids, asks, buy stops or sell stops.
 //!
 //! Inputs -> outputs: steps of a move -> a Restated for each order that arrives.
 //! Invariants: a staged order holds its slot, level and ClOrdID, so opening cannot fail; no order

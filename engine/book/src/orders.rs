@@ -1,4 +1,5 @@
-//! Live orders: a slab of 64-byte nodes, named by handles.
+//! Live orders: a slab of 64-byte nodes. An order's *handle* is its OrderID, made of its slot and
+//! that slot's generation.
 //!
 //! Inputs -> outputs: orders in, slots out; handles in, slots of live orders out.
 //! Invariants: a handle never names two orders; cum_qty = qty - leaves - hidden; slots are taken

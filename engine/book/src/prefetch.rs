@@ -62,7 +62,8 @@ fn select(
 impl Book {
     pub(crate) fn prefetch_records(&self, records: &[LogRecord]) {
         let live = self.orders.live();
-        // A new ClOrdID may land anywhere in a table that is sized for the capacity.
+        // The capacity matters too: the ClOrdID table is sized for it, and a new id may hash
+        // anywhere in that table.
         let is_cached =
             live < self.prefetch_from.orders_min && self.orders.capacity() < CAPACITY_CACHED;
         if is_cached || records.len() < self.prefetch_from.records_min {
@@ -138,7 +139,7 @@ impl Book {
     /// Prefetches the levels and neighbours that change when orders join or leave a queue.
     #[inline(never)]
     fn prefetch_around(&self, records: &[LogRecord], slots: &[Slot]) {
-        // A prefetch at NIL would cost a walk of the page tables.
+        // Slots are clamped to this one, because prefetching at NIL would cost a page table walk.
         let last = Slot(self.orders.capacity() - 1);
         if self.books.len() >= self.prefetch_from.books_many {
             self.prefetch_books(records, slots);

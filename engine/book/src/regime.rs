@@ -1,7 +1,7 @@
 //! Limits and rules that change between two records.
 //!
-//! Inputs -> outputs: the limits and rules version of an AdminStart -> the book uses them, or
-//! fails.
+//! Inputs -> outputs: the limits and rules version of an AdminStart (the record that begins a
+//! leader's term) -> the book uses them, or fails.
 //! Invariants: memory is allocated once, for the Plan's limits; under smaller limits a book behaves
 //! like one that was created with them.
 //! Not here: which limits a log was written under (the pipeline).

@@ -202,7 +202,7 @@ impl Book {
                 open[usize::from(order.side == Side::Sell)] += self.orders.open(slot).0;
             }
         };
-        // An account's first order need not wait for a scan of the whole symbol.
+        // Skip the scan of the symbol's orders if the account has no live order.
         if self.risk.accounts[of.index()].1.live > 0 {
             LadderIndex::ALL
                 .into_iter()

@@ -30,7 +30,7 @@ fn page() -> String {
     page
 }
 
-/// Splits off the first lines, as long as they fit.
+/// Splits off the leading lines for which `fits` is true.
 fn take<'a>(lines: &mut &'a [&'a str], fits: impl Fn(&str) -> bool) -> &'a [&'a str] {
     let taken;
     (taken, *lines) = lines.split_at(lines.iter().take_while(|line| fits(line)).count());

@@ -78,7 +78,7 @@ pub struct Settings {
 }
 
 const MIB: usize = 1 << 20;
-/// Unit in which sessions take retransmission memory.
+/// Sessions allocate retransmission memory in chunks of this size.
 const CHUNK_BYTES: usize = 64 << 10;
 /// The longest allowed `idle_expiry_s`: ten years.
 const IDLE_EXPIRY_S_MAX: u64 = 10 * 365 * 86_400;

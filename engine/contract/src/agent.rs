@@ -2,7 +2,8 @@
 
 use gavel_types::Nanos;
 
-/// One sample of the clocks, taken once per agent call by the tile.
+/// One sample of the clocks. The tile (the thread that runs agents in turn) takes one per agent
+/// call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Now {
     /// Monotone time since an arbitrary origin: timeouts, keep-alive.

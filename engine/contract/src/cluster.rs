@@ -53,8 +53,9 @@ pub struct ClusterTiming {
     pub guard_ns: u64,
     /// The maximum clock drift, in parts per million.
     pub drift_ppm: u64,
-    /// Under the `local` rule: how long standbys wait for a crashed primary to restart and be
-    /// re-elected, which loses no orders (SAFETY 7). 0: they take over at once.
+    /// Under the `local` acknowledgement rule (an order need only be on the primary's disk): how
+    /// long standbys wait for a crashed primary to restart and be re-elected, which loses no orders
+    /// (SAFETY 7). 0: they take over at once.
     pub restart_wait_ns: u64,
     /// A node whose UTC clock is further than this from the voters' median avoids leading
     /// (SAFETY 21). 0: no bound.
@@ -119,7 +120,8 @@ impl ClusterPlan {
     pub const WINDOW_RECORDS: usize = 65_536;
 }
 
-/// A round of verification begins at whichever bound comes first; 0 switches a bound off.
+/// When members compare their state: after a time or a number of records, whichever comes first. 0
+/// disables that trigger.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct VerifyPlan {
     /// Time since the last round (ns).

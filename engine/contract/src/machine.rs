@@ -86,10 +86,10 @@ pub struct AuditedOrder {
 /// A deterministic state machine: its state and its reports are a function of the records applied,
 /// and of nothing else (no clock, no I/O, no randomness, no address).
 ///
-/// Callers apply a record only when the outbox has at least `gavel_types::limits::BURST` free
-/// slots. They must eventually give a paused machine that many again, because expiries due before a
-/// record may have used up the slots that the record needs. A machine returns
-/// [`StepResult::Paused`] rather than overflow the outbox.
+/// Callers apply a record only when the outbox (the buffer for reports) has at least
+/// `gavel_types::limits::BURST` free slots. They must eventually give a paused machine that many
+/// again, because expiries due before a record may have used up the slots that the record needs. A
+/// machine returns [`StepResult::Paused`] rather than overflow the outbox.
 pub trait Machine {
     /// Applies one record.
     fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult;

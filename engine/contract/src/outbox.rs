@@ -5,7 +5,7 @@ use gavel_types::{Event, Report};
 
 /// Where a machine puts its reports.
 pub trait Outbox {
-    /// Reports that can be pushed now (slots).
+    /// The number of reports that can be pushed now.
     fn free(&self) -> usize;
 
     /// Appends a report.

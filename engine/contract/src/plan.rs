@@ -197,7 +197,8 @@ pub struct JournalPlan {
     pub block_bytes_max: usize,
     /// Most blocks in flight.
     pub blocks_in_flight_max: usize,
-    /// A log idle for this long is sealed by an empty block (ms).
+    /// After the log has been idle for this long, an empty block records how far it is durable
+    /// (ms).
     pub seal_after_ms: u32,
     /// While the disk is full, the interval between attempts to create a segment (ms).
     pub full_retry_ms: u32,

@@ -31,7 +31,7 @@ pub trait ReplicatedLog {
     /// The machine, for reads and to collect its results. Only records may change its state.
     fn machine(&mut self) -> &mut Self::Machine;
 
-    /// Commands that can be appended now.
+    /// The number of commands that can be appended now.
     fn room(&self) -> usize;
 
     /// True while this node's disk is full.

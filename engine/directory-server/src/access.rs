@@ -43,7 +43,8 @@ pub(crate) struct Peer {
     /// The TLS channel binding from [`binding_of`]; `None` without TLS.
     binding: Option<Digest>,
     chain: Vec<CertificateDer<'static>>,
-    /// The certificate's common name, if it was valid under the [`Access`] of this generation.
+    /// The last check of the certificate: the reload count of the [`Access`] that checked it, and
+    /// the common name if it was valid.
     verified: RefCell<Option<(u64, Option<String>)>>,
 }
 
@@ -98,7 +99,8 @@ pub(crate) struct Caller {
 pub(crate) struct Access {
     pub(crate) files: Loaded,
     pub(crate) acceptor: Option<TlsAcceptor>,
-    /// Stays true when a reload removes the last user: only a restart opens the port.
+    /// True if callers must authenticate. It stays true when a reload removes the last user: only a
+    /// restart allows anonymous access again.
     pub(crate) requires_user: bool,
     generation: u64,
     /// Roles, keyed by the digests of tokens and of passwords.

@@ -43,7 +43,7 @@ async fn read(port: &Port, mut reader: Reader) -> io::Result<()> {
         let taken = submit(port, &buffer, &mut is_first).map(|used| drop(buffer.drain(..used)));
         if let Err(error) = taken.and_then(|()| partial.keep(&mut buffer)) {
             port.answer(0, Err(error));
-            // The writer gets one turn to send the reason.
+            // Yield once, so that the writing task can send the error before the connection closes.
             tokio::task::yield_now().await;
             break;
         }

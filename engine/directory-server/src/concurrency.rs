@@ -95,8 +95,8 @@ async fn withdraw(hub: Rc<Hub>, candidate: LeaderKey, owns_lease: bool) -> Resul
     }
     let delete = Op::Delete(DeleteRequest::key(&key));
     if rev == 0 {
-        // The delete never runs. It makes the transaction a write, so that it is ordered after the
-        // cancelled call's put in the log.
+        // This delete is never executed. It only makes the transaction a write, so that it is
+        // ordered after the cancelled call's put in the log.
         let (success, failure) = (vec![Op::Range(RangeRequest::key(&key))], vec![delete.clone()]);
         let read = Call::Txn(TxnRequest { compare: Vec::new(), success, failure });
         let Some(own) = hub.call::<TxnResponse>(read).await?.into_kvs().pop() else {
@@ -104,7 +104,7 @@ async fn withdraw(hub: Rc<Hub>, candidate: LeaderKey, owns_lease: bool) -> Resul
         };
         rev = own.create_revision;
     }
-    // One transaction decides, because the key may come to hold the lock at any moment.
+    // Check and delete in one transaction, because the key may come to hold the lock at any moment.
     let none_is_older = Compare {
         result: CompareResult::GREATER,
         target: CompareTarget::CREATE,
@@ -173,7 +173,8 @@ async fn enter(hub: &Rc<Hub>, candidate: &mut LeaderKey, value: &Bytes) -> Resul
     Ok(was_same || own.version > 1)
 }
 
-/// Waits for a change after this revision, and returns its revision; 0 if it is compacted.
+/// Waits for a change after revision `after`, and returns the change's revision; 0 if that history
+/// is compacted.
 async fn next_change(hub: &Rc<Hub>, watches: &[WatchCreate], after: i64) -> Result<i64, Error> {
     let port = hub.open(Framing::Messages, None);
     for watch in watches {

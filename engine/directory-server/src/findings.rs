@@ -1,4 +1,4 @@
-//! What needs an operator's attention on a directory node, beside the findings of any member.
+//! Findings (problems that need an operator's attention) that only a directory node can have.
 //!
 //! Invariants: /health, /readyz, Status, the metrics and the events show one list.
 //! Not here: the findings about the cluster and the disk, and the events (gavel-node).

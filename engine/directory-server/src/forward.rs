@@ -32,7 +32,7 @@ const FORGET: Duration = Duration::from_secs(60);
 /// Longest response that is read from the leader.
 const REFUSAL_BYTES_MAX: u32 = 256;
 
-/// Why a connection ended, and what to do if that goes on.
+/// Why a connection ended, and advice for the operator in case the failure persists.
 type Failure = (String, &'static str);
 
 /// Writes that wait for the connection.

@@ -25,7 +25,7 @@ use std::rc::Rc;
 use std::task::{Context, Poll, ready};
 use tokio_websockets::{CloseCode, Limits, ServerBuilder};
 
-/// Room for the largest request in base64.
+/// The largest body: enough for the largest request in base64.
 const BODY_BYTES_MAX: usize = 2 * FRAME_BYTES_MAX;
 
 /// A gRPC status code and its message.

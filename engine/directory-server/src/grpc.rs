@@ -175,7 +175,7 @@ impl Responses {
     fn receive(&mut self, request: Option<Result<Call, Status>>) -> Result<(), Status> {
         let miscounted = || Status::unimplemented("this method takes exactly one request message");
         let request = request.transpose().map_err(|status| match status.code() {
-            // tonic's code for a message above the limit is not the specification's.
+            // For an oversized message tonic gives OUT_OF_RANGE; gRPC specifies RESOURCE_EXHAUSTED.
             Code::OutOfRange => Status::resource_exhausted(status.message()),
             _ => status,
         });
@@ -239,7 +239,7 @@ impl Body for Counted {
     ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
         let frame = ready!(Pin::new(&mut self.body).poll_frame(cx));
         Poll::Ready(frame.map(|frame| {
-            // Not CANCELLED, which tonic would take for the orderly end of the requests.
+            // Report INTERNAL: tonic would take CANCELLED for the orderly end of the requests.
             let frame = frame.map_err(|error| Status::internal(error.to_string()))?;
             let bytes = self.partial.bytes() + frame.data_ref().map_or(0, Bytes::len);
             self.partial.set(bytes).map(|()| frame).map_err(status_of)

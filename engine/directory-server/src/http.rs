@@ -64,7 +64,8 @@ pub(crate) async fn route<B: Input>(
         (_, _, Some(_)) if request.method() != hyper::Method::POST && !is_websocket(&request) => {
             return text(StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed\n");
         }
-        // Any web page could otherwise write through its visitor's browser.
+        // Refuse requests with an Origin header, or any web page could write through its visitor's
+        // browser.
         (_, _, Some(_)) if request.headers().contains_key(header::ORIGIN) => {
             let why = "requests from web pages (with Origin) are refused\n";
             return text(StatusCode::FORBIDDEN, why);

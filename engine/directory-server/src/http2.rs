@@ -92,7 +92,8 @@ async fn reply<B: Body<Data = Bytes> + Unpin>(
         Poll::Pending => respond.poll_reset(cx).map(|_| Err(Reason::CANCEL)),
     });
     let response = response.await?;
-    // curl 7.88 waits for ever if the response ends before it has sent the request's body.
+    // Finish reading the request first: curl 7.88 hangs if the response ends before it has sent the
+    // request's body.
     if let Some(Ok(discard)) = discard.map(|mut it| it.try_recv()) {
         let _ = discard.await;
     }

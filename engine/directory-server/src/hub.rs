@@ -66,7 +66,7 @@ pub(crate) struct Hub {
     clock: SystemClock,
 }
 
-/// Counts a connection until it is dropped.
+/// Keeps a connection in the count of open connections until this guard is dropped.
 pub(crate) struct Counted(pub(crate) Rc<Hub>, bool);
 
 impl Drop for Counted {

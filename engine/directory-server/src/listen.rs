@@ -81,7 +81,8 @@ pub(crate) fn start(
     identity: Identity,
     joining_file: Option<PathBuf>,
 ) -> io::Result<Running> {
-    // The usual soft limit of 1,024 descriptors would leave further clients waiting.
+    // Raise the limit on open files: the usual soft limit of 1,024 would leave further clients
+    // waiting.
     let files = getrlimit(Resource::Nofile);
     let _ = setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files });
     let files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX) as usize;
@@ -95,14 +96,16 @@ pub(crate) fn start(
     let (address, bell) = (listener.local_addr()?, Arc::new(Bell::default()));
     let waker = Waker::from(Arc::clone(&bell));
     let (orders, ordered) = unbounded_channel();
-    // tokio would catch a task's panic, and the node would go on with a broken invariant.
+    // Abort on any panic. Otherwise tokio would catch a task's panic, and the node would go on with
+    // a broken invariant.
     let report = take_hook();
     set_hook(Box::new(move |panic| {
         report(panic);
         std::process::abort();
     }));
     std::thread::Builder::new().name("gavel-directory".into()).spawn(move || {
-        // A long request must not keep the replicator from a CPU that they share.
+        // Use short time slices, so that a long request does not keep the consensus thread from a
+        // CPU that they share.
         gavel_io::cpu::shorten_slice();
         let hub = Rc::new(Hub::new(hosted, identity, (address, access), bell));
         if joining_file.is_none() {
@@ -152,7 +155,8 @@ async fn accept(hub: Rc<Hub>, listener: TcpListener, connections_max: usize) {
 async fn serve(counted: Counted, stream: TcpStream) -> io::Result<()> {
     let hub = &Rc::clone(&counted.0);
     let (first, connection) = timeout(GREETING, greet(hub, stream)).await??;
-    // The SDK repeats its writes exactly once at another node, so its connections need no draining.
+    // A shutdown need not wait for binary connections: the SDK retries its writes at another node,
+    // where each is applied only once.
     if first == *PREFACE {
         return binary::serve(hub, connection).await;
     }

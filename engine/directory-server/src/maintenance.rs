@@ -13,7 +13,8 @@ use gavel_node::members::Role;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// The etcd release whose API this is. Kubernetes trusts watch progress from this one on.
+/// The etcd version that this server reports. Kubernetes trusts watch progress notifications from
+/// this version on.
 pub(crate) const VERSION: &str = "3.5.13";
 pub(crate) const CLUSTER_VERSION: &str = "3.5.0";
 

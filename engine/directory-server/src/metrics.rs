@@ -19,9 +19,9 @@ const LATENCY_US: [u64; BOUNDS] = [
 
 /// Refusals and latencies of clients' requests.
 pub(crate) struct Tally {
-    /// By the error's number.
+    /// Refusal counts, keyed by error number.
     errors: BTreeMap<u64, u64>,
-    /// Of reads, and of writes.
+    /// The latency histograms of reads and of writes.
     latency_us: [Histogram; 2],
 }
 
@@ -36,7 +36,8 @@ impl Tally {
         *self.errors.entry(error as u64).or_default() += 1;
     }
 
-    /// Waits for locks are not latency, and refusals have their own count.
+    /// Records the latency of a read or a write. Other replies, such as a wait for a lock, are not
+    /// timed.
     pub(crate) fn time(&mut self, reply: &Reply, taken: Duration) {
         let kind = match reply {
             Reply::Range(_) | Reply::Get(_) => 0,
@@ -48,7 +49,7 @@ impl Tally {
     }
 }
 
-/// The hot keys are shown only with `shows_keys`.
+/// Renders the metrics. The most frequently read keys are included only with `shows_keys`.
 pub(crate) fn render(hub: &Hub, shows_keys: bool) -> String {
     let mut page = Text::with_prefix("gavel_directory_");
     store(hub, &mut page);

@@ -32,7 +32,7 @@ const BUFFERED_BYTES_MAX: usize = 512 << 20;
 /// Limit on the bytes of all incomplete requests. Above it, only small requests are accepted.
 const RECEIVING_BYTES_MAX: usize = 256 << 20;
 const SMALL_REQUEST_BYTES: usize = 16 << 10;
-/// etcd's words for a watch that its user may not have. Go clients parse them.
+/// etcd's error text for a watch that the user is not permitted. Go clients parse it.
 const WATCH_DENIED: &str =
     "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
 
@@ -80,7 +80,7 @@ pub(crate) struct Mailboxes {
 }
 
 impl Mailboxes {
-    /// Ends the channels for which `reason` gives one. What they have not taken is dropped.
+    /// Ends each channel for which `reason` returns an error, and drops its unsent responses.
     fn end(&mut self, mut reason: impl FnMut(&mut Mailbox) -> Option<Error>) {
         for mailbox in self.by_channel.values_mut().filter(|it| it.error.is_none()) {
             let Some(error) = reason(mailbox) else { continue };
@@ -256,7 +256,7 @@ impl Port {
                 self.hub.mailboxes.borrow_mut().tally.count(Error::PermissionDenied);
                 self.answer(request.id, Ok(Reply::Watch(denied)));
             }
-            // An error with id 0 makes every release of the SDK go on at another node.
+            // An error with request id 0 makes every SDK version switch to another node.
             (Err(Error::Removed), _) => self.answer(0, Err(Error::Removed)),
             (Err(error), _) => self.answer(request.id, Err(error)),
         }

@@ -1,7 +1,7 @@
 //! Health probes in etcd's forms: /health, /livez, /readyz and gRPC's health service.
 //!
-//! Invariants: a probe that fails names the finding behind it; /livez fails for nothing that a
-//! restart would not cure.
+//! Invariants: a probe that fails names the finding (the diagnosed problem) behind it; /livez fails
+//! only for problems that a restart would cure.
 
 use crate::findings::{self, REMOVED, STORE_FULL};
 use crate::hub::Hub;
@@ -51,7 +51,7 @@ async fn read_refusal(hub: &Rc<Hub>, serializable: bool) -> Option<&'static str>
     }
 }
 
-/// `/health`: etcd's two fields, and for a user the node's findings.
+/// `/health`: etcd's two fields, plus the node's findings if the caller is authenticated.
 pub(crate) async fn health(hub: &Rc<Hub>, query: &str, is_user: bool) -> (StatusCode, Value) {
     let refusal = read_refusal(hub, query.contains("serializable=true")).await;
     let findings = findings::all(hub);

@@ -47,7 +47,7 @@ impl Role {
         Self { reads: [reads, writes.clone()].concat(), writes, is_admin: name == "admin" }
     }
 
-    /// True if it allows all that `other` allows.
+    /// True if this role allows everything that `other` allows.
     pub(crate) fn includes(&self, other: &Self) -> bool {
         let covers = |own: &[Bytes], its: &[Bytes]| its.iter().all(|it| holds(own, one(it)));
         self.is_admin >= other.is_admin
@@ -66,7 +66,7 @@ impl Role {
         let candidates = |name: &[u8]| [name, b"/"].concat();
         match call {
             _ if self.is_admin => true,
-            // Clients probe a node by counting this key.
+            // Any role may count the key `health`, because clients probe a node that way.
             Call::Range(it)
                 if it.count_only && it.range_end.is_empty() && *it.key == *b"health" =>
             {

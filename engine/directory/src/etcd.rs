@@ -64,7 +64,8 @@ messages! {
         6 ignore_lease: bool,
         /// Append to the key's value. Without a `lease` the key keeps its own.
         100 append: bool,
-        /// If positive, the version that the key gets: for keys that move between groups.
+        /// If positive, the version that the key gets: for keys that move between the clusters of a
+        /// sharded store.
         101 moved_version: i64,
     }
     pub struct PutResponse { 1 header: Header, 2 prev_kv: Option<KeyValue> }

@@ -102,7 +102,7 @@ pub fn shard_of(key: &[u8]) -> u64 {
     xxhash_rust::xxh3::xxh3_64(key) % SHARDS + 1
 }
 
-/// The prefix under which a group stores a shard's keys.
+/// The prefix under which a group (one directory cluster of a sharded store) stores a shard's keys.
 #[must_use]
 pub fn shard_prefix(shard: u64) -> String {
     format!("/gavel/shard/{shard:02}/keys/")

@@ -1,4 +1,5 @@
-//! The directory's fixed limits. Those that the machine applies are part of the log's meaning.
+//! The directory's fixed limits. Changing one that the state machine applies changes how a log
+//! replays.
 
 /// Largest encoded request, as in etcd.
 pub const REQUEST_BYTES_MAX: usize = 3 << 19;
@@ -24,7 +25,8 @@ pub const ETCD_TTL_MS_MIN: u64 = 2_000;
 pub const TTL_MS_MIN: u64 = 10;
 /// Longest lease, as in etcd (ms).
 pub const TTL_MS_MAX: u64 = 9_000_000_000_000;
-/// Most leases, sessions or cache holds that one log entry ends.
+/// Most leases, sessions or cache holds that one log entry ends. A cache hold is a short read lease
+/// on a key that a client caches.
 pub const EXPIRIES_PER_ENTRY: usize = 1_000;
 
 /// A session's replies are kept at least so long after its last write (ms).
@@ -38,7 +40,7 @@ pub const SESSIONS_BYTES_MAX: usize = 256 << 20;
 pub const HOLD_MS_MAX: u64 = 1_000;
 /// Most cache holds.
 pub const HOLDS_MAX: usize = 65_536;
-/// Longest key that can be held or reported as hot.
+/// Longest key that can have a cache hold, or be reported as frequently read.
 pub const HOT_KEY_BYTES_MAX: usize = 1_024;
 /// Most writes that wait for cache holds, and their bytes.
 pub const PARKED_MAX: usize = 4_096;

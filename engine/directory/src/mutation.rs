@@ -5,7 +5,7 @@
 pub enum Mutation {
     /// Progress is reported while a watcher still has events to get.
     ProgressBeforeEvents,
-    /// A watcher without room loses its events.
+    /// A watcher whose send buffer is full loses its events.
     SlowWatcherLoses,
     /// A watcher that was interrupted gets its last revision again.
     SlowWatcherRepeats,

@@ -25,7 +25,7 @@ messages! {
         3 session: u64,
         /// The session will not repeat writes with a lower id.
         4 first_unanswered: u64,
-        /// If not 0, the request is refused unless the group serves this shard.
+        /// If not 0, the request is refused unless this cluster serves the given shard.
         5 shard: u64,
     }
     pub struct Response {
@@ -34,7 +34,7 @@ messages! {
         2 reply: Reply,
         /// The number of an [`Error`], or 0.
         3 error: u64,
-        /// The key that was read is hot: a client with a cache should hold it.
+        /// The key is read often: a client with a cache should cache it with a [`HoldRequest`].
         4 is_hot: bool,
     }
 
@@ -204,14 +204,14 @@ impl Call {
         }
     }
 
-    /// True if it has an append, which etcd lacks.
+    /// True if the call contains an append, which etcd lacks.
     #[must_use]
     pub fn appends(&self) -> bool {
         matches!(self, Self::Put(put) if put.append)
             || matches!(self, Self::Txn(txn) if txn.appends())
     }
 
-    /// True if applying it twice could differ from applying it once.
+    /// True if applying the call twice could differ from applying it once.
     #[must_use]
     pub fn needs_session(&self) -> bool {
         matches!(self, Self::Compact(_) | Self::Grant(_) | Self::Revoke(_))
@@ -242,7 +242,7 @@ impl Response {
     }
 
     /// # Errors
-    /// The refusal that it carries.
+    /// The error that the response carries.
     pub fn into_result(self) -> Result<Reply, Error> {
         self.refusal().map_or(Ok(self.reply), Err)
     }

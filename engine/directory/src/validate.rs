@@ -25,7 +25,7 @@ pub(crate) fn validate(call: &Call) -> Result<(), Error> {
 }
 
 /// True if a valid transaction puts a key that it also deletes by a range without an end. etcd
-/// takes that, although it refuses every other overlap.
+/// accepts that, although it refuses every other overlap.
 pub(crate) fn puts_into_open_delete(request: &TxnRequest) -> bool {
     txn_may_write(request, &mut |span| span.end == [0]) && txn(request, TXN_OPS_MAX, true).is_err()
 }

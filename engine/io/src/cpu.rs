@@ -82,7 +82,7 @@ pub fn current_cpu() -> Option<usize> {
 /// # Errors
 /// [`CpuFault`] if the CPU is not allowed or the kernel did otherwise.
 pub fn pin_current(cpu: usize) -> Result<(), CpuFault> {
-    // core_affinity would index past its set.
+    // Check the bound first: core_affinity would index past the end of its CPU set.
     let taken = cpu < CPUS_MAX && core_affinity::set_for_current(core_affinity::CoreId { id: cpu });
     let found = allowed_cpus();
     if !taken {

@@ -1,5 +1,5 @@
-//! Lets a tile sleep until there is work. It waits on the descriptors of its ports and on a
-//! doorbell (an eventfd) that the process's other threads ring.
+//! Lets a tile (a thread that runs pipeline stages) sleep until there is work. It waits on the
+//! descriptors of its ports and on a doorbell (an eventfd) that the process's other threads ring.
 //!
 //! Invariants: a call of [`ring`] before a sleep ends that sleep at once; neither call allocates.
 //! Limits: one sleeper per process. Work that neither a descriptor nor the doorbell announces waits

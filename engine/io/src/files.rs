@@ -28,7 +28,8 @@ use std::time::{Duration, Instant};
 
 /// Most files that are kept open for reading.
 pub const READERS_MAX: usize = 8;
-/// Write-back starts after this many appended bytes. The log's next flush waits for them.
+/// Write-back starts after this many appended bytes. Kept small, because the log's next flush waits
+/// for them.
 const PIECE_BYTES: u64 = 128 << 10;
 
 /// A file that is being written.

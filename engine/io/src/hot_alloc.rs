@@ -40,7 +40,7 @@ pub fn mark_hot() {
     HOT.with(|hot| hot.set(true));
 }
 
-/// Unmarks the calling thread, so that a tile that ends may free what it owns.
+/// Unmarks the calling thread, so that it may free what it owns when it ends.
 pub fn mark_cold() {
     HOT.with(|hot| hot.set(false));
 }

@@ -81,7 +81,7 @@ pub fn advise_huge<T>(range: &mut [T]) -> Result<(), MemoryFault> {
 /// [`MemoryFault`] if there is not enough memory.
 pub fn prefault<T>(range: &mut [T]) -> Result<(), MemoryFault> {
     let done = match advise(range, libc::MADV_POPULATE_WRITE) {
-        // Linux before 5.14.
+        // Linux before 5.14 lacks MADV_POPULATE_WRITE, so touch each page instead.
         Err(e) if e.raw_os_error() == Some(libc::EINVAL) => {
             touch(range);
             Ok(())

@@ -118,7 +118,8 @@ extern "C" fn hold(told: *mut libc::c_void) -> libc::c_int {
         call(libc::SYS_dup3, [task.alive as usize, 0, 0]);
     }
     if call(libc::SYS_close_range, [1, u32::MAX as usize, 0]) != 0 {
-        // With a copy of the node's sockets it would keep a dead node's ports open.
+        // Exit if the files cannot be closed: copies of the node's sockets would keep a dead node's
+        // ports open.
         call(libc::SYS_exit_group, [1, 0, 0]);
     }
     call(libc::SYS_setpriority, [libc::PRIO_PROCESS as usize, 0, 19]);

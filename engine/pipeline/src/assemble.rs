@@ -118,7 +118,8 @@ enum Role<'a, P: PortTypes> {
 }
 
 impl<P: PortTypes> Role<'_, P> {
-    /// Without a term run egress sends nothing: a member's does not yet know who leads.
+    /// Egress sends nothing until it knows the first record of a term. A member starts without one,
+    /// because it does not yet know who leads.
     fn egress_start(&self) -> EgressStart {
         let first = TermRun { term: SINGLE_NODE_TERM, first_index: Index(1) };
         match self {

@@ -1,5 +1,6 @@
 //! The authenticator: verifies clients' signatures.
 //!
+//! Terms: a *claim* is a client's identity with its signature.
 //! Inputs -> outputs: `gateway_to_authenticator` -> `authenticator_to_gateway`.
 //! Invariants: every request is answered. A claim is accepted only if a configured key signed this
 //! connection's challenge, for this session and message, and may open this session. If a key loses

@@ -1,5 +1,8 @@
 //! Messages about connections between gateway, egress and authenticator. All other shared state
 //! goes through the log.
+//!
+//! Terms: a *schema numbering* is the set of message codes of a client's protocol version; *intake*
+//! is the acceptance of new commands; a *claim* is a client's identity with its signature.
 
 use gavel_types::{
     AckRule, Command, CommandKind, ConnId, EstablishmentRejectCode, Identity, Nanos,

@@ -23,8 +23,8 @@ pub const RECORDS_PER_CYCLE: usize = 256;
 /// and prefetching lets those misses overlap.
 pub(crate) const RECORDS_PREFETCHED: usize = 32;
 
-/// The free report slots needed to start a record: one for the session layer's NotApplied, plus one
-/// burst of the machine's.
+/// The free report slots needed to start a record: one for the session layer's NotApplied, plus the
+/// most reports that one step of the machine can make.
 const ROOM: usize = 1 + BURST;
 
 /// Applies the log.

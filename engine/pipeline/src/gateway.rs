@@ -342,15 +342,15 @@ impl<P: Ingress> Gateway<P> {
     fn read(&mut self, conn: &mut Conn, now: Nanos, room: usize, moved: &mut usize) -> Turn {
         let held = conn.held_used;
         self.scratch[..held].copy_from_slice(&conn.held[..held]);
-        // Limit the read so that its frames fit in the rings: a frame is at least a preamble long
-        // and needs at most one slot. Before a session is established, the input must fit in
-        // `held`.
+        // Limit the read so that its frames fit in the rings: a frame is at least a header
+        // (preamble) long and needs at most one slot. Before a session is established, the input
+        // must fit in `held`.
         let most = match conn.acceptor.slot() {
             Some(_) => (room * PREAMBLE_BYTES).min(READ_BYTES_MAX),
             None => HELD_BYTES,
         };
         let mut scratch = core::mem::take(&mut self.scratch);
-        // None: the buffered input already reaches the limit, and is handled first.
+        // Skip the read if the buffered input already reaches the limit; that is handled first.
         let received =
             (held < most).then(|| self.port.recv(conn.acceptor.conn(), &mut scratch[held..most]));
         let bytes = match received {

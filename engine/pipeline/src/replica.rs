@@ -60,7 +60,8 @@ pub struct Replica<M> {
     speaker: SpeakerLinks,
     is_disk_full: Flag,
     leadership: Leadership,
-    /// A cluster's founder commits alone, but gets no lease before enough voters have joined.
+    /// True once this node has held a lease. A cluster's first member commits alone, but gets no
+    /// lease before enough voters have joined.
     has_had_lease: bool,
     reads: ReadIndex,
     requested: u64,

@@ -172,8 +172,8 @@ impl<M: OrderMachine> Sessioned<M> {
         self.handle_with_room(record, body, out)
     }
 
-    /// Handles a record after timers have produced reports. Pauses until a full burst of slots is
-    /// free.
+    /// Handles a record after timers have produced reports. Pauses until the outbox has space for
+    /// the most reports that one step can make.
     fn handle_with_room(
         &mut self,
         record: &LogRecord,

@@ -235,7 +235,7 @@ impl<M: OrderMachine> Sessioned<M> {
         self.applied
     }
 
-    /// The regime in force. Its limits are all 0 if the log names none.
+    /// The limits and matching rules in force. The limits are all 0 if the log names none.
     #[must_use]
     pub fn regime(&self) -> &Regime {
         &self.regime

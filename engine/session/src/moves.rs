@@ -56,8 +56,9 @@ impl<M: OrderMachine> Sessioned<M> {
         Some((first.thaw_at, MoveCommand::new(first.symbol, first.number, MoveStep::Thaw, 0)))
     }
 
-    /// Returns the rejection for a request whose symbol has moved, is moving, or is fenced for its
-    /// session.
+    /// Returns the rejection for a request whose symbol has moved, is moving, or is *fenced* for
+    /// its session: reopened since the session's last sync request (`routing::SYNC`), if it ever
+    /// sent one.
     #[inline(never)]
     pub(super) fn check_route(&mut self, record: &LogRecord) -> Option<RejectedMessage> {
         let (body, slot) = (record.command.parse().ok()?, record.command.session.0 as usize);
@@ -170,7 +171,8 @@ fn next_state(
         (MoveStep::Freeze, Released | Discarded, Greater) => {
             return Err(MoveRefusal::UnknownSymbol);
         }
-        // A Thaw that overtakes its Freeze uses the number up.
+        // A Thaw that arrives before its Freeze records the move's number, so the late Freeze has
+        // no effect.
         (MoveStep::Thaw, Frozen, Equal) | (MoveStep::Thaw, Open, Greater) => Open,
         (MoveStep::Release, Frozen, Equal) => Released,
         (MoveStep::Definition, Open | Released | Discarded, Greater) => Importing,
@@ -178,7 +180,8 @@ fn next_state(
         // With a new number, an operator reopens a symbol with an empty book.
         (MoveStep::Open, Sealed, Equal) | (MoveStep::Open, Released | Discarded, Greater) => Open,
         (MoveStep::Discard, Importing | Sealed, Equal) => Discarded,
-        // A Discard that overtakes its copy uses the number up, or the copy would stay for ever.
+        // A Discard that arrives before its copy records the move's number. Otherwise the late copy
+        // would be imported and stay for ever.
         (MoveStep::Discard, Open, Greater) => Open,
         (MoveStep::Discard, Released | Discarded, Greater) => Discarded,
         (step, Importing, Equal) if step.is_row() && step != MoveStep::Definition => Importing,

@@ -4,9 +4,10 @@
 //! | head | sessions, by slot | term runs | regime, disconnect times | ack | inner machine |
 //! ```
 //!
-//! All little endian. Version 1, the first release's format and digest, has no regime and no times.
-//! Version 2 adds those. The acknowledgement rule is saved only if the log has set one. From
-//! version 3 of the rules on, the state of moves comes before it.
+//! All little endian. Version 1, the first release's format and digest, has no regime (limits and
+//! matching rules) and no times. Version 2 adds those. The acknowledgement rule is saved only if
+//! the log has set one. From version 3 of the rules on, the state of symbols' moves between
+//! clusters comes before it.
 //!
 //! Inputs -> outputs: state -> bytes -> the same state.
 //! Invariants: all state that affects later reports is saved or derived (the index by id, the free
@@ -259,7 +260,8 @@ impl<M: OrderMachine> Sessioned<M> {
         let regime = Regime::try_read_from_bytes(&bytes).map_err(|_| bad("no regime"))?;
         let is_known = (RulesVersion::FIRST..=RulesVersion::CURRENT).contains(&regime.rules);
         need(is_known, "this build does not have the state's rules version")?;
-        // Set first, so that the caller can name the limit that does not fit.
+        // Store the limits before applying them, so that the caller can name the one that does not
+        // fit.
         self.regime = regime;
         self.govern(&regime)?;
         for session in &mut self.sessions {

@@ -111,7 +111,8 @@ impl<M: OrderMachine> Sessioned<M> {
                 self.expire(slot, stamp.time);
                 continue;
             }
-            // As for any record, the inner machine needs a full burst of free slots.
+            // As for any record, the inner machine needs space for the most reports that one step
+            // can make.
             if out.free() < BURST {
                 self.pause = Some(Pause::Sweep(stamp));
                 return StepResult::Paused;

@@ -83,7 +83,7 @@ pub fn read_at_most(path: &Path, bytes_max: usize) -> Result<String, Error> {
 pub fn decode(bytes: &[u8]) -> Result<String, Flaw> {
     let text = match encoding(bytes)? {
         Some(utf_16) => {
-            // Another program may have added a line end of one byte.
+            // Drop a one-byte line end that another program may have appended to the UTF-16 text.
             let is_padded = bytes.len() % 2 == 1 && bytes[bytes.len() - 1].is_ascii_whitespace();
             let whole = &bytes[..bytes.len() - usize::from(is_padded)];
             let (text, is_damaged) = utf_16.decode_without_bom_handling(whole);

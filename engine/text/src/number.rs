@@ -126,7 +126,7 @@ fn divide(text: &str, marks: Marks, is_whole: bool) -> Result<(&str, &str)> {
     if !is_group || before.len() > 3 {
         return Ok((if before.is_empty() && !behind.is_empty() { "0" } else { before }, behind));
     }
-    // A whole number has no decimals but zeros.
+    // The mark could be either. If a whole number is expected, only zeros can be decimals.
     let (groups, has_point) = match marks {
         Marks::English => (mark == ",", mark == "."),
         Marks::Typed => (is_whole && mark == ",", !is_whole && mark == "."),

@@ -1,7 +1,7 @@
 //! The regime under which records are applied: the venue's limits and the version of the rules.
 //!
-//! Inputs -> outputs: none; AdminStart records the regime, so that replay produces the same reports
-//! as the original run.
+//! Inputs -> outputs: none; AdminStart, the record that begins each leader's term, holds the
+//! regime, so that replay produces the same reports as the original run.
 //! Not here: the rules themselves; the limits that a node was given (the Plan).
 
 use crate::limits::OPERATORS_MAX;

@@ -261,7 +261,7 @@ impl Trace {
         });
     }
 
-    /// A lease holder is cut off; the next leader dies before its hold-back is over.
+    /// A lease holder is cut off; the next leader dies while it waits for that lease to expire.
     fn unannounced_holder(&mut self) {
         let Some(first) = self.speaker() else { return };
         self.cluster.wire.clear();

@@ -329,7 +329,7 @@ impl Trace {
         let messages = self.draw.modulo(60);
         self.flow(messages);
         if self.draw.modulo(2) == 0 {
-            // The new leader's hold-back passes, and the old one may not have noticed anything.
+            // The new leader waits out the old lease; the old leader may not have noticed anything.
             for _ in 0..12 {
                 self.cluster.now.0 += 15 * MS;
                 for id in &others {

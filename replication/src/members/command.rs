@@ -145,7 +145,8 @@ fn changed(
         MemberChange::Remove(node) => match before.entry(node) {
             Some(entry) if !entry.stays() => *entry,
             Some(entry) => RosterEntry { stage: Stage::Leaving, replaces: None, ..*entry },
-            // The node was already removed from the configuration file.
+            // The node is still a member, but was already deleted from the configuration file, so
+            // its addresses are unknown.
             None if members.has(node) => {
                 let unknown = SocketAddr::from(([0; 4], 0)).into();
                 RosterEntry { stage: Stage::Leaving, ..RosterEntry::voter(node, unknown, unknown) }

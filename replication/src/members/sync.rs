@@ -171,7 +171,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     fn send_report(&mut self, dialled: NodeSet) {
-        // A term that the core has just adopted is not on its way to the disk yet.
+        // Report only a durable term: send nothing while a new hard state waits to be written.
         if self.out.hard_state.is_some() {
             return;
         }
@@ -184,8 +184,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         for node in dialled.without(sync.sent_to).iter() {
             let mut buffer = [0; ROSTER_BYTES_MAX];
             let mut bytes = self.members.roster.encode(&mut buffer);
-            // No peer adopts a configuration file's roster, and an older build could not read its
-            // host names.
+            // Send only the version of an unedited roster: no peer would adopt it, and an older
+            // build could not read its host names.
             if !self.members.roster.is_edited() {
                 bytes = &bytes[..VERSION_BYTES];
             }
@@ -209,7 +209,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             self.linger(NodeSet::one(from).and(ours.nodes(|entry| entry.stage == Stage::Removed)));
         } else if version > ours.version && theirs.entry(self.raft.id()).is_some() {
             match self.may_edit_roster() && version.term < self.raft.term() {
-                // A deposed leader's edit that no majority stored must not take effect this late.
+                // Override a deposed leader's edit that no majority stored: it must not take effect
+                // this late.
                 true => self.edit_roster(ours),
                 false => self.adopt_roster(theirs),
             }

@@ -120,7 +120,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             return;
         }
         if self.raft.role() == Role::Leader {
-            // No standby could take over in good order. Wrong reports are worse than an outage.
+            // No handover has begun, so step down: an outage is better than wrong reports to
+            // clients.
             self.step_down();
         } else if self.verify.repair.outvoted_by.is_empty() || self.can_rebuild_alone() {
             self.repair_in_place();
@@ -143,7 +144,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     fn repair_in_place(&mut self) {
         let Repair { executor, confirmed, waited, .. } = self.verify.repair;
-        // Without a leader there are no rounds, and this node may have the only log that can win.
+        // Restart if the repair failed or takes too long, or if there is no leader: verification
+        // needs one, and this node may have the only log that can win an election.
         let is_hopeless = executor == Executor::DiffersAgain
             || waited > IN_PLACE_HEARTBEATS
             || self.is_leaderless();
@@ -161,7 +163,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             Executor::Copied(after) if confirmed > after => {
                 self.verify.repair.executor = Executor::Sound;
             }
-            // A handover breaks the round in which the difference was found.
+            // Ask for a new verification round, because a handover aborts the one that found the
+            // difference.
             _ if waited % ROUND_AGAIN_HEARTBEATS == FENCE_HEARTBEATS => _ = self.ask_for_round(),
             _ => {}
         }

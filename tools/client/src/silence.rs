@@ -13,8 +13,8 @@ use std::time::{Duration, Instant};
 /// The silence before the first probe. A working engine answers far sooner, even with a slow disk.
 pub(crate) const QUIET: Duration = Duration::from_millis(30);
 
-/// The pause between probes is the length of the silence divided by this. A new leader's hold-back
-/// takes longer than that.
+/// The pause between probes is the length of the silence divided by this. That is shorter than the
+/// time that a new leader waits before it answers clients.
 const SILENCE_PART: u32 = 8;
 
 const PAUSE_MIN: Duration = Duration::from_millis(5);

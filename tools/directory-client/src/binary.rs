@@ -91,7 +91,7 @@ impl Link for BinaryLink {
         }
         self.input.resize(self.filled + READ_BYTES, 0);
         let read = transfer(stream, tls, |it| it.read(&mut self.input[self.filled..]))?;
-        // TLS hands over a few records at a time.
+        // TLS returns only a few records per read, so even a short read may leave bytes behind.
         self.may_have_more = read.is_some_and(|read| read == READ_BYTES || tls.is_some())
             || self.events.iter().any(|event| event.is_read_closed());
         match read {

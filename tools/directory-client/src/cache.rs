@@ -55,7 +55,7 @@ impl Cache {
     pub(crate) fn add(&mut self, hold: &HoldRequest, held: &HoldResponse) {
         self.entries.retain(|_, entry| entry.is_current());
         if hold.holder == self.holder && self.entries.len() < KEYS_MAX {
-            // One per cent less, for the drift of clocks.
+            // Use 99% of the hold's time to live, to allow for clock drift.
             let ttl = Duration::from_micros(held.ttl_ms * 990);
             let until = (self.asked_at.0 + ttl, self.asked_at.1 + ttl);
             self.entries.insert(hold.key.clone(), Cached { kv: held.kv.clone(), until });
@@ -87,7 +87,8 @@ impl Directory {
 
     pub(crate) fn release(&mut self, key: Bytes) {
         self.cache.entries.remove(&key);
-        // A hold that is under way could be logged before this release: its reply must not count.
+        // The directory could log a pending hold request before this release. Backdate that
+        // request, so that the entry from its reply is already expired.
         self.cache.asked_at.1 = SystemTime::UNIX_EPOCH;
         self.begin(Call::Release(HoldRequest { key, holder: self.cache.holder, ttl_ms: 0 }), false);
     }

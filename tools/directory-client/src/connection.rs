@@ -14,11 +14,12 @@ use std::io;
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
-/// A write is repeated only while the directory is sure to remember its session.
+/// The longest request timeout. It is half of the time for which the directory remembers an idle
+/// session, so that a repeated write is still recognised as a duplicate.
 pub(crate) const TIMEOUT_MAX: Duration = Duration::from_millis(SESSION_IDLE_MS / 2);
 /// Longest wait between two checks of the deadlines.
 pub(crate) const WAIT_MAX: Duration = Duration::from_millis(50);
-/// Shortest silence before a probe.
+/// The least time without an answer before the client probes the nodes with a test read.
 const PROBE_DELAY_MIN: Duration = Duration::from_millis(10);
 
 /// One connection to one node.
@@ -196,7 +197,8 @@ impl Directory {
         (self.config.silence / 64).max(PROBE_DELAY_MIN).saturating_mul(1 << self.failures.min(6))
     }
 
-    /// An endpoint that serves while the present one is silent.
+    /// Advances the probes. Returns an endpoint to switch to, if one answers while the current one
+    /// is silent and all pending requests can be repeated safely.
     fn probe(&mut self) -> Option<usize> {
         let (silent_for, probe_delay) = (self.heard_at.elapsed(), self.probe_delay());
         if self.config.endpoints.len() < 2 || silent_for < probe_delay.max(self.probed_after * 2) {
@@ -213,7 +215,7 @@ impl Directory {
     fn connect(&mut self) -> io::Result<()> {
         let address = self.config.endpoints.get(self.endpoint);
         let address = address.ok_or_else(|| io::Error::other("no endpoint is configured"))?;
-        // A host without power refuses no connection.
+        // Limit the wait, because a host without power never refuses the connection.
         let limit = self.probe_delay().saturating_mul(4).min(self.config.silence);
         let stream = TcpStream::connect_timeout(address, limit)?;
         let link = self.link.insert(open_link(&self.config, stream)?);

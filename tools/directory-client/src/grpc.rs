@@ -28,7 +28,7 @@ pub(crate) struct GrpcLink {
     runtime: Runtime,
     requests: UnboundedSender<Request>,
     results: UnboundedReceiver<io::Result<Response>>,
-    /// The requests that wait for `created` on the stream of watches.
+    /// The ids of the watch requests whose `created` response has not arrived yet.
     creating: VecDeque<u64>,
 }
 
@@ -113,7 +113,7 @@ impl Calls {
         let tag = request.call.encode_inner(&mut message);
         let len = (message.len() - PREFIX_BYTES) as u32;
         message[1..PREFIX_BYTES].copy_from_slice(&len.to_be_bytes());
-        // etcd would ignore the flag of an append, and overwrite the value.
+        // Refuse an append as unimplemented: etcd would ignore its flag and overwrite the value.
         let method = self.methods.iter().find(|it| it.0 == tag).filter(|_| !request.call.appends());
         let Some((_, uri)) = method else {
             let _ = results.send(Ok(Response::new(request.id, Err(Error::Unimplemented))));
@@ -187,7 +187,7 @@ impl Link for GrpcLink {
         if let Call::Watch(WatchRequest::Create(_)) = request.call {
             self.creating.push_back(request.id);
         }
-        // If the connection has failed, `exchange` says why.
+        // A send fails only if the connection has failed, which `exchange` reports.
         let _ = self.requests.send(request.clone());
     }
 

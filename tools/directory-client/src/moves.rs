@@ -1,4 +1,4 @@
-//! The record of a move that has begun: `/gavel/moves/ID`, as JSON.
+//! The directory's record of a symbol's move between clusters: `/gavel/moves/ID`, as JSON.
 //!
 //! Invariants: a symbol has one record at most. The map changes in the transaction that deletes it.
 //! Not here: whether the move took place, which the source's log decides.

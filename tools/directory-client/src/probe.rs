@@ -39,7 +39,8 @@ pub(crate) fn is_repeatable(request: &Request, api: Api) -> bool {
         Call::Lock(_) | Call::Campaign(_) | Call::Proclaim(_) | Call::Unlock(_) => return false,
         _ => false,
     };
-    // A large reply is not kept for a repeat, and etcd keeps none.
+    // A repeated write is answered from its stored reply. Gavel does not store large replies, and
+    // etcd stores none.
     !request.call.needs_session() || api == Api::Binary && !returns_values
 }
 
@@ -75,7 +76,7 @@ impl Round {
         // The clock is read before the sockets, so that a pause of this process does not count
         // against the node.
         let waited = self.since.elapsed();
-        // A refusal is a sign of life too.
+        // Any answer of the current node, even a refusal, shows that it is alive.
         if self.own.poll(config).is_some() {
             return Some(Verdict::Stay);
         }
@@ -94,7 +95,8 @@ impl Round {
                 let Some(at) = found else { return others.is_empty().then_some(Verdict::Stay) };
                 Stage::Found(at)
             }
-            // After an election, all nodes answer at about the same time.
+            // Wait a little before switching: after an election all nodes, the current one too,
+            // answer at about the same time.
             Stage::Found(at) if waited >= self.probe_delay / 4 => {
                 return Some(Verdict::Change(*at));
             }

@@ -71,7 +71,7 @@ impl Directory {
         let began = Instant::now();
         while self.watches.unread.is_empty() {
             self.ask_for_progress();
-            // A node that is cut off would look like one without events.
+            // Send a health check, because a partitioned node looks just like one without events.
             if self.is_idle() && self.heard_at.elapsed() > self.config.silence / 8 {
                 self.begin(crate::probe::health_check(), false);
             }

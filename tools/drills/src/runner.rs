@@ -126,7 +126,8 @@ impl Runner {
         Ok(())
     }
 
-    /// Compares the primary's books with the sessions' live orders. The sessions must be settled.
+    /// Compares the primary's books with the sessions' live orders. Every message must have been
+    /// answered.
     pub(crate) fn compare_books(&mut self) -> Result<()> {
         let (compared, different) = self.fleet.compare_books()?;
         self.books_compared += compared;
@@ -144,7 +145,8 @@ impl Runner {
         Ok(counts.missing + counts.gaps + counts.faults + self.books_different.len() as u64)
     }
 
-    /// Ends the settled sessions, stops the nodes, and replays the messages and each node's log.
+    /// Ends the sessions, stops the nodes, and replays the messages and each node's log. Every
+    /// message must have been answered.
     pub(crate) fn finish(self) -> Result<Ending> {
         let Self { mut cluster, fleet, settings, books_compared, books_different, .. } = self;
         let resent = fleet.resent;

@@ -35,7 +35,7 @@ pub struct LogDigest {
     pub last_index: u64,
     /// Term of the last record.
     pub last_term: u64,
-    /// Blocks read after the snapshot, if there is one, including seals.
+    /// Blocks read after the snapshot, if there is one, including blocks without records.
     pub blocks: u64,
     /// Sessions ever negotiated.
     pub sessions: u64,

@@ -65,11 +65,12 @@ impl PrivateDirectory {
             let mut config = Config::new([node.addr()]);
             config.timeout = READY_MAX;
             match Directory::new(config).get("health") {
-                // This client has no credentials, so it can only wait for the voters.
+                // This client has no credentials, so a refusal counts as an answer.
                 Err(ClientError::Refused(Error::UserEmpty | Error::TlsRequired)) => {}
                 read => drop(read?),
             }
-            // Until all nodes vote, the loss of one node could stop a new cluster.
+            // Wait until all nodes are voters: before that, losing one node could stop a new
+            // cluster.
             let began = Instant::now();
             while is_founding && voters(node) < nodes.len() {
                 ensure!(began.elapsed() < READY_MAX, "not all nodes have become voters");

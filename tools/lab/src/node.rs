@@ -236,7 +236,7 @@ impl PrivateNode {
         Ok(())
     }
 
-    /// Sends SIGTERM and waits for the exit. The log is then sealed and unlocked.
+    /// Sends SIGTERM and waits for the exit. The log is then closed cleanly and unlocked.
     ///
     /// # Errors
     /// If the exit status is not success.

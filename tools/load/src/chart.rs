@@ -119,7 +119,7 @@ fn lines(lines: &[Line<'_>], label: fn(&f64) -> String, mark: Option<f64>) -> Re
     })
 }
 
-/// Percentile curves; the axis counts nines.
+/// Percentile curves. The x axis is the number of nines: 1 is p90, 2 is p99, and so on.
 pub(crate) fn percentiles(curves: [(&str, &Histogram<u64>); 4]) -> Result<String> {
     let curves = curves.map(|(name, times)| {
         let nines = (0..).map(|step| f64::from(step) / 20.0);

@@ -93,7 +93,8 @@ pub(crate) fn drive(
     let mut recording = Recording { samples, ..Recording::default() };
     let (is_over, answered) = Default::default();
     let run = Run { schedule, start: Instant::now(), is_over, answered };
-    // The default slack makes every sleep 50 us late. Nodes that start later must not inherit this.
+    // The default timer slack makes every sleep 50 us late, so reduce it. Nodes that start later
+    // must not inherit the reduced value.
     rustix::thread::set_current_timer_slack(NonZero::new(1))?;
     let (sent, control, planted) = thread::scope(|scope| {
         let control = scope.spawn(|| run.control());

@@ -7,7 +7,7 @@ use signal_hook::iterator::Signals;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// A node that is starting may add a file while its directory is removed.
+/// Attempts to remove the directory, since a starting node may add a file meanwhile.
 const REMOVALS_MAX: usize = 10;
 
 /// The directory and the processes of the current run.
@@ -24,7 +24,8 @@ pub(crate) fn watch() -> Result<()> {
         let Some(signal) = signals.forever().next() else { return };
         let current = current();
         if let Some((dir, nodes)) = &*current {
-            // A node in a planted stall would not notice the end of its parent.
+            // Kill the nodes explicitly: one that `--stall-ms` has stopped would not notice its
+            // parent's exit.
             for node in nodes {
                 let _ = kill_process(*node, Signal::KILL);
             }

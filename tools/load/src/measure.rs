@@ -14,7 +14,8 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::SystemTime;
 
-/// Most messages in flight over all sessions. Further ones wait, which counts as slip.
+/// Most messages in flight over all sessions. Further ones are sent late, which counts as the
+/// client's own delay.
 const IN_FLIGHT_MAX: u64 = 1 << 17;
 /// The reference book reads every live order for each message, and each session has its own. Runs
 /// with more messages times sessions than this are checked by the fast book.

@@ -77,8 +77,8 @@ pub(crate) struct Recurrence {
     pub(crate) median_ms: f64,
 }
 
-/// Finds the fixed interval that matches the most stalls of the node, if stalls occur at two thirds
-/// of its points. `stalls` come from [`find`].
+/// Finds the period at which the most stalls of the node recur, provided that at least two thirds
+/// of the periods have one. `stalls` come from [`find`].
 pub(crate) fn recurrence(stalls: &[Stall], seconds: f64) -> Option<Recurrence> {
     const PERIODS_S: [f64; 7] = [0.5, 1.0, 2.0, 5.0, 10.0, 30.0, 60.0];
     const SPREAD_S: f64 = 0.004;
@@ -101,8 +101,8 @@ pub(crate) fn recurrence(stalls: &[Stall], seconds: f64) -> Option<Recurrence> {
     (4 * fullest.count >= of_node().count()).then_some(fullest)
 }
 
-/// True if most stalls end at the same point of the period of a CPU quota: on a container, or on a
-/// virtual machine, which cannot see its own.
+/// True if most stalls end at the same point of a 100 ms period, as under a CPU quota. This also
+/// detects a quota on a virtual machine, which the guest cannot read.
 pub(crate) fn follow_a_quota(stalls: &[Stall]) -> bool {
     const PERIOD_MS: f64 = 100.0;
     const SPREAD_MS: f64 = 4.0;
@@ -115,7 +115,8 @@ pub(crate) fn follow_a_quota(stalls: &[Stall]) -> bool {
         ends().map(|first: f64| with(first)).max().unwrap_or(0)
     };
     let in_phase = most_in_phase(PERIOD_MS);
-    // Something that happens once a second is in phase too.
+    // Stalls that come once a second also fit a 100 ms period, so require twice as many matches as
+    // for a period of one second.
     in_phase >= STALLS_MIN.max(stalls.len() / 2).max(2 * most_in_phase(1e3))
 }
 

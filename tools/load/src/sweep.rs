@@ -1,4 +1,5 @@
-//! `gavel-load sweep`: latency against rate, and the knee.
+//! `gavel-load sweep`: latency against rate, and the knee: the highest rate that keeps p99 within a
+//! bound.
 
 use crate::args::{RATE_MAX, Scenario, between, up_to};
 use crate::measure::measure_in;

@@ -19,7 +19,7 @@ use toml::{Table, Value};
 /// The hops of an order, as the node's metrics name them.
 const STAGES: [&str; 8] =
     ["gateway", "sequencer", "match", "submit", "journal", "commit", "release", "egress"];
-/// A node refuses a smaller retransmission pool.
+/// Sessions per MiB of retransmission memory. A node refuses to start with less memory than that.
 const SESSIONS_PER_POOL_MIB: u64 = 8;
 
 pub(crate) struct Venue {
@@ -100,7 +100,7 @@ pub(crate) fn configuration(scenario: &Scenario) -> Result<Table> {
     let mut table = Table::new();
     if let Some(path) = &scenario.config {
         let (name, text) = (path.display().to_string(), gavel_text::read(path)?);
-        // Errors name the user's own lines.
+        // Validate the file before changing it, so that errors have the user's own line numbers.
         Settings::parse(&name, &text)?;
         table = text.parse()?;
         // `[xdp]` names the interfaces of a real host; here --network chooses them.

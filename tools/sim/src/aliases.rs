@@ -39,7 +39,8 @@ pub(crate) const BUGS: Aliases = &[
     ("old-completions", "core-old-completion-counts"),
     ("write-retried", "sync-retried"),
     ("log-cut-before-snapshot", "floor-before-durable"),
-    // The product has no switch for the remaining bugs, so each names the most similar one.
+    // The remaining old bugs can no longer be planted, so each maps to the most similar current
+    // one.
     ("local-read-leaks", "reads-locally"),
     ("client-ignores-term", "older-history-serves"),
     ("runs-too-early", "terms-reused"),

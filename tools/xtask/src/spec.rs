@@ -1,5 +1,5 @@
-//! `spec`: which clauses of paper, thesis and rules of safety the consensus core cites, and which
-//! tests check them.
+//! `spec`: lists the clauses of the Raft paper, the Raft thesis and Gavel's safety rules that the
+//! consensus core cites, and the tests that check them.
 //!
 //! Inputs -> outputs: comments of `raft` -> a table; a clause that no test names is a failure.
 //! Invariants: a clause is cited in one form only: `Raft 5.4.2`, `Thesis 6.4.1`, `SAFETY 12`, and

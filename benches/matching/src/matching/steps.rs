@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: operations -> steps, and their expected result.
 //! Invariants: a step carries its order's side, and a replace carries the total quantity including
-//! fills, as FIX requires. Both come from the textbook book.
+//! fills, as FIX requires. Both come from the textbook book, a simple reference implementation.
 //! Limits: 40 bytes a step.
 //! Not here: OrderIDs, which only the measured book knows.
 

@@ -176,7 +176,7 @@ mod tests {
     use crate::health::{ProbeKind, assess, failures};
     use crate::model::{Peer, Status};
 
-    /// The status of node 1 of three, whose node 2 is silent if it leads.
+    /// The status of node 1 in a cluster of three. If node 1 leads, it sees node 2 as unreachable.
     fn assessed(leader: Option<u8>, directories: Directories) -> Status {
         let mut status = Status::default();
         let leads = leader == Some(1);

@@ -5,8 +5,7 @@
 //! Not here: collecting the figures, and logging a finding's begin and end (gavel-node).
 //!
 //! A new finding is a rule in the module of its subject and a row in docs/reference/events.md. A
-//! critical
-//! finding fails `/healthz` and `/readyz`; [`failures`] lists the other effects on probes.
+//! critical finding fails `/healthz` and `/readyz`; [`failures`] lists the other effects on probes.
 
 mod cluster;
 mod directories;

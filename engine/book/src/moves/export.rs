@@ -1,4 +1,5 @@
-//! Reads a frozen symbol's rows, a few at a time, while other symbols trade.
+//! Exports a symbol that is moving to another cluster as rows, a few at a time, while other symbols
+//! trade. The symbol is *frozen*: it takes no requests meanwhile.
 //!
 //! Invariants: changes nothing and allocates nothing. Sorted by step and rank, the orders are in
 //! the entry order of each session, and in the entry order of all that expire.

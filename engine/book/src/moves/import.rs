@@ -1,4 +1,5 @@
-//! Stages the rows of a symbol's copy.
+//! Imports the rows of a symbol that is moving here from another cluster. Its orders are *staged*:
+//! they are in the book, but do not trade until the move completes.
 //!
 //! Invariants: rows are untrusted; after each, the book passes verify.rs and can be restored.
 
@@ -82,7 +83,7 @@ impl Book {
         require(book.live == 0 && are_prices && are_counters, No::Damaged)?;
         (book.phase, book.reference, book.last) = (row.phase, reference, last);
         book.bands = Bands { low, high, dynamic, action };
-        // A snapshot is valid only with two ExecIDs for each TrdMatchID.
+        // Advance the ExecID counter too: a snapshot is valid only with two ExecIDs per TrdMatchID.
         let skipped = row.trd_match.saturating_sub(self.counters.trd_match);
         self.counters.trd_match += skipped;
         self.counters.exec = row.exec.max(self.counters.exec + 2 * skipped);
@@ -118,7 +119,7 @@ impl Book {
         let [of_session, of_account] = self.has_limits(&order);
         require(of_session || !row.has_limits[0], No::SessionLimits)?;
         require(of_account || !row.has_limits[1], No::AccountLimits(account.0))?;
-        // The order is already staged if a batch of rows was resent after a lost reply.
+        // Refuse an order that is already staged, as after rows were resent for a lost reply.
         require(self.staged(book, session, cl_ord_id).is_err(), No::Damaged)?;
         let vacancy = self.cl_ord_ids.vacancy(&self.orders, session, cl_ord_id);
         let vacancy = vacancy.ok_or(No::DuplicateOrder)?;
@@ -141,7 +142,7 @@ impl Book {
         self.index_live(slot, &order);
         self.session_orders.note_entered(slot, row.entered.min(about(self.now)));
         self.add_to_level(slot);
-        // A snapshot is valid only with an ExecID for each live order.
+        // Use up an ExecID: a snapshot is valid only with one for each live order.
         self.counters.exec += 1;
         Ok(())
     }

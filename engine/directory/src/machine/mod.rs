@@ -201,7 +201,8 @@ impl Directory {
         Ok(match call {
             Call::Hold(hold) => {
                 let kv = self.store.live(&hold.key);
-                // The end of a lease deletes its keys without waiting for holders.
+                // A key with a lease may not be cached: the lease's end deletes it without waiting
+                // for the clients that cache it.
                 let is_leased = kv.as_ref().is_some_and(|kv| kv.lease != 0);
                 let ttl_ms = if is_leased { 0 } else { self.holds.grant(hold, clock_ms) };
                 Reply::Hold(HoldResponse { header, kv, ttl_ms })

@@ -1,7 +1,8 @@
 //! Exactly-once writes: the replies that a client may still ask for again.
 //!
 //! Sessions are kept by shard, so that they can move with one.
-//! Invariants: an import only adds knowledge, so a repeated or late one does no harm.
+//! Invariants: importing a shard's sessions only adds to what is known, so a repeated or late
+//! import does no harm.
 //! Limits: [`SESSION_IDLE_MS`], [`SESSIONS_BYTES_MAX`], [`KEPT_REPLY_BYTES_MAX`].
 
 use super::Item;

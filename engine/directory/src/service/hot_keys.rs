@@ -22,7 +22,8 @@ const REPORTED: usize = 16;
 #[derive(Default)]
 pub(super) struct HotKeys {
     counters: BTreeMap<Bytes, u64>,
-    /// A linear congruential generator. Every 16th read would miss keys that are read in a cycle.
+    /// The state of a linear congruential generator. Sampling exactly every 16th read would miss
+    /// keys that are read in a cycle.
     random: u64,
     halved_ms: u64,
 }

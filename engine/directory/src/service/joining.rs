@@ -31,8 +31,9 @@ pub(super) struct Joining {
 }
 
 impl Joining {
-    /// True if a watch request must wait until the node has caught up. A trusted copy is merely
-    /// stale, so on it only a watch from "now", and later requests of its channel, wait.
+    /// True if a watch request must wait until the node has caught up. A copy that had caught up
+    /// before a restart (trusted) is merely stale, so there only a watch from "now", and later
+    /// requests of its channel, wait.
     pub(super) fn must_wait(
         &self,
         from: Channel,

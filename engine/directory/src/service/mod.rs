@@ -268,8 +268,8 @@ impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
         self.now_ms = now.mono.0 / 1_000_000;
         let mut work = self.log.poll(now);
         if self.log.machine().origin.replace(self.identity.origin).is_none() {
-            // A repair replaced the machine with the shadow's copy, so results may have been
-            // skipped.
+            // A repair replaced the state machine with a copy, which may have applied pending
+            // writes already. Do not send them again.
             self.writes.mark_all_logged();
         }
         let out = &mut Responder { outlet, header: self.header() };

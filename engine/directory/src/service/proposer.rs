@@ -19,7 +19,7 @@ use prost::encoding::{DecodeContext, decode_key, skip_field};
 const QUEUED_BYTES_MAX: usize = 2 * PENDING_BYTES_MAX;
 /// Most processes that write in one term.
 const ORIGINS_MAX: usize = 1 << 20;
-/// The field of [`Entry`] that holds the request; later fields are the leader's alone.
+/// The field of [`Entry`] that holds the request. Only the leader may set later fields.
 const REQUEST_TAG: u32 = 3;
 
 #[derive(Default)]
@@ -31,7 +31,8 @@ pub(super) struct Proposer {
     logged_ms: u64,
     /// The quota that this node has logged in its term.
     quota: Option<Quota>,
-    /// For each origin, the lowest entry number not yet accepted in this term.
+    /// For each origin (the process that took a write), the lowest entry number not yet accepted in
+    /// this term.
     expected: BTreeMap<u64, u64>,
     /// Entries that have arrived, and still need a clock entry in front of them.
     arrived: Vec<u8>,

@@ -1,6 +1,6 @@
 //! A node's unanswered reads. One read index serves all that came since the last poll.
 //!
-//! Invariants: long ranges are read a slice a poll, and one at a time, which bounds their memory.
+//! Invariants: long ranges are read one at a time, one slice per poll, which bounds their memory.
 //! Limits: [`PENDING_BYTES_MAX`], [`KEYS_PER_POLL`].
 
 use super::hot_keys::HotKeys;
@@ -34,7 +34,7 @@ struct Batch {
 pub(super) struct Reads {
     arrived: Vec<Read>,
     batches: VecDeque<Batch>,
-    /// Reads that wait only for their turn and for room. Channels take turns.
+    /// Reads that wait only for their turn and for space in the send buffer. Channels take turns.
     ready: BTreeMap<Channel, VecDeque<Read>>,
     last_turn: Option<Channel>,
     /// Long ranges that wait, and the one that is being read.

@@ -271,7 +271,7 @@ impl Watches {
         stream.is_queued = !stream.behind.is_empty();
         self.queue.extend(stream.is_queued.then_some(channel));
         let is_current = !stream.is_queued || planted!(store, ProgressBeforeEvents);
-        // A report below a watcher's start would make its client resume too early.
+        // Report no progress below a watcher's start revision: its client would resume too early.
         if stream.wants_progress
             && is_current
             && stream.watchers.values().all(|it| it.next <= store.revision + 1)

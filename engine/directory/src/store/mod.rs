@@ -134,7 +134,7 @@ impl Store {
         Ok(reply)
     }
 
-    /// Notes that a write was refused for lack of room.
+    /// Notes that a write was refused because it would exceed the quota.
     pub(crate) fn note_refusal(&mut self) {
         self.refused_at_free_bytes = self.free_bytes();
     }
@@ -143,8 +143,8 @@ impl Store {
         self.quota.live_bytes.saturating_sub(self.usage().live_bytes as u64)
     }
 
-    /// True if next to no room is left, or none was freed since a write found too little. One
-    /// oversized write does not make a store full that is more than half empty.
+    /// True if the quota is almost used up, or nothing was freed since a write was refused for it.
+    /// One oversized write does not make a store count as full while it is more than half empty.
     pub(crate) fn is_full(&self) -> bool {
         let least = (self.quota.live_bytes / 100).min(REQUEST_BYTES_MAX as u64);
         self.free_bytes() <= least.max(self.refused_at_free_bytes.min(self.quota.live_bytes / 2))

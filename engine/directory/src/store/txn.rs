@@ -87,7 +87,8 @@ impl Store {
             match op {
                 Op::Range(range) => {
                     self.range(range, &mut plan.room)?;
-                    // The range may also return what the transaction has put before it.
+                    // Reserve reply space for the transaction's earlier puts, which the range may
+                    // also return.
                     let room = plan.room.checked_sub(plan.added_bytes);
                     plan.room = room.ok_or(Error::ReplyTooLarge)?;
                 }

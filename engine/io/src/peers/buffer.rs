@@ -90,7 +90,8 @@ impl Outgoing {
         self.push_kind(PLAIN, head, body)
     }
 
-    /// Queues a report for udp_check.rs. It is dropped if the buffer is full.
+    /// Queues a report on whether the peer's datagrams arrive (udp_check.rs). It is dropped if the
+    /// buffer is full.
     pub(super) fn push_report(&mut self, report: &[u8]) {
         self.push_kind(REPORT, report, &[]);
     }

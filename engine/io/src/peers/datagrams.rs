@@ -1,7 +1,7 @@
 //! The UDP port of the peer network: the kernel's socket, and an AF_XDP device beside it.
 //!
 //! Invariants: the device is used towards a peer only while that peer's datagrams arrive through
-//! it; they supply the route.
+//! it, because the Ethernet addresses for sending are taken from those datagrams.
 
 use crate::xdp::packet::{Packet, Route};
 use crate::xdp::{Device, Frame};
@@ -39,7 +39,7 @@ impl Datagrams {
         Some(parsed.unwrap_or_default())
     }
 
-    /// Through the device, a datagram leaves with the next flush.
+    /// Sends a datagram. One that goes through the AF_XDP device leaves with the next flush.
     pub(super) fn send(&self, to: SocketAddr, route: Option<Route>, datagram: &[u8]) -> bool {
         if let (Some((device, own)), Some(route), SocketAddr::V4(to)) = (&self.bypass, route, to)
             && device.lock().transmit_udp(route, (*own, to), datagram)

@@ -10,7 +10,8 @@
 use gavel_contract::DATAGRAM_BYTES_MAX;
 use std::time::Duration;
 
-/// Set in a datagram's `from`: its count and tag are those of a frame of the stream.
+/// A flag in a datagram's `from` field: the datagram is a copy of a stream frame, with that frame's
+/// sequence number and authentication tag.
 pub(super) const EXPRESS: u8 = 0x80;
 pub(super) const DEFERRAL: Duration = Duration::from_millis(1);
 const WINDOW: u64 = 64;

@@ -1,5 +1,5 @@
-//! The threads that connect nodes. The hot half ([`PeerNet`](super::PeerNet)) only uses the
-//! sockets.
+//! The threads that connect nodes. The *hot half* ([`PeerNet`](super::PeerNet)) runs on a
+//! latency-critical thread, and only uses the connected sockets.
 //!
 //! ```text
 //! gavel-peers      accepts; a short-lived thread for each greeting
@@ -104,7 +104,8 @@ struct Shared {
     keys: Mutex<ClusterKey>,
     /// The fingerprints of `keys`, which the hot half reads without a lock.
     fingerprints: [AtomicU64; KEYS_MAX],
-    /// The generation of this node's history, sent to dialling peers in the handshake.
+    /// The generation of this node's history (a restore or a new cluster begins a new one), sent to
+    /// dialling peers in the handshake.
     history: AtomicU32,
     slots: [Slot; NODES_MAX],
     threads: Mutex<Vec<JoinHandle<()>>>,
@@ -229,7 +230,8 @@ impl Keeper {
         self.wish(node, |slot| &slot.dials);
     }
 
-    /// True if no later probe was requested. An older answer may concern an older incarnation.
+    /// True if no later probe (liveness check) was requested. An older answer may concern an
+    /// earlier process of that node.
     pub(super) fn is_newest_probe(&self, node: NodeId, probe: u32) -> bool {
         self.shared.slot(node).probes.load(Ordering::Relaxed) == probe
     }

@@ -30,7 +30,7 @@ impl Key {
     }
 }
 
-/// The keys that a node accepts. A single key is held twice.
+/// The keys that a node accepts. If there is only one, it fills both entries.
 #[derive(Clone)]
 pub struct ClusterKey(pub(super) [Key; KEYS_MAX]);
 
@@ -103,7 +103,7 @@ impl ClusterKey {
         }
     }
 
-    /// A tag of the subject under each key, 32 bytes each, for use outside the peer network.
+    /// A 32-byte keyed hash of `subject` under each key, for use outside the peer network.
     #[must_use]
     pub fn tags(&self, subject: &[u8]) -> Vec<u8> {
         let tag =

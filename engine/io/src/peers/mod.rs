@@ -278,7 +278,8 @@ impl PeerNet {
     fn tick(&mut self) {
         for peer in &mut self.peers {
             peer.out.is_over |= peer.out.session().is_some_and(|it| self.keeper.is_withdrawn(it));
-            // A node that gets no frames learns of a newer history only by dialling again.
+            // Drop the connection of a node that gets no frames from us once our history generation
+            // has risen: it learns the new one only from a new handshake.
             let gets_frames = peer.out.is_connected();
             peer.into.is_withdrawn = peer.into.session().is_some_and(|it| {
                 self.keeper.is_withdrawn(it) || (!gets_frames && self.keeper.is_outdated(it))
@@ -417,7 +418,7 @@ impl Peers for PeerNet {
         self.place(to).map_or(0, |place| self.peers[place].out.room_bytes())
     }
 
-    /// `None` ends a round; the next call begins another.
+    /// Returns `None` at the end of a pass over the sockets; the next call begins another.
     fn poll(&mut self, into: &mut [u8]) -> Option<PeerEvent> {
         assert!(into.len() >= PEER_FRAME_BYTES_MAX, "there is room for the longest frame");
         if let Some(event) = self.take_news() {

@@ -7,8 +7,8 @@
 //! then:       length, kind, tag, bytes                tag = keyed digest of these, lane, count
 //! ```
 //!
-//! Version 4 adds the acceptor's second proof, its history, its reason for a refusal, and the check
-//! of UDP.
+//! Version 4 adds the acceptor's second proof, the generation of its history (a restore or a new
+//! cluster begins a new one), its reason for a refusal, and the check of UDP.
 //!
 //! Inputs -> outputs: two greetings -> a session key; bytes -> a tag.
 //! Invariants: a session's key is a function of both nonces, so nothing of one connection can be
@@ -42,7 +42,8 @@ pub(super) const PLAIN: u8 = 0;
 pub(super) const COMPRESSED: u8 = 1;
 pub(super) const REPORT: u8 = 2;
 
-/// The lanes. The lane is part of each tag, so a frame cannot be replayed on another lane.
+/// The lanes, or kinds of traffic. The lane is part of each tag, so a frame cannot be replayed on
+/// another lane.
 const STREAM_LANE: u8 = 0;
 pub(super) const DATAGRAM_LANE: u8 = 1;
 pub(super) const PROBE_LANE: u8 = 2;

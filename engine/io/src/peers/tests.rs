@@ -1,4 +1,6 @@
 //! Tests of the peer network, with nodes on loopback.
+//!
+//! Terms: a *probe* is a connection attempt that checks whether a node's process is alive.
 
 use super::*;
 use std::time::Instant;

@@ -1,4 +1,4 @@
-//! Checks whether a file supports direct I/O in the log's 4 KiB units.
+//! Checks whether a file supports direct I/O with the log's 4 KiB alignment.
 //!
 //! Inputs -> outputs: a file opened with O_DIRECT -> the reason why direct I/O does not work, if
 //! any.
@@ -22,7 +22,7 @@ struct Alignment {
     offset: u32,
 }
 
-/// The reason why direct I/O in the log's units does not work, if statx shows one.
+/// The reason why direct I/O with the log's alignment does not work, if statx shows one.
 pub(super) fn obstacle(file: &File) -> Option<String> {
     alignment(file).and_then(Alignment::obstacle)
 }

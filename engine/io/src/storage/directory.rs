@@ -140,7 +140,8 @@ impl LogDirectory {
     /// If [`LogDirectory::next_incarnation`] was not called.
     pub fn store(&self, options: &StoreOptions) -> Result<FileLogStore, StoreFault> {
         assert!(self.started, "an incarnation is durable before anything else is written");
-        // A store of this process that was just dropped is an earlier writer too.
+        // Wait for earlier writes again: a store that this process just dropped may have left some
+        // in flight.
         segment::settle(&self.path)?;
         let lock =
             self.lock.try_clone().map_err(|e| fault("keeping the lock of", &self.path, &e))?;
@@ -198,7 +199,7 @@ fn take_lock(directory: &Path) -> Result<File, StoreFault> {
         .map_err(|e| fault("locking", &path, &e))?;
     if !locked {
         let mut holder = String::new();
-        // Reading the holder only makes the message better.
+        // Ignore the error: the lock holder's process id only improves the error message.
         let _ = file.read_to_string(&mut holder);
         let facts = format!(
             "the log directory {} is in use by process {}; stop it, or give this node a directory \

@@ -79,7 +79,7 @@ pub struct StoreOptions {
     /// [`DurableMode::Thread`]: how long the writer looks for more work before it sleeps (us).
     pub writer_spin_us: u32,
     /// [`DurableMode::Thread`]: FIFO priority of the writer, which sleeps in every write; `None`
-    /// for the ordinary class. If the process may not, a note says so.
+    /// for the ordinary class. If that is not permitted, the operator is told.
     pub writer_fifo: Option<u8>,
     /// [`DurableMode::Thread`]: each write is followed by an fdatasync. Set where the file system
     /// does not honour RWF_DSYNC.
@@ -88,7 +88,7 @@ pub struct StoreOptions {
 
 impl StoreOptions {
     /// Options with the given sizes, and plain io_uring with fdatasync. That gave the best order
-    /// latency with one hot tile and one client on two CPUs. The writer thread is about as fast
+    /// latency with one busy thread and one client on two CPUs. The writer thread is about as fast
     /// until another process wants its CPU; RWF_DSYNC has a much longer tail. A SCHED_FIFO poller
     /// starves the kernel's workers, and so delays io_uring's completions. To measure on the target
     /// host, run `modes` in benches or `examples/durable_modes.rs`.

@@ -6,8 +6,8 @@
 //! with more than are kept         4     | 5 6 7 8     removed, oldest first, after the answer
 //! ```
 //!
-//! Inputs -> outputs: a segment number and the floor -> an open, pre-written, durable file, or a
-//! fault.
+//! Inputs -> outputs: a segment number and the floor (the first segment still needed) -> an open,
+//! pre-written, durable file, or a fault.
 //! Invariants: a segment gets its final name only after it is fully written and synced, and is
 //! announced only after the name is synced. A failure leaves no file behind. An existing segment is
 //! never overwritten, and only segments below the floor are recycled, so a crash may leave one

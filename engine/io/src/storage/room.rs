@@ -104,7 +104,7 @@ fn copy(from: &File, aside: &Path) -> io::Result<()> {
     let to = faults::call(Step::Create, aside, || how.open(aside))?;
     write_in_place(&to);
     if is_copied_on_write(&to) {
-        // The copy would be copy-on-write too.
+        // Give up: the new file is copy-on-write too, so copying would gain nothing.
         return Err(io::Error::from_raw_os_error(libc::ENOSPC));
     }
     let mut piece = vec![0; COPIED_BYTES];

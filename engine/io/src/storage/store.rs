@@ -43,7 +43,7 @@ pub(super) struct Job {
 }
 
 // SAFETY: the address is only handed to the kernel; the store keeps what it names alive and
-// untouched until the job has landed.
+// untouched until the write has completed.
 unsafe impl Send for Job {}
 
 impl Job {
@@ -181,8 +181,8 @@ impl FileLogStore {
         Ok(store)
     }
 
-    /// Opens the segments that a restarted journal most likely goes on with: the newest, in as many
-    /// slots as leave one for the next. Others are opened when written to.
+    /// Opens the newest segments, which a restarted journal most likely writes to, leaving one slot
+    /// free for the next segment. Others are opened when written to.
     fn open_newest(&mut self) -> Result<(), StoreFault> {
         for segment in newest(&self.site.directory, self.site.segment_bytes)? {
             let file = prepare::open(&self.site, &self.path(segment))?;
@@ -198,7 +198,7 @@ impl FileLogStore {
     }
 
     /// A descriptor that is readable when a write has completed; valid while the store lives.
-    /// `None` with the writer thread, which rings the doorbell instead.
+    /// `None` with the writer thread, which wakes the poller through an eventfd instead.
     #[must_use]
     pub fn readiness(&self) -> Option<RawFd> {
         match &*self.engine {

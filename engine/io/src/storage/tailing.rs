@@ -19,7 +19,7 @@ use std::io;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-/// Most that one system call reads: what a reader of the log asks for at most.
+/// Most bytes that one system call reads; no reader of the log asks for more.
 const CHUNK_BYTES: usize = 1 << 20;
 
 const _: () = assert!(CHUNK_BYTES.is_multiple_of(ALIGNMENT_BYTES));

@@ -82,7 +82,8 @@ impl Uring {
             );
         }
         let mut worker_cpus = worker_cpus.to_vec();
-        // This only tests for support: the affinity applies to the calling thread's workers.
+        // This call only tests for support. It affects the calling thread's workers, so `greet`
+        // repeats it on the submitting thread.
         if !worker_cpus.is_empty()
             && let Err(e) = ring.submitter().register_iowq_aff(&cpu::set_of(&worker_cpus))
         {
@@ -244,7 +245,8 @@ impl Uring {
         }
         let answer = self.ring.completion().next().map(|done| done.user_data());
         assert_eq!(answer, Some(GREETING), "nothing is in flight before the greeting");
-        // This call succeeded at setup. Wrong affinity costs only latency.
+        // Ignore the error: the same call succeeded at setup, and wrong affinity costs only
+        // latency.
         let _ = self.ring.submitter().register_iowq_aff(&cpu::set_of(&self.worker_cpus));
         Ok(())
     }

@@ -148,7 +148,7 @@ fn land(landed: &mut rtrb::Producer<Landed>, done: Landed) {
 }
 
 fn sync(file: RawFd) -> Result<(), i32> {
-    // SAFETY: the file is open until the jobs have landed; no memory is named.
+    // SAFETY: the file is open until the jobs have completed; no memory is passed.
     let failed = unsafe { libc::fdatasync(file) } != 0;
     if failed {
         Err(io::Error::last_os_error().raw_os_error().unwrap_or(libc::EIO))

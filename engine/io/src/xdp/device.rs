@@ -1,6 +1,6 @@
 //! The sockets of one interface, shared by order entry (TCP) and the peer network (UDP).
 //!
-//! Invariants: both users run on one tile, so the lock is never contended. Unread UDP frames do
+//! Invariants: both users run on one thread, so the lock is never contended. Unread UDP frames do
 //! not hold up TCP. Frames leave through queue 0, in order.
 //! Limits: [`DEFERRED_MAX`] UDP frames wait for their reader; more are dropped.
 
@@ -74,7 +74,8 @@ impl Queues {
         false
     }
 
-    /// Takes the next UDP frame. A TCP frame stays in its ring, where it keeps the tile awake.
+    /// Takes the next UDP frame. A TCP frame stays in its ring, where it keeps the thread from
+    /// sleeping.
     pub(crate) fn receive_udp(&mut self, into: &mut Frame) -> bool {
         self.deferred.pop_front().map(|frame| *into = frame).is_some() || self.receive(into, is_udp)
     }

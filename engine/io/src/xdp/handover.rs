@@ -1,4 +1,5 @@
-//! How a node gets its sockets from the loader. For each interface, in turns:
+//! How a node gets its AF_XDP sockets from the loader, a privileged process. For each interface, in
+//! turns:
 //!
 //! ```text
 //! node:   what it wants redirected     loader: an unbound socket for each queue

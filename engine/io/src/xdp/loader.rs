@@ -58,7 +58,7 @@ impl Loader {
             each.try_for_each(|(redirect, program)| self.hand_over(&link, redirect, program));
         match &served {
             Ok(()) => link.wait(),
-            // The node may be gone already.
+            // Ignore a failed send: the node may be gone already.
             Err(error) => _ = link.send(&format!("{REFUSED}{error}"), &[]),
         }
         self.programs.iter().for_each(Program::clear);

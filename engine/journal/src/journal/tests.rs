@@ -7,7 +7,7 @@ use gavel_contract::{Agent, JournalPlan, SegmentNo, StoreFaultKind};
 use gavel_link::{Counter, LogPosition, counter, flag, ring, watermark};
 use gavel_types::{Index, Nanos, Stamp, Term};
 
-/// A rig whose first two segments are there.
+/// A test journal whose first two segments are prepared.
 fn ready() -> Rig {
     let mut rig = Rig::fresh(&plan());
     rig.settle();
@@ -141,7 +141,7 @@ fn a_segment_is_filled_to_its_last_byte_and_the_next_is_there_already() {
         next += 1;
         rig.settle();
     }
-    // One unit is left, though a block could be two.
+    // Only 4 KiB are left in the segment, though the maximum block size is 8 KiB.
     rig.push(&records_of(next, 70));
     let small = rig.cycle(0);
     assert!(small > 30 && small < 65, "{small}");
@@ -428,7 +428,7 @@ fn a_plan_that_does_not_fit_the_store_is_a_bug() {
     let _ = Journal::new(&large, disk.store(1, 4_096), JournalStart::empty(1), links);
 }
 
-/// A floor that frees no segment.
+/// A first-needed-segment counter that frees no segment.
 fn no_floor() -> Counter<SegmentNo> {
     counter().1
 }

@@ -219,8 +219,8 @@ impl Disk {
         copy
     }
 
-    /// The bytes that a write targets. None if the segment was removed meanwhile, which no journal
-    /// does.
+    /// The bytes that a write targets. None if the segment was removed meanwhile, which a correct
+    /// journal never causes.
     fn room(&mut self, write: &LogWrite, bytes: usize) -> Option<&mut [u8]> {
         let at = write.offset_bytes as usize;
         let segment = self.segments.get_mut(&write.segment)?;

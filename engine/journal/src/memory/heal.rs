@@ -1,5 +1,6 @@
 //! Makes a torn block pass its checks, to simulate a recovery that wrongly trusts the log's end.
 //!
+//! Terms: a sector's *stamp* is its first 8 bytes, which name its block.
 //! Inputs -> outputs: a torn block's bytes -> the same block with valid stamps and checksums.
 //! Not here: decoding the resulting records.
 

@@ -2,6 +2,10 @@
 //!
 //! Devices tear between sectors. A tear within one is beyond what the format assumes, and is tried
 //! here all the same: it is cut, or refused, and never taken.
+//!
+//! Terms: a sector's *stamp* is its first 8 bytes, which name its block; a *unit* is 4 KiB, the
+//! alignment of blocks; a *seal* is an empty block that records how far an idle log is durable; a
+//! *cut* is recovery dropping a torn end of the log.
 
 use super::{Corruption, Recovered, Refusal};
 use crate::tests::{Image, Placed};

@@ -1,4 +1,7 @@
 //! A test for every row of the table in recovery.rs, and for blocks left behind by a cut.
+//!
+//! Terms: a *cut* is recovery dropping a torn end of the log; a *seal* is an empty block that
+//! records how far an idle log is durable; a *unit* is 4 KiB, the alignment of blocks.
 
 use super::{Breach, Corruption, Cut, LogPoint, Recovered, Refusal};
 use crate::format::{BlockFields, BlockName, DurableMark, HEADER_BYTES, STAMP_BYTES};

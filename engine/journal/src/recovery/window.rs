@@ -10,7 +10,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::{LogReader, SegmentNo, StoreFault};
 
-/// Unit of reading: a device gives its full rate at this size.
+/// The read size: a device gives its full rate at this size.
 pub(crate) const READ_BYTES: usize = 1 << 20;
 
 const _: () = assert!(READ_BYTES <= BLOCK_BYTES_MAX);

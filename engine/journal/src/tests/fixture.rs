@@ -1,4 +1,7 @@
 //! Records, hand-made logs, and a journal with its links.
+//!
+//! Terms: a record's *stamp* is its index, term and time; an *incarnation* numbers the starts of a
+//! node.
 
 use crate::block::{BlockBuilder, BlockFrame};
 use crate::format::{BlockFields, BlockName, CHAIN_ORIGIN, DurableMark, UNIT_BYTES};
@@ -77,8 +80,8 @@ impl Placed {
     }
 }
 
-/// Makes a log block by block, with whatever the test sets in between. Every block says that all
-/// before it are durable, unless `durable` is set back.
+/// Builds a log block by block. Every block's header says that all earlier blocks are durable,
+/// unless the test lowers `durable`.
 pub(crate) struct Image {
     pub(crate) disk: MemoryDisk,
     pub(crate) segment: SegmentNo,
@@ -123,7 +126,7 @@ impl Image {
         self.durable = DurableMark { position, block_seq: found.end.block_seq - 1 };
     }
 
-    /// Writes a block of `records` records (0: a seal), or as many as fit in the segment.
+    /// Writes a block of `records` records (0: an empty block), or as many as fit in the segment.
     pub(crate) fn block(&mut self, records: u64) -> Placed {
         let mut builder = BlockBuilder::new(plan().segment_bytes as usize, self.last);
         builder.begin((plan().segment_bytes - self.offset_bytes) as usize);
@@ -169,7 +172,7 @@ impl Image {
         }
     }
 
-    /// Writes a block of about `units` units; record lengths vary.
+    /// Writes a block of about `units` times 4 KiB; record lengths vary.
     pub(crate) fn block_of_units(&mut self, units: usize) -> Placed {
         let per_unit = 4_096 / 110;
         let placed = self.block((units * per_unit) as u64 - 3);

@@ -1,5 +1,7 @@
 //! Old blocks in a recycled segment are neither read as new nor taken for proof of corruption,
 //! whatever is torn or cut on top of them.
+//!
+//! Terms: a *cut* is recovery dropping a torn end of the log.
 
 use super::{Image, Placed, plan, scan_from};
 use crate::memory::Random;

@@ -110,7 +110,8 @@ impl Node for Service {
             Change::Reload => {
                 let applied = self.check_reload()?;
                 if !dry_run {
-                    // The main thread owns the authenticator.
+                    // The main thread must do the reload, because it owns the authenticator of
+                    // clients' keys.
                     let has_ended = reload_result::trigger();
                     let late = "The keys are not in force yet. See the event `reloaded`.";
                     wait(CHANGE_TIMEOUT, || has_ended().then_some(()))

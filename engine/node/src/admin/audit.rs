@@ -7,7 +7,7 @@ use gavel_admin::model::AuditRecord;
 use std::path::Path;
 use std::sync::Arc;
 
-/// The path of changes for the node on this data directory.
+/// Creates the handler of operators' changes, with its audit trail in this data directory.
 pub(super) fn changes(data: &Path, diagnosis: Arc<Diagnosis>) -> Arc<Changes> {
     Changes::new(data, Box::new(move |record, error| report(&diagnosis, record, error)))
 }

@@ -141,7 +141,7 @@ impl Cluster {
     /// Re-enters maintenance after a restart if the marker file exists.
     pub(super) fn resume_maintenance(&self) {
         if self.examiner.start.settings.data_dir.join(MAINTENANCE_FILE).exists() {
-            // A replicator that answers late still carries out the request.
+            // Ignore a timeout: a replicator that answers late still carries out the request.
             let _ = self.set_maintenance(true);
         }
     }
@@ -195,7 +195,8 @@ impl Cluster {
         }
         let expected = Applied::new(before.ack != rule.to_string(), summary);
         if !dry_run {
-            // The same rule is logged too, so that it no longer depends on the configuration.
+            // Log the rule even if it is unchanged, so that it no longer depends on the
+            // configuration file.
             return self.propose(request, before, expected);
         }
         let voters =
@@ -270,7 +271,7 @@ impl Cluster {
     ) -> Progress {
         let (own, timeout) = (Arc::clone(self), timeout.unwrap_or(usual_timeout(request)));
         let wait = move |repeats: bool| {
-            // A repetition is refused while the earlier request is still under way.
+            // Ignore the answer: a repeated request is refused while the first is still under way.
             let repeat = || _ = repeats.then(|| own.ask(request));
             conclude(
                 &own,
@@ -325,7 +326,7 @@ pub(super) fn not_primary(node: u8, leader: Option<u8>) -> Problem {
     Problem { leader, ..Problem::conflict("not_primary", detail) }
 }
 
-/// A problem in the words of the control socket, which older builds of `gavel` examine.
+/// Formats a problem as a control socket refusal. Older builds of `gavel` examine this text.
 pub(super) fn socket_text(problem: Problem) -> String {
     let why = problem.detail.strip_prefix("Refused: ").and_then(|why| why.strip_suffix('.'));
     match why {
@@ -348,7 +349,8 @@ fn dry(expected: Applied, refusal: Option<RuleRefusal>) -> Begun {
     refusal.map_or(Ok(expected.into()), |why| Err(refused("refused", &refusals::rule(why))))
 }
 
-/// A leader that does not serve yet passes: it may be waiting for this very change.
+/// Refuses unless this node leads. A leader that does not serve clients yet is accepted, because it
+/// may be waiting for this very change.
 fn require_leader(status: &Status) -> Result<(), Problem> {
     if status.role == "leader" { Ok(()) } else { Err(not_primary(status.node, status.leader)) }
 }

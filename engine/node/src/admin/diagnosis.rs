@@ -5,6 +5,8 @@
 //! probes of the hot agents -------+--> Examiner --> Status --> health rules --> findings
 //! ```
 //!
+//! A hosted service runs on a node in place of the matching engine, as the directory does.
+//!
 //! Invariants: every node has a [`Diagnosis`], with or without an admin API, and so has a directory
 //! node. Its events are logged from a separate thread, so a slow disk delays no signal.
 //! Limits: a finding that lasts less than [`EVERY`] may not be logged.

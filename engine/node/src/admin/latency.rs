@@ -22,9 +22,10 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 const STAGES: [&str; 9] =
     ["total", "gateway", "sequencer", "match", "submit", "journal", "commit", "release", "egress"];
-/// Gateway, sequencer, executor, journal (submitted, durable), replicator, egress.
+/// The points at which a request is timestamped: gateway, sequencer, executor, journal (submitted,
+/// durable), replicator, egress.
 const HOPS: usize = 7;
-/// About 2,000 samples a second.
+/// Most samples per tick of the monitor: about 2,000 a second.
 const SAMPLES_PER_TICK_MAX: u64 = 200;
 /// Capacity of each hop's ring of spans, and of its queue of spans that wait to be joined.
 const SPANS_MAX: usize = 2_048;
@@ -177,7 +178,8 @@ impl Latency {
             self.window_began = now;
             self.stages.iter_mut().for_each(Stage::rotate);
         }
-        // Egress first: the earlier stamps of its records are then in their rings.
+        // Drain egress, the last hop, first: the other hops' timestamps for its records are then
+        // already in their rings.
         self.hops.iter_mut().rev().for_each(Hop::drain);
         while let Some(sent) = self.hops[HOPS - 1].spans.pop_front() {
             let stride = stride.max(sent.stride);

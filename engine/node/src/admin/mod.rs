@@ -52,7 +52,7 @@ use gavel_pipeline::Handles;
 use socket::Control;
 use std::sync::Arc;
 
-/// Sets up the path of operators' changes, which every kind of node has.
+/// Sets up the handling of operators' changes, which every kind of node has.
 pub(crate) fn control(examiner: Examiner, member: Option<&Member>) -> Control {
     let changes =
         audit::changes(&examiner.start.settings.data_dir, Arc::clone(&examiner.diagnosis));

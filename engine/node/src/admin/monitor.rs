@@ -113,7 +113,7 @@ impl Monitor {
     /// Called ten times a second.
     pub(super) fn tick(&mut self, applied: Index, now: Nanos) {
         self.readers.latency.tick(applied, now);
-        // Counters are as of their sample, not as of now.
+        // Compute rates with the time at which the counters were sampled, not the current time.
         let sampled = self.readers.egress.last.at;
         let at = if now.since(sampled) < RATE_INTERVAL_NS { sampled } else { now };
         if at.since(self.readings[1].at) >= RATE_INTERVAL_NS {
@@ -197,7 +197,7 @@ impl Monitor {
 
     fn load(&self, start: &Start, nth: usize, asked: Nanos) -> AgentLoad {
         let tile_of = |name| start.topology.tiles.iter().find(|tile| tile.agents.contains(&name));
-        // The replicator runs beside the sequencer.
+        // An agent that no thread of the topology names (the replicator) runs on the sequencer's.
         let tile = tile_of(AGENTS[nth]).or_else(|| tile_of("sequencer"));
         let [old, new] = self.readings.each_ref().map(|reading| reading.agents[nth]);
         AgentLoad {

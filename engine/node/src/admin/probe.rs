@@ -9,7 +9,7 @@ use gavel_link::{Reader, Writer, ring};
 use gavel_types::Nanos;
 
 const INTERVAL_NS: u64 = 20_000_000;
-/// More than the samples between two ticks of the main thread.
+/// The ring's capacity: more than the samples published between two polls by the main thread.
 const RING_SLOTS: usize = 8;
 
 /// Reads one kind of agent, on that agent's thread.

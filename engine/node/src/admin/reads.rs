@@ -107,7 +107,7 @@ impl Service {
                 if let Some(query) = unsent.take_if(|_| queries.has_room(1)) {
                     queries.push(query);
                 }
-                // An earlier query may be answered late.
+                // Discard late answers to earlier queries.
                 answers.pop().filter(|answer| answer.number == *asked)
             })
         };

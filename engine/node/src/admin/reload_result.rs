@@ -78,7 +78,8 @@ pub(crate) fn run(reload: impl Fn()) {
                 "{key} names a systemd credential, which is a copy made at the start: a change of \
                  its file takes effect only by `systemctl restart`"
             );
-            // The cluster's key rarely changes, and must not fail every reload of the others.
+            // Only warn about the cluster key: it rarely changes, and must not make every reload of
+            // the other files fail.
             let kind = if key == "cluster.key" { Kind::ConfigSuspect } else { Kind::ReloadFailed };
             events::emit(kind, &why);
         }

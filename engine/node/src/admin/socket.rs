@@ -24,7 +24,7 @@ pub(crate) struct Control {
 }
 
 impl Control {
-    /// `source` names the way in, for the audit trail.
+    /// `source` names the channel that the request came by, for the audit trail.
     pub(crate) fn answer(&self, source: &'static str, envelope: &Envelope) -> Answer {
         let (request, reason) = (envelope.request, envelope.reason.clone());
         let Some((route, body)) = route(request) else { return self.read(request) };
@@ -32,7 +32,8 @@ impl Control {
         let cluster = Arc::clone(&self.cluster);
         let begin: Begin = Arc::new(move |change, dry_run| {
             let progress = cluster.begin(change, dry_run)?;
-            // Over HTTP this is a success without a change. Released scripts expect a refusal here.
+            // A transfer that changes nothing is a success over HTTP, but existing scripts expect
+            // the socket to refuse it.
             if matches!(request, Request::Transfer(_)) && !progress.applied.changed {
                 let why = "that node cannot take over: it is the primary already";
                 return Err(Problem::conflict("no_successor", why));

@@ -240,7 +240,7 @@ fn check(result: SteeringResult) -> Result<(), Problem> {
 fn decimal(name: &str, text: &Option<String>) -> Result<Option<Price>, Problem> {
     let parsed = text.as_deref().map(gavel_config::parse_decimal).transpose();
     match parsed.map_err(|why| Problem::invalid(format!("{name}: {why}.")))? {
-        // The order port cannot express this value either: it stands for no price.
+        // This value is reserved for "no price", so the order port cannot express it either.
         Some(Price::NULL) => Err(Problem::invalid(format!("{name} is too large."))),
         value => Ok(value),
     }

@@ -35,7 +35,8 @@ impl Service {
     ) -> Result<Applied, Problem> {
         self.require_writable()?;
         if action == OperatorAction::Release {
-            // A release is not logged if no kill switch is active, so the state must be current.
+            // Releasing a kill switch that is not active is skipped, so first make sure that this
+            // node's view of the switches is current.
             self.catch_up(gavel_admin::model::Consistency::Linearizable)?;
         }
         let found = resolve(&*self.venue()?, scope)?;
@@ -63,7 +64,8 @@ impl Service {
         let limits = parse_limits(limits)?;
         self.require_writable()?;
         if limits == RiskLimits::default() {
-            // Removing limits that are not there is not logged, so the state must be current.
+            // Removing limits that do not exist is skipped, so first make sure that this node's
+            // view of the limits is current.
             self.catch_up(gavel_admin::model::Consistency::Linearizable)?;
         }
         let venue = self.venue()?;

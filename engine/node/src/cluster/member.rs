@@ -31,7 +31,8 @@ use std::sync::Arc;
 pub(crate) struct Member {
     /// A file descriptor that is readable when a peer has sent something.
     pub(crate) readiness: RawFd,
-    /// The supplier, until its thread is started.
+    /// The agent that reads the log and snapshots from disk for lagging peers, until its thread is
+    /// started.
     pub(crate) supplier: Option<Supplier<TailingReader, DataFiles, Zstd>>,
     /// Set when this process must restart.
     pub(crate) must_restart: gavel_pipeline::RestartRequest,

@@ -10,9 +10,10 @@ use std::time::{Duration, Instant};
 
 /// A change of the members that no status shows for this long was lost with its primary.
 const LOST_AFTER: Duration = Duration::from_secs(10);
-/// Longest wait for the members' scrubbing. A long log takes more, and that fails nothing.
+/// Longest wait for the members to reread their files for damage. A long log takes longer, which is
+/// not an error.
 const SCRUB_WAIT: Duration = Duration::from_secs(10);
-/// The first repetition of a request that may be lost. Each later one waits twice as long.
+/// The delay before a request that may be lost is first repeated. It doubles with each repetition.
 const REPEAT_AFTER: Duration = Duration::from_secs(2);
 const POLL_MIN: Duration = Duration::from_micros(200);
 const POLL_MAX: Duration = Duration::from_millis(10);

@@ -12,8 +12,8 @@ pub(crate) fn is_hosted(data: &Path) -> bool {
     data.join(MARKER).is_file()
 }
 
-/// The plan of a hosted machine. It has no instruments, so its digest differs from that of every
-/// matching engine, and these refuse its log.
+/// The limits for a directory node's state machine. They have no instruments, so their digest
+/// differs from that of every matching engine, which therefore refuses this log.
 pub(crate) fn hosted_plan(settings: &Settings) -> Plan {
     let mut plan = settings.plan.clone();
     plan.book.symbols.clear();

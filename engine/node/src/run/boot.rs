@@ -97,7 +97,8 @@ fn run(
     agents.extend(replicator.map(|it| boxed(probes.replicator.attach(it), trace.as_ref())));
     let authenticator = handles.authenticator.take().map(|links| authenticate(&life, links));
     let authenticator = authenticator.transpose()?;
-    // Without a sleeper, a parked tile polls for work at short intervals.
+    // A sleeper lets a tile wait for I/O readiness. Without one, an idle tile polls for work at
+    // short intervals.
     let sleeper = (start.topology.tiles.len() == 1).then(|| Sleeper::new(&readiness).ok());
     let tiles = start_tiles(&life, agents, sleeper.flatten())?;
     move_to_housekeeping(start)?;

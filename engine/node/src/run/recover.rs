@@ -100,7 +100,7 @@ impl Storage {
 
 impl Drop for Storage {
     fn drop(&mut self) {
-        // The journal's thread may still hold the ready file too.
+        // Remove the ready file explicitly: the journal's thread may still hold a reference to it.
         self.ready.remove();
     }
 }
@@ -123,7 +123,8 @@ fn single<M: OrderMachine, I: Ingress, E: Egress>(
         );
         return Err(Failure::new(exit::RECOVERY, what));
     }
-    // A start with [cluster] that never founded a cluster leaves a vote file without any promise.
+    // Remove the vote file that a start with [cluster] leaves if it never founded a cluster. Such a
+    // file binds the node to nothing.
     if let Err(error) = std::fs::remove_file(data.join(votes::NAME))
         && error.kind() != ErrorKind::NotFound
     {
@@ -145,8 +146,9 @@ fn store_options(start: &Start) -> StoreOptions {
     );
     options.housekeeping_cpus.clone_from(&start.topology.housekeeping);
     match settings.durable_mode {
-        // Not uring-dsync, which saves a wake-up: its completion runs in a kernel worker that is
-        // bound to one CPU, and waits a scheduler tick whenever a thread spins there.
+        // Keep the default mode. uring-dsync would save a wake-up, but its completion runs in a
+        // kernel worker that is bound to one CPU, and waits a scheduler tick whenever a thread
+        // spins there.
         DurableMode::Auto => {}
         DurableMode::UringDsync => options.mode = storage::DurableMode::UringDsync,
         DurableMode::UringFdatasync => options.mode = storage::DurableMode::UringFdatasync,

@@ -23,8 +23,10 @@ const UNUSED_BYTES: u64 = 256 << 20;
 const NODE_THREADS: u64 = 5;
 /// The admin API's threads for connections and for handlers.
 const ADMIN_THREADS: u64 = 2;
-/// A member's further tasks: votes, orphans, roster, supplier, control socket, two for the peer
-/// network, and the process that holds its memory. One more thread dials each peer.
+/// A member's further threads and processes: the writers of the vote file, of archives of truncated
+/// records and of the member list; the disk reader for lagging peers; the control socket; two for
+/// the peer network; and the process that holds its memory at exit. One more thread dials each
+/// peer.
 const MEMBER_THREADS: u64 = 8;
 /// A book's memory is extrapolated from a sample book that is smaller by this factor.
 const PART: u32 = 64;

@@ -113,7 +113,8 @@ impl MemberFound {
     /// storage id if the vote has one; otherwise the caller generates it.
     pub fn belong(&mut self, vote: &[u8]) -> Option<DiskId> {
         if vote.is_empty() {
-            // The node has left any cluster whose configuration is in the log.
+            // Without a vote this node is no member, so ignore any cluster configuration in its
+            // log.
             self.configs.clear();
             self.is_newcomer = true;
             return None;

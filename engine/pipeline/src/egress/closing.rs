@@ -30,7 +30,8 @@ impl<P: Port> Egress<P> {
             }
             LinkState::Draining { .. } if broken => self.release(at),
             LinkState::Draining { code, said, .. } if !link.is_abandoned => {
-                // Finished would claim that the client has all its reports, so send SlowReader.
+                // The code Finished would claim that the client has all its reports, so send
+                // SlowReader instead.
                 let is_agreed = code == TerminationCode::Finished;
                 self.abandon(at, if is_agreed { TerminationCode::SlowReader } else { code }, said);
             }

@@ -4,6 +4,11 @@
 //! session's live reports. They alternate only at frame boundaries. An announced retransmission
 //! holds back the live reports; control messages go between frames. Reports come from the session's
 //! retransmission window or, if they have left it, from pages of stored reports.
+//!
+//! Terms: *envelope stamps* are the term and log progress put on a report when it is sent; a *page*
+//! is a buffer of reports read back from disk; the *shadow* is a second copy of the state machine
+//! that follows the log on disk and writes snapshots; a *schema numbering* is the set of message
+//! codes of a client's protocol version.
 
 use super::gate::Gate;
 use super::unfinished::Unfinished;

@@ -318,7 +318,7 @@ impl<P: Port> Egress<P> {
 
     /// Sends on one connection.
     fn pump(&mut self, at: u32, now: Nanos) -> Left {
-        // Read just before it is used (SAFETY 10).
+        // Read the lease's deadline just before sending (SAFETY 10).
         let mut deadline = self.deadline();
         let link = &mut self.conns[at as usize];
         if matches!(link.state, LinkState::Free | LinkState::Stuck) {

@@ -43,7 +43,8 @@ impl<P: Port> Egress<P> {
             }
             ToEgress::Requires { conn, rule } => {
                 let Some(at) = self.open(conn) else { return };
-                // A single node is its own majority.
+                // A single node is its own majority, so it meets every rule without holding reports
+                // back.
                 let is_member = self.links.speaker.is_some();
                 self.conns[at as usize].gate = Gate::new(rule).filter(|_| is_member);
             }

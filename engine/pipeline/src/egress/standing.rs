@@ -171,7 +171,8 @@ impl<P: Port> Egress<P> {
         let said = link.say(|out| match primary {
             None => server::terminate(uuid, code, out),
             Some(primary) if was_served => {
-                // The client knows the terms before the one in which it was served.
+                // Send only the terms from the one in which the client was served: it knows the
+                // earlier ones.
                 let runs = &self.start.term_runs;
                 let known = runs.partition_point(|run| run.term < past);
                 server::new_leader(uuid, &primary, &runs[known..], out)

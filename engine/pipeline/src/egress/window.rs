@@ -10,6 +10,8 @@
 //! live reports and another for a retransmission. When no chunk is free, the session with the most
 //! chunks loses its oldest, so a busy session cannot evict a quiet one's history.
 //!
+//! Terms: a *page* is a buffer of reports read back from disk; *envelope stamps* are the term and
+//! log progress put on a report when it is sent.
 //! Inputs -> outputs: whole frames, in order of their numbers -> bytes at a cursor.
 //! Invariants: numbers along a chain are consecutive; the chunk's epoch exposes a cursor whose
 //! chunk was evicted, so a cursor never reads another session's bytes.

@@ -20,7 +20,8 @@ impl<P: Ingress> Gateway<P> {
             conn.version = frame.version;
         }
         if opens && numbers != conn.numbers {
-            // This message may use two ring slots, because it is longer than two preambles.
+            // This message takes a second ring slot. One is reserved per frame header's worth of
+            // input, and the message is longer than two headers.
             conn.numbers = numbers;
             self.links.requests.push(ToEgress::Reads { conn: conn.acceptor.conn(), numbers });
         }

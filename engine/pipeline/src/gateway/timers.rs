@@ -12,7 +12,7 @@ use gavel_wire::acceptor::Close;
 const TIMERS_PER_CYCLE: usize = 8;
 
 /// After a pause between two cycles, one connection is checked for each such interval (ns), up to
-/// [`TIMERS_PER_CYCLE_MAX`]: a tile that sleeps still visits 2,048 connections in 20 ms.
+/// [`TIMERS_PER_CYCLE_MAX`]: a thread that sleeps still visits 2,048 connections in 20 ms.
 const TIMER_EVERY_NS: u64 = 8_192;
 const TIMERS_PER_CYCLE_MAX: usize = 128;
 

@@ -1,5 +1,6 @@
 //! The gateway's side of authentication: challenges and signed claims.
 //!
+//! Terms: a *claim* is a client's identity with its signature.
 //! Not here: verifying signatures (authenticator.rs).
 
 use super::{Conn, Gateway};
@@ -51,7 +52,7 @@ impl<P: Ingress> Gateway<P> {
     fn carry_out_verified(&mut self, id: ConnId, verdict: Verdict) {
         let at = id.0 as u32 as usize;
         let mut conn = self.conns[at].take().expect("an answered connection exists");
-        // The time is only used by the throttle, which ignores session messages.
+        // Time 0 will do: only the rate limiter uses the time, and it ignores session messages.
         self.carry_out(&mut conn, Nanos(0), verdict);
         self.conns[at] = Some(conn);
     }

@@ -163,7 +163,8 @@ impl<M: OrderMachine> Loaded<M> {
             reading.take(&step);
         });
         let recovered = read.map_err(|refusal| self.restart.refusal_of(refusal))?;
-        // A single node's records have no other copy.
+        // A node that never voted was a single node: no other copy of its records exists, so damage
+        // is fatal.
         let is_alone = is_alone || vote.is_none();
         if let Some(damaged) = recovered.damaged.filter(|_| is_alone) {
             return Err(Refusal::Corrupt { place: damaged.place, how: damaged.how }.into());

@@ -7,6 +7,9 @@
 //!                                     snapshot every so many records --> `floor` --> journal
 //! ```
 //!
+//! Terms: the *floor* is the first log segment that is still needed; a *page* is a buffer of
+//! reports read back from disk; the *supplier* reads the log and snapshots from disk for lagging
+//! peers; a *hot tile* is a thread that runs latency-critical agents.
 //! Inputs -> outputs: the log, read from disk block by block; `durable`, `commit`; requests of the
 //! operator and of egress -> snapshots, stored reports, `floor`, pages, events for the operator.
 //! Invariants: it applies only durable and committed records (SAFETY 2). `floor` never passes the

@@ -1,4 +1,7 @@
 //! The on-disk layout of a snapshot file's header and chunk marks.
+//!
+//! Terms: the *node digest* hashes all state, the *book digest* only the live orders; a record's
+//! *stamp* is its index, term and time.
 
 use super::read::BadSnapshot;
 use gavel_journal::recovery::{LogPoint, LogPointBytes};

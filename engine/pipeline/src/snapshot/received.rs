@@ -54,7 +54,7 @@ pub(crate) fn adopt(
 ) -> Result<(), BadSnapshot> {
     let part = FileName::SnapshotPart(index);
     let header = header_of(files, part, index)?;
-    // All that a snapshot holds is committed.
+    // A snapshot holds only committed records, so the commit index is at least its index.
     let point = LogPoint { commit: index.max(point.commit), ..*point };
     let header = Header { point, reports_file: 0, begins_log: true, ..header };
     copy(files, &header).map_err(BadSnapshot::Fault)

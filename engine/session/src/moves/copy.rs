@@ -1,7 +1,8 @@
 //! Encodes a moving symbol's state as commands, and imports the sessions that own its orders.
 //!
-//! Invariants: an order keeps its session's id and key. A row that is lost, repeated or refused
-//! changes the checksum, so such a copy cannot be sealed.
+//! Invariants: an order keeps its session's id and key. A row (one piece of the copied state) that
+//! is lost, repeated or refused changes the checksum, so such a copy cannot be sealed (accepted as
+//! complete).
 
 use super::table::Entry;
 use crate::{AWAITED_NS, NEVER, Sessioned};

@@ -50,7 +50,8 @@ pub(super) struct Entry {
 #[derive(Clone, Copy, Debug, FromZeros, IntoBytes, Immutable)]
 #[repr(C)]
 pub(super) struct SessionEntry {
-    /// The record of the session's last `routing::SYNC`; 0 if the session does not use fencing.
+    /// The record of the session's last sync request (`routing::SYNC`); 0 if it never sent one. If
+    /// not 0, its requests for a symbol that reopened later are rejected until it syncs again.
     pub(super) synced: Index,
     /// The session's imported orders were under cancel-on-disconnect at the source.
     pub(super) is_protected: bool,

@@ -161,7 +161,7 @@ fn a_pause_before_a_record_loses_and_doubles_nothing() {
     }
 }
 
-/// After expiries, a record waits until a full burst of outbox slots is free.
+/// After expiries, a record waits until the outbox has space for all reports of one step.
 #[test]
 fn a_record_waits_for_outbox_space_after_expiries() {
     let mut bench = dated(1_000);

@@ -1,4 +1,5 @@
-//! The steps that move a symbol between clusters. They belong to no session.
+//! The steps that move a symbol from a source cluster to a target cluster. They belong to no
+//! session. The symbol's state is copied in fixed-size *rows*.
 
 use crate::limits::COMMAND_BODY_BYTES;
 use crate::order::code;

@@ -21,7 +21,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 const REFRESH: Duration = Duration::from_secs(1);
-/// Longer than a node takes to report a stalled agent.
+/// The request timeout. It is longer than a node takes to report that one of its pipeline stages
+/// has stalled.
 const TIMEOUT: Duration = Duration::from_secs(4);
 
 pub(super) fn run(mut node: Node) -> Result<Outcome> {

@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-/// How long a change is offered again while the primary is new or busy.
+/// How long a request is retried while the primary is newly elected or busy.
 const BUSY_MAX: Duration = Duration::from_secs(5);
 const BUSY_PAUSE: Duration = Duration::from_millis(100);
 
@@ -99,14 +99,15 @@ impl Socket<'_> {
                 true,
             ));
         }
-        // The node that took a change of the members may be the one that leaves.
+        // After a membership change, ask the current leader: the node that accepted the request may
+        // be the one that was removed.
         let status = || match request {
             Request::Members(_) => status_of(leader_of(&nodes).ok()?),
             _ => status_of(node),
         };
         let timeout =
             wait_seconds.map_or(usual_timeout(request), |it| Duration::from_secs(it.into()));
-        // A repetition that fails shows as an effect that does not come.
+        // The result of resending is ignored: a failure shows as a change that never takes effect.
         let repeat = || _ = send(node, &envelope);
         show(&before, await_effect((request, &before), timeout, &status, &repeat))
     }
@@ -130,7 +131,8 @@ fn offer<'a>(nodes: &'a [PathBuf], envelope: &Envelope) -> Result<(&'a Path, Sta
             Ok(node) => {
                 let silent = || format!("the node on {} does not answer", node.display());
                 let before = status_of(node).with_context(silent)?;
-                // A node of an older build would refuse to add a member twice.
+                // Do not send a membership change that is already in force: a node of an older
+                // build would refuse to add a member twice.
                 if matches!(envelope.request, Request::Members(it) if it.is_in_force(&before))
                     && !envelope.dry_run
                 {
@@ -154,7 +156,8 @@ fn offer<'a>(nodes: &'a [PathBuf], envelope: &Envelope) -> Result<(&'a Path, Sta
     }
 }
 
-/// What may be lost now that could not be before; nothing if the rule asks for no fewer copies.
+/// A warning about what the new acknowledgement rule can lose; `None` unless it is weaker than the
+/// old one.
 fn weaker(before: &Status, now: &Status) -> Option<String> {
     let rule = |status: &Status| status.ack.parse::<CopyRule>().ok();
     let (old, new, voters) = (rule(before)?, rule(now)?, now.voters);

@@ -51,7 +51,7 @@ pub(super) fn members(dir: &Path) -> Result<Vec<PathBuf>> {
 /// The leader among `members`. A single member is returned as it is: its answer names the leader.
 pub(super) fn leader_of(members: &[PathBuf]) -> Result<&PathBuf> {
     let term = |dir| status_of(dir).filter(|status| status.role == "leader").map(|it| it.term);
-    // A deposed leader may not know yet.
+    // Take the highest term, because a deposed leader may still report itself as leader.
     let newest = members.iter().filter_map(|dir| Some((term(dir)?, dir))).max();
     let leader = newest.map(|it| it.1).or_else(|| members.first().filter(|_| members.len() == 1));
     leader.context("no node there leads: an election may be under way")
@@ -65,7 +65,7 @@ pub(crate) fn status_of(dir: &Path) -> Option<Status> {
     }
 }
 
-/// The findings of the node on this directory; empty if its build does not report any.
+/// The problems that the node on this data directory reports; empty if its build reports none.
 fn findings_of(dir: &Path) -> Vec<Finding> {
     match ask(dir, Request::Findings) {
         Ok(Answer::Findings(findings)) => findings,

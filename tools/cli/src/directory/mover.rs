@@ -1,4 +1,5 @@
-//! `gavel directory symbols move`, and the steps that `recover` shares with it.
+//! `gavel directory symbols move`: moves a symbol from a source cluster to a target cluster.
+//! `recover` shares its steps. To *settle* a move is to complete it or to undo it.
 //!
 //! ```text
 //! record -> freeze -> export, import -> release -> open -> map      taken back: thaw -> discard
@@ -253,8 +254,8 @@ impl Mover {
             let thaw = request(record, MoveAction::Thaw);
             let has_moved = is_released
                 || match self.send(&record.from, &thaw) {
-                    // The source cannot have frozen a symbol that it does not know or has no entry
-                    // for.
+                    // These errors mean that the source never froze the symbol, so it has not
+                    // moved.
                     Err(error)
                         if error.downcast_ref::<Problem>().is_some_and(|it| {
                             matches!(&*it.code, "unknown_symbol" | "no_room")
@@ -266,7 +267,8 @@ impl Mover {
                 };
             let lost = || format!("cluster {} has lost its copy", record.to);
             if has_moved && !is_released {
-                // A target that was restored from a backup would open with an empty book.
+                // Check that the target still has its copy: if it was restored from a backup, it
+                // would open the symbol with an empty book.
                 let target = self.primaries.send(&record.to, &thaw, true)?;
                 ensure!(target.number >= record.number, lost());
             }

@@ -34,7 +34,7 @@ struct Held {
 #[derive(Debug, Serialize)]
 struct Line {
     segment: u64,
-    /// log, spare, freed, short or unknown.
+    /// The segment's state, as returned by [`state`].
     state: &'static str,
     bytes: u64,
     #[serde(flatten)]
@@ -95,7 +95,8 @@ fn hold(survey: &Survey) -> Result<BTreeMap<SegmentNo, Held>> {
     Ok(all)
 }
 
-/// A segment's state: log, spare, freed, short or unknown.
+/// A segment's state: log (needed by recovery), spare (after the log's end), freed (no longer
+/// needed), short (wrong file size) or unknown (recovery failed).
 fn state(survey: &Survey, ways: &[Way], info: &SegmentInfo) -> &'static str {
     if info.bytes != survey.segment_bytes {
         return "short";

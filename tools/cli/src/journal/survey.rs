@@ -50,7 +50,7 @@ pub(super) struct Survey {
     pub(super) segments: Vec<SegmentInfo>,
     /// Newest first.
     pub(super) snapshots: Vec<SnapshotSeen>,
-    /// On a cluster member, the durable mark from its vote file.
+    /// On a cluster member, how far its log is known to be durable, according to its vote file.
     vote: Option<DurableMark>,
     /// On a cluster member, where its log was truncated.
     pub(super) truncations: Truncations,

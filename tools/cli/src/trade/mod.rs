@@ -222,7 +222,7 @@ fn read_lines() -> Receiver<Result<(usize, String)>> {
             }
             Ok(())
         });
-        // The script may have ended before its input.
+        // This send fails if the script has already ended, which is harmless.
         let _ = read.map_err(|error| sender.send(Err(error)));
     });
     receiver

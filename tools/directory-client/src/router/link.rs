@@ -98,8 +98,8 @@ impl Link {
             match event {
                 Event::Established(established) => {
                     flow.old_reports.get_or_insert(established.missing);
-                    // Send the fence again: an upgraded cluster honours it, where the old one
-                    // ignored it.
+                    // Send SYNC again: the cluster may have been upgraded from a build that ignored
+                    // it.
                     flow.is_synced = false;
                 }
                 Event::RolledBack { .. } => flow.failure = Some("its log was set back"),

@@ -1,4 +1,4 @@
-//! The thread that keeps a router's copy of the map current.
+//! The thread that keeps a router's copy of the symbol-to-cluster map current.
 
 use crate::symbols::{CLUSTERS_PREFIX, SYMBOLS_PREFIX, entry, parse};
 use crate::{ClientError, Config, Directory, Result};
@@ -36,7 +36,7 @@ pub(super) fn follow(config: Config, wanted: Vec<SymbolId>) -> Result<(Map, Rece
             }
             is_watching = directory.next_events(REFRESH).is_none_or(|it| !it.canceled);
         }
-        // An empty map changes no route.
+        // Send an empty map, which changes no route, to find out whether the router was dropped.
         if sender.send(Map { symbols: BTreeMap::new(), clusters: BTreeMap::new() }).is_err() {
             return;
         }

@@ -66,7 +66,7 @@ type Sink<'a> = &'a mut dyn FnMut(&str, Event<'_>);
 struct Routes {
     all: BTreeMap<SymbolId, Route>,
     busy: BTreeSet<SymbolId>,
-    /// The busy routes in the order of their turns; kept for its memory.
+    /// The busy routes in sending order. A field only so that its allocation is reused.
     turns: Vec<(u64, SymbolId)>,
     sends: u64,
 }
@@ -155,7 +155,7 @@ impl Router {
         }
         let mut outcome = Ok(());
         for (at, link) in self.links.iter_mut().enumerate() {
-            // A cluster without any of the symbols may be down, or refuse the session.
+            // A failure counts only if a symbol is routed to that cluster.
             if let Err(why) = link.poll(at, &mut self.routes, sink)
                 && self.routes.all.values().any(|route| route.link == at)
             {

@@ -18,7 +18,8 @@ const HELD_MAX: usize = 1 << 20;
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Barrier {
     None,
-    /// The request was sent; holds the link that the map named at that time.
+    /// The barrier request, whose answer follows all earlier reports of the old cluster, was sent.
+    /// Holds the link that the symbol map named at that time.
     Sent(usize),
     Passed(usize),
 }

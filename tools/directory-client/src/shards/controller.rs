@@ -50,7 +50,8 @@ impl Directory {
     pub fn add_group(&mut self, group: GroupId, endpoints: &[SocketAddr]) -> Result<()> {
         let (mut client, name) = (self.client_of(endpoints), group.to_string());
         let map = self.shard_map()?;
-        // A group that has keys must stay the same directory.
+        // Only a group without shards may be claimed anew: one that has keys must remain the same
+        // directory.
         if !map.joined.contains(&group) && !map.moving.values().any(|it| *it == Some(group)) {
             let claim = Op::Put(PutRequest::new(GROUP_KEY, &name));
             let claimed = client.txn(TxnRequest::when(Compare::modified_at(GROUP_KEY, 0), [claim]));

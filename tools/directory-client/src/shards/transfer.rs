@@ -13,7 +13,8 @@ use gavel_directory::keys::{SERVING, shard_prefix, shard_state_key};
 use gavel_directory::limits::{MOVABLE_BYTES_MAX, TXN_OPS_MAX};
 use gavel_directory::protocol::SessionCursor;
 
-/// Takes up room in a group, and is deleted when a full group must record a step.
+/// A filler key that reserves part of a group's storage quota. It is deleted to make room when a
+/// full group must record a step of a move.
 const RESERVE_KEY: &str = "/gavel/shard/reserve";
 const RESERVE_BYTES: usize = 32 << 10;
 

@@ -148,7 +148,7 @@ mod tests {
 
     #[test]
     fn every_field_has_its_row() {
-        // A new field makes this pattern incomplete.
+        // A new field of `Conventions` stops this from compiling, as a reminder to add its row.
         let Conventions {
             refuse_replace_to_filled: _,
             refuse_replace_that_trades: _,

@@ -162,7 +162,8 @@ impl Venue {
 
     fn move_once(&mut self, nth: u32, has_fault: bool) -> Result<()> {
         let (from, to) = (nth as usize % 2, (nth as usize + 1) % 2);
-        // Five kinds and six steps: thirty moves have every pair.
+        // There are five kinds of fault (the last is none) and six steps, so thirty moves cover
+        // every combination.
         let kind = if has_fault { nth % 5 } else { 4 };
         let mut mover = self.spawn_mover(to, (kind < 4).then_some(STEPS - (nth + 1) % STEPS))?;
         match kind {
@@ -182,7 +183,8 @@ impl Venue {
                 self.faults.primaries_killed += 1;
                 self.await_mover(mover)?;
                 self.clusters[at].restart(primary)?;
-                // On a loaded host a start may give up waiting for the killed process's writes.
+                // Retry the restart: on a loaded host a node may give up waiting for the killed
+                // process's disk writes, and exit.
                 until("a restart", || {
                     let cluster = &mut self.clusters[at];
                     cluster

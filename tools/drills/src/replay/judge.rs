@@ -1,4 +1,6 @@
-//! Checks a replay, using only the reports that were received.
+//! Checks the replay of a recorded trading day, using only the reports that were received. The
+//! script's lines are N (resting order), X (immediate order), M (order that trades and may rest), R
+//! (reduce), C (cancel) and B (expected book).
 //!
 //! Inputs -> outputs: script lines -> messages, each with an expected result; reports -> a tally.
 //! Invariants: a line is checked once all reports of its log record have arrived, which the first

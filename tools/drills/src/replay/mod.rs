@@ -1,4 +1,7 @@
-//! `gavel lab replay`: a recorded day through a real session.
+//! `gavel lab replay`: sends a recorded trading day through a real session. The script's lines are
+//! N (resting order), X (immediate order), M (order that trades and may rest), R (reduce), C
+//! (cancel) and B (expected book).
+//! *Private* nodes are child processes that this program starts for its own use.
 //!
 //! Inputs -> outputs: a script, a book file and a node -> a tally, a digest and an exit status.
 //! Invariants: only what was received is judged; the result does not depend on the pipeline.

@@ -30,7 +30,7 @@ impl Fleet {
         Ok(())
     }
 
-    /// Cancels all live orders. The sessions must be settled.
+    /// Cancels all live orders. Every earlier message must have been answered.
     pub fn cancel_all(&mut self) -> Result<()> {
         for at in 0..self.desks.len() {
             for (name, live) in self.desks[at].ledger.live().clone() {

@@ -220,7 +220,7 @@ impl Fleet {
     }
 
     /// Queries every book, and compares it with the sessions' live orders. Returns the number of
-    /// books and descriptions of the differences. The sessions must be settled.
+    /// books and descriptions of the differences. Call [`Fleet::settle`] first.
     pub fn compare_books(&mut self) -> Result<(u64, Vec<String>)> {
         let symbols: Vec<SymbolId> = self.market.symbols().collect();
         let mut different = Vec::new();

@@ -142,7 +142,7 @@ impl Trader {
             let name = self.names[at];
             match ledger.live().get(&name) {
                 Some(live) => return Some((name, *live)),
-                // An order this old was answered, so it has ended; a newer one may be in flight.
+                // The order is not live and too old to be in flight, so it has ended.
                 None if name + (ledger.waiting() as u64) < self.last_name => {
                     self.names.swap_remove(at);
                 }

@@ -103,7 +103,8 @@ impl History {
             (process.service.log(), process.replicator.raft().config().voters.len());
         let is_alone = voters == 1 && log.leadership().leads;
         require(!is_alone, "copies", || "the founder takes writes with one copy".into())?;
-        // A paused leader may learn of its own term only after a later one has begun.
+        // Record only the newest term: a paused leader may begin to serve after a later term has
+        // begun.
         let term = log.leadership().term;
         let is_newest = self.terms.last_key_value().is_none_or(|(known, _)| *known < term);
         if log.leadership().leads && log.applied().0 == term && is_newest {
@@ -189,7 +190,7 @@ impl History {
             if let Some(renewed_at) = self.renewed_at.get(&id) {
                 let leaders = self.terms.values().filter(|term| term.1 < revision);
                 let since = leaders.map(|term| term.0).fold(*renewed_at, u64::max);
-                // Clocks drift by up to a thousandth.
+                // Allow a lease to expire a thousandth early, because clocks drift by that much.
                 let is_due = *time >= since + LEASE_MS * MS * 999 / 1_000;
                 require(is_due, "lease", || {
                     let times =

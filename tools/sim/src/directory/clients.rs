@@ -22,7 +22,7 @@ pub(super) enum Role {
     Sessionless,
     /// Takes a lease, puts a key on it, renews it for a while.
     Lessee,
-    /// Takes holds on keys, as a caching client does.
+    /// Asks that keys stay unchanged for a while, as a caching client does.
     Cacher,
     /// Appends, loses many replies, and repeats so late that snapshots and restarts come between.
     Straggler,

@@ -203,7 +203,8 @@ impl Host {
         let (member_id, origin) = (self.id.into(), self.random.word());
         let identity = Identity { cluster_id: 1, member_id, origin, quota: Quota::DEFAULT };
         let mut service = Service::new(node.replica, identity, now);
-        // No disk is replaced here, and the audit must see each revision as it is applied.
+        // Serve watches without catching up first: no disk is replaced in this simulation, and the
+        // checker's watch must see each revision as it is applied.
         service.trust_own_copy();
         self.process = Some(Process {
             service,

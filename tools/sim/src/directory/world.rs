@@ -1,4 +1,5 @@
-//! The scheduler: faults under load, a calm, a crash of all nodes, a verdict.
+//! The scheduler of a directory's run: faults under load, a period without faults, a crash of all
+//! nodes, and the final checks.
 
 use super::check::History;
 use super::clients::{Client, Role};

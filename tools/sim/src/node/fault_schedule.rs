@@ -18,16 +18,17 @@ const STALLED_CLIENT_NS: u64 = 5_000_000_000;
 const SLEEP_NS: u64 = 1_500_000_000;
 const CLOCK_STEP_NS: u64 = 2_000_000_000;
 const STOP_NS: u64 = 600_000_000;
-/// Calls to files until one fails, at most.
+/// The most file calls before an injected failure happens.
 const FAILING_CALLS: u64 = 40;
-/// Port calls until a crash, at most.
+/// The most I/O calls before an injected crash happens.
 const CRASH_CALLS: u64 = 24;
 
 impl World {
     /// Draws and injects one of the profile's faults.
     pub(crate) fn inject_fault(&mut self) {
         let (number, random) = self.schedule.next_fault();
-        // Use the fault's own stream, so that leaving it out does not change the world's.
+        // Use the fault's own random stream, so that leaving the fault out changes no other random
+        // draw.
         let usual = std::mem::replace(&mut self.random, random);
         // Most gaps are short, so that faults overlap. The mean is the profile's.
         let (steps, most) = (self.steps, 4 * self.profile.fault_one_in_steps);

@@ -43,7 +43,8 @@ impl PortTypes for NodePorts {
 pub(crate) struct Node {
     assembly: Assembly<SimBook, NodePorts>,
     crash: CrashPoint,
-    /// The last snapshot and the last floor of the log that were checked.
+    /// The last snapshot that was checked, and the last checked floor (the first log segment still
+    /// needed).
     announced: Index,
     floor: SegmentNo,
 }

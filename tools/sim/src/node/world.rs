@@ -3,9 +3,10 @@
 //! One thread and virtual time. At every step the seed picks an actor: an agent (with changing
 //! weights), the disk, a client, or the fault injector. Time advances a little with each step, and
 //! jumps when all are idle. Busy periods, in which clients submit, alternate with quiet ones, in
-//! which logs are sealed and sessions kept alive.
+//! which the idle log records how far it is durable and sessions are kept alive.
 //!
-//! Inputs -> outputs: a seed and a profile -> a storm of faults under load, a calm, a verdict.
+//! Inputs -> outputs: a seed and a profile -> a storm (faults under load), a calm (no faults), and
+//! the final checks.
 //! Invariants: the same seed, profile and mutation give the same events, bit for bit.
 //! Limits: [`STEPS_MAX`], [`CALM_STEPS_MAX`], [`CALM_NS`].
 //! Not here: the invariants (shared/check), the faults (fault_schedule.rs).

@@ -94,7 +94,7 @@ impl SimClient {
         let patient = random.one_in(3);
         let mut config = ClientConfig {
             keepalive_ms: match (limits.habits.is_forgotten, patient) {
-                // A run of a whole day advances time in long jumps.
+                // Use a long keepalive, because a run of a whole day advances time in long jumps.
                 (true, _) => 10_000,
                 (false, true) => 8_000,
                 (false, false) => random.between(200, 2_000) as u32,

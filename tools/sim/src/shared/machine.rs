@@ -24,7 +24,7 @@ pub struct SimBook {
     mutation: Option<Mutation>,
     /// Records applied in this process since recovery began.
     applied: u64,
-    /// True while it pauses with no work left, which the `Machine` contract allows.
+    /// True while the book pauses although it has no work left, which `Machine` allows.
     rests: bool,
     pub(crate) divergence: Cell<Divergence>,
 }

@@ -157,7 +157,7 @@ impl Mutation {
         match self {
             // Only with one client do the requests alone determine the book.
             Self::SdkAlters => "single",
-            // A crash would hide the hang.
+            // This bug makes the node hang, and a crash would hide that by restarting it.
             Self::CompletionLost => "calm",
             // Only this profile makes file calls fail.
             Self::FileSyncRetried => "tight",

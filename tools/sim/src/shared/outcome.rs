@@ -36,7 +36,7 @@ pub struct Outcome {
     pub faults: BTreeMap<&'static str, u64>,
     pub injected: Vec<InjectedFault>,
     pub sights: Sights,
-    /// The time from the end of a venue's storm until it was healthy and idle.
+    /// The time from the end of a cluster's faults until it was healthy and idle.
     pub recovered_ns: Option<u64>,
     /// The description of each storage call of a single node, in order.
     pub storage_calls: Vec<&'static str>,

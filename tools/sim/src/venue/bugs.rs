@@ -26,7 +26,7 @@ pub(crate) enum Planted {
     GenerationForgotten,
     /// A start treats damage in the log as a torn tail.
     DamageCut,
-    /// A start ignores the vote file's mark of how far the log was durable.
+    /// A start ignores how far the vote file says that the log was durable.
     MarkIgnored,
     /// The rule `local` releases records beyond its bounds.
     BoundNotEnforced,

@@ -62,7 +62,8 @@ impl World {
         let at = self.crash_standby(hit)?;
         let disk = &self.members[at].disk;
         let mut blocks = blocks(disk);
-        // The first pass drops blocks that may be torn, the second those without a later mark.
+        // The first pass drops blocks that may be torn, the second those that no remaining block
+        // records as durable.
         for _ in 0..2 {
             let durable = blocks.iter().map(|block| block.fields.durable.block_seq).max()?;
             blocks.retain(|block| block.seq() <= durable);
@@ -82,7 +83,8 @@ impl World {
         let mark = member.votes.borrow().stored.mark;
         let is_lost = |block: &&Block| mark.block_seq > 0 && block.seq() >= mark.block_seq;
         blocks(&member.disk).iter().filter(is_lost).for_each(|block| block.erase(&member.disk));
-        // Only the peers can notice the loss of records after the mark.
+        // The node itself cannot notice the loss of records beyond the durable position in its vote
+        // file, so do not require it to keep them.
         member.must_keep = member.must_keep.min(mark.position.index);
         Some(())
     }
@@ -91,7 +93,8 @@ impl World {
     /// either has its durable committed records or knows that its log is damaged.
     pub(super) fn check_kept(&self, at: usize) -> Verdict {
         let fail = |what| Err(Violation::new("kept", format!("node {} lost {what}", at + 1)));
-        // The faults of other profiles also destroy data in ways that a start cannot notice.
+        // Check only these profiles: the others also destroy data in ways that a start cannot
+        // notice.
         let is_checked = self.profile.has(Class::Damage) || self.profile.has(Class::Anew);
         let member = &self.members[at];
         let Some(raft) = member.raft().filter(|_| is_checked) else { return Ok(()) };

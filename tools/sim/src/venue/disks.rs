@@ -154,7 +154,8 @@ impl World {
             self.end(at, if at == hit.at { 0 } else { 5_000 * MS });
         }
         self.members[hit.at].put_back(&image);
-        // Restarts raise its incarnation to the one that its peers have seen.
+        // Restart the node up to three times, so that its start count may reach the one that its
+        // peers have seen.
         for restart in 1..=hit.draw >> 4 & 3 {
             self.agenda.push((self.time() + restart * 150 * MS, Timed::End(hit.at)));
         }
@@ -168,8 +169,8 @@ impl World {
         let fail = |what| Err(Violation::new("scrub", format!("node {} keeps {what}", at + 1)));
         let (mut files, mut oldest) = (disk.files(), LogPoint::ORIGIN);
         let names = self.members[at].disk.file_names();
-        // Skip removed snapshots, which the durable image may still list, and fetched ones beyond
-        // `keep`.
+        // Skip removed snapshots, which the durable image may still list, and check only as many as
+        // the node is configured to keep.
         let listed = snapshot::list(&mut files).unwrap_or_default().into_iter();
         let kept = listed.filter(|index| names.contains(&FileName::Snapshot(*index)));
         for index in kept.take(self.setting.plan.snapshot.keep as usize) {

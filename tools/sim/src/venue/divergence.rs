@@ -23,7 +23,8 @@ impl World {
         let (executor, shadow) = match (hit.draw % 4, hit.at == primary) {
             (0, _) => (Divergence::None, drops),
             (_, true) => (Divergence::StrayOrder, Divergence::None),
-            // This node may lead soon, and a diverged primary's reports cannot be taken back.
+            // Corrupt only the shadow: the primary's clock is in the minority, so this node may
+            // lead soon, and wrong reports of a primary cannot be taken back.
             _ if is_clock_outvoted => (Divergence::None, drops),
             (1, false) => (drops, Divergence::None),
             (_, false) => (drops, drops),

@@ -36,7 +36,8 @@ impl World {
     pub(super) fn check_replaced(&mut self, at: usize, term: Term) -> Verdict {
         self.members[at].skew_ns = 0;
         let now = self.primary().map(|(place, it)| (place, it.replicator.raft().term()));
-        // After the storm nothing need replace it: the log may be idle, and clocks are corrected.
+        // Check only while faults are injected. Afterwards the primary may stay: the log may be
+        // idle, and clocks are corrected.
         if self.is_storm && now.is_none_or(|(place, now)| place == at || now.0 > term.0 + TERMS_MAX)
         {
             let what = format!("node {} was impaired in term {term}; now serves {now:?}", at + 1);

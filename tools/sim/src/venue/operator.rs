@@ -91,7 +91,8 @@ impl World {
         }
         let pick = |shift: u32, bound: usize| (hit.draw >> shift) as usize % bound;
         let [node, other] = [0, 8].map(|shift| self.members[pick(shift, self.members.len())].id);
-        // A new primary may not have the newest roster yet.
+        // Ask the consensus configuration too, because a new primary may not have the newest roster
+        // yet.
         let is_member = primary.replicator.raft().config().members().has(node);
         self.operator.members = status.roster.nodes(RosterEntry::stays);
         let change = match status.roster.entry(node).filter(|it| it.stage != Stage::Removed) {
@@ -126,7 +127,8 @@ impl World {
         }
     }
 
-    /// After the storm: restores the first rule, and removes the members that were destroyed.
+    /// After the faults have ended: restores the first acknowledgement rule, and removes the
+    /// members that were destroyed.
     pub(super) fn repair(&mut self) {
         if self.time() < self.operator.repaired_at + REPAIR_NS {
             return;

@@ -1,5 +1,7 @@
 //! Checks read indexes, requested at a random member just after a record is released.
 //!
+//! A record is released once its reports may be sent to clients.
+//!
 //! Invariants: a read index is committed, and covers every record that was released before the
 //! read and not lost since; every read of a replica is answered in the end.
 //! Source: SAFETY 9.

@@ -1,4 +1,5 @@
-//! The scheduler of a venue: a storm of faults under load, a calm, a restart of all, a verdict.
+//! The scheduler of a venue: a storm (faults under load), a calm (no faults), a restart of all
+//! nodes, and the final checks.
 //!
 //! Inputs -> outputs: a trial -> turns of agents, disks and clients in virtual time.
 //! Limits: [`STORM_NS`], [`COMMANDS`], [`FAULTS`], [`CALM_NS`].
@@ -121,7 +122,8 @@ pub(crate) fn cluster_plan(profile: &Profile, retain_bytes: u64) -> ClusterPlan 
 
 fn client_limits(mut habits: Habits, may_roll_back: bool) -> ClientLimits {
     if may_roll_back {
-        // A client that has finished its session would never learn of a rollback.
+        // Clients never finish their sessions here, because they would then not learn of a
+        // rollback.
         habits.finishes_one_in = 0;
     }
     // Reports may be lost, because a snapshot transfer does not include stored reports.

@@ -174,7 +174,7 @@ fn io_uring() -> Finding {
 fn direct_io(folder: &Path) -> Finding {
     let path = folder.join(format!(".doctor-{}", std::process::id()));
     let tried = write_direct(&path);
-    // Nothing to remove if it could not be made; a file left over is named by the finding below.
+    // The removal fails if the file was never created. A file that stays is reported below.
     let removed = fs::remove_file(&path);
     let found = match (&tried, removed) {
         (Ok(()), Ok(())) => String::from("works here"),

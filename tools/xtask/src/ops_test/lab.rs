@@ -22,8 +22,8 @@ const MADE_UP_KERNEL: &str = "mkdir /srv/kernel && cd /srv/kernel &&
     echo skew_tick=1 rcupdate.rcu_normal_after_boot=1 >proc/cmdline &&
     echo 60 >proc/sys/vm/swappiness && cp /sys/devices/system/cpu/online sys/devices/system/cpu";
 
-/// Continues `gavel_node_config`, with which the example inventories end. Frequent snapshots keep
-/// the tenth restart as short as the first.
+/// Lines appended to `gavel_node_config`, the last variable of each example inventory. Frequent
+/// snapshots keep the tenth restart as short as the first.
 const SMALL_NODES: &str = "      book: { orders_max: 65536, pages_max: 4096, symbols_max: 16 }
       snapshots: { every_records: 20000 }\n";
 

@@ -50,8 +50,9 @@ fn a_refusal_names_the_order_that_is_wrong() {
     assert_eq!(refused.to_string(), format!("an order's side is unknown (order slot {slot})"));
 }
 
-// Rows in the fixture. Orders: A1, B3 (iceberg), A2, B1 (ask), A7 (stop), B5 (all or none), A6
-// (Gtd, SMPID). Extras: B3, A7, A6. Entry order: slots 0 1 4 6 of session A, 2 3 5 of session B.
+// Rows of the fixture, named by session (A, B) and ClOrdID. Orders: A1, B3 (iceberg), A2, B1 (ask),
+// A7 (stop), B5 (all or none), A6 (Gtd, SMPID). Extras: B3, A7, A6. Entry order: slots 0 1 4 6 of
+// session A, 2 3 5 of session B.
 
 // The headers.
 refuses! {

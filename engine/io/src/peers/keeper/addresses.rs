@@ -1,5 +1,6 @@
 //! The address book: which nodes are dialled, and where. It can change while the process runs.
 //!
+//! Terms: the *hot half* is the latency-critical side, which only uses connected sockets.
 //! Inputs -> outputs: addresses -> a dialling thread and buffers for each node.
 //! Invariants: the hot half has a node's buffers before any connection of that node; both are made
 //! on threads that may allocate, once per id.

@@ -1,5 +1,6 @@
 //! The thread that dials one node, and tells when that node's port refuses a connection.
 //!
+//! Terms: a *probe* is a connection attempt that checks whether a node's process is alive.
 //! Invariants: a refusal is reported only for an attempt that began after the probe was requested
 //! (SAFETY 12). A host name may resolve to an address that the node has left. For a named node, a
 //! refusal therefore counts only at an address where the process that last connected to this node
@@ -107,7 +108,7 @@ impl Dialler<'_> {
                 (self.done.probes, self.refused) = (asked.probes, asked.probes);
             }
         })?;
-        // A process holds the port.
+        // The connection succeeded, so the node's process is alive and the probe is answered.
         self.done.probes = asked.probes;
         if self.done == asked {
             return Ok(());

@@ -94,7 +94,7 @@ fn make_room(unproven: &mut Vec<(SocketAddr, TcpStream)>) {
     let host = |at: usize| unproven[at].0.ip();
     let from_host = |at| unproven.iter().filter(|(other, _)| other.ip() == host(at)).count();
     let oldest = (0..unproven.len()).min_by_key(|at| Reverse(from_host(*at))).unwrap_or(0);
-    // The connection may have closed already.
+    // Ignore the error: the connection may have closed already.
     let _ = unproven.remove(oldest).1.shutdown(Shutdown::Both);
 }
 
@@ -109,7 +109,8 @@ fn compare(shared: &Shared, node: NodeId, theirs: u64) -> Result<(), Stranger> {
     if theirs == ours { Ok(()) } else { Err(Stranger::Configuration { node, ours, theirs }) }
 }
 
-/// The acceptor's side. None if the peer is refused, or went away as a probe does.
+/// The acceptor's side. None if the peer is refused, or disconnected early, as a liveness check
+/// does.
 fn greet(
     shared: &Shared,
     mut stream: &TcpStream,

@@ -1,5 +1,7 @@
 //! Lets housekeeping threads read the peer network's problems and change its keys.
 //!
+//! Terms: the *hot half* is the latency-critical side, which only uses connected sockets; a *tick*
+//! is the periodic check of datagrams and keys.
 //! Not here: findings and events (the node).
 
 use super::super::key::ClusterKey;

@@ -47,7 +47,7 @@ pub fn stack_bytes(connections_max: u32, buffer_bytes: usize) -> u64 {
     (2 * buffer_bytes * (connections_max as usize + table::SPARE)) as u64
 }
 
-/// Both halves of the transport run on one tile, so the lock is never contended.
+/// Both halves of the transport run on one thread, so the lock is never contended.
 #[derive(Clone)]
 pub(super) struct SharedStack(Arc<Mutex<Stack>>);
 
@@ -125,7 +125,7 @@ impl Stack {
                 Received::Empty
             }
             Ok(bytes) => {
-                // The window may have opened.
+                // Reading may have opened the TCP receive window, so send any window update.
                 self.dispatch(at);
                 Received::Bytes(bytes)
             }
@@ -226,7 +226,8 @@ impl Tcp {
         self.interface.poll_ingress_single(clock, &mut wire, &mut entry.set);
         if let Some(bytes @ 1..) = entry.socket().recv_queue().checked_sub(unread) {
             entry.expected += bytes;
-            // Follows a change of router, but only on data in sequence.
+            // Take the return route from this packet, in case the router changed. Only in-sequence
+            // data may change it.
             entry.route = packet.route;
         }
         at

@@ -40,7 +40,8 @@ impl<L: Link> Device for Wire<'_, L> {
         let mut capabilities = DeviceCapabilities::default();
         capabilities.medium = Medium::Ip;
         capabilities.max_transmission_unit = self.link.mtu();
-        // Received packets are verified before their connection is looked up.
+        // Checksums are only generated here: those of received packets are verified earlier, before
+        // the connection is looked up.
         capabilities.checksum.ipv4 = Checksum::Tx;
         capabilities.checksum.tcp = Checksum::Tx;
         capabilities

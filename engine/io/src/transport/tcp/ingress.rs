@@ -270,7 +270,8 @@ impl TcpIngress {
 }
 
 impl Ingress for TcpIngress {
-    /// `None` ends a round; the next call begins another.
+    /// Returns `None` at the end of a round (one pass over the connections); the next call begins
+    /// another.
     fn poll(&mut self, now: Now) -> Option<IngressEvent> {
         self.now = now.mono;
         if !self.in_round {

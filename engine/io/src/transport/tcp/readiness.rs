@@ -7,8 +7,9 @@
 //! Limits: [`BUSY_MAX`] busy connections.
 //! Not here: system calls.
 //!
-//! A busy connection saves the read that says "empty" after a short one. Epoll is still asked each
-//! round: otherwise a quiet client's order would wait behind later ones of busy clients.
+//! Reading a busy connection every round saves the extra read that must otherwise confirm that a
+//! socket is empty. Epoll is still asked each round: otherwise a quiet client's order would wait
+//! behind later ones of busy clients.
 
 use gavel_types::{ConnId, Nanos};
 

@@ -27,7 +27,7 @@ pub fn why_stale(data: &Path) -> Option<String> {
 fn doubt(data: &Path) -> Option<String> {
     let Answer::Status(status) = ask(data, Request::Status).ok()? else { return None };
     let Ok(Answer::Findings(findings)) = ask(data, Request::Findings) else {
-        // An older build has no such request.
+        // An older build does not know `Findings`, so judge by its status alone.
         return status.leader.is_none().then(|| "This node knows no primary.".into());
     };
     let mut doubts = findings.into_iter().filter(|finding| match finding.code.as_str() {

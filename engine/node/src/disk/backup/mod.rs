@@ -86,7 +86,7 @@ pub(crate) fn is_backup(path: &Path) -> bool {
 
 fn note_time(data: &Path, manifest: &Manifest) -> io::Result<()> {
     let half = data.join(LAST_BACKUP).with_extension("tmp");
-    // The temporary file exists only after a crash.
+    // Ignore the error: the temporary file exists only after a crash.
     let _ = fs::remove_file(&half);
     writeln!(File::create_new(&half)?, "{}", manifest.created)?;
     files::give_to_owner(data, &half)?;
@@ -115,7 +115,7 @@ fn attempt(
     for (name, file) in snapshot.into_iter().map(|(name, file)| (name, Ok(file))).chain(others) {
         let unreadable = |why| anyhow!("cannot read {}: {why}", data.join(&name).display());
         let mut file = match file {
-            // The node has just evicted its oldest reports.
+            // Skip a report file that the node has just deleted as its oldest.
             Err(why) if why.kind() == io::ErrorKind::NotFound => continue,
             file => file.map_err(unreadable)?,
         };

@@ -320,7 +320,7 @@ impl ReportStore {
         if !self.is_begun || self.files.back().is_none_or(|file| file.bytes > 0) {
             return;
         }
-        // If the removal fails, the next start finds the file.
+        // Ignore the error: the next start finds the leftover file.
         let _ = files.remove(FileName::Reports(self.number));
         self.files.pop_back();
         self.unsynced.retain(|number| *number != self.number);

@@ -1,4 +1,7 @@
 //! Fills egress's pages from the report store.
+//!
+//! Terms: a *page* is a buffer of reports read back from disk; *envelope stamps* are the term and
+//! log progress put on a report when it is sent.
 
 use super::{ChunkAt, PAGE_BYTES, ReportStore};
 use crate::stored_pages::{Fetch, Flow, Page};

@@ -1,4 +1,4 @@
-//! Sends the steps of a move to a cluster's primary.
+//! Sends the steps of a symbol's move between clusters to a cluster's primary.
 
 use crate::pause::pause;
 use anyhow::{Context, Result, anyhow, ensure};

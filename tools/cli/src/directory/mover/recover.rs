@@ -1,4 +1,5 @@
-//! `gavel directory symbols recover`: settles interrupted moves, once or as they occur.
+//! `gavel directory symbols recover`: completes or undoes (*settles*) interrupted moves of symbols
+//! between clusters, once or as they occur.
 //!
 //! Invariants: `--follow` keeps no state and takes no lock, so any number may run, and each may be
 //! killed at any time. A cluster that is down delays only its own moves.
@@ -85,7 +86,8 @@ fn follow(connection: &Connection, args: &MoverArgs, directory: &mut Directory) 
     })
 }
 
-/// The symbol's move, if it was recorded both before and after a moment without a lock.
+/// The symbol's move, if no process holds its lock. The move's record is read before and after the
+/// lock, and must be unchanged.
 fn abandoned(directory: &mut Directory, symbol: SymbolId) -> Result<Option<Move>> {
     let record = directory.move_of(symbol)?;
     let is_abandoned =

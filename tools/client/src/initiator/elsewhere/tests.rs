@@ -122,7 +122,8 @@ fn a_probe_answer_is_ignored_once_the_silent_node_has_sent_a_report() {
     assert_eq!(find(&session, &inquiry, &ack(3, NOW.utc)), Finding::Leads);
 }
 
-/// The kernel accepts connections for a stopped process.
+/// The kernel accepts connections for a stopped process, so the connect succeeds but Establish is
+/// never answered.
 #[test]
 fn a_client_that_reconnects_to_a_stopped_standby_goes_back_to_its_leader() {
     let mut session = served();

@@ -25,7 +25,8 @@ pub(super) struct Verdict {
     /// Reports that were delivered after a later one. This is allowed if the symbol moved away and
     /// back before a router noticed.
     reports_late: usize,
-    /// Reports that are missing, extra or different. The last ones show the whole book.
+    /// Reports that are missing, extra or different. The run ends by emptying the book, so these
+    /// cover every resting order too.
     reports_wrong: usize,
     books_equal: bool,
 }
@@ -72,7 +73,8 @@ pub(super) fn judge(histories: &[History]) -> Result<Verdict> {
         verdict.requests += sent.len();
         verdict.lost += sent.len().saturating_sub(answers.len());
         verdict.duplicated += answers.len().saturating_sub(sent.len());
-        // A refused cancel has no ExecID. Its order has ended, so it is refused at any later time.
+        // A refused cancel has no ExecID, so it is placed just before its session's next request.
+        // Its order has ended, so the reference book refuses it there too.
         let mut turn = ExecId(u64::MAX);
         for (nth, (request, answer)) in sent.iter().zip(&answers).enumerate().rev() {
             let (command, own) = (request.command(slot, SeqNo(0)), execution(answer));

@@ -158,7 +158,8 @@ impl Trader {
                 SequencedBody::Triggered(it) => Report::exec_triggered(stamp, slot, it),
                 SequencedBody::CancelReject(it) => Report::cancel_reject(stamp, slot, it),
                 SequencedBody::MassAction(it) => Report::mass_action(stamp, slot, it),
-                // Restatements give new OrderIDs. Any other answer is counted as lost.
+                // Restated reports are skipped: they only announce new OrderIDs after a move.
+                // Skipping any other answer makes its request count as lost.
                 _ => return,
             };
             self.history.received.push((kept, is_answer(&report.body)));

@@ -1,6 +1,7 @@
 //! Checks that a complete history is one that a single order book could have produced.
 //!
-//! The reported indexes are the witness of the order, so nothing is searched: O(n log n).
+//! The log indexes in the reports give the order of operations, so the check needs no search and
+//! takes O(n log n).
 //!
 //! - Exactly once: each request has one answer, in session order, at an index of its own. The
 //!   reports are numbered without gap or repeat and are exactly those of a replay.
@@ -128,8 +129,8 @@ fn check_real_time(history: &History, steps: &[Step<'_>]) -> Result<(), String> 
 }
 
 fn check_primaries(history: &History) -> Result<(), String> {
-    // For each term: the earliest arrival of a report, and the latest time before which one cannot
-    // have left.
+    // For each term: the earliest arrival time of its reports, and the latest of their earliest
+    // possible send times.
     let mut terms = BTreeMap::new();
     for report in all_reports(history) {
         let (first, last) = terms.entry(report.sender_term).or_insert((u64::MAX, 0));

@@ -1,4 +1,4 @@
-//! Sessions that trade through a storm and write down all that they send and receive.
+//! Sessions that trade during `gavel lab drill storm` and record all that they send and receive.
 //!
 //! Invariants: nothing is judged here. No fault delays the clients' network, so a report left its
 //! node after the last poll that found nothing.
@@ -18,7 +18,7 @@ const SESSIONS: usize = 3;
 pub(super) const SYMBOL: SymbolId = SymbolId(1);
 /// Prices are whole numbers.
 const PRICE_UNIT: u64 = 1_000_000_000;
-/// Every other request cancels the order of so many requests before.
+/// Every second request is a cancel of the order that was sent this many requests earlier.
 const LIFETIME: usize = 41;
 const POLL: Duration = Duration::from_millis(1);
 const SETTLE_MAX: Duration = Duration::from_secs(60);
@@ -52,7 +52,8 @@ pub(super) fn trade(
         traders.iter_mut().try_for_each(|trader| trader.poll(time))?;
         pause(POLL);
     }
-    // Once all orders are answered, the answer to a cancel follows their last fill.
+    // Collect the last fills: once all orders are answered, send one more cancel per session, whose
+    // answer arrives after them.
     settle(&mut traders, time)?;
     traders.iter_mut().try_for_each(|trader| trader.send(Action::Cancel { order: 1 }, time))?;
     settle(&mut traders, time)?;

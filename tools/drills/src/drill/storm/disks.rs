@@ -1,4 +1,4 @@
-//! A file system for each node of a storm, which can be filled, frozen and erased.
+//! A file system for each node of `gavel lab drill storm`, which can be filled, frozen and erased.
 //!
 //! Invariants: the file systems are mounted in this process's own mount namespace and vanish with
 //! it; a frozen one thaws when this process ends for any reason.
@@ -45,7 +45,7 @@ impl Disks {
 impl Drop for Disks {
     fn drop(&mut self) {
         for data in &self.mounted {
-            // At worst an empty directory is left.
+            // A failed unmount is ignored: at worst an empty directory is left.
             let _ = run(r#"umount --lazy "$1""#, data);
         }
     }

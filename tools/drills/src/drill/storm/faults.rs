@@ -1,4 +1,4 @@
-//! The faults of a storm, in random order, mostly at the primary.
+//! The faults of `gavel lab drill storm`, in random order, mostly at the primary.
 //!
 //! Invariants: every fault ends. The next may come before the cluster has recovered, but a disk is
 //! erased only while all others have the log. A node that exits without a fault is a violation.
@@ -151,7 +151,7 @@ impl Storm {
                 self.endure(hit).and(self.cluster.reconnect(addr))
             }
             Fault::Partial | Fault::OneWay => self.drop_packets(hit),
-            // The restart ends the minute in which the node would decline to lead.
+            // Restart the node afterwards, because it would otherwise decline to lead for a minute.
             Fault::Lossy => self.drop_packets(hit).and_then(|()| self.restart(addr)),
             Fault::Starved => self.endure(hit).and_then(|()| self.restart(addr)),
             Fault::FullDisk => {
@@ -221,7 +221,8 @@ impl Storm {
                 pause(STARVED);
                 self.cluster.signal(hit.addr, Signal::CONT)?;
             } else if hit.fault == Fault::FullDisk {
-                // The node frees space by deleting old snapshots and segments.
+                // Fill the disk again, because the node frees space by deleting old snapshots and
+                // segments.
                 disks::fill(&hit.data)?;
             }
             pause(LOOK);

@@ -1,4 +1,4 @@
-//! What the clients of a storm sent and received, in plain numbers.
+//! What the clients of `gavel lab drill storm` sent and received, in plain numbers.
 //!
 //! Times are nanoseconds on one monotone clock. All sessions trade one symbol, whose book is empty
 //! at first.

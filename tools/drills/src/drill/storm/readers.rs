@@ -1,4 +1,4 @@
-//! Linearizable reads of the book on every node of a storm.
+//! Linearizable reads of the book on every node of `gavel lab drill storm`.
 //!
 //! A node's admin API listens on the loopback of its namespace, so a child process there makes one
 //! request for each line of its input.

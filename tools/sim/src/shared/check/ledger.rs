@@ -4,6 +4,8 @@
 //! are set at send time (envelope, PossResend). A resent report must have the same hash, and so
 //! must the report that the surviving log produces.
 //!
+//! The oracle is the reference state machine, applied to the log on disk.
+//!
 //! Inputs -> outputs: frames -> verdicts; the session's reports in order, to [`Once`].
 //! Not here: the reports that the log produces (oracle.rs).
 //! Source: SAFETY 8 and 20; reports are a function of the log.

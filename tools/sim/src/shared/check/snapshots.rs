@@ -4,6 +4,8 @@
 //! - No segment is recycled that the oldest kept snapshot needs.
 //! - At a start, every uncorrupted snapshot is readable, and the newest one is used.
 //!
+//! The oracle is the reference state machine, applied to the log on disk.
+//!
 //! Inputs -> outputs: announcements and starts, the disk -> verdicts.
 //! Invariants: the checker reads the disk, and computes states with the reference machine.
 //! Not here: stored reports, which the ledger checks when a client fetches them.
@@ -85,10 +87,11 @@ impl Snapshots {
         Ok(())
     }
 
-    /// Brings the naive machine to a record.
+    /// Replays the log on the reference machine up to this record.
     fn advance(&mut self, index: Index, oracle: &Oracle) {
         if self.machine.applied() > index {
-            // After falling back to an older snapshot there is one of an earlier record.
+            // Replay from the start: a node that fell back to an older snapshot may announce one
+            // that is behind the reference machine.
             self.machine = reference(&self.plan, self.mutation);
         }
         let from = self.machine.applied().0 as usize;
@@ -129,7 +132,8 @@ impl Snapshots {
         for name in found.file_names() {
             let FileName::Snapshot(index) = name else { continue };
             match snapshot::check(&mut found.files(), &mut Plain, index) {
-                // The process may have died before it could announce it, or wrote it again.
+                // Accept any readable snapshot: the process may have died before announcing it, or
+                // may have rewritten a corrupted one.
                 Ok(contents) => {
                     self.announced.insert(index, contents.header.point);
                     self.rotten.remove(&index);
