@@ -89,6 +89,13 @@ impl Workspace {
     pub(crate) fn cargo<S: AsRef<OsStr>>(&self, args: impl IntoIterator<Item = S>) -> Command {
         let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
         let mut command = self.tool(cargo);
+        // `cargo run` sets these for xtask itself. Build scripts watch them, so passing them on
+        // would rebuild whatever a plain `cargo build` has made.
+        let own = std::env::vars_os().map(|(name, _)| name).filter(|name| {
+            name.to_str()
+                .is_some_and(|it| it.starts_with("CARGO_PKG_") || it == "CARGO_MANIFEST_DIR")
+        });
+        own.for_each(|name| _ = command.env_remove(name));
         command.args(args);
         command
     }
@@ -224,6 +231,14 @@ mod tests {
         assert!(own.has_library());
         let tempfile = own.dependencies.iter().find(|dependency| dependency.name == "tempfile");
         assert_eq!(tempfile.map(|dependency| dependency.kind), Some(Arrow::Dev));
+    }
+
+    #[test]
+    fn cargo_does_not_inherit_the_variables_of_xtasks_own_package() {
+        let cargo = Workspace::find().expect("tests run inside the checkout").cargo(["build"]);
+        for name in ["CARGO_PKG_NAME", "CARGO_MANIFEST_DIR"] {
+            assert!(cargo.get_envs().any(|variable| variable == (name.as_ref(), None)), "{name}");
+        }
     }
 
     #[test]
