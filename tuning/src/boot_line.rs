@@ -14,6 +14,7 @@ pub const DROP_IN: &str = "/etc/default/grub.d/gavel-tune.cfg";
 pub const THEN: &str = "update-grub, and restart the host";
 
 const GRUB: &str = "/etc/default/grub";
+const GRUB_FOLDER: &str = "/etc/default/grub.d";
 const OPENING: &str = "GRUB_CMDLINE_LINUX_DEFAULT=\"$GRUB_CMDLINE_LINUX_DEFAULT";
 
 /// Words of a command line: each name with its value, which is empty where there is none.
@@ -22,8 +23,10 @@ pub type Words = BTreeMap<String, String>;
 /// Both command lines of a host.
 #[derive(Clone, Debug, Default)]
 pub struct BootLine {
-    /// The parameters of the running kernel.
-    pub now: Words,
+    /// The parameters of the running kernel, in their order: a name may be repeated.
+    pub now: Vec<(String, String)>,
+    /// The parameters that GRUB's other files set for the next boot.
+    pub others: Vec<(String, String)>,
     /// The parameters in the drop-in file, for the next boot.
     pub next: Words,
     /// True if the host has a GRUB that reads the drop-in file.
@@ -38,9 +41,33 @@ impl BootLine {
     pub fn read(host: &impl Files) -> io::Result<Self> {
         let now = host.read(BOOTED_WITH)?.unwrap_or_default();
         let ours = host.read(DROP_IN)?.unwrap_or_default();
-        let has_grub = host.read(GRUB)?.is_some();
-        Ok(Self { now: words(&now), next: words(added(&ours)), has_grub })
+        let grub = host.read(GRUB)?;
+        let (has_grub, mut scripts) = (grub.is_some(), Vec::from_iter(grub));
+        for path in host.names(GRUB_FOLDER).iter().map(|name| format!("{GRUB_FOLDER}/{name}")) {
+            if path.ends_with(".cfg") && path != DROP_IN {
+                // A file that this user may not read only costs a remark.
+                scripts.extend(host.read(&path).ok().flatten());
+            }
+        }
+        let next = words(added(&ours)).into_iter().collect();
+        Ok(Self { now: words(&now), others: assigned(&scripts.join("\n")), next, has_grub })
     }
+}
+
+/// The parameters that a shell script's plain assignments give to GRUB's two command lines.
+fn assigned(script: &str) -> Vec<(String, String)> {
+    let of = |variable: &str| {
+        let values = script.lines().filter_map(|line| line.trim().strip_prefix(variable));
+        values.filter_map(|rest| rest.strip_prefix('=')).fold(Vec::new(), |mut all, value| {
+            if !value.contains(variable) {
+                all.clear();
+            }
+            let value = value.split(" #").next().unwrap_or_default();
+            all.extend(words(&value.replace(['"', '\''], "")));
+            all
+        })
+    };
+    ["GRUB_CMDLINE_LINUX", "GRUB_CMDLINE_LINUX_DEFAULT"].map(of).concat()
 }
 
 /// Extracts the added parameters from the drop-in file's text.
@@ -50,11 +77,20 @@ pub fn added(text: &str) -> &str {
     line.unwrap_or_default().trim_start()
 }
 
-fn words(line: &str) -> Words {
+/// Splits a command line as the kernel does: double quotes protect spaces, and in a name a hyphen
+/// equals an underscore.
+fn words(line: &str) -> Vec<(String, String)> {
+    let mut is_quoted = false;
+    let all = line.split(move |c: char| {
+        is_quoted ^= c == '"';
+        c.is_whitespace() && !is_quoted
+    });
     // Words after `--` are for init, not for the kernel.
-    let ours = line.split_whitespace().take_while(|word| *word != "--");
+    let ours = all.filter(|word| !word.is_empty()).take_while(|word| *word != "--");
     let pairs = ours.map(|word| word.split_once('=').unwrap_or((word, "")));
-    pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+    pairs
+        .map(|(name, value)| (name.replace('"', "").replace('-', "_"), value.replace('"', "")))
+        .collect()
 }
 
 /// Formats one parameter as `name` or `name=value`.
@@ -84,11 +120,12 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let host = Rooted::new(folder.path());
         let wanted = words("nosoftlockup isolcpus=managed_irq,domain,2-6 skew_tick=1");
+        let wanted: Words = wanted.into_iter().collect();
         host.replace(DROP_IN, &drop_in(&wanted)).unwrap();
         host.replace(BOOTED_WITH, "quiet skew_tick=0 skew_tick=1 -- nosoftlockup\n").unwrap();
         let line = BootLine::read(&host).unwrap();
         assert_eq!(line.next, wanted);
-        assert_eq!(line.now, words("quiet skew_tick=1"), "the last word counts");
+        assert_eq!(line.now, words("quiet skew_tick=0 skew_tick=1"));
         assert!(!line.has_grub);
     }
 }

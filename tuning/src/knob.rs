@@ -28,6 +28,10 @@ pub struct Knob {
     pub twin: Option<String>,
     /// A file or folder that must exist for the knob to apply to a host.
     pub needs: Option<String>,
+    /// For a boot parameter: the file that shows what the kernel made of it.
+    pub shown_in: Option<String>,
+    /// A file that lists the values which the kernel can take.
+    pub offered_in: Option<String>,
     /// True if the kernel manages some of the knob's files itself, and refuses writes to them.
     #[serde(default)]
     pub may_be_refused: bool,

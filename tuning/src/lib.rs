@@ -11,6 +11,7 @@
 
 pub mod apply;
 pub mod boot_line;
+mod boot_setting;
 pub mod cli;
 pub mod cpu_set;
 pub mod ethtool;

@@ -3,7 +3,8 @@
 //! Inputs -> outputs: knobs, the host's files, the sets of CPUs -> one finding a knob.
 //! Limits: one `*` in each part of a path.
 
-use crate::boot_line::{self, BootLine};
+use crate::boot_line::BootLine;
+use crate::boot_setting;
 use crate::ethtool;
 use crate::files::Files;
 use crate::knob::{self, Knob, Place, Rival};
@@ -93,10 +94,15 @@ fn look<'a>(
     } else if knob.needs.as_ref().is_some_and(lacks) {
         (State::NotHere, Vec::new(), NONE.to_owned())
     } else if let Place::Boot(name) = &knob.place {
-        boot(line, name, &want)
+        boot_setting::judge(host, line, (knob, name), &want)
     } else {
         let readings = readings(host, knob, place, cpus, &want)?;
-        judge(readings, |path| record.is_refused(host, path))
+        match judge(readings, |path| record.is_refused(host, path)) {
+            (State::Drift, readings, _) if is_not_offered(host, knob, &want) => {
+                (State::NotHere, readings, format!("the kernel does not offer {want}: see `dmesg`"))
+            }
+            judged => judged,
+        }
     };
     Ok(Finding { knob, want, state, readings, remark })
 }
@@ -153,24 +159,10 @@ pub fn rivals(host: &impl Files) -> Vec<&'static Rival> {
     knob::rivals().iter().filter(runs).collect()
 }
 
-fn boot(line: &BootLine, name: &str, want: &str) -> (State, Vec<Reading>, String) {
-    let now = line.now.get(name);
-    let is_in_order = now.is_some_and(|now| now == want);
-    let shown = now.map(|now| boot_line::word(name, now)).unwrap_or_default();
-    let reading =
-        Reading { path: "/proc/cmdline".into(), raw: shown.clone(), now: shown, is_in_order };
-    let (state, remark) = match () {
-        () if is_in_order => (State::InOrder, String::new()),
-        () if line.next.get(name).is_some_and(|next| next == want) => {
-            (State::AfterReboot, format!("run {}", boot_line::THEN))
-        }
-        () if !line.has_grub => {
-            let word = boot_line::word(name, want);
-            (State::Drift, format!("by hand: no GRUB here; give the kernel `{word}`"))
-        }
-        () => (State::Drift, String::new()),
-    };
-    (state, vec![reading], remark)
+/// True if the kernel lists the values that it can take, and `want` is not among them.
+fn is_not_offered(host: &impl Files, knob: &Knob, want: &str) -> bool {
+    let offered = knob.offered_in.as_ref().and_then(|path| host.read(path).ok().flatten());
+    offered.is_some_and(|offered| offered.split_whitespace().all(|value| value != want))
 }
 
 fn readings(

@@ -199,3 +199,77 @@ fn ethtool_changes_only_the_named_card_and_reverts_it() {
     let expected = "4 on on\n2 on on\n0 off on\n0 on on\n";
     assert_eq!(String::from_utf8_lossy(&output.stdout), expected, "{output:?}");
 }
+
+const ISOLATED: &str = "sys/devices/system/cpu/isolated";
+
+#[test]
+fn a_boot_parameter_is_judged_as_the_kernel_reads_it() {
+    // The knob, the command line, the CPUs that the kernel shows, the exit status. CPU 3 is wanted.
+    let cases = [
+        ("isolcpus", "isolcpus=domain,managed_irq,3", Some("3"), 0),
+        ("isolcpus", "isolcpus=nohz,domain,managed_irq,N", None, 0),
+        ("isolcpus", "\"isolcpus=managed_irq,domain,1-3:1/2\"", None, 0),
+        ("isolcpus", "isolcpus=3 isolcpus=managed_irq,3-3", Some("3"), 0),
+        ("isolcpus", "isolcpus=managed_irq,domain,2,3", Some("2-3"), 0),
+        ("isolcpus", "isolcpus=managed_irq,domain,3 isolcpus=2", None, 0),
+        ("isolcpus", "isolcpus=3", Some("3"), 1),
+        ("isolcpus", "isolcpus=managed_irq,domain,0-3:1/2", None, 1),
+        ("isolcpus", "isolcpus=2 isolcpus=managed_irq,domain,3", None, 1),
+        ("isolcpus", "isolcpus=managed_irq,domain,3", Some(""), 1),
+        ("isolcpus", "a=\"b isolcpus=managed_irq,domain,3 c\"", None, 1),
+        ("nohz_full", "nohz-full=3", Some("3"), 0),
+        ("nohz_full", "isolcpus=nohz,domain,3", Some("3"), 0),
+        ("nohz_full", "isolcpus=2 nohz_full=3", Some("  (null)"), 1),
+        ("rcu_nocbs", "rcu_nocbs=1 rcu_nocbs=all", None, 0),
+        ("rcu_nocbs", "rcu_nocbs=3 rcu_nocbs=1", None, 1),
+        ("irqaffinity", "irqaffinity=2,0,1", None, 0),
+        ("irqaffinity", "irqaffinity=0-N", None, 1),
+        ("skew_tick", "skew_tick=0 skew-tick=0x1", None, 0),
+        ("skew_tick", "skew_tick=1 skew_tick=0", None, 1),
+        ("tsc", "tsc=reliable tsc=nowatchdog", None, 0),
+    ];
+    for (knob, line, shown, expected) in cases {
+        let folder = host();
+        put(folder.path(), &[("proc/cmdline", line)]);
+        let file = if knob == "isolcpus" { ISOLATED } else { "sys/devices/system/cpu/nohz_full" };
+        shown.inspect(|shown| put(folder.path(), &[(file, shown)]));
+        let (status, text) = tune(folder.path(), &format!("check --only boot.{knob}"));
+        assert_eq!(status, expected, "{line}: {text}");
+    }
+}
+
+#[test]
+fn no_restart_is_promised_while_an_earlier_word_would_win() {
+    let in_grub = "GRUB_CMDLINE_LINUX=\"quiet isolcpus=1-2\" # for another program\n";
+    let cases = [
+        ("isolcpus=1-2", "", 1),
+        ("quiet", in_grub, 1),
+        ("quiet", &format!("#{in_grub}"), 3),
+        ("quiet", &format!("{in_grub}GRUB_CMDLINE_LINUX=''"), 3),
+        // gavel-tune's own word for an earlier topology is replaced.
+        ("isolcpus=managed_irq,domain,1-2", "", 3),
+    ];
+    for (line, grub, expected) in cases {
+        let folder = host();
+        put(folder.path(), &[("proc/cmdline", line), ("etc/default/grub.d/own.cfg", grub)]);
+        let (status, text) = tune(folder.path(), "apply --only boot.isolcpus");
+        assert_eq!(status, expected, "{line}, {grub}: {text}");
+        assert_eq!(text.contains("obeys an earlier `isolcpus=1-2`"), expected == 1, "{text}");
+    }
+}
+
+#[test]
+fn a_default_apply_leaves_alone_what_the_kernel_lacks_and_what_hides_failing_memory() {
+    const CLOCK: &str = "sys/devices/system/clocksource/clocksource0";
+    let (current, available) =
+        (format!("{CLOCK}/current_clocksource"), format!("{CLOCK}/available_clocksource"));
+    let errors = "sys/devices/system/machinecheck/machinecheck0/ignore_ce";
+    for (offered, after) in [("hpet acpi_pm \n", "hpet\n"), ("tsc hpet \n", "tsc\n")] {
+        let folder = host();
+        put(folder.path(), &[(&current, "hpet\n"), (&available, offered), (errors, "0\n")]);
+        let (status, text) = tune(folder.path(), "apply");
+        let read = |path: &str| fs::read_to_string(folder.path().join(path)).unwrap();
+        assert_eq!(status, 3, "{text}");
+        assert_eq!([read(&current), read(errors), read(SYSCTL)], [after, "0\n", "10\n"]);
+    }
+}
