@@ -245,6 +245,18 @@ mod tests {
     }
 
     #[test]
+    fn removing_the_package_stops_and_disables_each_of_its_units() {
+        let units = FILES.iter().filter_map(|(_, to)| to.strip_prefix("lib/systemd/system/"));
+        let scripts = ["prerm", "postrm"].map(|name| {
+            let path = Workspace::find().unwrap().root.join("tools/package").join(name);
+            fs::read_to_string(path).unwrap()
+        });
+        for unit in units {
+            assert!(scripts.iter().all(|script| script.contains(unit)), "{unit}");
+        }
+    }
+
+    #[test]
     fn a_version_cannot_change_a_path_or_the_control_file() {
         assert!(version("0.2.0~rc1-1").is_ok());
         for wrong in ["", "v1", "1/../2", "1\nDepends: x", "1,2"] {
