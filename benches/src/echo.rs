@@ -5,7 +5,7 @@ use gavel_contract::{Clock, Deadline, Egress, Ingress, IngressEvent, Received, S
 use gavel_io::clock::SystemClock;
 use gavel_io::doorbell::Sleeper;
 use gavel_io::tcp;
-use gavel_io::xdp::{self, Loader, Redirect};
+use gavel_io::xdp::{Keeper, Loader, Redirect};
 use std::ffi::OsString;
 use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -30,17 +30,19 @@ pub fn serve(transport: &str, address: SocketAddr, socket: &Path) -> Result<()> 
     let clock = SystemClock::new();
     let (mut ingress, mut egress) = tcp::listen(address, CONNECTIONS as u32, &clock)?;
     let mut readiness = vec![ingress.readiness()];
+    // Frames are redirected while the keeper lives.
+    let mut keeper = None;
     match (transport, address) {
         ("epoll", _) => {}
         ("io_uring", _) => readiness.push(ingress.use_io_uring()?),
         ("xdp", SocketAddr::V4(address)) => {
             let wanted = [Redirect { interface: "orders".into(), tcp: Some(address), udp: None }];
-            let loader = Loader::start(socket, &wanted)?;
-            std::thread::spawn(move || loader.serve_one());
-            let (link, mut attachments) = xdp::attach(socket, &wanted)?;
-            std::thread::spawn(|| link.wait());
-            readiness.extend(attachments[0].device.readiness());
-            tcp::bypass(&mut ingress, &mut egress, attachments.remove(0).device, 32 << 10);
+            let mut loader = Loader::start(socket, &wanted)?;
+            std::thread::spawn(move || loader.serve_one(|_| ()));
+            let device = keeper.insert(Keeper::start(socket, &wanted)?).devices().remove(0);
+            ensure!(device.state().mode.is_some(), "no AF_XDP: {:?}", device.state().obstacle);
+            readiness.push(device.readiness());
+            tcp::bypass(&mut ingress, &mut egress, device, 32 << 10);
         }
         _ => bail!("no transport {transport}"),
     }

@@ -14,7 +14,7 @@ groups:
       # Every finding that no operator has asked for and that has no alert of its own. It keeps its severity.
       - alert: GavelFinding
         expr: |
-          gavel_node_problem{code!~"maintenance|orders_stopped|sessions_stopped|quorum_at_risk|state_mismatch|shadow_behind|peer_lagging|book_nearly_full|disk_full|certificate_expiring|kill_switch"} == 1
+          gavel_node_problem{code!~"maintenance|orders_stopped|sessions_stopped|quorum_at_risk|state_mismatch|shadow_behind|peer_lagging|book_nearly_full|disk_full|certificate_expiring|kill_switch|bypass_off"} == 1
         for: 1m
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.code }}"
@@ -209,6 +209,14 @@ groups:
         annotations:
           summary: "The admin certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelcertificateexpiring
+
+      - alert: GavelBypassOff
+        expr: gavel_bypass_active == 0
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not use AF_XDP on {{ $labels.interface }}"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelbypassoff
 
       - alert: GavelTuningDrift
         expr: gavel_tuning_knobs_wrong > min_over_time(gavel_tuning_knobs_wrong[7d])

@@ -377,6 +377,18 @@ tests:
         eval_time: 1m
         exp_samples: [{labels: '{cluster="fires"}', value: 1}]
 
+  - name: GavelBypassOff
+    interval: 5s
+    input_series:
+      - series: 'gavel_bypass_active{job="gavel", cluster="fires", interface="eth0"}'
+        values: 0+0x120
+      - series: 'gavel_bypass_active{job="gavel", cluster="quiet", interface="eth0"}'
+        values: 1+0x11 0
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelBypassOff", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
   - name: GavelTuningDrift
     interval: 5s
     input_series:

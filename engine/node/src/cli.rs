@@ -7,7 +7,7 @@ use crate::run::{boot, supervisor, transport};
 pub use crate::start::Start;
 use crate::start::args::Args;
 use crate::start::origin::Origin;
-use crate::start::prepare::prepare;
+use crate::start::prepare::{prepare, prepare_loader};
 use crate::start::ready_file::ReadyFile;
 use crate::start::{directory_files, warnings};
 use clap::{CommandFactory, Parser};
@@ -90,15 +90,18 @@ fn serve(mut args: Args, life: LifeCycle<'_>) -> u8 {
             Err(error) => return refuse(&error),
         }
     }
-    let is_loader = args.xdp_loader;
-    let start = match prepare(args, notes) {
-        Ok(start) => start,
-        Err(error) => return refuse(&error),
+    let ended = if args.xdp_loader {
+        prepare_loader(&args).map(|(path, redirects)| transport::run_loader(&path, &redirects))
+    } else {
+        prepare(args, notes).map(|start| {
+            reload_result::prepare(&start.text);
+            life(&start)
+        })
     };
-    reload_result::prepare(&start.text);
-    match if is_loader { transport::run_loader(&start) } else { life(&start) } {
-        Ok(()) => exit::OK,
-        Err(failure) => {
+    match ended {
+        Err(error) => refuse(&error),
+        Ok(Ok(())) => exit::OK,
+        Ok(Err(failure)) => {
             event!(Failed, "{}", failure.what);
             supervisor::failed(&failure.what);
             failure.code

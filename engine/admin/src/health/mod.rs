@@ -7,6 +7,7 @@
 //! A new finding is a rule in the module of its subject and a row in docs/reference/events.md. A
 //! critical finding fails `/healthz` and `/readyz`; [`failures`] lists the other effects on probes.
 
+mod bypass;
 mod cluster;
 mod directories;
 mod findings;
@@ -40,6 +41,7 @@ pub fn assess(status: &mut Status, lag_max_seconds: f64) {
     process::check(&mut found, status);
     cluster::check(&mut found, &status.replication, lag_max_seconds);
     network::check(&mut found, &status.replication);
+    status.bypass.iter().for_each(|interface| bypass::check(&mut found, interface));
     directories::check(&mut found, &status.replication);
     venue::check(&mut found, status);
     storage::check(&mut found, status);

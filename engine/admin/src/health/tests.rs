@@ -115,3 +115,22 @@ fn a_peer_that_is_refused_is_named_with_the_cause_in_place_of_the_network() {
     let alone = with(member("active", [Link::NoHandshake; 2]));
     assert!(action(alone, "no_leader").contains("`peer_refused`"));
 }
+
+#[test]
+fn bypass_that_is_off_slow_partial_or_losing_frames_is_a_warning_with_its_cure() {
+    use crate::model::{Bypass, BypassedOrders};
+    let found = |bypass| {
+        let mut status = Status { bypass: vec![bypass], ..Status::default() };
+        assess(&mut status, 1.0);
+        assert!(status.healthy);
+        status.findings.into_iter().map(|it| (it.code, it.action)).unzip::<_, _, Vec<_>, Vec<_>>()
+    };
+    let orders =
+        |kernel_connections| Some(BypassedOrders { kernel_connections, ..Default::default() });
+    assert!(found(Bypass { orders: orders(0), ..Bypass::default() }).0.is_empty());
+    let drawback = Some("its MTU. Lower it".into());
+    let poor = Bypass { drawback, orders: orders(1), dropped_recently: true, ..Bypass::default() };
+    assert_eq!(found(poor.clone()).0, ["bypass_generic", "bypass_partial", "bypass_drops"]);
+    let (codes, actions) = found(Bypass { obstacle: Some("no loader. Start it".into()), ..poor });
+    assert_eq!([codes, actions], [["bypass_off"], ["Start it."]]);
+}

@@ -3,6 +3,7 @@
 //! Invariants: counters are exported from 0, so that `increase()` sees their first step; no label
 //! takes its values from clients, so the number of series is bounded.
 
+mod bypass;
 mod compat;
 mod text;
 
@@ -19,7 +20,7 @@ pub use text::Text;
 pub(crate) fn standard(api: &Api, _: &Call) -> Result<Reply, Problem> {
     let status = api.node.status();
     let mut page = Text::default();
-    for section in [node, orders, pipeline, storage, raft, host] {
+    for section in [node, orders, bypass::write, pipeline, storage, raft, host] {
         section(&mut page, &status);
     }
     peers(&mut page, &status.replication);

@@ -1,5 +1,6 @@
 //! The JSON documents of the API. Their doc comments become the OpenAPI descriptions.
 
+mod bypass;
 mod change;
 mod directories;
 mod query;
@@ -9,6 +10,7 @@ mod symbol_move;
 mod venue;
 mod verification;
 
+pub use bypass::*;
 pub use change::*;
 pub use directories::*;
 pub use query::*;

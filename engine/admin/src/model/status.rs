@@ -1,5 +1,6 @@
 //! What a node reports about itself.
 
+use super::bypass::Bypass;
 use super::directories::{Directories, PendingLimit, SnapshotTransfer};
 use super::venue::{Scope, Session};
 use crate::histogram::Histogram;
@@ -39,6 +40,9 @@ documents! {
         pub storage: Storage,
         /// The process and its host.
         pub host: Host,
+        /// The interfaces that `[xdp]` names.
+        #[serde(default)]
+        pub bypass: Vec<Bypass>,
     }
 
     /// How urgent a finding is.

@@ -4,20 +4,28 @@
 //! it, because the Ethernet addresses for sending are taken from those datagrams.
 
 use crate::xdp::packet::{Packet, Route};
-use crate::xdp::{Device, Frame};
+use crate::xdp::{Device, FRAME_BYTES, frame_buffer};
+use rustix::net::sockopt::{set_socket_recv_buffer_size, set_socket_send_buffer_size};
 use std::net::{SocketAddr, SocketAddrV4, UdpSocket};
+
+/// The size asked for each of the socket's buffers. The kernel grants at most `net.core.rmem_max`
+/// and `wmem_max`, which gavel-tune raises to this value.
+const BUFFER_BYTES: usize = 4 << 20;
 
 pub(super) struct Datagrams {
     socket: UdpSocket,
     /// Stays set until a read finds no datagram: epoll does not signal again for unread ones.
     pub(super) is_readable: bool,
     pub(super) bypass: Option<(Device, SocketAddrV4)>,
-    frame: Box<Frame>,
+    frame: Vec<u8>,
 }
 
 impl Datagrams {
     pub(super) fn new(socket: UdpSocket) -> Self {
-        Self { socket, is_readable: false, bypass: None, frame: Box::new(Frame::EMPTY) }
+        // If this fails, the default sizes stay.
+        let _ = set_socket_recv_buffer_size(&socket, BUFFER_BYTES);
+        let _ = set_socket_send_buffer_size(&socket, BUFFER_BYTES);
+        Self { socket, is_readable: false, bypass: None, frame: frame_buffer(FRAME_BYTES) }
     }
 
     /// The length of the next datagram, 0 for a malformed one, and the route to its sender.
@@ -31,7 +39,7 @@ impl Datagrams {
         if !self.bypass.as_ref()?.0.lock().receive_udp(&mut self.frame) {
             return None;
         }
-        let parsed = Packet::parse(self.frame.bytes()).and_then(|packet| {
+        let parsed = Packet::parse(&self.frame).and_then(|packet| {
             let payload = packet.udp_payload()?;
             into.get_mut(..payload.len())?.copy_from_slice(payload);
             Some((payload.len(), Some(packet.route)))
@@ -53,5 +61,21 @@ impl Datagrams {
         if let Some((device, _)) = &self.bypass {
             device.lock().flush();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_receive_buffer_grows_with_rmem_max() {
+        let Ok(limit) = std::fs::read_to_string("/proc/sys/net/core/rmem_max") else {
+            return eprintln!("SKIPPED: this network namespace does not show rmem_max");
+        };
+        let datagrams = Datagrams::new(UdpSocket::bind("127.0.0.1:0").unwrap());
+        let granted = rustix::net::sockopt::socket_recv_buffer_size(&datagrams.socket).unwrap();
+        // The kernel doubles the size for its own bookkeeping.
+        assert_eq!(granted, 2 * BUFFER_BYTES.min(limit.trim().parse().unwrap()));
     }
 }

@@ -1,74 +1,151 @@
 //! The sockets of one interface, shared by order entry (TCP) and the peer network (UDP).
 //!
-//! Invariants: both users run on one thread, so the lock is never contended. Unread UDP frames do
-//! not hold up TCP. Frames leave through queue 0, in order.
+//! Invariants: both users run on one thread, and the keeper takes their lock only when sockets come
+//! or go. Unread UDP frames do not hold up TCP. Frames leave through queue 0, in order.
 //! Limits: [`DEFERRED_MAX`] UDP frames wait for their reader; more are dropped.
 
-use super::packet::{ETHERNET_BYTES, Route, is_udp};
+use super::meter::{Counts, Meter};
+use super::packet::{Route, allow_fragments, is_udp};
 use super::socket::{FRAME_BYTES, Socket};
+use super::{MTU_MAX, QUEUES_MAX, State, checked};
 use std::collections::VecDeque;
-use std::os::fd::RawFd;
+use std::io;
+use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 const DEFERRED_MAX: usize = 256;
-/// Largest IP packet that is sent, also on a link with jumbo frames.
-const MTU_MAX: usize = 1_500;
+/// The least MTU that is used: the longest IP and TCP headers.
+const MTU_MIN: usize = 120;
 
-/// A handle to an interface's AF_XDP sockets.
+/// A handle to an interface's AF_XDP sockets. It has none while the kernel serves the interface.
 #[derive(Clone)]
-pub struct Device(Arc<Mutex<Queues>>);
+pub struct Device(Arc<Shared>);
+
+struct Shared {
+    queues: Mutex<Queues>,
+    meter: Arc<Meter>,
+    state: Mutex<State>,
+    /// A level-triggered epoll of the sockets: one descriptor that outlasts them.
+    epoll: OwnedFd,
+}
 
 pub(crate) struct Queues {
     sockets: Vec<Socket>,
     next: usize,
-    deferred: VecDeque<Frame>,
-    mtu: usize,
+    /// UDP frames, each with its length.
+    deferred: VecDeque<([u8; FRAME_BYTES], usize)>,
+    meter: Arc<Meter>,
+    /// The IP identification of the last packet that routers may fragment.
+    identification: u16,
 }
 
-/// A copy of a received frame.
-#[derive(Clone)]
-pub(crate) struct Frame {
-    room: [u8; FRAME_BYTES],
-    length: usize,
-}
-
-impl Frame {
-    pub(crate) const EMPTY: Self = Self { room: [0; _], length: 0 };
-
-    pub(crate) fn bytes(&self) -> &[u8] {
-        &self.room[..self.length]
-    }
+/// An empty buffer for received frames of up to `bytes`, whose pages have been touched.
+pub(crate) fn frame_buffer(bytes: usize) -> Vec<u8> {
+    let mut buffer = vec![0xA5; bytes];
+    buffer.clear();
+    buffer
 }
 
 impl Device {
-    pub(super) fn new(sockets: Vec<Socket>, mtu: usize) -> Self {
-        let deferred = VecDeque::with_capacity(DEFERRED_MAX);
-        Self(Arc::new(Mutex::new(Queues { sockets, next: 0, deferred, mtu: mtu.min(MTU_MAX) })))
+    pub(super) fn new() -> io::Result<Self> {
+        // SAFETY: takes no memory.
+        let epoll = checked(unsafe { libc::epoll_create1(libc::EPOLL_CLOEXEC) })?;
+        // SAFETY: the descriptor is new, and has no other owner.
+        let epoll = unsafe { OwnedFd::from_raw_fd(epoll) };
+        let meter = Arc::<Meter>::default();
+        meter.mtu.set(MTU_MAX as u64);
+        let queues = Mutex::new(Queues {
+            sockets: Vec::with_capacity(QUEUES_MAX),
+            next: 0,
+            deferred: VecDeque::with_capacity(DEFERRED_MAX),
+            meter: Arc::clone(&meter),
+            identification: 0,
+        });
+        Ok(Self(Arc::new(Shared { queues, meter, state: Mutex::default(), epoll })))
     }
 
-    /// One of these is readable when a frame has arrived.
+    /// A descriptor that is readable when a frame has arrived. Valid while the device lives.
     #[must_use]
-    pub fn readiness(&self) -> Vec<RawFd> {
-        self.lock().sockets.iter().map(Socket::readiness).collect()
+    pub fn readiness(&self) -> RawFd {
+        self.0.epoll.as_raw_fd()
+    }
+
+    /// The state at the keeper's last check. Reading it does not disturb the hot thread.
+    #[must_use]
+    pub fn state(&self) -> State {
+        lock(&self.0.state).clone()
+    }
+
+    #[must_use]
+    pub fn counts(&self) -> Counts {
+        self.0.meter.read()
+    }
+
+    pub(crate) fn meter(&self) -> &Meter {
+        &self.0.meter
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, Queues> {
-        self.0.lock().expect("a panic ends the process")
+        lock(&self.0.queues)
     }
+
+    pub(super) fn replace_state(&self, state: State) -> State {
+        std::mem::replace(&mut lock(&self.0.state), state)
+    }
+
+    pub(super) fn set_mtu(&self, mtu: usize) {
+        self.meter().mtu.set(mtu.clamp(MTU_MIN, MTU_MAX) as u64);
+    }
+
+    /// Adds the bound sockets of the next queues.
+    pub(super) fn add(&self, sockets: Vec<Socket>) -> io::Result<()> {
+        for socket in sockets {
+            let (epoll, fd) = (self.readiness(), socket.readiness());
+            let mut event = libc::epoll_event { events: libc::EPOLLIN as u32, u64: 0 };
+            // SAFETY: the kernel reads one event, which is ours.
+            checked(unsafe { libc::epoll_ctl(epoll, libc::EPOLL_CTL_ADD, fd, &raw mut event) })?;
+            self.lock().sockets.push(socket);
+            self.meter().sockets.add(1);
+        }
+        Ok(())
+    }
+
+    /// Tells the TCP stack that its clients' frames now go to the kernel.
+    pub(super) fn withdraw(&self) {
+        self.meter().withdrawals.add(1);
+    }
+
+    /// Closes the sockets, which frees their queues.
+    pub(super) fn close(&self) {
+        if self.meter().sockets.get() > 0 {
+            self.meter().sockets.set(0);
+            // Allocate before the lock is taken, and unmap after it is released.
+            let mut sockets = Vec::with_capacity(QUEUES_MAX);
+            std::mem::swap(&mut self.lock().sockets, &mut sockets);
+        }
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().expect("a panic ends the process")
 }
 
 impl Queues {
     /// Takes the next TCP frame, and sets aside the UDP frames before it.
-    pub(crate) fn receive_tcp(&mut self, into: &mut Frame) -> bool {
+    pub(crate) fn receive_tcp(&mut self, into: &mut Vec<u8>) -> bool {
         for _ in 0..DEFERRED_MAX {
             if !self.receive(into, |_| true) {
                 break;
             }
-            if !is_udp(into.bytes()) {
+            if !is_udp(into) {
                 return true;
             }
-            if self.deferred.len() < DEFERRED_MAX {
-                self.deferred.push_back(into.clone());
+            if self.deferred.len() < DEFERRED_MAX && into.len() <= FRAME_BYTES {
+                let mut frame = [0; FRAME_BYTES];
+                frame[..into.len()].copy_from_slice(into);
+                self.deferred.push_back((frame, into.len()));
+            } else {
+                self.meter.own_drops.add(1);
             }
         }
         false
@@ -76,18 +153,21 @@ impl Queues {
 
     /// Takes the next UDP frame. A TCP frame stays in its ring, where it keeps the thread from
     /// sleeping.
-    pub(crate) fn receive_udp(&mut self, into: &mut Frame) -> bool {
-        self.deferred.pop_front().map(|frame| *into = frame).is_some() || self.receive(into, is_udp)
+    pub(crate) fn receive_udp(&mut self, into: &mut Vec<u8>) -> bool {
+        let Some((frame, bytes)) = self.deferred.front() else { return self.receive(into, is_udp) };
+        frame[..*bytes].clone_into(into);
+        self.deferred.pop_front();
+        true
     }
 
-    fn receive(&mut self, into: &mut Frame, is_wanted: fn(&[u8]) -> bool) -> bool {
+    /// Leaves `into` empty for a frame that exceeds its capacity.
+    fn receive(&mut self, into: &mut Vec<u8>, is_wanted: fn(&[u8]) -> bool) -> bool {
         for _ in 0..self.sockets.len() {
             self.next = if self.next + 1 < self.sockets.len() { self.next + 1 } else { 0 };
             let socket = &mut self.sockets[self.next];
-            if let Some(frame) = socket.peek().filter(|frame| is_wanted(frame)) {
-                into.length = frame.len();
-                into.room[..frame.len()].copy_from_slice(frame);
-                socket.consume();
+            if socket.peek().is_some_and(is_wanted) && socket.take(into) {
+                let meter = &self.meter;
+                if into.is_empty() { &meter.own_drops } else { &meter.received_frames }.add(1);
                 return true;
             }
         }
@@ -95,7 +175,9 @@ impl Queues {
     }
 
     pub(crate) fn flush(&mut self) {
-        self.sockets[0].flush();
+        if let Some(socket) = self.sockets.first_mut() {
+            socket.flush();
+        }
     }
 }
 
@@ -111,21 +193,26 @@ pub(crate) trait Link {
 
 impl Link for Queues {
     fn mtu(&self) -> usize {
-        self.mtu
+        self.meter.mtu.get() as usize
     }
 
     fn can_transmit(&mut self) -> bool {
-        self.sockets[0].can_transmit()
+        self.sockets.first_mut().is_some_and(Socket::can_transmit)
     }
 
     fn transmit<R>(&mut self, route: Route, bytes: usize, write: impl FnOnce(&mut [u8]) -> R) -> R {
         // Not every driver pads to Ethernet's minimum in zero-copy mode.
         const FRAME_BYTES_MIN: usize = 60;
-        self.sockets[0].transmit(FRAME_BYTES_MIN.max(ETHERNET_BYTES + bytes), |frame| {
-            let (header, packet) = frame.split_at_mut(ETHERNET_BYTES);
-            header.copy_from_slice(&route.0);
-            packet[bytes..].fill(0);
-            write(&mut packet[..bytes])
+        let (ethernet, identification) = (route.header(), &mut self.identification);
+        self.meter.sent_frames.add(1);
+        self.sockets[0].transmit(FRAME_BYTES_MIN.max(ethernet.len() + bytes), |frame| {
+            let (header, rest) = frame.split_at_mut(ethernet.len());
+            let (packet, padding) = rest.split_at_mut(bytes);
+            header.copy_from_slice(ethernet);
+            padding.fill(0);
+            let written = write(packet);
+            allow_fragments(packet, identification);
+            written
         })
     }
 }

@@ -1,71 +1,104 @@
-//! How a node gets its AF_XDP sockets from the loader, a privileged process. For each interface, in
-//! turns:
+//! The messages between a node and the loader, a privileged process. The node asks about one
+//! interface at a time, and the loader answers:
 //!
 //! ```text
-//! node:   what it wants redirected     loader: an unbound socket for each queue
-//! node:   the rings are set up         loader: the sockets are bound, and in which mode
+//! node:   a greeting, or Attach, or Check    loader: a new socket for each queue that lacks one
+//! node:   the rings are set up               loader: a Report
 //! ```
 //!
-//! Invariants: the loader compares the request with its own configuration and parses nothing.
-//! Limits: a message has [`MESSAGE_BYTES`]; an answer is awaited for [`TIMEOUT`].
+//! A greeting lists all that the node wants redirected; the nth greeting attaches the nth
+//! interface. If no socket is lacking, the loader reports at once. Either side may refuse in place
+//! of its message; the node then gives up its sockets of that interface.
+//!
+//! Invariants: the loader only compares requests with those that its own configuration allows.
+//! Release 0.2 knows only greetings, and is recognised by the bare words "sockets" and "ready".
+//! Limits: a message has [`MESSAGE_BYTES`]; [`TIMEOUT`].
 
-use super::interface::Interface;
-use super::socket::Socket;
-use super::{Device, QUEUES_MAX, Redirect, doing};
-use rustix::io::retry_on_intr;
+use super::{QUEUES_MAX, Redirect};
+use rustix::io::{Errno, retry_on_intr};
 use rustix::net::{
-    RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer,
+    RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, ReturnFlags, SendAncillaryBuffer,
     SendAncillaryMessage, SendFlags, recvmsg, sendmsg,
 };
+use std::fmt;
 use std::io::{self, IoSlice, IoSliceMut};
 use std::mem::MaybeUninit;
-use std::os::fd::{AsFd, OwnedFd};
+use std::os::fd::{AsFd, AsRawFd, OwnedFd, RawFd};
 use std::os::unix::net::UnixStream;
-use std::path::Path;
 use std::time::Duration;
 
 const MESSAGE_BYTES: usize = 512;
 const CONTROL_BYTES: usize = rustix::cmsg_space!(ScmRights(QUEUES_MAX));
+/// How long a new connection waits for a message.
 const TIMEOUT: Duration = Duration::from_secs(15);
-/// The prefix of a message with which the loader refuses a node.
-pub(super) const REFUSED: &str = "refused: ";
 
-/// An interface whose redirected frames reach this process.
-pub struct Attachment {
-    pub device: Device,
-    /// Queues, the program's mode and whether frames are copied, in words.
-    pub mode: String,
+const REFUSED: &str = "refused: ";
+/// The loader's offer of sockets, which also says that it answers a [`Request`].
+pub(super) const SOCKETS: &str = "sockets 2";
+/// The node's answer, which also says that it reads VLAN tags, packets in parts, and a [`Report`].
+pub(super) const READY: &str = "ready 2";
+
+/// What a node asks about an interface.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Request {
+    /// The node has no sockets for the interface, and wants them.
+    Attach,
+    /// The node has sockets, and asks whether they still get the interface's frames.
+    Check,
+}
+
+impl Request {
+    /// The message for the interface of the nth redirect.
+    pub(super) fn about(self, nth: usize) -> String {
+        format!("{} {nth}", if self == Self::Attach { "attach" } else { "check" })
+    }
+}
+
+pub(super) fn greeting(redirects: &[Redirect]) -> String {
+    redirects.iter().map(Redirect::to_string).collect::<Vec<_>>().join(", ")
+}
+
+/// How an interface is served. In a message each field is a line.
+pub(super) struct Report {
+    pub(super) mode: String,
+    /// The loader of release 0.2 reports the mode only.
+    pub(super) mtu: Option<usize>,
+    pub(super) obstacle: Option<String>,
+    pub(super) drawback: Option<String>,
+}
+
+impl Report {
+    pub(super) fn parse(text: &str) -> Self {
+        let line = |nth| text.lines().nth(nth).filter(|line| !line.is_empty()).map(str::to_owned);
+        let mtu = line(1).and_then(|mtu| mtu.parse().ok());
+        Self { mode: line(0).unwrap_or_default(), mtu, obstacle: line(2), drawback: line(3) }
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mtu = self.mtu.map(|mtu| mtu.to_string());
+        let rest = [&mtu, &self.obstacle, &self.drawback].map(|it| it.as_deref().unwrap_or(""));
+        write!(f, "{}\n{}", self.mode, rest.join("\n"))
+    }
+}
+
+pub(super) struct Message {
+    pub(super) text: String,
+    pub(super) sockets: Vec<OwnedFd>,
+    /// True if the kernel dropped sockets, because this process may open no more files.
+    pub(super) lacks_sockets: bool,
+}
+
+impl Message {
+    /// The cause and the cure, if this message is a refusal.
+    pub(super) fn refusal(&self) -> Option<&str> {
+        self.text.strip_prefix(REFUSED)
+    }
 }
 
 /// The connection between node and loader. Frames are redirected while it lasts.
-pub struct LoaderLink(UnixStream);
-
-/// Gets the sockets of each redirect from the loader that listens at `path`.
-///
-/// # Errors
-/// If there is no loader, it refuses, or the sockets' memory cannot be locked.
-pub fn attach(path: &Path, redirects: &[Redirect]) -> io::Result<(LoaderLink, Vec<Attachment>)> {
-    let at = format!("connecting to the loader at {}", path.display());
-    let link = LoaderLink::new(UnixStream::connect(path).map_err(doing(at))?)?;
-    let attach_one = |redirect: &Redirect| {
-        link.send(&request(redirects), &[])?;
-        let sockets = link.receive()?.1.into_iter().map(Socket::new);
-        let sockets = sockets.collect::<io::Result<Vec<_>>>()?;
-        let interface =
-            Interface::named(&redirect.interface).map_err(doing(&redirect.interface))?;
-        if sockets.len() != interface.queues {
-            return Err(io::Error::other("a socket did not arrive (raise LimitNOFILE, ulimit -n)"));
-        }
-        link.send("ready", &[])?;
-        Ok(Attachment { mode: link.receive()?.0, device: Device::new(sockets, interface.mtu) })
-    };
-    let attachments = redirects.iter().map(attach_one).collect::<io::Result<_>>()?;
-    Ok((link, attachments))
-}
-
-pub(super) fn request(redirects: &[Redirect]) -> String {
-    redirects.iter().map(Redirect::to_string).collect::<Vec<_>>().join(", ")
-}
+pub(super) struct LoaderLink(UnixStream);
 
 impl LoaderLink {
     pub(super) fn new(stream: UnixStream) -> io::Result<Self> {
@@ -73,9 +106,18 @@ impl LoaderLink {
         Ok(Self(stream))
     }
 
-    /// Blocks until the other process has ended.
-    pub fn wait(self) {
-        while self.receive().is_err_and(|error| error.kind() == io::ErrorKind::TimedOut) {}
+    /// Lifts the timeout. Frames flow while the other process is stopped or slow, so giving it up
+    /// would end connections for nothing.
+    pub(super) fn wait_without_limit(&self) -> io::Result<()> {
+        self.0.set_read_timeout(None)
+    }
+
+    pub(super) fn readiness(&self) -> RawFd {
+        self.0.as_raw_fd()
+    }
+
+    pub(super) fn refuse(&self, why: impl fmt::Display) -> io::Result<()> {
+        self.send(&format!("{REFUSED}{why}"), &[])
     }
 
     pub(super) fn send(&self, text: &str, sockets: &[OwnedFd]) -> io::Result<()> {
@@ -85,29 +127,34 @@ impl LoaderLink {
         let mut room = [MaybeUninit::uninit(); CONTROL_BYTES];
         let mut control = SendAncillaryBuffer::new(&mut room);
         assert!(control.push(SendAncillaryMessage::ScmRights(&sockets)), "queues are bounded");
-        sendmsg(&self.0, &[IoSlice::new(&message)], &mut control, SendFlags::NOSIGNAL)?;
-        Ok(())
+        let message = [IoSlice::new(&message)];
+        let sent = retry_on_intr(|| sendmsg(&self.0, &message, &mut control, SendFlags::NOSIGNAL));
+        sent.map(drop).map_err(|_| broken())
     }
 
-    pub(super) fn receive(&self) -> io::Result<(String, Vec<OwnedFd>)> {
+    pub(super) fn receive(&self) -> io::Result<Message> {
         let (mut message, mut room) = ([0; MESSAGE_BYTES], [MaybeUninit::uninit(); CONTROL_BYTES]);
         let mut control = RecvAncillaryBuffer::new(&mut room);
         let into = &mut [IoSliceMut::new(&mut message)];
-        match retry_on_intr(|| recvmsg(&self.0, into, &mut control, RecvFlags::CMSG_CLOEXEC)) {
-            Ok(received) if received.bytes == MESSAGE_BYTES => {}
-            Err(rustix::io::Errno::AGAIN) => {
-                let what = format!("no answer in {TIMEOUT:?}; a loader serves one node at a time");
+        let received =
+            retry_on_intr(|| recvmsg(&self.0, into, &mut control, RecvFlags::CMSG_CLOEXEC));
+        let lacks_sockets = match received {
+            Ok(it) if it.bytes == MESSAGE_BYTES => it.flags.contains(ReturnFlags::CTRUNC),
+            Err(Errno::AGAIN) => {
+                let what = format!("no answer in {TIMEOUT:?}. A loader serves one node at a time");
                 return Err(io::Error::new(io::ErrorKind::TimedOut, what));
             }
-            _ => return Err(io::Error::other("the connection between node and loader broke")),
-        }
+            _ => return Err(broken()),
+        };
         let text = String::from_utf8_lossy(message.trim_ascii_end()).into_owned();
-        if text.starts_with(REFUSED) {
-            return Err(io::Error::other(format!("the loader {}", text.escape_debug())));
-        }
-        match control.drain().next() {
-            Some(RecvAncillaryMessage::ScmRights(sockets)) => Ok((text, sockets.collect())),
-            _ => Ok((text, Vec::new())),
-        }
+        let sockets = match control.drain().next() {
+            Some(RecvAncillaryMessage::ScmRights(sockets)) => sockets.collect(),
+            _ => Vec::new(),
+        };
+        Ok(Message { text, sockets, lacks_sockets })
     }
+}
+
+fn broken() -> io::Error {
+    io::Error::new(io::ErrorKind::BrokenPipe, "the connection between node and loader broke")
 }

@@ -1,15 +1,18 @@
 //! The privileged side: attaches the programs, and gives sockets to one node after another.
 //!
 //! Invariants: programs stay attached between nodes, because attaching resets the link on many
-//! cards. The loader never reads a frame.
+//! cards. Every answer follows a fresh look at the interface, so it says what runs now. The loader
+//! never reads a frame.
 //! Limits: [`BUSY_TIMEOUT`].
 
-use super::handover::{LoaderLink, REFUSED, request};
-use super::interface::Interface;
+use super::driver::Ioctls;
+use super::handover::{LoaderLink, READY, Report, Request, SOCKETS, greeting};
+use super::netlink::{self, Interface, Tag};
+use super::plan::{Host, Plan};
 use super::program::Program;
-use super::{Redirect, doing};
+use super::{MTU_MAX, Redirect, doing, failing};
 use rustix::io::Errno;
-use rustix::net::xdp::{SocketAddrXdp, SocketAddrXdpFlags};
+use rustix::net::xdp::{SocketAddrXdp, SocketAddrXdpFlags as Flags};
 use rustix::net::{AddressFamily, SocketAddrUnix, SocketFlags, SocketType};
 use std::fs::{self, Permissions};
 use std::io;
@@ -27,87 +30,283 @@ const BUSY_RETRY: Duration = Duration::from_millis(5);
 /// Attaches the XDP programs and hands out sockets. Needs CAP_BPF, CAP_NET_ADMIN and CAP_NET_RAW.
 pub struct Loader {
     listener: UnixListener,
-    redirects: Vec<Redirect>,
-    programs: Vec<Program>,
+    greeting: String,
+    kernel: Kernel,
+    ports: Vec<Port>,
+    /// True once a node with another configuration has been refused, which is reported only once.
+    has_refused_greeting: bool,
+}
+
+struct Kernel {
+    ioctls: Ioctls,
+    has_multi_buffer: bool,
+}
+
+/// One redirect.
+struct Port {
+    redirect: Redirect,
+    attached: Option<Attached>,
+    /// The cause of the last refusal, so that a lasting cause is reported once.
+    refusal: Option<String>,
+}
+
+/// A program on its interface.
+struct Attached {
+    program: Program,
+    plan: Plan,
+    /// The VLAN tags that the program matches.
+    tags: [Vec<Tag>; 2],
+    /// Why the driver refused the program, if an operator can cure that.
+    drawback: Option<String>,
+    /// The queues from 0 on that have a socket of the node.
+    sockets: usize,
+    is_zero_copy: bool,
 }
 
 impl Loader {
     /// Attaches the programs and listens at `path`, for the process's own user and group.
     ///
     /// # Errors
-    /// If an interface or a capability is missing, or the path is taken.
+    /// If an interface cannot be served, a capability is missing, or the path is taken.
     pub fn start(path: &Path, redirects: &[Redirect]) -> io::Result<Self> {
-        let attach = |redirect: &Redirect| {
-            Interface::named(&redirect.interface)
-                .and_then(|interface| Program::attach(redirect, interface.index))
-                .map_err(doing(format!("interface {}", redirect.interface)))
-        };
-        let programs = redirects.iter().map(attach).collect::<io::Result<_>>()?;
+        let kernel = Kernel { ioctls: Ioctls::new()?, has_multi_buffer: has_multi_buffer()? };
+        let port = |it: &Redirect| Port { redirect: it.clone(), attached: None, refusal: None };
+        let (interfaces, mut ports) = (interfaces()?, Vec::from_iter(redirects.iter().map(port)));
+        for (nth, redirect) in redirects.iter().enumerate() {
+            attach_below(&mut ports, nth, &kernel, &interfaces);
+            ports[nth].update(&kernel, &interfaces).map_err(on(redirect))?;
+        }
         let listener = listen(path).map_err(doing(format!("listening at {}", path.display())))?;
-        Ok(Self { listener, redirects: redirects.to_vec(), programs })
+        Ok(Self {
+            listener,
+            greeting: greeting(redirects),
+            kernel,
+            ports,
+            has_refused_greeting: false,
+        })
     }
 
-    /// Waits for a node and serves it until it ends. The inner error says why it was refused.
+    /// Waits for a node and serves it until it ends. `refused` gets each new cause of a refusal.
     ///
     /// # Errors
     /// If no connection can be accepted.
-    pub fn serve_one(&self) -> io::Result<io::Result<()>> {
+    pub fn serve_one(&mut self, mut refused: impl FnMut(&str)) -> io::Result<()> {
         let link = LoaderLink::new(self.listener.accept()?.0)?;
-        let mut each = self.redirects.iter().zip(&self.programs);
-        let served =
-            each.try_for_each(|(redirect, program)| self.hand_over(&link, redirect, program));
-        match &served {
-            Ok(()) => link.wait(),
-            // Ignore a failed send: the node may be gone already.
-            Err(error) => _ = link.send(&format!("{REFUSED}{error}"), &[]),
-        }
-        self.programs.iter().for_each(Program::clear);
-        Ok(served)
+        // An error means that the node is gone.
+        let _ = self.serve(&link, &mut refused);
+        self.ports.iter_mut().for_each(Port::clear);
+        Ok(())
     }
 
-    fn hand_over(
-        &self,
-        link: &LoaderLink,
-        redirect: &Redirect,
-        program: &Program,
-    ) -> io::Result<()> {
-        let own = request(&self.redirects);
-        if link.receive()?.0 != own {
-            return Err(io::Error::other(format!(
-                "it redirects {own}; restart it with the configuration of the node"
-            )));
+    fn serve(&mut self, link: &LoaderLink, refused: &mut impl FnMut(&str)) -> io::Result<()> {
+        let mut greetings = 0;
+        loop {
+            let text = link.receive()?.text;
+            let mut requests = (0..greetings)
+                .flat_map(|nth| [Request::Attach, Request::Check].map(|request| (nth, request)));
+            let (nth, request) = match requests.find(|(nth, it)| it.about(*nth) == text) {
+                Some(known) => known,
+                None if text == self.greeting && greetings < self.ports.len() => {
+                    link.wait_without_limit()?;
+                    greetings += 1;
+                    (greetings - 1, Request::Attach)
+                }
+                None => {
+                    let own = &self.greeting;
+                    let why =
+                        format!("it redirects {own}. Restart it with the node's configuration");
+                    if !std::mem::replace(&mut self.has_refused_greeting, true) {
+                        refused(&why);
+                    }
+                    return link.refuse(why);
+                }
+            };
+            let interfaces = interfaces();
+            if let Ok(interfaces) = &interfaces {
+                attach_below(&mut self.ports, nth, &self.kernel, interfaces);
+            }
+            let port = &mut self.ports[nth];
+            match port.answer(&self.kernel, interfaces, link, request).map_err(on(&port.redirect)) {
+                Ok(()) => port.refusal = None,
+                Err(error) => {
+                    port.clear();
+                    link.refuse(&error)?;
+                    if port.refusal.replace(error.to_string()) != port.refusal {
+                        refused(&error.to_string());
+                    }
+                }
+            }
         }
-        let Interface { index, queues, .. } = Interface::named(&redirect.interface)?;
-        let sockets = (0..queues).map(|_| socket(AddressFamily::XDP, SocketType::RAW));
-        let sockets = sockets.collect::<Result<Vec<_>, _>>();
-        let sockets = sockets.map_err(doing("creating an AF_XDP socket (it needs CAP_NET_RAW)"))?;
-        link.send("sockets", &sockets)?;
-        link.receive()?;
-        let mut is_zero_copy = true;
-        for (queue, socket) in (0..).zip(&sockets) {
-            // Without a flag the kernel takes zero copy where the driver has it.
-            let mut flags = SocketAddrXdpFlags::XDP_USE_NEED_WAKEUP;
-            flags.set(SocketAddrXdpFlags::XDP_COPY, !program.is_native);
-            bind(socket, &SocketAddrXdp::new(flags, index, queue))
-                .map_err(doing(format!("binding to queue {queue} of {}", redirect.interface)))?;
-            let options = rustix::net::sockopt::xdp_options(socket)?;
-            is_zero_copy &= options.bits() & libc::XDP_OPTIONS_ZEROCOPY != 0;
-            program.insert(queue, socket).map_err(doing("registering a socket"))?;
-        }
-        let hook = if program.is_native { "native" } else { "generic" };
-        let copies = if is_zero_copy { "zero copy" } else { "copy mode" };
-        link.send(&format!("{hook}, {copies}, queues: {queues}"), &[])
     }
+}
+
+/// Updates the port, if there is one, whose interface is the parent of the nth port's. It must go
+/// first, because the kernel refuses a new program below an interface that has one.
+fn attach_below(ports: &mut [Port], nth: usize, kernel: &Kernel, interfaces: &[Interface]) {
+    let index = |port: &Port| kernel.ioctls.index(&port.redirect.interface).ok();
+    let upper = index(&ports[nth]);
+    let Some(parent) =
+        interfaces.iter().find(|it| Some(it.index) == upper).and_then(|it| it.parent)
+    else {
+        return;
+    };
+    if let Some(lower) = ports.iter_mut().find(|port| index(port) == Some(parent)) {
+        // A failure recurs, and is reported, when that port is asked about.
+        let _ = lower.update(kernel, interfaces);
+    }
+}
+
+impl Port {
+    fn answer(
+        &mut self,
+        kernel: &Kernel,
+        interfaces: io::Result<Vec<Interface>>,
+        link: &LoaderLink,
+        request: Request,
+    ) -> io::Result<()> {
+        if request == Request::Attach {
+            self.clear();
+        }
+        match interfaces {
+            Ok(interfaces) => self.update(kernel, &interfaces)?,
+            // A failed look is no reason to end connections; the next check looks again.
+            Err(_) if request == Request::Check => {}
+            Err(error) => return Err(error),
+        }
+        let is_same = |it: &&mut Attached| request == Request::Attach || it.sockets > 0;
+        let attached = self.attached.as_mut().filter(is_same).ok_or_else(|| {
+            io::Error::other("it or its VLANs were made anew. The node attaches again by itself")
+        })?;
+        let is_current =
+            attached.sockets >= attached.plan.queues || attached.offer(kernel, link)?;
+        let report = attached.report();
+        link.send(&if is_current { report.to_string() } else { report.mode }, &[])
+    }
+
+    /// Makes the program fit the interface as it is now. Detaches it if none can.
+    fn update(&mut self, kernel: &Kernel, interfaces: &[Interface]) -> io::Result<()> {
+        let (old, Kernel { ioctls, has_multi_buffer }) = (self.attached.take(), kernel);
+        let index = ioctls.index(&self.redirect.interface);
+        let index = index.map_err(failing("finding it", "Check its name and driver: `ip link`"))?;
+        let driver = &|name: &str| ioctls.driver(name);
+        let host = Host { interfaces, driver, has_multi_buffer: *has_multi_buffer };
+        let plan = host.plan(&self.redirect, index).map_err(io::Error::other)?;
+        let fitting = old.filter(|old| old.fits(&plan));
+        self.attached = Some(match fitting {
+            Some(old) => Attached { plan, ..old },
+            None => Attached::new(&self.redirect, plan)?,
+        });
+        Ok(())
+    }
+
+    /// Gives the interface's frames back to the kernel.
+    fn clear(&mut self) {
+        if let Some(attached) = &mut self.attached {
+            attached.program.clear();
+            (attached.sockets, attached.is_zero_copy) = (0, true);
+        }
+    }
+}
+
+impl Attached {
+    fn new(redirect: &Redirect, plan: Plan) -> io::Result<Self> {
+        let tags = plan.tags.clone().map(Option::unwrap_or_default);
+        let program = Program::attach(redirect, &tags, plan.index, !plan.is_stacked)?;
+        let refusal = program.refusal.as_ref();
+        let drawback = refusal.and_then(|reason| plan.drawback(&redirect.interface, reason));
+        Ok(Self { program, plan, tags, drawback, sockets: 0, is_zero_copy: true })
+    }
+
+    /// True if the program serves this plan too. It stays while an address is missing.
+    fn fits(&self, plan: &Plan) -> bool {
+        let mut tags = plan.tags.iter().zip(&self.tags);
+        self.program.is_on(plan.index)
+            && plan.is_stacked == self.plan.is_stacked
+            && tags.all(|(new, old)| new.as_ref().is_none_or(|new| new == old))
+    }
+
+    /// Hands over a socket for each queue that lacks one. False if the node is of release 0.2.
+    fn offer(&mut self, kernel: &Kernel, link: &LoaderLink) -> io::Result<bool> {
+        let queues = self.sockets as u32..self.plan.queues as u32;
+        let sockets = queues.clone().map(|_| xdp_socket()).collect::<io::Result<Vec<_>>>()?;
+        link.send(SOCKETS, &sockets)?;
+        let answer = link.receive()?;
+        if let Some(why) = answer.refusal() {
+            return Err(io::Error::other(why.to_owned()));
+        }
+        let is_current = answer.text == READY;
+        if !is_current && self.tags.iter().any(|tags| !tags.is_empty()) {
+            return Err(io::Error::other("this node cannot read VLAN tags. Upgrade it"));
+        }
+        let mut in_parts = Flags::empty();
+        in_parts.set(Flags::XDP_USE_SG, is_current && kernel.has_multi_buffer);
+        // Some drivers have zero copy only for packets in one frame.
+        let jumbo = if self.plan.card_mtu > MTU_MAX { in_parts } else { Flags::empty() };
+        for (queue, socket) in queues.zip(&sockets) {
+            let bind = |flags| bind(socket, flags, (self.plan.index, queue));
+            let zero_copy = self.program.is_native.then(|| bind(Flags::XDP_ZEROCOPY | jumbo));
+            let bound = match zero_copy {
+                Some(result @ (Ok(()) | Err(Errno::BUSY))) => result,
+                _ => {
+                    self.is_zero_copy = false;
+                    bind(Flags::XDP_COPY | in_parts)
+                }
+            };
+            let cure = "Stop any other program that uses AF_XDP on it, and see `dmesg`";
+            bound.map_err(failing(format!("binding to queue {queue}"), cure))?;
+            self.program.insert(queue, socket).map_err(doing("registering a socket"))?;
+            self.sockets += 1;
+        }
+        Ok(is_current)
+    }
+
+    fn report(&self) -> Report {
+        let (hook, why) = match (self.program.is_native, self.plan.is_stacked, &self.drawback) {
+            (true, ..) => ("native", ""),
+            (_, true, _) => ("generic", "; it lies on another interface"),
+            (.., None) => ("generic", "; its driver has no XDP"),
+            (.., Some(_)) => ("generic", "; its driver refused the program"),
+        };
+        let copies = if self.is_zero_copy { "zero copy" } else { "copy mode" };
+        Report {
+            mode: format!("{hook}, {copies}, queues: {}{why}", self.sockets),
+            mtu: Some(self.plan.mtu),
+            obstacle: self.plan.obstacle.clone(),
+            drawback: self.drawback.clone(),
+        }
+    }
+}
+
+/// Puts the interface's name before an error's text.
+fn on(redirect: &Redirect) -> impl FnOnce(io::Error) -> io::Error + use<> {
+    doing(format!("interface {}", redirect.interface))
+}
+
+fn interfaces() -> io::Result<Vec<Interface>> {
+    let cure = "Allow the loader AF_NETLINK, under systemd in RestrictAddressFamilies=";
+    netlink::interfaces().map_err(failing("listing the interfaces", cure))
+}
+
+/// True if the kernel knows XDP_USE_SG. It checks the flags of a bind before the interface.
+fn has_multi_buffer() -> io::Result<bool> {
+    let nowhere = SocketAddrXdp::new(Flags::XDP_USE_SG, 0, 0);
+    Ok(rustix::net::bind(xdp_socket()?, &nowhere) != Err(Errno::INVAL))
+}
+
+fn xdp_socket() -> io::Result<OwnedFd> {
+    let cure = "Give the loader CAP_NET_RAW, and use a kernel with CONFIG_XDP_SOCKETS";
+    socket(AddressFamily::XDP, SocketType::RAW).map_err(failing("creating an AF_XDP socket", cure))
 }
 
 fn socket(family: AddressFamily, kind: SocketType) -> Result<OwnedFd, Errno> {
     rustix::net::socket_with(family, kind, SocketFlags::CLOEXEC, None)
 }
 
-fn bind(socket: &OwnedFd, address: &SocketAddrXdp) -> Result<(), Errno> {
+fn bind(socket: &OwnedFd, flags: Flags, (index, queue): (u32, u32)) -> Result<(), Errno> {
+    let address = SocketAddrXdp::new(flags | Flags::XDP_USE_NEED_WAKEUP, index, queue);
     let began = Instant::now();
     loop {
-        match rustix::net::bind(socket, address) {
+        match rustix::net::bind(socket, &address) {
             Err(Errno::BUSY) if began.elapsed() < BUSY_TIMEOUT => {
                 std::thread::park_timeout(BUSY_RETRY);
             }

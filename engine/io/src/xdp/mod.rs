@@ -6,23 +6,31 @@
 //! ```
 //!
 //! Inputs -> outputs: [`Redirect`]s and the loader's socket -> a [`Device`] for each interface.
-//! Invariants: without a node or without the loader, every frame goes to the kernel.
-//! Limits: Linux 5.9, Ethernet, IPv4 without options or fragments; [`QUEUES_MAX`] queues.
+//! Invariants: without a node or without the loader, every frame goes to the kernel. An error for
+//! an operator reads "cause. Cure".
+//! Limits: Linux 5.9, Ethernet with up to two VLAN tags, IPv4 without options or fragments;
+//! [`QUEUES_MAX`] queues.
 //! Not here: TCP (transport/stack), what peers send (peers/); ARP and ICMP (the kernel).
 //! Source: Linux, Documentation/networking/af_xdp.rst.
 
 mod device;
+mod driver;
 mod handover;
-mod interface;
+mod keeper;
 mod loader;
+mod meter;
+mod netlink;
 pub(crate) mod packet;
+mod plan;
 mod program;
 mod socket;
 
 pub use device::Device;
-pub(crate) use device::{Frame, Link};
-pub use handover::{Attachment, LoaderLink, attach};
+pub(crate) use device::{Link, frame_buffer};
+pub use keeper::{Keeper, State};
 pub use loader::Loader;
+pub use meter::Counts;
+pub(crate) use socket::FRAME_BYTES;
 
 use std::fmt;
 use std::io;
@@ -30,6 +38,9 @@ use std::net::SocketAddrV4;
 
 /// Most receive queues of an interface; each gets a socket.
 pub const QUEUES_MAX: usize = 128;
+
+/// The largest IP packet that is sent or invited, also on a link with jumbo frames.
+const MTU_MAX: usize = 1_500;
 
 /// The traffic of one interface that goes to the node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,6 +63,17 @@ fn doing<E: Into<io::Error>>(step: impl fmt::Display) -> impl FnOnce(E) -> io::E
     move |error| {
         let error = error.into();
         io::Error::new(error.kind(), format!("{step}: {error}"))
+    }
+}
+
+/// Puts the failed step before an error's text, and the cure after it.
+fn failing<E: Into<io::Error>>(
+    step: impl fmt::Display,
+    cure: &'static str,
+) -> impl FnOnce(E) -> io::Error {
+    move |error| {
+        let error = error.into();
+        io::Error::new(error.kind(), format!("{step}: {error}. {cure}"))
     }
 }
 

@@ -1,22 +1,61 @@
 //! Ethernet, IPv4, TCP and UDP headers of redirected frames.
 //!
 //! Invariants: a frame of any content is parsed or refused. An answer goes to the hardware address
-//! that the frame came from, so there is no routing table and no neighbour cache.
+//! that the frame came from, with the same VLAN tags, so there is no routing table and no neighbour
+//! cache.
 
 use super::device::{Link, Queues};
 use smoltcp::phy::ChecksumCapabilities;
 use smoltcp::wire::{IpProtocol, Ipv4Packet, Ipv4Repr, TcpPacket, UdpPacket, UdpRepr};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
-pub(super) const ETHERNET_BYTES: usize = 14;
+const ETHERNET_BYTES: usize = 14;
+const TAG_BYTES: usize = 4;
+/// Most VLAN tags of a frame.
+pub(super) const TAGS_MAX: usize = 2;
+/// The EtherTypes of an 802.1Q and an 802.1ad tag.
+pub(super) const DOT1Q: u16 = 0x8100;
+const DOT1AD: u16 = 0x88A8;
+const HEADER_BYTES_MAX: usize = ETHERNET_BYTES + TAGS_MAX * TAG_BYTES;
+/// The longest frame that merging segments (GRO) can make.
+pub(crate) const MERGED_BYTES_MAX: usize = HEADER_BYTES_MAX + u16::MAX as usize;
 const HOP_LIMIT: u8 = 64;
 
 /// The Ethernet header of frames to a remote host.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Route(pub(super) [u8; ETHERNET_BYTES]);
+pub(crate) struct Route([u8; HEADER_BYTES_MAX]);
+
+impl Route {
+    pub(super) fn header(&self) -> &[u8] {
+        &self.0[..header_bytes(&self.0)]
+    }
+}
+
+/// The length of a frame's Ethernet header, with its VLAN tags.
+fn header_bytes(frame: &[u8]) -> usize {
+    let is_tag = |nth: &usize| {
+        let kind = frame.get(12 + nth * TAG_BYTES..).and_then(<[u8]>::first_chunk);
+        matches!(kind.copied().map(u16::from_be_bytes), Some(DOT1Q | DOT1AD))
+    };
+    ETHERNET_BYTES + TAG_BYTES * (0..TAGS_MAX).take_while(is_tag).count()
+}
 
 pub(super) fn is_udp(frame: &[u8]) -> bool {
-    frame.get(ETHERNET_BYTES + 9) == Some(&IpProtocol::Udp.into())
+    frame.get(header_bytes(frame) + 9) == Some(&IpProtocol::Udp.into())
+}
+
+/// Lets routers fragment a packet that may exceed the MTU of a later link. Their ICMP messages go
+/// to the kernel, so a packet marked "don't fragment" would be lost however often it was sent.
+pub(super) fn allow_fragments(packet: &mut [u8], identification: &mut u16) {
+    /// Every host and practically every link takes a packet of this size (RFC 791).
+    const SAFE_BYTES: usize = 576;
+    if packet.len() > SAFE_BYTES {
+        *identification = identification.wrapping_add(1);
+        let mut ip = Ipv4Packet::new_unchecked(packet);
+        ip.set_dont_frag(false);
+        ip.set_ident(*identification);
+        ip.fill_checksum();
+    }
 }
 
 /// A unicast IPv4 packet with a good header.
@@ -28,9 +67,10 @@ pub(crate) struct Packet<'a> {
 
 impl<'a> Packet<'a> {
     pub(crate) fn parse(frame: &'a [u8]) -> Option<Self> {
-        let (header, rest) = frame.split_first_chunk()?;
+        let (header, rest) = frame.split_at_checked(header_bytes(frame))?;
         let ip = Ipv4Packet::new_checked(rest).ok()?;
-        let mut route = Route(*header);
+        let mut route = Route::default();
+        route.0[..header.len()].copy_from_slice(header);
         route.0[..12].rotate_left(6);
         let is_host = |a: Ipv4Addr| !(a.is_multicast() || a.is_broadcast() || a.is_unspecified());
         let is_unicast = (header[0] | header[6]) & 1 == 0 && is_host(ip.src_addr());
@@ -59,6 +99,29 @@ impl<'a> Packet<'a> {
     }
 }
 
+/// Queues an IP packet, whose payload of this protocol and length `write` fills. Returns false if
+/// no frame is free or the packet exceeds the MTU.
+pub(crate) fn transmit_ip(
+    link: &mut impl Link,
+    route: Route,
+    (from, to): (SocketAddrV4, SocketAddrV4),
+    (next_header, payload_len): (IpProtocol, usize),
+    write: impl FnOnce(&mut [u8]),
+) -> bool {
+    let (src_addr, dst_addr) = (*from.ip(), *to.ip());
+    let ip = Ipv4Repr { src_addr, dst_addr, next_header, payload_len, hop_limit: HOP_LIMIT };
+    let bytes = ip.buffer_len() + payload_len;
+    if bytes > link.mtu() || !link.can_transmit() {
+        return false;
+    }
+    link.transmit(route, bytes, |room| {
+        let mut packet = Ipv4Packet::new_unchecked(room);
+        ip.emit(&mut packet, &ChecksumCapabilities::default());
+        write(packet.payload_mut());
+    });
+    true
+}
+
 impl Queues {
     /// Queues a datagram; false if no frame is free or it exceeds the MTU.
     pub(crate) fn transmit_udp(
@@ -68,26 +131,12 @@ impl Queues {
         payload: &[u8],
     ) -> bool {
         let udp = UdpRepr { src_port: from.port(), dst_port: to.port() };
-        let ip = Ipv4Repr {
-            src_addr: *from.ip(),
-            dst_addr: *to.ip(),
-            next_header: IpProtocol::Udp,
-            payload_len: udp.header_len() + payload.len(),
-            hop_limit: HOP_LIMIT,
-        };
-        let bytes = ip.buffer_len() + ip.payload_len;
-        if bytes > self.mtu() || !self.can_transmit() {
-            return false;
-        }
-        self.transmit(route, bytes, |room| {
-            let (mut packet, sums) =
-                (Ipv4Packet::new_unchecked(room), ChecksumCapabilities::default());
-            ip.emit(&mut packet, &sums);
-            let mut datagram = UdpPacket::new_unchecked(packet.payload_mut());
-            let (from, to) = (ip.src_addr.into(), ip.dst_addr.into());
+        let content = (IpProtocol::Udp, udp.header_len() + payload.len());
+        transmit_ip(self, route, (from, to), content, |room| {
+            let (from, to, sums) =
+                ((*from.ip()).into(), (*to.ip()).into(), ChecksumCapabilities::default());
             let write = |room: &mut [u8]| room.copy_from_slice(payload);
-            udp.emit(&mut datagram, &from, &to, payload.len(), write, &sums);
-        });
-        true
+            udp.emit(&mut UdpPacket::new_unchecked(room), &from, &to, payload.len(), write, &sums);
+        })
     }
 }

@@ -2,17 +2,21 @@
 //!
 //! Invariants: a frame belongs to the kernel from the fill or transmit ring until the receive or
 //! completion ring returns it. Each ring holds all frames of its direction, so no push fails.
-//! Limits: [`FRAMES`] frames of [`FRAME_BYTES`] in each direction.
+//! Limits: [`FRAMES`] frames of [`FRAME_BYTES`] in each direction. A longer packet arrives in
+//! several frames, or before Linux 6.6 not at all.
 
-use super::{checked, doing};
+use super::{checked, doing, failing};
 use crate::mapping::Mapping;
 use libc::{xdp_desc, xdp_ring_offset};
+use rustix::io::Errno;
+use rustix::net::{SendFlags, send};
 use std::io;
 use std::marker::PhantomData;
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-pub(super) const FRAME_BYTES: usize = 2_048;
+pub(crate) const FRAME_BYTES: usize = 2_048;
 const FRAMES: usize = 2_048;
 /// Frames that one system call sends in copy mode.
 const SEND_BATCH: usize = 32;
@@ -22,7 +26,7 @@ pub(super) struct Socket {
     receive: Ring<xdp_desc>,
     transmit: Ring<xdp_desc>,
     completion: Ring<u64>,
-    fd: OwnedFd,
+    fd: Arc<OwnedFd>,
     frames: Mapping,
     /// Offsets of the transmit frames that are ours.
     free: Vec<u64>,
@@ -34,8 +38,10 @@ impl Socket {
         let (raw, bytes) = (fd.as_raw_fd(), 2 * FRAMES * FRAME_BYTES);
         let frames = Mapping::anonymous(bytes)?;
         let region = [frames.at::<u8>(0) as u64, bytes as u64, FRAME_BYTES as u64];
-        set_option(raw, libc::XDP_UMEM_REG, &region)
-            .map_err(doing("locking 8 MiB for each queue (raise LimitMEMLOCK, ulimit -l)"))?;
+        set_option(raw, (libc::SOL_XDP, libc::XDP_UMEM_REG), &region).map_err(failing(
+            "locking 8 MiB for each queue",
+            "Raise the node's LimitMEMLOCK (ulimit -l)",
+        ))?;
         let mut offsets = [xdp_ring_offset { producer: 0, consumer: 0, desc: 0, flags: 0 }; 4];
         let (into, mut length) = (offsets.as_mut_ptr().cast(), size_of_val(&offsets) as u32);
         // SAFETY: the kernel writes at most `length` bytes, which are ours.
@@ -56,7 +62,7 @@ impl Socket {
                 completion_page,
                 completion,
             )?,
-            fd,
+            fd: Arc::new(fd),
             frames,
             free: (FRAMES..2 * FRAMES).map(offset).collect(),
         };
@@ -68,9 +74,13 @@ impl Socket {
         self.fd.as_raw_fd()
     }
 
-    /// The oldest received frame.
+    pub(super) fn descriptor(&self) -> Arc<OwnedFd> {
+        Arc::clone(&self.fd)
+    }
+
+    /// The first frame of the oldest received packet.
     pub(super) fn peek(&mut self) -> Option<&[u8]> {
-        let Some(frame) = self.receive.peek() else {
+        let Some(frame) = self.receive.peek(0) else {
             if self.fill.needs_wakeup() {
                 // SAFETY: no memory is named. A failure leaves the flag set for the next call.
                 unsafe {
@@ -79,13 +89,33 @@ impl Socket {
             }
             return None;
         };
-        // SAFETY: the frame is ours until `consume` puts it into the fill ring.
+        // SAFETY: the frame is ours until `take` puts it into the fill ring.
         Some(unsafe { self.frames.slice(frame.addr as usize, frame.len as usize) })
     }
 
-    pub(super) fn consume(&mut self) {
-        let frame = self.receive.pop().expect("a frame is peeked at before it is consumed");
-        self.fill.push(frame.addr & !(FRAME_BYTES as u64 - 1));
+    /// Moves the oldest packet into `into`, which is left empty if its capacity is too small.
+    /// Returns false if the packet's last frame has not arrived.
+    pub(super) fn take(&mut self, into: &mut Vec<u8>) -> bool {
+        let mut frames = (0..).map_while(|nth| self.receive.peek(nth));
+        let Some(last) = frames.position(|frame| frame.options & libc::XDP_PKT_CONTD == 0) else {
+            return false;
+        };
+        into.clear();
+        let mut fits = true;
+        for _ in 0..=last {
+            let frame = self.receive.pop().expect("the packet's frames were counted");
+            fits &= frame.len as usize <= into.capacity() - into.len();
+            if fits {
+                // SAFETY: the frame is ours until it is in the fill ring.
+                into.extend_from_slice(unsafe {
+                    self.frames.slice(frame.addr as usize, frame.len as usize)
+                });
+            } else {
+                into.clear();
+            }
+            self.fill.push(frame.addr & !(FRAME_BYTES as u64 - 1));
+        }
+        true
     }
 
     pub(super) fn can_transmit(&mut self) -> bool {
@@ -108,9 +138,12 @@ impl Socket {
     /// Has the kernel send what is queued. What it does not take waits for the next call.
     pub(super) fn flush(&mut self) {
         for _ in 0..self.transmit.len().div_ceil(SEND_BATCH) {
-            if self.transmit.needs_wakeup() {
-                // SAFETY: no memory is named.
-                unsafe { libc::send(self.readiness(), std::ptr::null(), 0, libc::MSG_DONTWAIT) };
+            if !self.transmit.needs_wakeup() {
+                continue;
+            }
+            // The interface is down or gone, so further calls would fail too.
+            if let Err(Errno::NETDOWN | Errno::NXIO) = send(&self.fd, &[], SendFlags::DONTWAIT) {
+                break;
             }
         }
     }
@@ -125,7 +158,8 @@ struct Ring<T> {
 
 impl<T: Copy> Ring<T> {
     fn new(fd: RawFd, option: i32, page: i64, offsets: xdp_ring_offset) -> io::Result<Self> {
-        set_option(fd, option, &(FRAMES as u32)).map_err(doing("creating a ring"))?;
+        set_option(fd, (libc::SOL_XDP, option), &(FRAMES as u32))
+            .map_err(doing("creating a ring"))?;
         let memory = Mapping::of(fd, page, offsets.desc as usize + FRAMES * size_of::<T>());
         Ok(Self { memory: memory.map_err(doing("mapping a ring"))?, offsets, entries: PhantomData })
     }
@@ -143,8 +177,8 @@ impl<T: Copy> Ring<T> {
         self.word(cursor).store(self.load(cursor).wrapping_add(1), Ordering::Release);
     }
 
-    fn entry(&self, cursor: u64) -> *mut T {
-        let index = self.load(cursor) as usize % FRAMES;
+    fn entry(&self, cursor: u64, ahead: usize) -> *mut T {
+        let index = (self.load(cursor) as usize + ahead) % FRAMES;
         self.memory.at(self.offsets.desc as usize + index * size_of::<T>())
     }
 
@@ -158,22 +192,22 @@ impl<T: Copy> Ring<T> {
 
     fn push(&mut self, entry: T) {
         // SAFETY: we hold one of the ring's frames, so the kernel has read this entry's last value.
-        unsafe { self.entry(self.offsets.producer).write(entry) };
+        unsafe { self.entry(self.offsets.producer, 0).write(entry) };
         self.advance(self.offsets.producer);
     }
 
-    fn peek(&self) -> Option<T> {
+    fn peek(&self, nth: usize) -> Option<T> {
         // SAFETY: the kernel has published the entry and leaves it until the consumer advances.
-        (self.len() > 0).then(|| unsafe { self.entry(self.offsets.consumer).read() })
+        (self.len() > nth).then(|| unsafe { self.entry(self.offsets.consumer, nth).read() })
     }
 
     fn pop(&mut self) -> Option<T> {
-        self.peek().inspect(|_| self.advance(self.offsets.consumer))
+        self.peek(0).inspect(|_| self.advance(self.offsets.consumer))
     }
 }
 
-fn set_option<T>(fd: RawFd, option: i32, value: &T) -> io::Result<()> {
+pub(super) fn set_option<T>(fd: RawFd, (level, option): (i32, i32), value: &T) -> io::Result<()> {
     let (at, bytes) = (std::ptr::from_ref(value).cast(), size_of::<T>() as u32);
     // SAFETY: the kernel reads the value, which is borrowed for the call.
-    checked(unsafe { libc::setsockopt(fd, libc::SOL_XDP, option, at, bytes) }).map(drop)
+    checked(unsafe { libc::setsockopt(fd, level, option, at, bytes) }).map(drop)
 }

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod conformance;
+mod interfaces;
 mod network;
 mod peers;
 mod server;

@@ -94,16 +94,31 @@ pub(crate) struct Server {
 
 impl Server {
     pub(crate) fn new(kind: Kind, connections_max: u32) -> Self {
+        Self::with(kind, connections_max, (kind == Kind::Xdp).then(Network::new), "wire")
+    }
+
+    /// A server with AF_XDP on this interface of the network.
+    pub(crate) fn on(network: Network, interface: &str) -> Self {
+        Self::with(Kind::Xdp, 32, Some(network), interface)
+    }
+
+    fn with(
+        kind: Kind,
+        connections_max: u32,
+        mut network: Option<Network>,
+        interface: &str,
+    ) -> Self {
         let clock = SystemClock::new();
         let listen = |address| tcp::listen(address, connections_max, &clock).unwrap();
-        let (mut network, mut sleeper) = ((kind == Kind::Xdp).then(Network::new), None);
+        let mut sleeper = None;
         let (mut ingress, mut egress) = match &network {
             Some(network) => network.on_server(|| listen(ORDERS.into())),
             None => listen(([127, 0, 0, 1], 0).into()),
         };
         if let Some(network) = &mut network {
-            let (loader, device) = network.on_server(|| bypass(Some(ORDERS), None));
-            (network.loader, sleeper) = (Some(loader), Sleeper::new(&device.readiness()).ok());
+            let loader = network.on_server(|| bypass(interface, Some(ORDERS), None));
+            let device = loader.device.clone();
+            (network.loader, sleeper) = (Some(loader), Sleeper::new(&[device.readiness()]).ok());
             tcp::bypass(&mut ingress, &mut egress, device, 16 << 10);
         }
         if kind == Kind::IoUring {

@@ -1,8 +1,9 @@
 //! Tests specific to AF_XDP: raw frames, packet loss, and the loader.
 
 use crate::network::{CLIENT, ETHERNET, Network, ORDERS, can_bypass, kernel_count, run};
-use crate::server::{Kind, Server, connect, send_all};
-use gavel_io::xdp::{self, Loader, Redirect};
+use crate::server::{Kind, Server, TIMEOUT, connect, send_all};
+use gavel_contract::{Ingress, Received};
+use gavel_io::xdp::{Keeper, Loader, Redirect};
 use gavel_types::ConnId;
 use smoltcp::wire::{IpProtocol, Ipv4Packet, TcpPacket, TcpSeqNumber};
 use std::fs::File;
@@ -20,7 +21,7 @@ fn connected() -> Option<(Server, TcpStream, ConnId)> {
     Some((server, client, conn))
 }
 
-fn echo(server: &mut Server, client: &mut TcpStream, conn: ConnId) {
+pub(crate) fn echo(server: &mut Server, client: &mut TcpStream, conn: ConnId) {
     client.write_all(b"order").unwrap();
     assert_eq!(server.read(conn, 5), (b"order".into(), true));
     send_all(&mut server.egress, conn, b"report");
@@ -123,6 +124,8 @@ fn a_reset_outside_the_window_or_with_a_bad_checksum_is_ignored() {
         segment(from, RST, |tcp| TcpPacket::new_unchecked(tcp).set_seq_number(TcpSeqNumber(number)))
     };
     let (mut raw, next) = (raw_socket(), next_sequence_number(&client));
+    // A SYN on an open connection is only acknowledged.
+    raw.write_all(&segment(from, SYN, |_| {})).unwrap();
     let mut damaged = reset(next);
     damaged[14 + 20 + 14] ^= 1;
     raw.write_all(&damaged).unwrap();
@@ -134,16 +137,18 @@ fn a_reset_outside_the_window_or_with_a_bad_checksum_is_ignored() {
     assert_eq!(server.read(conn, 1), (vec![], false), "a true reset ends it");
 }
 
+fn set_option(client: &TcpStream, name: i32, value: i32) {
+    let fd = std::os::fd::AsRawFd::as_raw_fd(client);
+    // SAFETY: the kernel reads one int, which is ours.
+    let failed = unsafe { libc::setsockopt(fd, libc::SOL_TCP, name, (&raw const value).cast(), 4) };
+    assert_eq!(failed, 0);
+}
+
 /// Reads the client's next sequence number through TCP_REPAIR; see tcp(7).
 fn next_sequence_number(client: &TcpStream) -> i32 {
     const SEND_QUEUE: i32 = 2;
     let fd = std::os::fd::AsRawFd::as_raw_fd(client);
-    let set = |name, value: i32| {
-        // SAFETY: the kernel reads one int, which is ours.
-        let failed =
-            unsafe { libc::setsockopt(fd, libc::SOL_TCP, name, (&raw const value).cast(), 4) };
-        assert_eq!(failed, 0);
-    };
+    let set = |name, value| set_option(client, name, value);
     set(libc::TCP_REPAIR, 1);
     set(libc::TCP_REPAIR_QUEUE, SEND_QUEUE);
     let (mut number, mut length) = (0_i32, 4);
@@ -152,6 +157,24 @@ fn next_sequence_number(client: &TcpStream) -> i32 {
     unsafe { libc::getsockopt(fd, libc::SOL_TCP, libc::TCP_QUEUE_SEQ, into, &raw mut length) };
     set(libc::TCP_REPAIR, 0);
     number
+}
+
+#[test]
+fn a_client_whose_connection_vanished_connects_again_from_the_same_port() {
+    use rustix::net::{AddressFamily, SocketType, bind, connect, socket, sockopt};
+    let Some((mut server, mut client, old)) = connected() else { return };
+    echo(&mut server, &mut client, old);
+    let from = client.local_addr().unwrap();
+    // In repair mode a socket closes without a FIN or a reset, as when its host fails.
+    set_option(&client, libc::TCP_REPAIR, 1);
+    drop(client);
+    let again = socket(AddressFamily::INET, SocketType::STREAM, None).unwrap();
+    sockopt::set_socket_timeout(&again, sockopt::Timeout::Send, Some(TIMEOUT / 3)).unwrap();
+    bind(&again, &from).unwrap();
+    connect(&again, &ORDERS).unwrap();
+    let conn = server.opened();
+    assert_eq!(server.ingress.recv(old, &mut [0]), Received::Closed);
+    echo(&mut server, &mut again.into(), conn);
 }
 
 #[test]
@@ -188,15 +211,19 @@ fn a_loader_serves_one_node_after_another_and_names_what_is_wrong() {
     // Leave a stale socket behind, as a killed loader does.
     let earlier = std::os::unix::net::UnixListener::bind(&path).unwrap();
     rustix::net::shutdown(&earlier, rustix::net::Shutdown::Both).unwrap();
-    let loader = Loader::start(&path, &on("wire")).unwrap();
+    let mut loader = Loader::start(&path, &on("wire")).unwrap();
     assert!(refusal("wire").contains("an interface takes only one"));
     assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, 0o660);
-    let serving = std::thread::spawn(move || [(); 3].map(|()| loader.serve_one().unwrap().is_ok()));
-    let refused = xdp::attach(&path, &on("lo")).err().unwrap().to_string();
+    let serving = std::thread::spawn(move || {
+        let mut refusals = 0;
+        (0..4).for_each(|_| loader.serve_one(|_| refusals += 1).unwrap());
+        refusals
+    });
+    let state = |name| Keeper::start(&path, &on(name)).unwrap().devices()[0].state();
+    let [refused, _] = ["lo"; 2].map(|name| state(name).obstacle.unwrap());
     assert!(refused.contains("it redirects TCP 198.18.0.1:9010 on wire"), "{refused}");
     for _ in 0..2 {
-        let (_link, attachments) = xdp::attach(&path, &on("wire")).unwrap();
-        assert_eq!(attachments[0].mode, "native, copy mode, queues: 2");
+        assert_eq!(state("wire").mode.unwrap(), "native, copy mode, queues: 2");
     }
-    assert_eq!(serving.join().unwrap(), [false, true, true]);
+    assert_eq!(serving.join().unwrap(), 1, "a lasting cause is reported once");
 }

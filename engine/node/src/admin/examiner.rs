@@ -7,7 +7,7 @@ use super::diagnosis::Diagnosis;
 use super::monitor::{Agents, Monitor, STALL};
 use super::observers::Readers;
 use super::wait::{CHANGE_TIMEOUT, wait};
-use super::{host, reload_result};
+use super::{bypass, host, reload_result};
 use crate::cluster::member::Member;
 use crate::cluster::network;
 use crate::start::Start;
@@ -125,6 +125,7 @@ impl Examiner {
         status.time = unix_seconds(SystemTime::now());
         status.findings = facts.of_service;
         status.findings.extend(reload_result::finding());
+        status.bypass = bypass::figures();
         status.stopping = facts.is_stopping;
         status.maintenance = self.is_in_maintenance.load(Relaxed);
         status.host.clock_behind_seconds = facts.clock_behind.map(|by| by.as_secs_f64());

@@ -12,6 +12,7 @@
 
 mod api;
 mod audit;
+pub(crate) mod bypass;
 mod cluster_changes;
 mod cluster_view;
 pub mod diagnosis;

@@ -53,6 +53,7 @@ kinds! {
     FindingEnded "finding_ended" Info,
     HostLimit "host_limit" Warning,
     TransportFallback "transport_fallback" Warning,
+    BypassInUse "bypass_in_use" Info,
     PathAmbiguous "path_ambiguous" Warning,
     ConfigSuspect "config_suspect" Warning,
     NotDurable "not_durable" Warning,

@@ -3,15 +3,16 @@
 //! Invariants: the kernel always listens too, so it serves whatever AF_XDP does not.
 //! Not here: the transports (gavel-io).
 
+use crate::admin::bypass;
 use crate::events::{self, Kind, event};
 use crate::exit::{self, Failure};
 use crate::start::Start;
 use gavel_config::Settings;
 use gavel_io::clock::SystemClock;
 use gavel_io::tcp::{self, TcpEgress, TcpIngress};
-use gavel_io::xdp::{self, Attachment, Device, Loader};
-use std::io;
+use gavel_io::xdp::{Device, Keeper, Loader, Redirect, State};
 use std::os::fd::RawFd;
+use std::path::Path;
 
 pub(crate) struct Transport {
     pub(crate) ingress: TcpIngress,
@@ -30,16 +31,9 @@ pub(crate) fn open(start: &Start, clock: &SystemClock) -> Result<Transport, Fail
         .map_err(|fault| Failure::new(exit::ADDRESS, fault))?;
     let (mut readiness, mut peers) = (vec![ingress.readiness()], None);
     let mut names = Vec::new();
-    let attachments = attach(start).or_else(|error| {
-        if transport.requires_xdp {
-            return Err(Failure::new(exit::ADDRESS, format!("AF_XDP is required: {error}")));
-        }
-        event!(TransportFallback, "no AF_XDP: {error}. The kernel's sockets are used");
-        Ok(Vec::new())
-    })?;
-    for (redirect, Attachment { device, mode }) in start.redirects.iter().zip(attachments) {
-        names.push(format!("AF_XDP for {redirect} ({mode})"));
-        readiness.extend(device.readiness());
+    for (redirect, device) in start.redirects.iter().zip(devices(start)?) {
+        names.extend(device.state().mode.map(|mode| format!("AF_XDP for {redirect} ({mode})")));
+        readiness.push(device.readiness());
         if redirect.tcp.is_some() {
             tcp::bypass(&mut ingress, &mut egress, device.clone(), transport.buffer_bytes);
         }
@@ -55,36 +49,63 @@ pub(crate) fn open(start: &Start, clock: &SystemClock) -> Result<Transport, Fail
     Ok(Transport { ingress, egress, peers, readiness, names })
 }
 
-fn attach(start: &Start) -> io::Result<Vec<Attachment>> {
-    if start.redirects.is_empty() {
+/// The AF_XDP device of each redirect. A thread keeps them supplied with sockets from now on.
+fn devices(Start { redirects, settings, .. }: &Start) -> Result<Vec<Device>, Failure> {
+    if redirects.is_empty() {
         return Ok(Vec::new());
     }
-    let (link, attachments) = xdp::attach(&start.settings.transport.loader, &start.redirects)?;
-    std::thread::Builder::new().name("gavel-xdp".into()).spawn(move || {
-        link.wait();
-        event!(
-            TransportFallback,
-            "the AF_XDP loader has ended, and clients reconnect through the kernel. To use AF_XDP \
-             again, start the loader and restart the node"
-        );
-    })?;
-    Ok(attachments)
+    let mut keeper = Keeper::start(&settings.transport.loader, redirects)
+        .map_err(|error| Failure::new(exit::ADDRESS, format!("AF_XDP: {error}")))?;
+    let devices = keeper.devices();
+    for (redirect, state) in redirects.iter().zip(devices.iter().map(Device::state)) {
+        match &state.obstacle {
+            Some(why) if settings.transport.requires_xdp && state.mode.is_none() => {
+                return Err(Failure::new(exit::ADDRESS, format!("AF_XDP is required: {why}")));
+            }
+            Some(_) => log_change(redirect, &state),
+            None => log_drawback(&state),
+        }
+    }
+    bypass::watch(redirects, &devices);
+    let keep = move || {
+        loop {
+            keeper.follow(log_change);
+        }
+    };
+    std::thread::Builder::new().name("gavel-xdp".into()).spawn(keep).map_err(exit::no_thread)?;
+    Ok(devices)
+}
+
+fn log_change(redirect: &Redirect, state: &State) {
+    match (&state.mode, &state.obstacle) {
+        (Some(mode), None) => {
+            event!(BypassInUse, "AF_XDP for {redirect} ({mode})");
+            log_drawback(state);
+        }
+        (Some(_), Some(why)) => event!(TransportFallback, "nothing reaches {redirect}: {why}"),
+        (None, why) => {
+            let (why, name) = (why.as_deref().unwrap_or_default(), &redirect.interface);
+            event!(TransportFallback, "no AF_XDP: {why}. The kernel's sockets are used on {name}");
+        }
+    }
+}
+
+fn log_drawback(state: &State) {
+    state.drawback.iter().for_each(|why| event!(TransportFallback, "no native XDP: {why}"));
 }
 
 /// `gaveld --xdp-loader`: runs until it is killed.
-pub(crate) fn run_loader(start: &Start) -> Result<(), Failure> {
+pub(crate) fn run_loader(path: &Path, redirects: &[Redirect]) -> Result<(), Failure> {
     let failure = |error| Failure::new(exit::ADDRESS, format!("AF_XDP loader: {error}"));
-    if start.redirects.is_empty() {
+    if redirects.is_empty() {
         return Err(Failure::usage("--xdp-loader needs xdp.orders or xdp.peers"));
     }
-    let path = &start.settings.transport.loader;
-    let loader = Loader::start(path, &start.redirects).map_err(failure)?;
+    let mut loader = Loader::start(path, redirects).map_err(failure)?;
     events::announce(Kind::Serving, &format!("AF_XDP loader at {}", path.display()));
     // If the notification is lost, systemd acts on its own timeouts.
     let _ = sd_notify::notify(&[sd_notify::NotifyState::Ready]);
     loop {
-        if let Err(error) = loader.serve_one().map_err(failure)? {
-            event!(TransportFallback, "a node got no AF_XDP sockets: {error}");
-        }
+        let refused = |why: &str| event!(TransportFallback, "a node got no AF_XDP sockets: {why}");
+        loader.serve_one(refused).map_err(failure)?;
     }
 }

@@ -75,7 +75,9 @@ fn other_threads(settings: &Settings) -> u64 {
     let cluster = settings.cluster.as_ref();
     let member = cluster.map_or(0, |cluster| MEMBER_THREADS + cluster.peers.len() as u64 - 1);
     let (authenticator, registration) = (settings.keys.is_some(), settings.directory.is_some());
-    NODE_THREADS + admin + member + u64::from(authenticator) + u64::from(registration)
+    let xdp = &settings.transport;
+    let keeper = u64::from(xdp.orders_interface.is_some() || xdp.peers_interface.is_some());
+    NODE_THREADS + admin + member + keeper + u64::from(authenticator) + u64::from(registration)
 }
 
 /// Memory of the TCP stack's buffers, if there is one.

@@ -8,19 +8,12 @@ use super::inputs::Start;
 use super::origin::{COMMAND_LINE, Origin, absolute};
 use super::{admin_files, redirects};
 use gavel_config::{ConfigError, Host, Settings, Topology, line_of, parse_keys};
-use gavel_io::{cpu, credentials};
+use gavel_io::{cpu, credentials, xdp::Redirect};
 use std::path::{Path, PathBuf};
 
 /// Reads what the command line names, and checks it.
 pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, ConfigError> {
-    let (file, text) = match &args.config {
-        None => (COMMAND_LINE.to_owned(), String::new()),
-        Some(written) => {
-            let origin = Origin::flag("--config");
-            let path = origin.path(written, &mut notes)?;
-            (path.display().to_string(), origin.text(&path)?)
-        }
-    };
+    let (file, text) = configuration(&args, &mut notes)?;
     let mut settings = Settings::parse(&file, &text)?;
     let key = |name: &'static str| {
         let (section, key) = name.split_once('.').unwrap_or(("", name));
@@ -64,7 +57,7 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
     let Args { ready_file, quiet, require_tuning, skip_tuning, .. } = args;
     Ok(Start {
         admin: admin_files::load(&settings.admin, &keys, (&file, &text))?,
-        redirects: redirects::redirects(&settings, &topology, (&file, &text))?,
+        redirects: redirects::redirects(&settings, Some(&topology), (&file, &text))?,
         config_file: args.config.map(|_| absolute(Path::new(&file))),
         flags,
         settings,
@@ -79,6 +72,27 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
         skip_tuning,
         notes,
     })
+}
+
+/// The loader's socket and redirects. The loader reads nothing else that the configuration names:
+/// it has neither the node's CPUs, nor its environment, nor its credentials.
+pub(crate) fn prepare_loader(args: &Args) -> Result<(PathBuf, Vec<Redirect>), ConfigError> {
+    let notes = &mut Vec::new();
+    let (file, text) = configuration(args, notes)?;
+    let mut settings = Settings::parse(&file, &text)?;
+    apply_flags(args, &mut settings)?;
+    let line = line_of(&text, "xdp", 0, "loader");
+    let path =
+        Origin { name: "xdp.loader", file: &file, line }.path(&settings.transport.loader, notes)?;
+    Ok((path, redirects::redirects(&settings, None, (&file, &text))?))
+}
+
+/// The name and the text of the configuration file.
+fn configuration(args: &Args, notes: &mut Vec<String>) -> Result<(String, String), ConfigError> {
+    let Some(written) = &args.config else { return Ok((COMMAND_LINE.to_owned(), String::new())) };
+    let origin = Origin::flag("--config");
+    let path = origin.path(written, notes)?;
+    Ok((path.display().to_string(), origin.text(&path)?))
 }
 
 fn trace_path(written: &Path, notes: &mut Vec<String>) -> Result<PathBuf, ConfigError> {

@@ -6,9 +6,10 @@ use gavel_io::xdp::Redirect;
 use std::net::SocketAddr;
 
 /// The AF_XDP redirects that `[xdp]` configures, checked against the addresses and the topology.
+/// The loader runs no agents, and so has no topology.
 pub(crate) fn redirects(
     settings: &Settings,
-    topology: &Topology,
+    topology: Option<&Topology>,
     (file, text): (&str, &str),
 ) -> Result<Vec<Redirect>, ConfigError> {
     let refuse = |key, what: &str, fix: &str| {
@@ -27,6 +28,7 @@ pub(crate) fn redirects(
         }
     };
     let beside_gateway = |key, agent| {
+        let Some(topology) = topology else { return Ok(()) };
         let mut tiles = topology.tiles.iter().map(|tile| &tile.agents);
         if tiles.any(|agents| agents.contains(&"gateway") && agents.contains(&agent)) {
             return Ok(());

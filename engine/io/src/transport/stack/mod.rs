@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: frames -> events and bytes of connections; bytes -> frames.
 //! Invariants: the cost of a segment does not depend on the number of connections. A connection
-//! gets an id only after its handshake.
+//! gets an id only after its handshake. If the device loses its sockets, all connections are reset.
 //! Limits: [`FRAMES_PER_ROUND`], [`HANDSHAKE_NS`], [`LINGER_NS`]. No congestion control: at most
 //! one buffer of a connection is in flight.
 //! Not here: connections that the kernel accepts on the same port (tcp/).
@@ -12,8 +12,8 @@ mod table;
 mod tests;
 mod wire;
 
-use crate::xdp::packet::{Packet, Route};
-use crate::xdp::{Device, Frame, Link};
+use crate::xdp::packet::{MERGED_BYTES_MAX, Packet, Route};
+use crate::xdp::{Device, Link, frame_buffer};
 use gavel_contract::{IngressEvent, Received, Sent};
 use gavel_types::{ConnId, Nanos};
 use smoltcp::iface::{Config, Interface, PollResult, SocketSet};
@@ -24,7 +24,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::net::SocketAddrV4;
 use std::sync::{Arc, Mutex, MutexGuard};
 use table::{Phase, Table};
-use wire::Wire;
+use wire::{Acknowledgement, Wire};
 
 const FRAMES_PER_ROUND: usize = 64;
 const HANDSHAKE_NS: u64 = 10_000_000_000;
@@ -53,13 +53,17 @@ pub(super) struct SharedStack(Arc<Mutex<Stack>>);
 
 pub(super) struct Stack {
     device: Device,
-    frame: Frame,
+    frame: Vec<u8>,
+    /// The device's count of withdrawals at the last round.
+    withdrawals: u64,
     tcp: Tcp,
 }
 
 struct Tcp {
     interface: Interface,
-    port: u16,
+    /// The MTU that `interface` was made with.
+    mtu: usize,
+    address: SocketAddrV4,
     table: Table,
     /// The next timer of each table entry.
     due: Box<[Nanos]>,
@@ -76,7 +80,8 @@ impl SharedStack {
         buffer_bytes: usize,
     ) -> Self {
         let tcp = Tcp::new(&mut *device.lock(), address, connections_max, buffer_bytes);
-        Self(Arc::new(Mutex::new(Stack { device, frame: Frame::EMPTY, tcp })))
+        let frame = frame_buffer(MERGED_BYTES_MAX);
+        Self(Arc::new(Mutex::new(Stack { device, frame, withdrawals: 0, tcp })))
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, Stack> {
@@ -90,11 +95,18 @@ impl Stack {
     pub(super) fn begin_round(&mut self, now: Nanos, mut admit: impl FnMut() -> Option<ConnId>) {
         let (tcp, queues) = (&mut self.tcp, &mut *self.device.lock());
         tcp.now = now.max(tcp.now);
+        let withdrawals = self.device.meter().withdrawals.get();
+        if std::mem::replace(&mut self.withdrawals, withdrawals) != withdrawals {
+            tcp.reset_all(queues);
+        }
+        if tcp.mtu != queues.mtu() {
+            (tcp.mtu, tcp.interface) = (queues.mtu(), interface(queues, tcp.address));
+        }
         for _ in 0..FRAMES_PER_ROUND {
             if !queues.receive_tcp(&mut self.frame) {
                 break;
             }
-            if let Some(at) = tcp.process(self.frame.bytes(), queues) {
+            if let Some(at) = tcp.process(&self.frame, queues) {
                 tcp.announce(at, &mut admit);
                 tcp.dispatch(at, queues);
             }
@@ -111,7 +123,20 @@ impl Stack {
     }
 
     pub(super) fn next_event(&mut self) -> Option<IngressEvent> {
-        self.tcp.events.pop_front()
+        let event = self.tcp.events.pop_front()?;
+        self.device.meter().connections.add(u64::from(matches!(event, IngressEvent::Opened(_))));
+        Some(event)
+    }
+
+    /// The number of connections from other hosts that the kernel serves, for the metrics.
+    pub(super) fn set_kernel_connections(&self, count: u64) {
+        self.device.meter().kernel_connections.set(count);
+    }
+
+    /// True if the device has sockets, and the kernel serves no client on another host.
+    pub(super) fn serves_all(&self) -> bool {
+        let meter = self.device.meter();
+        meter.sockets.get() > 0 && meter.kernel_connections.get() == 0
     }
 
     /// This and the following methods return `None` if the connection does not belong to this
@@ -127,6 +152,7 @@ impl Stack {
             Ok(bytes) => {
                 // Reading may have opened the TCP receive window, so send any window update.
                 self.dispatch(at);
+                self.device.meter().received_bytes.add(bytes as u64);
                 Received::Bytes(bytes)
             }
             Err(_) => Received::Closed,
@@ -147,6 +173,7 @@ impl Stack {
             Ok(0) => Sent::Full,
             Ok(bytes) => {
                 self.dispatch(at);
+                self.device.meter().sent_bytes.add(bytes as u64);
                 Sent::Bytes(bytes)
             }
             Err(_) => Sent::Closed,
@@ -162,6 +189,8 @@ impl Stack {
 
     pub(super) fn release(&mut self, conn: ConnId) -> Option<()> {
         let at = self.tcp.table.named(conn)?;
+        let connections = &self.device.meter().connections;
+        connections.set(connections.get() - 1);
         self.tcp.close(at);
         self.dispatch(at);
         Some(())
@@ -174,6 +203,18 @@ impl Stack {
     }
 }
 
+/// smoltcp's IP layer for the link's present MTU. It holds no state of any connection, and making
+/// one allocates nothing.
+fn interface(link: &mut impl Link, address: SocketAddrV4) -> Interface {
+    let mut config = Config::new(HardwareAddress::Ip);
+    config.random_seed = RandomState::new().hash_one(address);
+    let sent = &mut Acknowledgement::default();
+    let mut wire = Wire { link, route: Route::default(), received: None, sent };
+    let mut interface = Interface::new(config, &mut wire, Instant::ZERO);
+    interface.update_ip_addrs(|own| own.extend([IpCidr::new((*address.ip()).into(), 32)]));
+    interface
+}
+
 impl Tcp {
     fn new(
         link: &mut impl Link,
@@ -181,16 +222,23 @@ impl Tcp {
         connections_max: u32,
         buffer_bytes: usize,
     ) -> Self {
-        let mut config = Config::new(HardwareAddress::Ip);
-        config.random_seed = RandomState::new().hash_one(address);
-        let mut wire = Wire { link, route: Route::default(), received: None };
-        let mut interface = Interface::new(config, &mut wire, Instant::ZERO);
-        interface.update_ip_addrs(|own| own.extend([IpCidr::new((*address.ip()).into(), 32)]));
+        let (mtu, interface) = (link.mtu(), interface(link, address));
         let table = Table::new(connections_max as usize, buffer_bytes);
         let due = vec![NEVER; table.entries.len()].into();
-        let events = VecDeque::with_capacity(2 * FRAMES_PER_ROUND);
-        let (port, now) = (address.port(), Nanos(0));
-        Self { interface, port, table, due, events, now, ticked_at: now }
+        let events = VecDeque::with_capacity(2 * FRAMES_PER_ROUND + connections_max as usize);
+        Self { interface, mtu, address, table, due, events, now: Nanos(0), ticked_at: Nanos(0) }
+    }
+
+    /// Resets every connection, so that its client and the gateway learn of the end at once.
+    #[cold]
+    fn reset_all(&mut self, link: &mut impl Link) {
+        for at in 0..self.table.entries.len() {
+            if self.table.entries[at].phase != Phase::Free {
+                self.table.entries[at].socket().abort();
+                self.announce(at, || None);
+                self.dispatch(at, link);
+            }
+        }
     }
 
     fn clock(&self) -> Instant {
@@ -204,31 +252,42 @@ impl Tcp {
         let client = SocketAddrV4::new(packet.ip.src_addr(), segment.src_port());
         let mut at = self.table.of_client(client);
         let opens = segment.syn() && !segment.ack();
-        if let Some(old) = at.take_if(|at| opens && self.table.entries[*at].is_spent()) {
+        let yields = |at: &mut usize| self.table.entries[*at].yields_to(segment.seq_number());
+        if opens && let Some(old) = at.take_if(yields) {
             self.table.remove(old);
+        }
+        if let Some(entry) = at.filter(|_| opens).map(|at| &self.table.entries[at]) {
+            // RFC 5961 4.2: acknowledge, which smoltcp omits. A client that has lost the connection
+            // answers with a reset, and its next SYN finds the port free.
+            if !matches!(entry.phase, Phase::Handshake { .. }) {
+                entry.sent.send(link, packet.route, (self.address, client));
+            }
+            return None;
         }
         if at.is_none() && opens {
             let new = self.table.insert(client, packet.route, Nanos(self.now.0 + HANDSHAKE_NS));
-            self.table.entries[new].socket().listen(self.port).expect("a free socket is closed");
+            let socket = self.table.entries[new].socket();
+            socket.listen(self.address.port()).expect("a free socket is closed");
             self.table.entries[new].expected = segment.seq_number();
             at = Some(new);
         }
-        let mut wire = Wire { link, route: packet.route, received: Some(packet.ip.into_inner()) };
-        let (clock, mut none) = (self.clock(), SocketSet::new(Vec::new()));
+        let (clock, route, received) = (self.clock(), packet.route, Some(packet.ip.into_inner()));
         let Some(entry) = at.map(|at| &mut self.table.entries[at]) else {
-            self.interface.poll_ingress_single(clock, &mut wire, &mut none);
+            let mut wire = Wire { link, route, received, sent: &mut Acknowledgement::default() };
+            self.interface.poll_ingress_single(clock, &mut wire, &mut SocketSet::new(Vec::new()));
             return None;
         };
         if segment.seq_number().0.wrapping_sub(entry.expected.0).unsigned_abs() > DISTANCE_MAX {
             return None;
         }
         let unread = entry.socket().recv_queue();
+        let mut wire = Wire { link, route, received, sent: &mut entry.sent };
         self.interface.poll_ingress_single(clock, &mut wire, &mut entry.set);
         if let Some(bytes @ 1..) = entry.socket().recv_queue().checked_sub(unread) {
             entry.expected += bytes;
             // Take the return route from this packet, in case the router changed. Only in-sequence
             // data may change it.
-            entry.route = packet.route;
+            entry.route = route;
         }
         at
     }
@@ -269,9 +328,10 @@ impl Tcp {
         if until <= self.now {
             entry.socket().abort();
         }
-        let mut wire = Wire { link, route: entry.route, received: None };
         // Bounded: smoltcp can repeat a window probe without end. The next tick sends what is left.
-        for _ in 0..2 + entry.socket().send_queue() / SEGMENT_BYTES_MIN {
+        let segments_max = 2 + entry.socket().send_queue() / SEGMENT_BYTES_MIN;
+        let mut wire = Wire { link, route: entry.route, received: None, sent: &mut entry.sent };
+        for _ in 0..segments_max {
             // Check for a free transmit frame first, or smoltcp would drop a fast retransmission.
             if !wire.link.can_transmit()
                 || self.interface.poll_egress(clock, &mut wire, &mut entry.set) == PollResult::None

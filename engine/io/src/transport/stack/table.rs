@@ -6,6 +6,7 @@
 //! Limits: [`SPARE`].
 
 use super::super::slots::slot_of;
+use super::wire::Acknowledgement;
 use crate::xdp::packet::Route;
 use gavel_types::{ConnId, Nanos};
 use smoltcp::iface::{SocketHandle, SocketSet};
@@ -31,6 +32,7 @@ pub(super) struct Connection {
     handle: SocketHandle,
     client: Option<SocketAddrV4>,
     pub(super) route: Route,
+    pub(super) sent: Acknowledgement,
     /// The approximate sequence number of the client's next byte.
     pub(super) expected: TcpSeqNumber,
     pub(super) phase: Phase,
@@ -51,6 +53,7 @@ impl Connection {
             handle,
             client: None,
             route,
+            sent: Acknowledgement::default(),
             expected: TcpSeqNumber(0),
             phase: Phase::Free,
             is_announced: false,
@@ -61,9 +64,14 @@ impl Connection {
         self.set.get_mut(self.handle)
     }
 
-    /// True if the connection is released and the client has acknowledged all of its bytes.
-    pub(super) fn is_spent(&mut self) -> bool {
-        matches!(self.phase, Phase::Closing { .. }) && self.socket().send_queue() == 0
+    /// True if a SYN with this sequence number may take the entry over: it holds the handshake of
+    /// another SYN, or a released connection whose bytes the client has all acknowledged.
+    pub(super) fn yields_to(&mut self, syn: TcpSeqNumber) -> bool {
+        match self.phase {
+            Phase::Handshake { .. } => syn != self.expected,
+            Phase::Closing { .. } => self.socket().send_queue() == 0,
+            Phase::Free | Phase::Open(_) => false,
+        }
     }
 }
 

@@ -58,6 +58,8 @@ struct Client {
     emptied: bool,
     /// The peer will send no more.
     over: bool,
+    /// The client is on another host.
+    is_remote: bool,
 }
 
 /// A released connection whose socket is not closed yet.
@@ -87,6 +89,8 @@ pub struct TcpIngress {
     lingering: VecDeque<Lingering>,
     now: Nanos,
     counters: IngressCounters,
+    /// The kernel's connections from other hosts.
+    remote_clients: u64,
     /// Reads the sockets in place of epoll and recv.
     multishot: Option<Multishot>,
     pub(super) stack: Option<SharedStack>,
@@ -116,6 +120,7 @@ impl TcpIngress {
             lingering: VecDeque::with_capacity(connections_max as usize + LINGERING_MAX),
             now: Nanos(0),
             counters: IngressCounters::default(),
+            remote_clients: 0,
             multishot: None,
             stack: None,
         })
@@ -189,7 +194,7 @@ impl TcpIngress {
         while self.accepting && self.accepts_left > 0 {
             self.accepts_left -= 1;
             match self.listener.accept() {
-                Ok((socket, _)) if self.slots.any_free() => return self.admit(socket),
+                Ok((socket, from)) if self.slots.any_free() => return self.admit(socket, from),
                 // No free slot: dropping the socket closes it.
                 Ok(_) => self.counters.refused += 1,
                 Err(e) if e.kind() == io::ErrorKind::WouldBlock => self.accepting = false,
@@ -204,7 +209,7 @@ impl TcpIngress {
         None
     }
 
-    fn admit(&mut self, socket: mio::net::TcpStream) -> Option<ConnId> {
+    fn admit(&mut self, socket: mio::net::TcpStream, from: SocketAddr) -> Option<ConnId> {
         // This fails only if the connection is gone already, which the next read detects.
         let _ = socket.set_nodelay(true);
         let socket = OwnedFd::from(socket);
@@ -223,9 +228,17 @@ impl TcpIngress {
             assert!(alone, "an unannounced connection is not in use");
             return None;
         }
-        self.clients[slot_of(conn)] = Some(Client { conn, socket, emptied: false, over: false });
+        let is_remote = from.ip() != self.address.ip() && !from.ip().is_loopback();
+        let client = Client { conn, socket, emptied: false, over: false, is_remote };
+        self.clients[slot_of(conn)] = Some(client);
+        self.set_remote_clients(self.remote_clients + u64::from(is_remote));
         self.counters.accepted += 1;
         Some(conn)
+    }
+
+    fn set_remote_clients(&mut self, count: u64) {
+        self.remote_clients = count;
+        self.stack.iter().for_each(|stack| stack.lock().set_kernel_connections(count));
     }
 
     /// Checks some lingering connections, and closes those that are done.
@@ -255,15 +268,17 @@ impl TcpIngress {
             self.close_lingering();
         }
         self.multishot.iter_mut().for_each(Multishot::begin_round);
-        if let Some(stack) = &self.stack {
-            stack.lock().begin_round(self.now, || {
+        let mut has_rings = self.multishot.is_some();
+        if let Some(mut stack) = self.stack.as_ref().map(SharedStack::lock) {
+            has_rings |= stack.serves_all();
+            stack.begin_round(self.now, || {
                 let conn = self.slots.any_free().then(|| self.slots.open(NO_DESCRIPTOR));
                 self.counters.accepted += u64::from(conn.is_some());
                 self.counters.refused += u64::from(conn.is_none());
                 conn
             });
         }
-        if self.readiness.begin_round(self.stack.is_some() || self.multishot.is_some()) {
+        if self.readiness.begin_round(has_rings) {
             self.ask_epoll();
         }
     }
@@ -335,6 +350,7 @@ impl Ingress for TcpIngress {
         }
         let client = self.clients[slot_of(conn)].take_if(|client| client.conn == conn);
         let client = client.expect("a connection is released once");
+        self.set_remote_clients(self.remote_clients - u64::from(client.is_remote));
         self.multishot.iter_mut().for_each(|multishot| multishot.release(conn));
         self.readiness.forget(conn);
         self.slots.close(conn);

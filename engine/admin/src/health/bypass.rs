@@ -1,0 +1,41 @@
+//! Findings about kernel bypass. They are warnings, because the kernel serves what AF_XDP does not.
+
+use super::findings::Findings;
+use crate::model::Bypass;
+use crate::model::Severity::Warning;
+
+pub(super) fn check(found: &mut Findings, bypass: &Bypass) {
+    let name = &bypass.interface;
+    if let Some(obstacle) = &bypass.obstacle {
+        let (cause, cure) = split(obstacle);
+        let summary = format!("AF_XDP is configured on {name} and not in use: {cause}.");
+        found.add(Warning, "bypass_off", summary, &cure);
+        return;
+    }
+    if let Some(drawback) = &bypass.drawback {
+        let (cause, cure) = split(drawback);
+        let summary = format!("AF_XDP runs in the slower generic mode: {cause}.");
+        found.add(Warning, "bypass_generic", summary, &cure);
+    }
+    if let Some(count @ 1..) = bypass.orders.as_ref().map(|orders| orders.kernel_connections) {
+        let summary =
+            format!("Connections from other hosts that the kernel serves, not AF_XDP: {count}.");
+        let action = format!(
+            "If they began while AF_XDP was off, have their clients connect again. Otherwise they \
+             do not arrive on {name}, or not on the address's VLAN: see `ss -tn` and xdp.orders."
+        );
+        found.add(Warning, "bypass_partial", summary, &action);
+    }
+    if bypass.dropped_recently {
+        let summary = format!("AF_XDP has dropped frames on {name} in the last minute.");
+        let action = "Check whether a hot thread stalled. Before Linux 6.6, also turn off GRO \
+                      below the interface, and TSO at the far end of a virtual link.";
+        found.add(Warning, "bypass_drops", summary, action);
+    }
+}
+
+/// Splits a text of the form "cause. Cure".
+fn split(trouble: &str) -> (&str, String) {
+    let (cause, cure) = trouble.split_once(". ").unwrap_or((trouble, "See the loader's log"));
+    (cause, format!("{cure}."))
+}

@@ -1,0 +1,72 @@
+//! The numbers that a device's hot thread, its keeper and the readers of metrics share.
+//!
+//! Invariants: each number has one writer at a time, so the hot thread needs no locked instruction.
+
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+#[derive(Default)]
+pub(crate) struct Number(AtomicU64);
+
+impl Number {
+    pub(crate) fn get(&self) -> u64 {
+        self.0.load(Relaxed)
+    }
+
+    pub(crate) fn set(&self, value: u64) {
+        self.0.store(value, Relaxed);
+    }
+
+    pub(crate) fn add(&self, more: u64) {
+        self.set(self.get() + more);
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct Meter {
+    // The hot thread writes these.
+    pub(super) received_frames: Number,
+    pub(super) sent_frames: Number,
+    /// Frames for which the node had no room.
+    pub(super) own_drops: Number,
+    pub(crate) received_bytes: Number,
+    pub(crate) sent_bytes: Number,
+    pub(crate) connections: Number,
+    pub(crate) kernel_connections: Number,
+    // The keeper writes these.
+    pub(super) kernel_drops: Number,
+    pub(super) mtu: Number,
+    pub(crate) sockets: Number,
+    /// How often the sockets have stopped getting the interface's frames.
+    pub(crate) withdrawals: Number,
+}
+
+/// The traffic of one interface since the node's start.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Counts {
+    pub received_frames: u64,
+    pub sent_frames: u64,
+    /// Frames that were redirected and lost: too long, or arriving faster than they were read.
+    pub dropped_frames: u64,
+    /// Bytes that the node has read from clients through AF_XDP.
+    pub received_bytes: u64,
+    /// Bytes that the node has written to clients through AF_XDP.
+    pub sent_bytes: u64,
+    /// Open connections of clients through AF_XDP.
+    pub connections: u64,
+    /// Open connections of clients on other hosts that the kernel serves.
+    pub kernel_connections: u64,
+}
+
+impl Meter {
+    pub(super) fn read(&self) -> Counts {
+        Counts {
+            received_frames: self.received_frames.get(),
+            sent_frames: self.sent_frames.get(),
+            dropped_frames: self.own_drops.get() + self.kernel_drops.get(),
+            received_bytes: self.received_bytes.get(),
+            sent_bytes: self.sent_bytes.get(),
+            connections: self.connections.get(),
+            kernel_connections: self.kernel_connections.get(),
+        }
+    }
+}

@@ -1,0 +1,212 @@
+//! The interfaces of the calling thread's network namespace, and how they are stacked. sysfs is not
+//! used, because it shows the namespace in which it was mounted.
+//!
+//! Limits: [`ATTEMPTS`], [`DATAGRAM_BYTES`], [`REASON_CHARS`].
+//! Source: rtnetlink(7), linux/if_link.h.
+
+use super::socket::set_option;
+use rustix::io::retry_on_intr;
+use rustix::net::{AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType};
+use std::io;
+use std::net::Ipv4Addr;
+use std::os::fd::{AsRawFd, OwnedFd, RawFd};
+
+/// How often a dump is tried while interfaces change during it.
+const ATTEMPTS: usize = 8;
+/// The kernel fills a datagram of a dump with at most 32 KiB.
+const DATAGRAM_BYTES: usize = 64 << 10;
+/// A driver's message is cut to this length, so that it fits into the loader's answer.
+const REASON_CHARS: usize = 120;
+
+/// The sizes of `nlmsghdr`, `ifinfomsg` and `ifaddrmsg`.
+const HEADER_BYTES: usize = 16;
+const LINK_BYTES: usize = 16;
+const ADDRESS_BYTES: usize = 8;
+
+const IFLA_VLAN_ID: u16 = 1;
+const IFLA_VLAN_PROTOCOL: u16 = 5;
+const IFLA_XDP_FD: u16 = 1;
+const IFLA_XDP_FLAGS: u16 = 3;
+const XDP_FLAGS_UPDATE_IF_NOEXIST: u32 = 1;
+const XDP_FLAGS_DRV_MODE: u32 = 1 << 2;
+const NLMSGERR_ATTR_MSG: u16 = 1;
+
+/// A VLAN tag.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Tag {
+    /// The EtherType: 0x8100 for 802.1Q, 0x88A8 for 802.1ad.
+    pub(super) protocol: u16,
+    pub(super) id: u16,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Interface {
+    pub(super) index: u32,
+    pub(super) name: String,
+    /// The type as `ip link add` names it, such as "bond"; empty for a card and for loopback.
+    pub(super) kind: String,
+    pub(super) is_ethernet: bool,
+    pub(super) is_loopback: bool,
+    /// True if the interface is up and has a carrier.
+    pub(super) is_up: bool,
+    pub(super) mtu: usize,
+    /// The receive queues that the kernel has allocated. A card may use fewer.
+    pub(super) queues: usize,
+    /// The interface that a VLAN or a macvlan lies on, if it is in this namespace.
+    pub(super) parent: Option<u32>,
+    /// The bond, bridge or VRF of which this interface is a member.
+    pub(super) master: Option<u32>,
+    /// The tag of a VLAN interface.
+    pub(super) tag: Option<Tag>,
+    pub(super) addresses: Vec<Ipv4Addr>,
+}
+
+pub(super) fn interfaces() -> io::Result<Vec<Interface>> {
+    // Statistics are left out, because some drivers ask the card's firmware for them.
+    let filter = encode(libc::IFLA_EXT_MASK, &libc::RTEXT_FILTER_SKIP_STATS.to_ne_bytes());
+    let links = dump(libc::RTM_GETLINK, &[&[0; LINK_BYTES][..], &filter].concat())?;
+    let mut interfaces: Vec<_> = links.iter().filter_map(|link| interface(link)).collect();
+    let request = [libc::AF_INET as u8, 0, 0, 0, 0, 0, 0, 0];
+    for (index, address) in dump(libc::RTM_GETADDR, &request)?.iter().filter_map(|it| address(it)) {
+        if let Some(holder) = interfaces.iter_mut().find(|it| it.index == index) {
+            holder.addresses.push(address);
+        }
+    }
+    Ok(interfaces)
+}
+
+/// The kernel's message on why a driver refuses an XDP program, if there is one. bpf(2) returns
+/// only an error number, so the refused attachment is repeated through netlink.
+pub(super) fn reason_of_refusal(index: u32, program: &OwnedFd) -> Option<String> {
+    let attach = |fd: RawFd, flags: u32| {
+        let flags = encode(IFLA_XDP_FLAGS, &(flags | XDP_FLAGS_DRV_MODE).to_ne_bytes());
+        let xdp = [encode(IFLA_XDP_FD, &fd.to_ne_bytes()), flags].concat();
+        let link = [&[0; 4][..], &index.to_ne_bytes(), &[0; 8], &encode(libc::IFLA_XDP, &xdp)];
+        let socket = send(libc::RTM_SETLINK, libc::NLM_F_ACK, &link.concat()).ok()?;
+        Some(receive(&socket, &mut vec![0; DATAGRAM_BYTES]).ok()?.to_vec())
+    };
+    // The answer has a header, an error number, the request's header, and attributes.
+    let answer = attach(program.as_raw_fd(), XDP_FLAGS_UPDATE_IF_NOEXIST)?;
+    if u32_at(&answer, HEADER_BYTES)? == 0 {
+        // The driver has accepted it this time. Detach it, because it would outlive the loader.
+        attach(-1, 0);
+        return None;
+    }
+    let reason = attribute(answer.get(2 * HEADER_BYTES + 4..)?, NLMSGERR_ATTR_MSG)?;
+    Some(text(&reason[..reason.len().min(REASON_CHARS)]))
+}
+
+fn interface(message: &[u8]) -> Option<Interface> {
+    let attributes = message.get(LINK_BYTES..)?;
+    let number = |name| u32_at(attribute(attributes, name)?, 0);
+    let about = attribute(attributes, libc::IFLA_LINKINFO).unwrap_or_default();
+    let kind = attribute(about, libc::IFLA_INFO_KIND).map(text).unwrap_or_default();
+    let tag = attribute(about, libc::IFLA_INFO_DATA).filter(|_| kind == "vlan").and_then(|vlan| {
+        let protocol = u16::from_be(u16_at(attribute(vlan, IFLA_VLAN_PROTOCOL)?, 0)?);
+        Some(Tag { protocol, id: u16_at(attribute(vlan, IFLA_VLAN_ID)?, 0)? })
+    });
+    let is_parent_here = attribute(attributes, libc::IFLA_LINK_NETNSID).is_none();
+    let hardware = u16_at(message, 2)?;
+    Some(Interface {
+        index: u32_at(message, 4)?,
+        name: text(attribute(attributes, libc::IFLA_IFNAME)?),
+        kind,
+        is_ethernet: hardware == libc::ARPHRD_ETHER,
+        is_loopback: hardware == libc::ARPHRD_LOOPBACK,
+        is_up: u32_at(message, 8)? & libc::IFF_LOWER_UP as u32 != 0,
+        mtu: number(libc::IFLA_MTU)? as usize,
+        queues: number(libc::IFLA_NUM_RX_QUEUES).unwrap_or(1) as usize,
+        parent: number(libc::IFLA_LINK).filter(|_| is_parent_here),
+        master: number(libc::IFLA_MASTER),
+        tag,
+        addresses: Vec::new(),
+    })
+}
+
+/// An IPv4 address, with the index of its interface.
+fn address(message: &[u8]) -> Option<(u32, Ipv4Addr)> {
+    let octets: [u8; 4] =
+        attribute(message.get(ADDRESS_BYTES..)?, libc::IFA_LOCAL)?.try_into().ok()?;
+    Some((u32_at(message, 4)?, octets.into()))
+}
+
+/// The value of the attribute with this type, in a list of attributes.
+fn attribute(mut list: &[u8], name: u16) -> Option<&[u8]> {
+    loop {
+        let bytes = usize::from(u16_at(list, 0)?);
+        let value = list.get(4..bytes)?;
+        if u16_at(list, 2)? & libc::NLA_TYPE_MASK as u16 == name {
+            return Some(value);
+        }
+        list = list.get(bytes.next_multiple_of(4)..)?;
+    }
+}
+
+/// An attribute, whose value is a multiple of four bytes long.
+fn encode(name: u16, value: &[u8]) -> Vec<u8> {
+    [&(4 + value.len() as u16).to_ne_bytes()[..], &name.to_ne_bytes(), value].concat()
+}
+
+/// Sends a request on a new socket, on which the answer arrives.
+fn send(kind: u16, flags: i32, request: &[u8]) -> io::Result<OwnedFd> {
+    let family = AddressFamily::NETLINK;
+    let socket = rustix::net::socket_with(family, SocketType::RAW, SocketFlags::CLOEXEC, None)?;
+    // With these options an error comes with its message, and without a copy of the request.
+    for option in [libc::NETLINK_EXT_ACK, libc::NETLINK_CAP_ACK] {
+        set_option(socket.as_raw_fd(), (libc::SOL_NETLINK, option), &1_i32)?;
+    }
+    let bytes = ((HEADER_BYTES + request.len()) as u32).to_ne_bytes();
+    let flags = ((libc::NLM_F_REQUEST | flags) as u16).to_ne_bytes();
+    let message = [&bytes[..], &kind.to_ne_bytes(), &flags, &[0; 8], request].concat();
+    rustix::net::send(&socket, &message, SendFlags::empty())?;
+    Ok(socket)
+}
+
+fn receive<'a>(socket: &OwnedFd, into: &'a mut [u8]) -> io::Result<&'a [u8]> {
+    let (bytes, _) = retry_on_intr(|| rustix::net::recv(socket, &mut *into, RecvFlags::empty()))?;
+    Ok(&into[..bytes])
+}
+
+/// The messages of a consistent dump, without their netlink headers.
+fn dump(kind: u16, request: &[u8]) -> io::Result<Vec<Vec<u8>>> {
+    let dumped = (0..ATTEMPTS).find_map(|_| try_dump(kind, request).transpose());
+    dumped.unwrap_or_else(|| Err(io::Error::other("the interfaces keep changing")))
+}
+
+/// Returns `None` if the kernel's list changed during the dump.
+fn try_dump(kind: u16, request: &[u8]) -> io::Result<Option<Vec<Vec<u8>>>> {
+    let socket = send(kind, libc::NLM_F_DUMP, request)?;
+    let (mut messages, mut datagram) = (Vec::new(), vec![0; DATAGRAM_BYTES]);
+    loop {
+        let mut rest = receive(&socket, &mut datagram)?;
+        while let Some(bytes) = u32_at(rest, 0).map(|bytes| bytes as usize) {
+            let body = rest.get(HEADER_BYTES..bytes).ok_or(io::ErrorKind::InvalidData)?;
+            let [kind, flags] = [4, 6].map(|at| i32::from(u16_at(rest, at).unwrap_or_default()));
+            if flags & libc::NLM_F_DUMP_INTR != 0 {
+                return Ok(None);
+            }
+            if kind == libc::NLMSG_DONE || kind == libc::NLMSG_ERROR {
+                return match u32_at(body, 0).unwrap_or_default().cast_signed() {
+                    0.. => Ok(Some(messages)),
+                    negated => Err(io::Error::from_raw_os_error(-negated)),
+                };
+            }
+            messages.push(body.to_vec());
+            rest = rest.get(bytes.next_multiple_of(4)..).unwrap_or_default();
+        }
+    }
+}
+
+fn u16_at(bytes: &[u8], at: usize) -> Option<u16> {
+    bytes.get(at..)?.first_chunk().copied().map(u16::from_ne_bytes)
+}
+
+fn u32_at(bytes: &[u8], at: usize) -> Option<u32> {
+    bytes.get(at..)?.first_chunk().copied().map(u32::from_ne_bytes)
+}
+
+/// A C string as printable ASCII, so that it keeps its length whatever its bytes are.
+fn text(bytes: &[u8]) -> String {
+    let name = bytes.iter().take_while(|byte| **byte != 0);
+    name.map(|byte| if (b' '..=b'~').contains(byte) { char::from(*byte) } else { '?' }).collect()
+}

@@ -1,0 +1,37 @@
+//! The state and the traffic of the process's AF_XDP devices, for the status.
+
+use gavel_admin::model::{Bypass, BypassedOrders};
+use gavel_io::xdp::{Device, Redirect, State};
+use std::sync::OnceLock;
+
+static DEVICES: OnceLock<Vec<(Redirect, Device)>> = OnceLock::new();
+
+/// Makes the device of each redirect known to [`figures`].
+pub(crate) fn watch(redirects: &[Redirect], devices: &[Device]) {
+    DEVICES.get_or_init(|| redirects.iter().cloned().zip(devices.iter().cloned()).collect());
+}
+
+pub(super) fn figures() -> Vec<Bypass> {
+    let figures = |(redirect, device): &(Redirect, Device)| {
+        let (State { mode, obstacle, drawback, has_recent_drops }, counts) =
+            (device.state(), device.counts());
+        Bypass {
+            interface: redirect.interface.clone(),
+            native: mode.as_ref().is_some_and(|mode| mode.starts_with("native")),
+            mode,
+            obstacle,
+            drawback,
+            received_frames: counts.received_frames,
+            sent_frames: counts.sent_frames,
+            dropped_frames: counts.dropped_frames,
+            dropped_recently: has_recent_drops,
+            orders: redirect.tcp.map(|_| BypassedOrders {
+                received_bytes: counts.received_bytes,
+                sent_bytes: counts.sent_bytes,
+                connections: counts.connections,
+                kernel_connections: counts.kernel_connections,
+            }),
+        }
+    };
+    DEVICES.get().into_iter().flatten().map(figures).collect()
+}
