@@ -7,7 +7,6 @@
 #![forbid(unsafe_code)]
 
 pub mod background;
-pub mod disk;
 pub mod echo;
 pub mod network;
 pub mod node;
@@ -15,6 +14,7 @@ pub mod orders;
 pub mod replicated;
 pub mod stages;
 
+pub use gavel_lab::disk;
 pub use gavel_matching::{figures, matching, workload};
 
 /// The benchmarks run nodes and books, so they use gaveld's allocator, which puts large arrays on

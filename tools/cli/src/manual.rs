@@ -1,6 +1,6 @@
 //! `gavel completions` and `gavel man`: shell completions and manual pages, from the help.
 //!
-//! Inputs -> outputs: the command lines of gavel, gaveld and gavel-tune -> a script, or roff files.
+//! Inputs -> outputs: the command lines of the packaged programs -> a script, or roff files.
 //! Invariants: a script holds fixed words only; completing never asks a node for names.
 //! Not here: where a package installs them (xtask).
 
@@ -33,6 +33,7 @@ pub(crate) enum Program {
     Gavel,
     Gaveld,
     GavelTune,
+    GavelLoad,
 }
 
 impl Program {
@@ -41,6 +42,7 @@ impl Program {
             Self::Gavel => Args::command(),
             Self::Gaveld => gavel_node::cli::command(),
             Self::GavelTune => gavel_tuning::cli::command(),
+            Self::GavelLoad => gavel_load::command(),
         }
     }
 }

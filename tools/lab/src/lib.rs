@@ -10,6 +10,7 @@
 pub mod cluster;
 pub mod digest;
 pub mod directory;
+pub mod disk;
 pub mod hosts;
 pub mod load;
 pub mod node;

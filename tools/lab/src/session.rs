@@ -1,6 +1,8 @@
 //! Session ids, keys and node addresses for the tools' clients.
 
 use anyhow::{Result, bail, ensure};
+use gavel_admin::client::Credentials;
+use gavel_admin::tls::Identity;
 use gavel_client::Key;
 use gavel_types::SessionUuid;
 use std::collections::hash_map::RandomState;
@@ -8,7 +10,7 @@ use std::fmt::Write;
 use std::hash::BuildHasher;
 use std::io::ErrorKind;
 use std::net::{SocketAddr, ToSocketAddrs};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// A new session id: a random UUID of version 4.
 #[must_use]
@@ -57,6 +59,18 @@ pub fn read_key(path: &Path) -> Result<Key> {
             anyhow::Error::new(error).context("this is not a key file from gaveld --make-key")
         }
         gavel_text::Error::Io { .. } => error.into(),
+    })
+}
+
+/// Reads a user's files for the admin API: the token, the authority's certificate, a client
+/// certificate, and its private key.
+pub fn read_credentials(files: [&Option<PathBuf>; 4]) -> Result<Credentials> {
+    let [token, ca_pem, chain, key] =
+        files.map(|path| path.as_deref().map(gavel_text::read).transpose());
+    Ok(Credentials {
+        token: token?.map(|token| token.trim().into()),
+        ca_pem: ca_pem?,
+        identity: chain?.zip(key?).map(|(chain_pem, key_pem)| Identity { chain_pem, key_pem }),
     })
 }
 

@@ -4,13 +4,14 @@ use crate::schedule::Arrivals;
 use crate::validity::HostClass;
 use clap::builder::RangedU64ValueParser;
 use gavel_lab::load::Mix;
+use gavel_types::Price;
 use std::path::{Path, PathBuf};
 
 /// Most messages a second that can be asked for.
 pub(crate) const RATE_MAX: u64 = 10_000_000;
 
-/// Measures the latency of a private node or cluster. Exit status: 0 valid, 1 invalid or short of
-/// its aim, 2 could not run.
+/// Measures the latency of a running venue, or of a private node or cluster. Exit status: 0 valid,
+/// 1 invalid or short of its aim, 2 could not run.
 #[derive(Debug, clap::Parser)]
 #[command(name = "gavel-load", version)]
 pub(crate) struct Args {
@@ -51,7 +52,8 @@ pub(crate) struct Scenario {
     /// The `gaveld`, `gavel` or `gavel-load` that is measured. Default: this program.
     #[arg(long, value_name = "FILE")]
     pub(crate) binary: Option<PathBuf>,
-    /// A directory on the disk to measure; the logs are removed afterwards. Default: --out.
+    /// A directory on the disk to measure, for the floor and the private nodes' logs, which are
+    /// removed afterwards. Default: --out.
     #[arg(long, value_name = "DIR")]
     pub(crate) data: Option<PathBuf>,
     /// How long a run is measured.
@@ -60,6 +62,9 @@ pub(crate) struct Scenario {
     /// Seconds of unmeasured load before the run.
     #[arg(long, default_value_t = 2.0, value_parser = between(0.0, 600.0))]
     pub(crate) warmup: f64,
+    /// How long a bare durable server is measured before the run; 0 leaves the floor out.
+    #[arg(long, default_value_t = 2.0, value_parser = between(0.0, 3_600.0))]
+    pub(crate) floor_seconds: f64,
     /// The pattern of arrivals.
     #[arg(long, value_enum, default_value = "fixed")]
     pub(crate) schedule: Arrivals,
@@ -69,7 +74,8 @@ pub(crate) struct Scenario {
     /// The kinds of messages.
     #[arg(long, value_enum, default_value = "balanced")]
     pub(crate) mix: Mix,
-    /// Trade this many generated symbols in place of the configuration's.
+    /// Trade this many generated symbols in place of the configuration's. With --connect: at most
+    /// this many of the venue's (default 64).
     #[arg(long, value_parser = up_to(10_000))]
     pub(crate) symbols: Option<u64>,
     /// The n-th symbol gets flow in proportion to 1 / n^ZIPF.
@@ -84,12 +90,62 @@ pub(crate) struct Scenario {
     /// Where the report and the results go. Files of an earlier run are replaced.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: PathBuf,
+    #[command(flatten)]
+    pub(crate) target: Target,
+}
+
+/// A venue that runs already.
+#[derive(Clone, Debug, clap::Args)]
+#[command(next_help_heading = "A running venue")]
+#[group(requires = "connect", conflicts_with_all = ["nodes", "ack", "network", "config", "binary"])]
+pub(crate) struct Target {
+    /// Trade on this venue, and start no node: the order addresses of its nodes, separated by
+    /// commas.
+    #[arg(long, value_name = "HOST:PORT")]
+    pub(crate) connect: Option<String>,
+    /// A client key that may trade, if the venue requires one.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) key: Option<PathBuf>,
+    /// Trade these symbols. Default: those that are open.
+    #[arg(long, value_name = "ID", value_delimiter = ',', conflicts_with = "symbols")]
+    pub(crate) symbol: Vec<u32>,
+    /// Trade around this price. Default: the book's best, the reference price, or 100.
+    #[arg(long, value_parser = gavel_config::parse_decimal)]
+    pub(crate) price: Option<Price>,
+    /// Go on although the symbols have live orders of others, and trade with those.
+    #[arg(long)]
+    pub(crate) allow_other_orders: bool,
+    /// The nodes' admin URLs, separated by commas, for the symbols' settings and the primary's
+    /// stages.
+    #[arg(long, value_name = "URL", value_delimiter = ',')]
+    pub(crate) admin: Vec<String>,
+    /// A file with the token of an admin user; the role viewer is enough.
+    #[arg(long, value_name = "FILE", requires = "admin")]
+    pub(crate) token_file: Option<PathBuf>,
+    /// The authority that issued the admin API's certificates (PEM).
+    #[arg(long, value_name = "FILE", requires = "admin")]
+    pub(crate) ca: Option<PathBuf>,
+    /// A client certificate for the admin API (PEM).
+    #[arg(long, value_name = "FILE", requires_all = ["admin", "cert_key"])]
+    pub(crate) cert: Option<PathBuf>,
+    /// The private key of --cert (PEM).
+    #[arg(long, value_name = "FILE", requires = "cert")]
+    pub(crate) cert_key: Option<PathBuf>,
 }
 
 impl Scenario {
     /// The directory that holds the nodes' logs during a run.
     pub(crate) fn logs(&self) -> &Path {
         self.data.as_ref().unwrap_or(&self.out)
+    }
+
+    /// Refuses `--connect` for a verb that configures its own nodes.
+    pub(crate) fn require_private(&self, verb: &str) -> anyhow::Result<()> {
+        anyhow::ensure!(
+            self.target.connect.is_none(),
+            "{verb} starts nodes of its own. For a running venue, use run or sweep with --connect"
+        );
+        Ok(())
     }
 }
 
@@ -112,6 +168,7 @@ impl Network {
 
 /// Faults that are planted in a run, to test the report.
 #[derive(Clone, Debug, Default, clap::Args)]
+#[group(conflicts_with = "connect")]
 pub(crate) struct Faults {
     /// Stop the primary's process for this many milliseconds in each second.
     #[arg(long, value_name = "MS", value_parser = up_to(450))]

@@ -66,6 +66,7 @@ struct Capacity {
 }
 
 pub(crate) fn run(args: &PlanArgs) -> Result<Verdict> {
+    args.scenario.require_private("plan")?;
     results::prepare(&args.scenario)?;
     ensure!(args.peak >= args.rate, "--peak is below --rate");
     let (scenario, top) = (&args.scenario, HEADROOM * args.peak);
@@ -88,6 +89,9 @@ pub(crate) fn run(args: &PlanArgs) -> Result<Verdict> {
     let mut page = Page::new(is_good, &headline, &[&usual.scenario, &usual.host]);
     let note = "The runs trade on shallow books; --depth sizes memory only.";
     page.section("Sizes", note, &table.html());
+    let runs = [&usual.summary, &sizes.twice_the_peak].into_iter();
+    let runs = Table::of_runs("messages/s", runs.map(|run| (run.rate.to_string(), run)));
+    page.section("Runs", "", &runs.html());
     page.links(["rate", "twice-the-peak"]);
     results::save(&scenario.out, &sizes, page.finish())?;
     let text = format!("{}\n{note}\n{headline}\n", table.text());

@@ -120,14 +120,14 @@ fn lines(lines: &[Line<'_>], label: fn(&f64) -> String, mark: Option<f64>) -> Re
 }
 
 /// Percentile curves. The x axis is the number of nines: 1 is p90, 2 is p99, and so on.
-pub(crate) fn percentiles(curves: [(&str, &Histogram<u64>); 4]) -> Result<String> {
-    let curves = curves.map(|(name, times)| {
+pub(crate) fn percentiles(curves: &[(&str, &Histogram<u64>)]) -> Result<String> {
+    let curves = curves.iter().map(|&(name, times)| {
         let nines = (0..).map(|step| f64::from(step) / 20.0);
         let nines = nines.take_while(|nines| *nines <= (times.len() as f64).log10());
         (name, nines.map(|x| (x, log_us(micros(times, 1.0 - 10_f64.powf(-x))))).collect())
     });
     let label = |x: &f64| format!("{:.*} %", (x - 2.0) as usize, 100.0 - 10_f64.powf(2.0 - x));
-    lines(&curves, label, None)
+    lines(&curves.collect::<Vec<Line<'_>>>(), label, None)
 }
 
 pub(crate) fn against_rate(runs: &[Summary], knee: Option<u64>) -> Result<String> {

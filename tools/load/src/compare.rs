@@ -66,6 +66,7 @@ struct Comparison {
 
 pub(crate) fn run(args: &CompareArgs) -> Result<Verdict> {
     let a = &args.scenario;
+    a.require_private("compare")?;
     results::prepare(a)?;
     ensure!(args.b_ack.is_none() || a.nodes > 1, "--b-ack needs a cluster: add --nodes 3");
     let b = Scenario {

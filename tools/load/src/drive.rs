@@ -10,7 +10,7 @@ use crate::schedule::{Schedule, nanos};
 use crate::validity::HostClass;
 use anyhow::{Context, Result};
 use gavel_io::doorbell::Sleeper;
-use gavel_lab::load::{self, Fleet, OpenLoop, Sessions, Step};
+use gavel_lab::load::{self, OpenLoop, Sessions, Step};
 use rustix::process::{Pid, Signal, kill_process};
 use std::io::IsTerminal;
 use std::num::NonZero;
@@ -82,11 +82,12 @@ struct Run<'a> {
     answered: AtomicUsize,
 }
 
+/// Runs the schedule. Faults need the process of the primary.
 pub(crate) fn drive(
-    fleet: &mut Fleet,
+    fleet: &mut (impl Sessions + Send),
     schedule: &Schedule,
     host: HostClass,
-    (faults, primary): (&Faults, Pid),
+    (faults, primary): (&Faults, Option<Pid>),
 ) -> Result<Recording> {
     let mut samples = vec![Sample { intended: 1, sent: 1, answered: 1 }; schedule.due_ns.len()];
     std::hint::black_box(&mut samples).clear();
@@ -125,7 +126,7 @@ impl Run<'_> {
         moment.duration_since(self.start).as_nanos() as u64
     }
 
-    fn send(&self, fleet: &mut Fleet, host: HostClass, into: &mut Recording) -> Result<()> {
+    fn send(&self, fleet: &mut impl Sessions, host: HostClass, into: &mut Recording) -> Result<()> {
         let Schedule { due_ns, closed, seconds, .. } = self.schedule;
         let give_up = nanos(*seconds) + DRAIN.as_nanos() as u64;
         let sends_until = if closed.is_some() { nanos(*seconds) } else { give_up };
@@ -133,6 +134,7 @@ impl Run<'_> {
         let mut open = OpenLoop::new(load::Schedule::Times(due_ns), self.start);
         open.in_flight_max = *closed;
         loop {
+            crate::interrupt::check()?;
             let now = self.now();
             if now > expected + TICK_NS {
                 into.pauses.push(expected..now);
@@ -191,23 +193,26 @@ impl Run<'_> {
     }
 
     /// Shows progress, and plants the faults. Returns the time at which it killed the primary.
-    fn each_second(&self, faults: &Faults, primary: Pid) -> Result<Option<u64>> {
+    fn each_second(&self, faults: &Faults, primary: Option<Pid>) -> Result<Option<u64>> {
+        let send = |signal| {
+            anyhow::Ok(kill_process(primary.context("the primary does not run")?, signal)?)
+        };
         let (seconds, mut killed) = (self.schedule.seconds, None);
         let mut kill_at = faults.kill_at.map(|percent| nanos(seconds) / 100 * percent);
         for second in 0.. {
             self.show_progress(second);
             let middle = nanos(f64::from(second) + 0.5);
             if kill_at.take_if(|at| *at <= middle).is_some_and(|at| self.sleep_until(at)) {
-                kill_process(primary, Signal::KILL)?;
+                send(Signal::KILL)?;
                 killed = Some(self.now());
             }
             if !self.sleep_until(middle) {
                 break;
             }
             if let Some(ms) = faults.stall_ms {
-                kill_process(primary, Signal::STOP)?;
+                send(Signal::STOP)?;
                 self.sleep_until(self.now() + ms * 1_000_000);
-                kill_process(primary, Signal::CONT)?;
+                send(Signal::CONT)?;
             }
         }
         if std::io::stderr().is_terminal() {

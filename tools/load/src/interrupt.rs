@@ -1,14 +1,21 @@
-//! Removes the nodes and their logs, which take gigabytes, when a signal ends the program.
+//! Cleans up when a signal ends the program. Private nodes and their logs, which take gigabytes,
+//! are removed. On a deployed venue the signal is deferred until the run has cancelled its orders.
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use rustix::process::{Pid, Signal, kill_process};
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// Attempts to remove the directory, since a starting node may add a file meanwhile.
 const REMOVALS_MAX: usize = 10;
+
+/// True while [`defer`] runs.
+static IS_DEFERRING: AtomicBool = AtomicBool::new(false);
+/// The signal that was deferred; 0 for none.
+static DEFERRED: AtomicI32 = AtomicI32::new(0);
 
 /// The directory and the processes of the current run.
 type Current = Option<(PathBuf, Vec<Pid>)>;
@@ -21,7 +28,7 @@ fn current() -> MutexGuard<'static, Current> {
 pub(crate) fn watch() -> Result<()> {
     let mut signals = Signals::new([SIGINT, SIGTERM])?;
     std::thread::Builder::new().spawn(move || {
-        let Some(signal) = signals.forever().next() else { return };
+        let Some(signal) = signals.forever().find(|signal| !is_deferred(*signal)) else { return };
         let current = current();
         if let Some((dir, nodes)) = &*current {
             // Kill the nodes explicitly: one that `--stall-ms` has stopped would not notice its
@@ -34,6 +41,37 @@ pub(crate) fn watch() -> Result<()> {
         let _ = signal_hook::low_level::emulate_default_handler(signal);
     })?;
     Ok(())
+}
+
+/// Defers the first signal that arrives while [`defer`] runs.
+fn is_deferred(signal: i32) -> bool {
+    let is_first =
+        IS_DEFERRING.load(Ordering::SeqCst) && DEFERRED.swap(signal, Ordering::SeqCst) == 0;
+    if is_first {
+        eprintln!("gavel-load: cancelling the run's orders; a second signal ends it at once");
+    }
+    is_first
+}
+
+/// Runs `work`, which calls [`check`] often. Fails if a signal arrived meanwhile.
+pub(crate) fn defer<T>(work: impl FnOnce() -> Result<T>) -> Result<T> {
+    IS_DEFERRING.store(true, Ordering::SeqCst);
+    let done = work();
+    IS_DEFERRING.store(false, Ordering::SeqCst);
+    check().and(done)
+}
+
+/// Fails once a signal was deferred.
+pub(crate) fn check() -> Result<()> {
+    ensure!(DEFERRED.load(Ordering::SeqCst) == 0, "the run was interrupted");
+    Ok(())
+}
+
+/// Ends the process by the deferred signal, if there is one, so that a shell's loop stops too.
+pub(crate) fn resume() {
+    if let signal @ 1.. = DEFERRED.load(Ordering::SeqCst) {
+        let _ = signal_hook::low_level::emulate_default_handler(signal);
+    }
 }
 
 /// Registers a run. Drop it before the nodes are reaped, after which their ids may be reused.

@@ -1,4 +1,4 @@
-//! `gavel-load`: measures the latency of a private node or cluster, and checks the measurement.
+//! `gavel-load`: measures the latency of a deployed or a private venue, and checks the measurement.
 //!
 //! ```text
 //! schedule -> drive (venue, control thread) -> samples -> results -> validity -> report
@@ -16,10 +16,14 @@ mod args;
 mod capacity;
 mod chart;
 mod compare;
+mod deployed;
 mod drive;
+mod floor;
 mod hlog;
 mod interrupt;
 mod measure;
+mod metrics;
+mod observe;
 mod report;
 mod results;
 mod schedule;
@@ -40,6 +44,12 @@ struct Verdict {
     is_good: bool,
     text: String,
     json: serde_json::Value,
+}
+
+/// The command line, for manual pages and completions.
+#[must_use]
+pub fn command() -> clap::Command {
+    <Args as clap::CommandFactory>::command()
 }
 
 /// Runs the command line.
@@ -71,5 +81,6 @@ pub fn run(args: Vec<OsString>) -> ExitCode {
     let output = if args.json { format!("{json}\n") } else { text };
     // A closed pipe does not change the verdict.
     let _ = std::io::stdout().write_all(output.as_bytes());
+    interrupt::resume();
     ExitCode::from(status)
 }

@@ -11,8 +11,12 @@ use std::path::Path;
 
 /// How many of the longest stalls of each cause are listed.
 const STALLS_SHOWN: usize = 5;
+/// How many wrong reports and books are listed, and how many characters of each.
+const DIFFERENCES_SHOWN: usize = 3;
+const DIFFERENCE_CHARS: usize = 200;
 
 const CURVES: [&str; 4] = ["response time", "service time", "send slip", "jitter control"];
+const FLOOR: &str = "floor";
 
 pub(crate) fn text(results: &Results, out: &Path) -> String {
     let mut stages = Table::new(&["stage", "mean"]);
@@ -36,7 +40,9 @@ pub(crate) fn run_page(results: &Results, run: &Recording, times: &Histograms) -
     let about: Vec<_> = about.map(String::as_str).collect();
     let mut page = Page::new(results.summary.valid, &headline(results), &about);
     let times = [&times.response, &times.service, &times.slip, &times.jitter];
-    let curves = chart::percentiles(std::array::from_fn(|at| (CURVES[at], times[at])))?;
+    let floor = results.summary.floor.as_ref().and_then(|floor| floor.histogram.as_ref());
+    let curves = CURVES.into_iter().zip(times).chain(floor.map(|times| (FLOOR, times)));
+    let curves = chart::percentiles(&curves.collect::<Vec<_>>())?;
     let note = "Response time counts from when a message was due, service time from when it was \
                 sent; the slip between them is the client's own. The jitter control is how late a \
                 sleeping thread woke in the same run. A dash: too few samples.";
@@ -67,7 +73,18 @@ pub(crate) fn run_page(results: &Results, run: &Recording, times: &Histograms) -
 
 /// What a reader should know before the figures, a sentence each.
 fn findings(results: &Results) -> Vec<String> {
-    let mut lines = Vec::new();
+    let differences = results.differences.iter().take(DIFFERENCES_SHOWN);
+    let mut lines: Vec<_> =
+        differences.map(|what| format!("Wrong: {what:.DIFFERENCE_CHARS$}.")).collect();
+    if let Some(floor) = &results.summary.floor {
+        let ratio = results.summary.response.p50_us.zip(floor.times.p50_us);
+        let ratio = ratio
+            .map(|(p50, floor)| format!(" The run's p50 is {:.2} times the floor's.", p50 / floor));
+        lines.push(format!("The floor is {}.{}", floor.what, ratio.unwrap_or_default()));
+    }
+    if results.reconnections > 0 {
+        lines.push(format!("Sessions had to connect again {} times.", results.reconnections));
+    }
     if let Some(Recurrence { every_s, count, median_ms }) = results.recurrence {
         let lasted = millis(median_ms);
         lines.push(format!("The node stood still for {lasted} every {every_s} s ({count} times)."));
@@ -108,6 +125,7 @@ fn latencies(results: &Results) -> Table {
     let mut table = Table::new(&[&[""], &Percentiles::NAMES[..]].concat());
     let rows = [results.summary.response, results.service, results.slip, results.jitter];
     CURVES.iter().zip(rows).for_each(|(name, row)| table.row(name, row.all().map(time)));
+    results.summary.floor.iter().for_each(|floor| table.row(FLOOR, floor.times.all().map(time)));
     table
 }
 
@@ -163,10 +181,13 @@ impl Table {
         key: &str,
         runs: impl Iterator<Item = (String, &'a Summary)>,
     ) -> Self {
-        let mut table = Self::new(&[&[key], &Percentiles::NAMES[..], &["CPU", ""]].concat());
+        let last = ["floor p50", "floor p99", "CPU", ""];
+        let mut table = Self::new(&[&[key], &Percentiles::NAMES[..], &last].concat());
         for (name, run) in runs {
             let verdict = if run.valid { "valid".into() } else { format!("INVALID: {}", run.why) };
-            let times = run.response.all().into_iter().chain([run.cpu_us_per_message]);
+            let floor = run.floor.as_ref().map(|floor| floor.times).unwrap_or_default();
+            let times = run.response.all().into_iter();
+            let times = times.chain([floor.p50_us, floor.p99_us, run.cpu_us_per_message]);
             table.row(name, times.map(time).chain([verdict]));
         }
         table

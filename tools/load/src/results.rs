@@ -2,6 +2,7 @@
 
 use crate::args::Scenario;
 use crate::drive::{Recording, Sample};
+use crate::floor::Floor;
 use crate::stalls::{Recurrence, Stall};
 use crate::validity::Check;
 use anyhow::{Context, Result};
@@ -23,8 +24,15 @@ pub(crate) struct Results {
     pub(crate) scenario: String,
     /// The command line, word by word.
     pub(crate) command: Vec<String>,
+    /// The host of the client, and of private nodes.
     pub(crate) host: String,
     pub(crate) seconds: f64,
+    /// The ids of the symbols that were traded.
+    pub(crate) symbols: Vec<u32>,
+    /// How often a session lost its connection and was established again.
+    pub(crate) reconnections: u64,
+    /// Descriptions of the first wrong reports and books.
+    pub(crate) differences: Vec<String>,
     /// From the actual send to the answer.
     pub(crate) service: Percentiles,
     /// From the intended to the actual send: the client's own share.
@@ -54,7 +62,7 @@ pub(crate) struct Summary {
     /// Every message was answered, and every report is right.
     pub(crate) correct: bool,
     pub(crate) closed_loop: bool,
-    /// The log was on tmpfs, so no order was durable.
+    /// The log of the private nodes was on tmpfs, so no order was durable.
     pub(crate) log_in_memory: bool,
     /// Messages a second that were due.
     pub(crate) rate: u64,
@@ -70,6 +78,8 @@ pub(crate) struct Summary {
     /// From the intended send to the answer.
     #[serde(flatten)]
     pub(crate) response: Percentiles,
+    /// The least latency that the host allowed just before the run; null if it was not measured.
+    pub(crate) floor: Option<Floor>,
 }
 
 /// A percentile is null where the run has too few samples for it.

@@ -80,6 +80,13 @@ impl Schedule {
         Ok(Self { name, due_ns, seconds, is_steady: false, closed: None })
     }
 
+    /// The schedule's first `seconds`, under another name.
+    pub(crate) fn head(&self, name: &str, seconds: f64) -> Self {
+        let seconds = seconds.min(self.seconds);
+        let due_ns = self.due_ns.iter().copied().take_while(|due| *due < nanos(seconds)).collect();
+        Self { name: name.into(), due_ns, seconds, ..*self }
+    }
+
     pub(crate) fn rate(&self) -> f64 {
         self.due_ns.len() as f64 / self.seconds
     }

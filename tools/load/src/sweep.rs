@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct SweepArgs {
-    /// The rates to try, each on fresh nodes.
+    /// The rates to try; private nodes are started anew for each.
     #[arg(long, value_delimiter = ',', value_parser = up_to(RATE_MAX),
           default_value = "1000,3000,10000,30000,100000,300000")]
     rates: Vec<u64>,

@@ -14,9 +14,9 @@ pub(crate) struct Usage {
 }
 
 impl Usage {
-    pub(crate) fn of(process: Pid) -> Self {
+    pub(crate) fn of(process: Option<Pid>) -> Self {
         let ran = |task: fs::DirEntry| numbers(task.path().join("schedstat")).first().copied();
-        let tasks = fs::read_dir(format!("/proc/{process}/task")).ok();
+        let tasks = process.and_then(|process| fs::read_dir(format!("/proc/{process}/task")).ok());
         let ticks = numbers("/proc/stat").first_chunk::<8>().map(|all| (all[7], all.iter().sum()));
         Self { process_ns: tasks.map(|tasks| tasks.flatten().filter_map(ran).sum()), ticks }
     }

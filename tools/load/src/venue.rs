@@ -1,8 +1,8 @@
-//! The node or cluster under measurement: private processes, and their own counters.
+//! A private node or cluster, which is started for one run.
 
 use crate::args::{Network, Scenario};
 use crate::interrupt::Cleanup;
-use crate::results::Stage;
+use crate::metrics::Counters;
 use anyhow::{Context, Result, anyhow};
 use gavel_admin::client::{Client, Credentials};
 use gavel_config::Settings;
@@ -10,15 +10,11 @@ use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_lab::hosts::Hosts;
 use gavel_lab::node::own_binary;
 use rustix::process::Pid;
-use std::collections::HashMap;
 use std::fs;
 use std::net::SocketAddr;
 use std::os::fd::AsFd;
 use toml::{Table, Value};
 
-/// The hops of an order, as the node's metrics name them.
-const STAGES: [&str; 8] =
-    ["gateway", "sequencer", "match", "submit", "journal", "commit", "release", "egress"];
 /// Sessions per MiB of retransmission memory. A node refuses to start with less memory than that.
 const SESSIONS_PER_POOL_MIB: u64 = 8;
 
@@ -29,9 +25,6 @@ pub(crate) struct Venue {
     pub(crate) settings: Settings,
     _dir: tempfile::TempDir,
 }
-
-/// A reading of a node's metrics, by series.
-pub(crate) struct Counters(HashMap<String, f64>);
 
 impl Venue {
     pub(crate) fn start(scenario: &Scenario, wrong_fills: bool) -> Result<Self> {
@@ -82,16 +75,10 @@ impl Venue {
                 rustix::thread::move_into_link_name_space(namespace.as_fd(), None)?;
             }
             let client = Client::new(&url, &Credentials::default());
-            let response = client.and_then(|client| client.send("GET /metrics", &[], ""));
-            response.map_err(|error| anyhow!(error))
+            Counters::scrape(&client.map_err(|error| anyhow!(error))?)
         };
-        let response = std::thread::scope(|scope| scope.spawn(scrape).join());
-        let text = response.ok().context("the scrape ended early")??.body;
-        let series = text.lines().filter_map(|line| {
-            let (name, value) = line.rsplit_once(' ')?;
-            Some((name.to_owned(), value.parse().ok()?))
-        });
-        Ok(Counters(series.collect()))
+        let counters = std::thread::scope(|scope| scope.spawn(scrape).join());
+        counters.ok().context("the scrape ended early")?
     }
 }
 
@@ -136,28 +123,6 @@ pub(crate) fn configuration(scenario: &Scenario) -> Result<Table> {
         table.insert("symbol".into(), Value::Array((1..=symbols as i64).map(symbol).collect()));
     }
     Ok(table)
-}
-
-impl Counters {
-    /// How much each counter has grown.
-    pub(crate) fn since(mut self, before: &Self) -> Self {
-        self.0.iter_mut().for_each(|(name, value)| *value -= before.0.get(name).unwrap_or(&0.0));
-        self
-    }
-
-    pub(crate) fn value(&self, series: &str) -> Option<f64> {
-        self.0.get(&format!("gavel_{series}")).copied()
-    }
-
-    pub(crate) fn stages(&self) -> Vec<Stage> {
-        let stage = |name: &str| {
-            let part =
-                |part| self.value(&format!("order_latency_seconds_{part}{{stage=\"{name}\"}}"));
-            let count = part("count").filter(|count| *count > 0.0)?;
-            Some(Stage { name: name.into(), mean_us: part("sum")? / count * 1e6 })
-        };
-        STAGES.into_iter().filter_map(stage).collect()
-    }
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! `cargo xtask package`: a Debian package, a tar archive and their checksums.
 //!
-//! Inputs -> outputs: the three programs, tools/package, tools/monitoring, docs -> three files.
+//! Inputs -> outputs: the programs, tools/package, tools/monitoring, docs -> three files.
 //! Invariants: package and archive hold the same files; the same inputs give the same bytes.
 //! Limits: this machine's architecture; needs dpkg-dev and binutils.
 //! Not here: signing; the text of manual pages and completions, which `gavel` generates.
@@ -11,7 +11,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-const PROGRAMS: [&str; 3] = ["gaveld", "gavel", "gavel-tune"];
+const PROGRAMS: [&str; 4] = ["gaveld", "gavel", "gavel-tune", "gavel-load"];
+/// The one program that `--binaries` may lack, because earlier releases were packaged without it.
+const OPTIONAL: &str = "gavel-load";
 
 /// Files and folders of the checkout, and where they are installed.
 const FILES: &[(&str, &str)] = &[
@@ -45,7 +47,7 @@ const COMPLETIONS: [(&str, &str); 3] = [
 /// Options of `package`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct PackageArgs {
-    /// Take gaveld, gavel and gavel-tune from this folder, and build nothing.
+    /// Take gaveld, gavel, gavel-tune and gavel-load from this folder, and build nothing.
     #[arg(long, value_name = "DIR")]
     pub(crate) binaries: Option<PathBuf>,
     /// Where the files go [default: target/package].
@@ -82,7 +84,13 @@ pub(crate) fn run(workspace: &Workspace, args: &PackageArgs) -> Result<bool> {
     // Outside a git checkout the files are dated 1970.
     let committed = output(workspace.tool("git").args(["log", "-1", "--format=%ct"]));
     let version = args.version.clone().unwrap_or_else(|| version_of_checkout(workspace));
+    let mut programs = PROGRAMS.to_vec();
+    if args.binaries.is_some() && !binaries.join(OPTIONAL).exists() {
+        eprintln!("{} has no {OPTIONAL}: the package is made without it", binaries.display());
+        programs.retain(|program| *program != OPTIONAL);
+    }
     let stage = Stage {
+        programs,
         root: out.join(format!("stage-{}", std::process::id())),
         version: &version,
         epoch_s: committed.unwrap_or_else(|_| "0".into()),
@@ -118,6 +126,7 @@ fn version_of_checkout(workspace: &Workspace) -> String {
 
 /// The files as they are installed, under a temporary root.
 struct Stage<'a> {
+    programs: Vec<&'static str>,
     root: PathBuf,
     version: &'a str,
     /// The modification time of every file.
@@ -126,11 +135,11 @@ struct Stage<'a> {
 
 impl Stage<'_> {
     fn fill(&self, workspace: &Workspace, binaries: &Path) -> Result<()> {
-        for program in PROGRAMS {
+        for program in &self.programs {
             let built = binaries.join(program);
             ensure!(
                 built.is_file(),
-                "{} is missing: `cargo build` makes all three programs",
+                "{} is missing: `cargo build` makes all programs",
                 built.display()
             );
             // Symbols stay, for backtraces and profiles.
@@ -142,7 +151,7 @@ impl Stage<'_> {
         }
         let gavel = || self.tool(self.root.join("usr/bin/gavel"));
         for (shell, path) in COMPLETIONS {
-            for program in PROGRAMS {
+            for &program in &self.programs {
                 let script = output(gavel().args(["completions", shell, "--program", program]))?;
                 fs::write(self.place(&path.replace("PROGRAM", program))?, script + "\n")?;
             }
@@ -194,7 +203,7 @@ impl Stage<'_> {
     fn libraries(&self) -> Result<String> {
         // dpkg-shlibdeps runs only where this file exists.
         fs::write(self.place("debian/control")?, "")?;
-        let programs = PROGRAMS.map(|program| format!("usr/bin/{program}"));
+        let programs = self.programs.iter().map(|program| format!("usr/bin/{program}"));
         let found = output(self.tool("dpkg-shlibdeps").arg("-O").args(programs))?;
         fs::remove_dir_all(self.root.join("debian"))?;
         Ok(found.trim_start_matches("shlibs:Depends=").into())

@@ -4,7 +4,6 @@ use super::args::{ChangeArgs, Connection, UserArgs};
 use crate::pause::pause;
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_admin::client::{Client, Credentials, encode};
-use gavel_admin::tls::Identity;
 use gavel_admin::{Problem, URL_FILE};
 use serde_json::Value;
 use std::path::Path;
@@ -22,13 +21,7 @@ pub(super) struct Node {
 
 impl UserArgs {
     pub(crate) fn credentials(&self) -> Result<Credentials> {
-        let [token, ca_pem, chain, key] = [&self.token_file, &self.ca, &self.cert, &self.key]
-            .map(|path| path.as_deref().map(gavel_text::read).transpose());
-        Ok(Credentials {
-            token: token?.map(|token| token.trim().into()),
-            ca_pem: ca_pem?,
-            identity: chain?.zip(key?).map(|(chain_pem, key_pem)| Identity { chain_pem, key_pem }),
-        })
+        gavel_lab::session::read_credentials([&self.token_file, &self.ca, &self.cert, &self.key])
     }
 }
 

@@ -190,6 +190,7 @@ fn every_program_and_verb_has_a_manual_page() {
         ("gaveld", r"log\-format"),
         ("gavel-data-journal-diff", "differ"),
         ("gavel-tune", "revert"),
+        ("gavel-load-run", "connect"),
     ] {
         let text = fs::read_to_string(venue.path(&format!("man1/{page}.1"))).unwrap();
         assert!(text.contains(part), "{text}");

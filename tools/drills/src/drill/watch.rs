@@ -69,6 +69,7 @@ pub(super) fn run(args: &WatchArgs) -> Result<Outcome> {
     }
     let counts = fleet.counts();
     fleet.leave()?;
+    fleet.close();
     let lost = counts.missing + counts.gaps + counts.faults + different.len() as u64;
     let (answered, duplicated, rolled_back) =
         (counts.answered, counts.duplicates, counts.rolled_back);

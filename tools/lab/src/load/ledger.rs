@@ -3,19 +3,22 @@
 //! Inputs -> outputs: submitted messages and received reports -> live orders, a digest of the
 //! report stream, the messages in the order of their answers, and descriptions of faults.
 //! Invariants checked: report numbers rise by one; every message is answered once, in order; an
-//! acknowledged order stays live until a report ends it; every fill lowers the open quantity
-//! exactly; a rollback names every acknowledged message that it undoes.
+//! acknowledged order stays live until a report ends it; an acceptance shows the order as it was
+//! sent; an order keeps its OrderID; ExecIDs rise; every fill is within the order's limit and
+//! lowers the open quantity exactly; a rollback names every acknowledged message that it undoes.
 //! Limits: memory grows with the messages of a run.
 //! Not here: combining several sessions (model.rs).
 
+use super::report_digest::ReportDigest;
 use gavel_client::{Acknowledged, Application, Sequenced, SequencedBody};
+use gavel_contract::Conventions;
 use gavel_types::{
-    CancelReason, ClOrdId, Index, OrderState, Price, Qty, ReportNo, SeqNo, Side, SymbolId,
+    CancelReason, CancelReject, CancelRejectReason, ClOrdId, ExecCanceled, ExecId, ExecRejected,
+    ExecTrade, Index, OrderId, OrderRejectReason, OrderState, Price, Qty, ReportNo, SeqNo, Side,
+    SymbolId,
 };
-use sha2::{Digest, Sha256};
 use std::collections::{HashMap, VecDeque};
 use std::time::Instant;
-use zerocopy::IntoBytes;
 
 /// Most faults whose description is kept. All are counted.
 const FAULTS_MAX: usize = 10;
@@ -29,8 +32,7 @@ pub(crate) struct Live {
     /// The total quantity (FIX tag 38).
     pub(crate) qty: Qty,
     pub(crate) leaves: Qty,
-    /// The symbol's lot size.
-    pub(crate) lot: u64,
+    order_id: OrderId,
 }
 
 /// A message that is not answered yet.
@@ -74,6 +76,8 @@ pub struct Counts {
     pub reports: u64,
     /// Reports that contradict what was received before.
     pub faults: u64,
+    /// The faults that are a reject, or a cancellation by the venue.
+    pub refused: u64,
     /// Gaps in the report numbers, and ranges that the engine could no longer retransmit.
     pub gaps: u64,
     /// Reports or answers that came twice.
@@ -94,8 +98,13 @@ pub(crate) struct Ledger {
     waiting: VecDeque<Sent>,
     answered: Vec<Answered>,
     next_number: u64,
-    lots: HashMap<SymbolId, u64>,
-    hash: Sha256,
+    last_exec_id: u64,
+    pub(crate) digest: ReportDigest,
+    /// The conventions of the venue that its rejects have shown.
+    pub(crate) conventions: Conventions,
+    /// A hash of each TrdMatchID, added for an aggressor's fill and subtracted for a resting
+    /// order's. The sum is 0 over sessions that trade only with each other.
+    pub(crate) match_balance: u64,
     counts: Counts,
     faults: Vec<String>,
     /// The newest answer to a market data query.
@@ -110,46 +119,18 @@ pub(crate) struct Book {
     pub(crate) asks: Vec<(Price, Qty)>,
 }
 
-/// Adds a report to a digest. The envelope and the log position are left out, because they differ
-/// between two runs of the same messages.
-pub(crate) fn digest_report(hash: &mut Sha256, number: ReportNo, body: &SequencedBody<'_>) {
-    hash.update(number.0.to_le_bytes());
-    match body {
-        SequencedBody::NotApplied(body) => hash.update(body.as_bytes()),
-        SequencedBody::BusinessReject(body) => hash.update(body.as_bytes()),
-        SequencedBody::New(body) => hash.update(body.as_bytes()),
-        SequencedBody::Trade(body) => hash.update(body.as_bytes()),
-        SequencedBody::Canceled(body) => hash.update(body.as_bytes()),
-        SequencedBody::Replaced(body) => hash.update(body.as_bytes()),
-        SequencedBody::Rejected(body) => hash.update(body.as_bytes()),
-        SequencedBody::CancelReject(body) => hash.update(body.as_bytes()),
-        SequencedBody::MassAction(body) => hash.update(body.as_bytes()),
-        SequencedBody::Status(body) => hash.update(body.as_bytes()),
-        SequencedBody::Triggered(body) => hash.update(body.as_bytes()),
-        SequencedBody::Restated(body) => hash.update(body.as_bytes()),
-        SequencedBody::Steering(body) => hash.update(body.as_bytes()),
-        SequencedBody::MarketData(body) => {
-            hash.update(body.md_req_id.as_bytes());
-            for side in [body.bids, body.asks] {
-                hash.update((side.iter().len() as u64).to_le_bytes());
-                for level in side.iter() {
-                    hash.update(level.as_bytes());
-                }
-            }
-        }
-    }
-}
-
 impl Ledger {
-    pub(crate) fn new(lots: HashMap<SymbolId, u64>) -> Self {
+    pub(crate) fn new(digest: ReportDigest) -> Self {
         Self {
             live: HashMap::new(),
             changes: Vec::new(),
             waiting: VecDeque::new(),
             answered: Vec::new(),
             next_number: 1,
-            lots,
-            hash: Sha256::new(),
+            last_exec_id: 0,
+            digest,
+            conventions: Conventions::default(),
+            match_balance: 0,
             counts: Counts::default(),
             faults: Vec::new(),
             book: None,
@@ -181,10 +162,6 @@ impl Ledger {
 
     pub(crate) fn answered(&self) -> &[Answered] {
         &self.answered
-    }
-
-    pub(crate) fn hash(&self) -> Sha256 {
-        self.hash.clone()
     }
 
     /// The number of unanswered messages.
@@ -221,7 +198,7 @@ impl Ledger {
                 None => self.live.remove(&change.name),
             };
         }
-        self.next_number = surviving.0 + 1;
+        (self.next_number, self.last_exec_id) = (surviving.0 + 1, 0);
     }
 
     /// Sets or removes a live order, and returns its previous state.
@@ -246,40 +223,43 @@ impl Ledger {
         if !self.is_next(report.number) {
             return None;
         }
-        digest_report(&mut self.hash, report.number, &report.body);
-        let index = report.stamp.index;
-        match &report.body {
+        self.digest.add(report.number, report.body);
+        let name = self.apply(&report.body)?;
+        let sent = self.answer(report.stamp.index, name)?;
+        if !echoes(&report.body, &sent.message) {
+            self.fault(format!("the answer to {name} shows another order than was sent"));
+        }
+        Some(sent)
+    }
+
+    /// Applies a report to the live orders. Returns the id of the message that it answers, if any.
+    fn apply(&mut self, body: &SequencedBody<'_>) -> Option<u64> {
+        match body {
             SequencedBody::New(exec) => {
                 self.open(&exec.order);
+                self.check_ids(exec.order.cl_ord_id, exec.order.order_id, exec.exec_id);
                 self.counts.accepted += 1;
-                self.answer(index, exec.order.cl_ord_id.0)
+                Some(exec.order.cl_ord_id.0)
             }
             SequencedBody::Trade(exec) => {
-                self.trade(&exec.order, exec.last_qty);
+                self.check_ids(exec.order.cl_ord_id, exec.order.order_id, exec.exec_id);
+                self.trade(exec);
                 None
             }
             SequencedBody::Canceled(exec) => {
-                let name = exec.order.cl_ord_id;
-                self.end(name);
-                let reason = CancelReason::from_code(exec.order.detail);
-                if reason == Some(CancelReason::ImmediateOrCancel) {
-                    return None;
-                }
-                self.answer(index, exec.request_cl_ord_id.0)
+                self.check_ids(exec.order.cl_ord_id, exec.order.order_id, exec.exec_id);
+                self.end(exec.order.cl_ord_id);
+                self.is_requested(exec).then_some(exec.request_cl_ord_id.0)
             }
             SequencedBody::Replaced(exec) => {
+                self.check_ids(exec.orig_cl_ord_id, exec.order.order_id, exec.exec_id);
                 self.end(exec.orig_cl_ord_id);
                 self.open(&exec.order);
-                self.answer(index, exec.order.cl_ord_id.0)
+                Some(exec.order.cl_ord_id.0)
             }
             SequencedBody::CancelReject(reject) => {
-                // A reject is fine for an order that has ended, but not for a live one.
-                if self.live.contains_key(&reject.orig_cl_ord_id.0) {
-                    self.counts.missing += 1;
-                    let (orig, reason) = (reject.orig_cl_ord_id, reject.reason);
-                    self.fault(format!("live order {orig} was refused a request: {reason:?}"));
-                }
-                self.answer(index, reject.cl_ord_id.0)
+                self.cancel_reject(reject);
+                Some(reject.cl_ord_id.0)
             }
             SequencedBody::MarketData(snapshot) => {
                 let levels = |levels: gavel_client::Levels<'_>| {
@@ -287,19 +267,20 @@ impl Ledger {
                 };
                 let (bids, asks) = (levels(snapshot.bids), levels(snapshot.asks));
                 self.book = Some(Book { symbol: snapshot.symbol, bids, asks });
-                self.answer(index, snapshot.md_req_id.0)
+                Some(snapshot.md_req_id.0)
             }
-            SequencedBody::Rejected(exec) => {
-                let code = exec.order.detail;
-                self.fault(format!("legal order {} was refused: {code}", exec.order.cl_ord_id));
-                self.answer(index, exec.order.cl_ord_id.0)
+            SequencedBody::Rejected(ExecRejected { order, .. }) => {
+                let reason = OrderRejectReason::from_code(order.detail);
+                let reason = reason.map_or(order.detail.to_string(), |it| format!("{it:?}"));
+                self.refuse(format!("an order in symbol {} was refused: {reason}", order.symbol));
+                Some(order.cl_ord_id.0)
             }
             SequencedBody::BusinessReject(reject) => {
-                self.fault(format!("legal message {} was refused", reject.ref_id));
-                self.answer(index, reject.ref_id)
+                self.refuse(format!("a message was refused: {:?}", reject.reason));
+                Some(reject.ref_id)
             }
-            SequencedBody::MassAction(_)
-            | SequencedBody::Status(_)
+            SequencedBody::MassAction(report) => Some(report.cl_ord_id.0),
+            SequencedBody::Status(_)
             | SequencedBody::Triggered(_)
             | SequencedBody::Restated(_)
             | SequencedBody::Steering(_) => {
@@ -311,6 +292,52 @@ impl Ledger {
                 self.fault(format!("{count} messages from {from} were not applied"));
                 None
             }
+        }
+    }
+
+    fn refuse(&mut self, what: String) {
+        self.counts.refused += 1;
+        self.fault(what);
+    }
+
+    /// Checks that ExecIDs rise, and that the live order `name` keeps its OrderID.
+    fn check_ids(&mut self, name: ClOrdId, order_id: OrderId, exec_id: ExecId) {
+        if std::mem::replace(&mut self.last_exec_id, exec_id.0) >= exec_id.0 {
+            self.fault(format!("ExecID {exec_id} is not above the one before it"));
+        }
+        if self.live.get(&name.0).is_some_and(|live| live.order_id != order_id) {
+            self.fault(format!("order {name} changed its OrderID to {order_id}"));
+        }
+    }
+
+    /// True if the report answers a cancel or a replace. A cancellation by the venue is a fault.
+    fn is_requested(&mut self, exec: &ExecCanceled) -> bool {
+        match CancelReason::from_code(exec.order.detail) {
+            Some(CancelReason::Requested | CancelReason::ReplacedToFilled) => return true,
+            Some(CancelReason::ImmediateOrCancel | CancelReason::MassAction) => {}
+            reason => {
+                let reason = reason.map_or(exec.order.detail.to_string(), |it| format!("{it:?}"));
+                let symbol = exec.order.symbol;
+                self.refuse(format!("the venue cancelled an order in symbol {symbol}: {reason}"));
+            }
+        }
+        false
+    }
+
+    /// Checks a CancelReject: it is right only for an ended order, or by a venue's convention.
+    fn cancel_reject(&mut self, reject: &CancelReject) {
+        let (orig, reason) = (reject.orig_cl_ord_id, reject.reason);
+        match reason {
+            _ if !self.live.contains_key(&orig.0) => {}
+            CancelRejectReason::PostOnly => self.conventions.refuse_replace_that_trades = true,
+            CancelRejectReason::IncorrectQuantity => {
+                self.conventions.refuse_replace_to_filled = true;
+            }
+            CancelRejectReason::UnknownOrder | CancelRejectReason::TooLateToCancel => {
+                self.counts.missing += 1;
+                self.fault(format!("live order {orig} was refused a request: {reason:?}"));
+            }
+            _ => self.refuse(format!("a change of order {orig} was refused: {reason:?}")),
         }
     }
 
@@ -352,18 +379,22 @@ impl Ledger {
     }
 
     fn open(&mut self, order: &OrderState) {
-        let &OrderState { cl_ord_id, symbol, side, price, qty, leaves_qty, .. } = order;
-        let lot = self.lots.get(&symbol).copied().unwrap_or(1);
-        let live = Live { symbol, side, price, qty, leaves: leaves_qty, lot };
+        let &OrderState { order_id, cl_ord_id, symbol, side, price, qty, leaves_qty, .. } = order;
+        let live = Live { symbol, side, price, qty, leaves: leaves_qty, order_id };
         if self.change(cl_ord_id.0, Some(live)).is_some() {
             self.counts.duplicates += 1;
             self.fault(format!("order {cl_ord_id} was accepted twice"));
         }
     }
 
-    fn trade(&mut self, order: &OrderState, last_qty: Qty) {
+    fn trade(&mut self, exec: &ExecTrade) {
+        let &ExecTrade { order, last_px, last_qty, trd_match_id, .. } = exec;
+        let hash = trd_match_id.0.wrapping_mul(0x9E37_79B9_7F4A_7C15).rotate_left(32);
         if order.detail == b'Y' {
             self.counts.trades += 1;
+            self.match_balance = self.match_balance.wrapping_add(hash);
+        } else {
+            self.match_balance = self.match_balance.wrapping_sub(hash);
         }
         let name = order.cl_ord_id;
         let Some(live) = self.live.get(&name.0).copied() else {
@@ -376,12 +407,29 @@ impl Ledger {
         if !fits {
             self.fault(format!("order {name} has {} left after {last_qty}", order.leaves_qty));
         }
+        if (live.side == Side::Buy) != (last_px < live.price) && last_px != live.price {
+            self.fault(format!("order {name} traded at {}, beyond its limit", last_px.decimal()));
+        }
     }
 
     fn end(&mut self, name: ClOrdId) {
         if self.change(name.0, None).is_none() {
             self.fault(format!("order {name} ended, though it is not live"));
         }
+    }
+}
+
+/// False if an acceptance shows another symbol, side, price or quantity than the message had.
+fn echoes(body: &SequencedBody<'_>, message: &Application) -> bool {
+    let shown = |order: &OrderState| (order.symbol, order.side, order.price, order.qty);
+    match (body, message) {
+        (SequencedBody::New(exec), Application::NewOrder(sent)) => {
+            shown(&exec.order) == (sent.symbol, sent.side, sent.price, sent.qty)
+        }
+        (SequencedBody::Replaced(exec), Application::Replace(sent)) => {
+            shown(&exec.order) == (sent.symbol, sent.side, sent.price, sent.qty)
+        }
+        _ => true,
     }
 }
 
@@ -392,14 +440,7 @@ fn name_of(message: &Application) -> u64 {
         Application::Replace(request) => request.cl_ord_id.0,
         Application::MarketData(query) => query.md_req_id.0,
         Application::MassAction(request) => request.cl_ord_id.0,
-        Application::OrderStatus(query) => query.cl_ord_id.0,
-        Application::Reduce(request) => request.cl_ord_id.0,
-        Application::DefineSymbol(request) => request.request_id,
-        Application::SetPhase(request) => request.request_id,
-        Application::SetBands(request) => request.request_id,
-        Application::SetRisk(request) => request.request_id,
-        Application::Kill(request) => request.request_id,
-        Application::Refused(refused) => refused.ref_id,
+        other => unreachable!("the generated flow has no {other:?}"),
     }
 }
 
@@ -407,10 +448,7 @@ fn name_of(message: &Application) -> u64 {
 mod tests {
     use super::*;
     use gavel_client::{LastReport, Limit};
-    use gavel_types::{
-        AckRule, ExecId, ExecNew, ExecTrade, Nanos, OrdStatus, OrderId, Stamp, Term, TimeInForce,
-        TrdMatchId,
-    };
+    use gavel_types::{AckRule, ExecNew, Nanos, OrdStatus, Stamp, Term, TimeInForce, TrdMatchId};
     use gavel_wire::server::Envelope;
 
     fn report(number: u64, body: SequencedBody<'_>) -> Sequenced<'_> {
@@ -454,7 +492,7 @@ mod tests {
 
     /// A ledger that waits for the answers to orders 1 and 2.
     fn ledger() -> Ledger {
-        let mut ledger = Ledger::new(HashMap::new());
+        let mut ledger = Ledger::new(ReportDigest::new(true));
         for name in 1..=2 {
             let limit = Limit {
                 cl_ord_id: ClOrdId(name),
@@ -502,11 +540,11 @@ mod tests {
 
     #[test]
     fn an_order_that_the_engine_forgot_is_missing() {
-        let reject = gavel_types::CancelReject {
+        let reject = CancelReject {
             cl_ord_id: ClOrdId(2),
             orig_cl_ord_id: ClOrdId(1),
             order_id: OrderId(0),
-            reason: gavel_types::CancelRejectReason::UnknownOrder,
+            reason: CancelRejectReason::UnknownOrder,
             ord_status: OrdStatus::Rejected,
             response_to: b'1',
             reserved: [0; 5],
@@ -556,11 +594,31 @@ mod tests {
     }
 
     #[test]
+    fn a_wrong_id_price_or_echo_is_a_fault() {
+        let spoiled: [fn(&mut ExecNew, &mut ExecTrade); 4] = [
+            |_, fill| fill.exec_id = ExecId(1),
+            |_, fill| fill.order.order_id = OrderId(9),
+            |_, fill| fill.last_px = Price(6),
+            |accepted, _| accepted.order.qty = Qty(11),
+        ];
+        for spoil in spoiled {
+            let mut reports = [new(1, 1), trade(2, 1, 4, 6)];
+            let [SequencedBody::New(accepted), SequencedBody::Trade(fill)] =
+                reports.each_mut().map(|report| &mut report.body)
+            else {
+                unreachable!("the reports were made so");
+            };
+            spoil(accepted, fill);
+            assert_eq!(after(&reports).faults, 1, "{reports:?}");
+        }
+    }
+
+    #[test]
     fn any_changed_bit_changes_the_digest_and_the_envelope_does_not() {
         let digest = |report: &Sequenced<'_>| {
-            let mut hash = Sha256::new();
-            digest_report(&mut hash, report.number, &report.body);
-            hash.finalize()
+            let mut digest = ReportDigest::new(true);
+            digest.add(report.number, report.body);
+            digest.value()
         };
         let mut elsewhere = new(1, 1);
         elsewhere.envelope.commit = Index(99);

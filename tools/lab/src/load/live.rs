@@ -1,7 +1,7 @@
 //! Queries and cleanup, for sessions on a venue that keeps running after the test.
 
-use super::Fleet;
-use anyhow::Result;
+use super::{Fleet, Sessions};
+use anyhow::{Result, ensure};
 use gavel_types::SymbolId;
 use std::time::Instant;
 
@@ -23,22 +23,21 @@ impl Fleet {
     }
 
     /// Finishes the sessions permanently, so that the venue frees their slots.
-    pub fn leave(mut self) -> Result<()> {
+    pub fn leave(&mut self) -> Result<()> {
         self.desks.iter_mut().for_each(|desk| desk.client.finish());
-        self.until(&mut |_| {}, |fleet| fleet.desks.iter().all(|desk| desk.client.is_finished()))?;
-        self.desks.into_iter().for_each(|desk| desk.client.close());
-        Ok(())
+        self.until(&mut |_| {}, |fleet| fleet.desks.iter().all(|desk| desk.client.is_finished()))
     }
 
-    /// Cancels all live orders. Every earlier message must have been answered.
+    /// Cancels all live orders, including those of messages that are still in flight.
     pub fn cancel_all(&mut self) -> Result<()> {
         for at in 0..self.desks.len() {
-            for (name, live) in self.desks[at].ledger.live().clone() {
-                self.until(&mut |_| {}, |fleet| fleet.desks[at].client.room() > 0)?;
-                let cancel = self.desks[at].trader.cancel(name, &live);
-                self.desks[at].submit(cancel, Instant::now())?;
-            }
+            self.until(&mut |_| {}, |fleet| fleet.desks[at].client.room() > 0)?;
+            let cancel = self.desks[at].trader.cancel_all();
+            self.desks[at].submit(cancel, Instant::now())?;
         }
-        self.settle(&mut |_| {})
+        self.until(&mut |_| {}, |fleet| fleet.waiting() == 0)?;
+        let live: usize = self.desks.iter().map(|desk| desk.ledger.live().len()).sum();
+        ensure!(live == 0, "{live} orders are live after a mass cancel");
+        Ok(())
     }
 }

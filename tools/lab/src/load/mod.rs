@@ -5,14 +5,20 @@
 //! Limits: [`IN_FLIGHT_MAX`] messages in flight per session.
 //! Not here: starting and killing nodes (node.rs, cluster.rs).
 
+mod access;
 mod ledger;
 mod live;
+mod market;
 mod model;
 mod open_loop;
 mod recorded;
+mod report_digest;
 mod trader;
 
+pub use access::Access;
 pub use ledger::Counts;
+pub use market::{CENTRE, LOTS_MAX, REACH_STEPS};
+pub use model::{Findings, Transcript};
 pub use open_loop::{Answer, OpenLoop, Schedule, Sessions, Step};
 pub use recorded::recorded_times;
 pub use trader::Mix;
@@ -21,18 +27,18 @@ use crate::outcome::{Broken, judge};
 use crate::pause::pause;
 use crate::session;
 use anyhow::{Context, Result, ensure};
-use gavel_book::reference::ReferenceBook;
-use gavel_client::{Client, ClientConfig, Event};
-use gavel_contract::{OrderMachine, Plan};
+use gavel_client::{Client, Event};
+use gavel_contract::Plan;
 use gavel_types::Random;
 use gavel_types::limits::MD_DEPTH_MAX;
 use gavel_types::{Price, Qty, SessionUuid, Side, SymbolId};
 use ledger::{Book, Ledger, Sent};
-use sha2::Digest;
+use market::Market;
+use report_digest::ReportDigest;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
-use trader::{Market, Trader};
+use trader::Trader;
 
 /// Default limit of messages in flight per session.
 pub const IN_FLIGHT_MAX: usize = 256;
@@ -42,6 +48,8 @@ pub const REST: Duration = Duration::from_micros(50);
 
 /// Longest wait for sessions or answers.
 const TIMEOUT: Duration = Duration::from_secs(120);
+/// The same for a deployed venue, which is not starting or recovering.
+const DEPLOYED_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One trading session.
 struct Desk {
@@ -57,6 +65,8 @@ pub struct Fleet {
     market: Market,
     /// The index of the session that submitted last.
     turn: usize,
+    is_deployed: bool,
+    has_rolled_back: bool,
     pub resent: u64,
     /// True if the acknowledgement rule allows rollbacks. Otherwise a rollback ends the run.
     pub may_roll_back: bool,
@@ -76,18 +86,6 @@ pub struct Shape {
     pub mix: Mix,
 }
 
-/// The comparison of a run with an uninterrupted run of the same messages.
-pub struct Findings {
-    pub counts: Counts,
-    pub faults: Vec<String>,
-    /// Sessions whose report stream is not that of the uninterrupted run.
-    pub streams_bad: u64,
-    /// The book digest of the uninterrupted run.
-    pub expected_digest: u64,
-    /// sha256 over all sessions' report streams.
-    pub reports_digest: String,
-}
-
 impl Fleet {
     pub fn new(plan: &Plan, addrs: Vec<SocketAddr>, sessions: usize, seed: u64) -> Result<Self> {
         Self::with_key(plan, addrs, sessions, seed, None)
@@ -102,46 +100,44 @@ impl Fleet {
         key: Option<&gavel_client::Key>,
     ) -> Result<Self> {
         let (in_flight_max, mix) = (IN_FLIGHT_MAX, Mix::Balanced);
-        Self::shaped(plan, addrs, Shape { sessions, seed, in_flight_max, zipf: 0.0, mix }, key)
+        let access = Access { addrs, key: key.cloned(), ..Access::default() };
+        Self::shaped(plan, &access, Shape { sessions, seed, in_flight_max, zipf: 0.0, mix })
     }
 
     /// Creates the sessions without waiting until they are established.
     ///
     /// # Errors
-    /// If there is no address, or no symbol that the generated prices fit.
-    pub fn shaped(
-        plan: &Plan,
-        addrs: Vec<SocketAddr>,
-        shape: Shape,
-        key: Option<&gavel_client::Key>,
-    ) -> Result<Self> {
+    /// If there is no address, or no symbol with a legal price and quantity.
+    pub fn shaped(plan: &Plan, access: &Access, shape: Shape) -> Result<Self> {
         let Shape { sessions, seed, in_flight_max, zipf, mix } = shape;
-        let first = *addrs.first().context("a node has an address")?;
         let market = Market::new(&plan.book.symbols, zipf);
-        ensure!(
-            market.symbols().next().is_some(),
-            "no symbol of the configuration trades around 100.00 in steps of 0.01"
-        );
-        let lots: Vec<(SymbolId, u64)> =
-            plan.book.symbols.iter().map(|spec| (spec.symbol, spec.lot.0)).collect();
+        ensure!(market.symbols().next().is_some(), "no symbol has a legal price and quantity");
         let mut seeds = Random::new(seed);
         let mut desks = Vec::new();
         for _ in 0..sessions {
             let uuid = session::new_uuid();
-            let config = ClientConfig {
-                addrs: addrs.clone(),
-                key: key.cloned(),
-                in_flight_max,
-                ..ClientConfig::new(first, uuid)
-            };
             desks.push(Desk {
                 uuid,
-                client: Client::connect(config).context("cannot create a client")?,
+                client: access.connect(uuid, |config| config.in_flight_max = in_flight_max)?,
                 trader: Trader::new(seeds.word(), mix),
-                ledger: Ledger::new(lots.iter().copied().collect()),
+                ledger: Ledger::new(ReportDigest::new(!access.is_deployed)),
             });
         }
-        Ok(Self { desks, market, turn: 0, resent: 0, may_roll_back: false, only_queries: None })
+        Ok(Self {
+            desks,
+            market,
+            turn: 0,
+            is_deployed: access.is_deployed,
+            has_rolled_back: false,
+            resent: 0,
+            may_roll_back: false,
+            only_queries: None,
+        })
+    }
+
+    /// How often a session was established again after it had lost its connection.
+    pub fn reconnections(&self) -> u64 {
+        self.desks.iter().map(|desk| desk.client.counters().established.saturating_sub(1)).sum()
     }
 
     /// Where the first session is connected.
@@ -164,27 +160,6 @@ impl Fleet {
         self.desks.iter_mut().for_each(|desk| desk.ledger.reserve(each));
     }
 
-    /// The sockets of the sessions that are connected.
-    pub fn sockets(&self) -> impl Iterator<Item = std::os::fd::RawFd> {
-        self.desks.iter().filter_map(|desk| desk.client.socket())
-    }
-
-    /// Ends the sessions, replays their messages on the reference book or on a second fast book,
-    /// and describes every difference from the reports and from the node's books.
-    ///
-    /// # Errors
-    /// If the node does not answer.
-    pub fn verify(mut self, plan: &Plan, by_reference: bool) -> Result<Vec<String>> {
-        self.settle(&mut |_| {})?;
-        let (_, mut different) = self.compare_books()?;
-        let findings = match by_reference {
-            true => self.finish_with(plan, ReferenceBook::new(&plan.book)),
-            false => self.finish(plan),
-        };
-        different.extend(findings.faults);
-        Ok(different)
-    }
-
     /// Polls until `done`.
     fn until(
         &mut self,
@@ -192,11 +167,12 @@ impl Fleet {
         mut done: impl FnMut(&Self) -> bool,
     ) -> Result<()> {
         let start = Instant::now();
+        let timeout = if self.is_deployed { DEPLOYED_TIMEOUT } else { TIMEOUT };
         while !done(self) {
             if self.poll(answered)? == 0 {
                 pause(REST);
             }
-            ensure!(start.elapsed() < TIMEOUT, "the node did not answer within {TIMEOUT:?}");
+            ensure!(start.elapsed() < timeout, "the node did not answer within {timeout:?}");
         }
         Ok(())
     }
@@ -264,6 +240,7 @@ impl Fleet {
             sum.trades += one.trades;
             sum.reports += one.reports;
             sum.faults += one.faults;
+            sum.refused += one.refused;
             sum.gaps += one.gaps;
             sum.duplicates += one.duplicates;
             sum.missing += one.missing;
@@ -273,33 +250,25 @@ impl Fleet {
         sum
     }
 
-    /// Ends the sessions, and compares them with the uninterrupted run.
-    pub fn finish(self, plan: &Plan) -> Findings {
-        self.finish_with(plan, gavel_book::Book::new(&plan.book))
+    /// The first contradiction or refusal in a session's reports.
+    pub fn first_fault(&self) -> Option<&String> {
+        self.desks.iter().find_map(|desk| desk.ledger.faults().first())
     }
 
-    fn finish_with(self, plan: &Plan, book: impl OrderMachine) -> Findings {
+    /// Closes the connections, and compares the sessions with the uninterrupted run.
+    pub fn finish(self, plan: &Plan) -> Findings {
+        self.close().replay(plan, false)
+    }
+
+    /// Closes the connections.
+    pub fn close(self) -> Transcript {
         let counts = self.counts();
-        let sessions: Vec<_> =
-            self.desks.iter().map(|desk| (desk.uuid, desk.ledger.answered())).collect();
-        let expected = model::run(plan, book, &sessions);
-        let (mut streams_bad, mut faults) = (0, Vec::new());
-        let mut all = sha2::Sha256::new();
-        for (desk, hash) in self.desks.iter().zip(expected.reports) {
-            let got = desk.ledger.hash().finalize();
-            all.update(got);
-            faults.extend_from_slice(desk.ledger.faults());
-            if got != hash.finalize() {
-                streams_bad += 1;
-                faults.push(format!("session {}: another run gives other reports", desk.uuid));
-            }
-        }
-        for desk in self.desks {
-            desk.client.close();
-        }
-        let reports_digest = session::hex(&all.finalize());
-        let expected_digest = expected.book_digest;
-        Findings { counts, faults, streams_bad, expected_digest, reports_digest }
+        let Self { is_deployed, has_rolled_back, .. } = self;
+        let sessions = self.desks.into_iter().map(|Desk { uuid, client, ledger, .. }| {
+            client.close();
+            (uuid, ledger)
+        });
+        Transcript { sessions: sessions.collect(), is_deployed, counts, has_rolled_back }
     }
 }
 
@@ -328,6 +297,7 @@ impl Sessions for Fleet {
             if is_rolled_back {
                 ensure!(self.may_roll_back, Broken::RolledBack);
                 client.confirm_rollback();
+                self.has_rolled_back = true;
             }
         }
         Ok(events)
@@ -358,6 +328,10 @@ impl Sessions for Fleet {
 
     fn waiting(&self) -> usize {
         self.desks.iter().map(|desk| desk.ledger.waiting()).sum()
+    }
+
+    fn sockets(&self) -> impl Iterator<Item = std::os::fd::RawFd> {
+        self.desks.iter().filter_map(|desk| desk.client.socket())
     }
 }
 

@@ -8,8 +8,11 @@
 //! Limits: memory for the messages of the run.
 //! Not here: whether the machine itself is right (its own tests, and `gavel lab replay`).
 
-use super::ledger::{Answered, digest_report};
-use gavel_contract::{Machine, OrderMachine, Plan};
+use super::ledger::{Answered, Counts, Ledger};
+use super::report_digest::ReportDigest;
+use crate::session;
+use gavel_book::reference::ReferenceBook;
+use gavel_contract::{Conventions, Machine, OrderMachine, Plan};
 use gavel_session::Sessioned;
 use gavel_types::{
     AckRule, Command, ConnId, Index, KeyRole, LogRecord, Nanos, NegotiateSession, Report, SeqNo,
@@ -19,19 +22,80 @@ use gavel_wire::frame::split_server;
 use gavel_wire::server::{Envelope, MAX_SERVER_FRAME_BYTES, ServerMessage, decode, encode_report};
 use sha2::{Digest, Sha256};
 
+/// What the sessions of a run sent and received.
+pub struct Transcript {
+    pub(super) sessions: Vec<(SessionUuid, Ledger)>,
+    pub(super) is_deployed: bool,
+    pub counts: Counts,
+    /// True if the venue took reports back. The run cannot be replayed then.
+    pub has_rolled_back: bool,
+}
+
+/// The comparison of a run with an uninterrupted run of the same messages.
+pub struct Findings {
+    pub counts: Counts,
+    pub faults: Vec<String>,
+    /// Sessions whose report stream is not that of the uninterrupted run.
+    pub streams_bad: u64,
+    /// The book digest of the uninterrupted run.
+    pub expected_digest: u64,
+    /// sha256 over all sessions' report streams.
+    pub reports_digest: String,
+}
+
+impl Transcript {
+    /// The first contradictions among each session's own reports.
+    #[must_use]
+    pub fn faults(&self) -> Vec<String> {
+        self.sessions.iter().flat_map(|(_, ledger)| ledger.faults()).cloned().collect()
+    }
+
+    /// The conventions that the venue's rejects have shown.
+    #[must_use]
+    pub fn conventions(&self) -> Conventions {
+        let seen = || self.sessions.iter().map(|(_, ledger)| ledger.conventions);
+        Conventions {
+            refuse_replace_that_trades: seen().any(|it| it.refuse_replace_that_trades),
+            refuse_replace_to_filled: seen().any(|it| it.refuse_replace_to_filled),
+            ..Conventions::default()
+        }
+    }
+
+    /// Replays the messages on the reference book or on a second fast book, and compares.
+    #[must_use]
+    pub fn replay(&self, plan: &Plan, by_reference: bool) -> Findings {
+        let expected = match by_reference {
+            true => run(plan, ReferenceBook::new(&plan.book), self),
+            false => run(plan, gavel_book::Book::new(&plan.book), self),
+        };
+        let (mut streams_bad, mut faults, mut all) = (0, self.faults(), Sha256::new());
+        for ((uuid, ledger), digest) in self.sessions.iter().zip(expected.reports) {
+            all.update(ledger.digest.value());
+            if ledger.digest.value() != digest.value() {
+                streams_bad += 1;
+                faults.push(format!("session {uuid}: another run gives other reports"));
+            }
+        }
+        let balances = self.sessions.iter().map(|(_, ledger)| ledger.match_balance);
+        if self.is_deployed && balances.fold(0, u64::wrapping_add) != 0 {
+            faults.push("a trade was not reported to both sides under one TrdMatchID".into());
+        }
+        let (counts, expected_digest) = (self.counts, expected.book_digest);
+        let reports_digest = session::hex(&all.finalize());
+        Findings { counts, faults, streams_bad, expected_digest, reports_digest }
+    }
+}
+
 /// The digests of the uninterrupted run.
-pub(crate) struct Uninterrupted {
-    pub(crate) book_digest: u64,
-    /// The digest of each session's reports, in the order in which the sessions were given.
-    pub(crate) reports: Vec<Sha256>,
+struct Uninterrupted {
+    book_digest: u64,
+    /// The digest of each session's reports, in the order of the transcript's sessions.
+    reports: Vec<ReportDigest>,
 }
 
 /// Applies all sessions' messages to `book`, in log order.
-pub(crate) fn run<M: OrderMachine>(
-    plan: &Plan,
-    book: M,
-    sessions: &[(SessionUuid, &[Answered])],
-) -> Uninterrupted {
+fn run<M: OrderMachine>(plan: &Plan, book: M, transcript: &Transcript) -> Uninterrupted {
+    let sessions = &transcript.sessions;
     let mut machine = Sessioned::new(&plan.session, book);
     let mut index = 0;
     let mut apply = |machine: &mut Sessioned<M>, command: Command| {
@@ -53,11 +117,11 @@ pub(crate) fn run<M: OrderMachine>(
         apply(&mut machine, Command::negotiate(SessionSlot::NONE, SeqNo(0), &body));
     }
     let mut all: Vec<(u32, &Answered)> = Vec::new();
-    for (slot, (_, answered)) in sessions.iter().enumerate() {
-        all.extend(answered.iter().map(|one| (slot as u32, one)));
+    for (slot, (_, ledger)) in sessions.iter().enumerate() {
+        all.extend(ledger.answered().iter().map(|one| (slot as u32, one)));
     }
     all.sort_by_key(|(_, one)| one.index);
-    let mut hashes = vec![Sha256::new(); sessions.len()];
+    let mut hashes = vec![ReportDigest::new(!transcript.is_deployed); sessions.len()];
     for (slot, one) in all {
         let command = one.message.command(SessionSlot(slot), one.seq);
         digest_all(&apply(&mut machine, command), &mut hashes);
@@ -67,7 +131,7 @@ pub(crate) fn run<M: OrderMachine>(
 
 /// Encodes and decodes reports as a client would receive them, and adds each to its session's
 /// digest.
-fn digest_all(reports: &[Report], hashes: &mut [Sha256]) {
+fn digest_all(reports: &[Report], hashes: &mut [ReportDigest]) {
     let (sender_term, commit) = (Term(1), Index(0));
     let envelope = Envelope { sender_term, commit, rule: AckRule::Local };
     let mut frame = [0; MAX_SERVER_FRAME_BYTES];
@@ -78,6 +142,6 @@ fn digest_all(reports: &[Report], hashes: &mut [Sha256]) {
         let Some(ServerMessage::Sequenced(report)) = message else {
             unreachable!("what was encoded here is a report");
         };
-        digest_report(&mut hashes[parts[0].session.0 as usize], report.number, &report.body);
+        hashes[parts[0].session.0 as usize].add(report.number, report.body);
     }
 }

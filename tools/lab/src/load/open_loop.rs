@@ -35,6 +35,11 @@ pub trait Sessions {
 
     /// The number of unanswered messages.
     fn waiting(&self) -> usize;
+
+    /// The connected sockets, for a caller that sleeps until an answer arrives.
+    fn sockets(&self) -> impl Iterator<Item = std::os::fd::RawFd> {
+        std::iter::empty()
+    }
 }
 
 /// When messages are due, counted from the start.

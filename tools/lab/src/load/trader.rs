@@ -7,23 +7,16 @@
 //! Not here: sending messages, checking reports.
 
 use super::ledger::{Ledger, Live};
-use gavel_client::{Application, Limit};
-use gavel_contract::SymbolSpec;
+use super::market::Market;
+use gavel_client::{Application, MassCancel, Order};
 use gavel_types::Random;
 use gavel_types::{
     CancelOrder, ClOrdId, MarketDataQuery, MdReqId, OrderId, Price, Qty, ReplaceOrder, Side,
-    SymbolId, TimeInForce,
+    StpInstruction, SymbolId, TimeInForce,
 };
 
 /// With more live orders than this, a session only cancels.
 const LIVE_MAX: usize = 500;
-
-/// The flow's price step: 0.01.
-const STEP: i64 = 10_000_000;
-
-/// The mid price begins at 100.00 and stays within 1.00 of it (steps).
-const MID: i64 = 10_000;
-const MID_RANGE: i64 = 100;
 
 /// Largest distance of a resting order from the mid price (steps).
 const DEPTH: u64 = 12;
@@ -47,54 +40,6 @@ impl Mix {
             Self::Quoting => [20, 75, 77],
             Self::Taking => [5, 10, 55],
         }
-    }
-}
-
-/// The instruments and their mid prices, shared by all sessions.
-pub(crate) struct Market {
-    instruments: Vec<Instrument>,
-    /// Running sums of the instruments' shares of the flow.
-    weights: Vec<f64>,
-}
-
-#[derive(Clone, Copy)]
-struct Instrument {
-    symbol: SymbolId,
-    lot: u64,
-    mid: i64,
-}
-
-impl Market {
-    /// Keeps only the symbols that can trade around 100.00 in steps of 0.01.
-    pub(crate) fn new(symbols: &[SymbolSpec], zipf: f64) -> Self {
-        let (low, high) = ((MID - 2 * MID_RANGE) * STEP, (MID + 2 * MID_RANGE) * STEP);
-        let fits = |spec: &&SymbolSpec| {
-            STEP % spec.tick.0 == 0 && spec.price_min.0 <= low && spec.price_max.0 >= high
-        };
-        let instrument =
-            |spec: &SymbolSpec| Instrument { symbol: spec.symbol, lot: spec.lot.0, mid: MID };
-        let instruments: Vec<_> = symbols.iter().filter(fits).map(instrument).collect();
-        let weights = (1..=instruments.len()).scan(0.0, |sum, rank| {
-            *sum += (rank as f64).powf(-zipf);
-            Some(*sum)
-        });
-        Self { weights: weights.collect(), instruments }
-    }
-
-    pub(crate) fn symbols(&self) -> impl Iterator<Item = SymbolId> {
-        self.instruments.iter().map(|instrument| instrument.symbol)
-    }
-
-    fn pick(&mut self, random: &mut Random) -> Instrument {
-        let drawn = random.fraction() * self.weights[self.weights.len() - 1];
-        let at = self.weights.partition_point(|sum| *sum < drawn);
-        let instrument = &mut self.instruments[at];
-        match random.modulo(8) {
-            0 if instrument.mid < MID + MID_RANGE => instrument.mid += 1,
-            1 if instrument.mid > MID - MID_RANGE => instrument.mid -= 1,
-            _ => {}
-        }
-        *instrument
     }
 }
 
@@ -124,7 +69,7 @@ impl Trader {
         let [cancels, replaces, takes] = self.mix.ends();
         let target = if crowded || dice < replaces { self.pick_live(ledger) } else { None };
         match target {
-            Some((name, live)) if dice >= cancels && !crowded => self.replace(name, &live),
+            Some((name, live)) if dice >= cancels && !crowded => self.replace(market, name, &live),
             Some((name, live)) => self.cancel(name, &live),
             None if (replaces..takes).contains(&dice) => self.add(market, TimeInForce::Ioc),
             None if dice == takes => self.query(market),
@@ -153,25 +98,31 @@ impl Trader {
     }
 
     fn add(&mut self, market: &mut Market, time_in_force: TimeInForce) -> Application {
-        let Instrument { symbol, lot, mid } = market.pick(&mut self.random);
+        let instrument = market.pick(&mut self.random);
         let side = if self.random.modulo(100) < 50 { Side::Buy } else { Side::Sell };
         let away = self.random.modulo(DEPTH) as i64;
         // Immediate orders reach across the mid price, the others stay on their side of it.
         let away = if time_in_force == TimeInForce::Ioc { -away / 3 } else { 1 + away };
-        let price = match side {
-            Side::Buy => mid - away,
-            Side::Sell => mid + away,
-        };
+        let price = instrument.price(match side {
+            Side::Buy => instrument.mid - away,
+            Side::Sell => instrument.mid + away,
+        });
         let name = self.name();
         if time_in_force != TimeInForce::Ioc {
             self.names.push(name);
         }
-        let qty = Qty((1 + self.random.modulo(20)) * lot);
-        let (cl_ord_id, price) = (ClOrdId(name), Price(price * STEP));
-        Limit { cl_ord_id, symbol, side, price, qty, time_in_force }.into()
+        let qty = Qty((1 + self.random.modulo(instrument.lots_max)) * instrument.lot);
+        // A session's orders trade with each other, whatever the symbol's default is.
+        let order = Order::limit(ClOrdId(name), instrument.symbol, side, qty, price);
+        order.time_in_force(time_in_force).self_trade(StpInstruction::Allow).into()
     }
 
-    pub(super) fn cancel(&mut self, orig: u64, live: &Live) -> Application {
+    /// A mass cancel of all of the session's orders.
+    pub(super) fn cancel_all(&mut self) -> Application {
+        MassCancel::all(ClOrdId(self.name())).into()
+    }
+
+    fn cancel(&mut self, orig: u64, live: &Live) -> Application {
         Application::Cancel(CancelOrder {
             cl_ord_id: ClOrdId(self.name()),
             orig_cl_ord_id: ClOrdId(orig),
@@ -183,15 +134,19 @@ impl Trader {
     }
 
     /// Half of the replaces lower the quantity, and half change the price.
-    fn replace(&mut self, orig: u64, live: &Live) -> Application {
+    fn replace(&mut self, market: &Market, orig: u64, live: &Live) -> Application {
+        let Some(instrument) = market.instrument(live.symbol) else {
+            return self.cancel(orig, live);
+        };
         let name = self.name();
         self.names.push(name);
         let (mut price, mut qty) = (live.price, live.qty);
         if self.random.modulo(100) < 50 {
-            let lots = qty.0 / live.lot;
-            qty = Qty(1.max(lots - lots / 3) * live.lot);
+            let lots = qty.0 / instrument.lot;
+            qty = Qty(1.max(lots - lots / 3) * instrument.lot);
         } else {
-            price.0 += if self.random.modulo(100) < 50 { STEP } else { -STEP };
+            let by = if self.random.modulo(100) < 50 { 1 } else { -1 };
+            price = instrument.price(instrument.steps(price) + by);
         }
         Application::Replace(ReplaceOrder {
             cl_ord_id: ClOrdId(name),

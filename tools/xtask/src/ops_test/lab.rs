@@ -30,6 +30,7 @@ const SMALL_NODES: &str = "      book: { orders_max: 65536, pages_max: 4096, sym
 pub(super) struct Lab {
     pub(super) hosts: Hosts,
     pub(super) is_short: bool,
+    host_count: u8,
     pub(super) old: Package,
     pub(super) new: Package,
     /// The inventory's folder, with its secrets and artifacts.
@@ -90,7 +91,20 @@ impl Lab {
         let inventory = hosts.folder.join("inventory");
         let (ansible, is_short) = (Ansible::install(workspace)?, args.short);
         let examples = workspace.root.join("ansible/inventories");
-        Ok(Self { hosts, is_short, old, new, inventory, log, ansible, examples, binaries })
+        let needs_client = args.only.iter().any(|only| only == "load");
+        let host_count = if is_short { 3 + u8::from(needs_client) } else { 5 };
+        Ok(Self {
+            hosts,
+            is_short,
+            host_count,
+            old,
+            new,
+            inventory,
+            log,
+            ansible,
+            examples,
+            binaries,
+        })
     }
 
     pub(super) fn set_up(&self) -> Result<()> {
@@ -99,7 +113,7 @@ impl Lab {
 
     /// Fresh hosts, a copy of an example inventory, and its secrets.
     pub(super) fn set_up_for(&self, example: &str, package: &Package) -> Result<()> {
-        let count = if self.is_short { 3 } else { 5 };
+        let count = self.host_count;
         self.hosts.down()?;
         self.hosts.up(count)?;
         (1..=count).try_for_each(|host| self.hosts.ssh(host, MADE_UP_KERNEL).map(drop))?;

@@ -67,6 +67,7 @@ const SCENARIOS: &[Scenario] = &[
     ("monitoring", false, services::monitoring),
     ("tuning", false, services::tuning),
     ("support-bundle", false, services::support_bundle),
+    ("load", false, services::load),
     ("members", false, lifecycle::members),
     ("five-nodes", false, |lab| lifecycle::example(lab, "five-nodes", 5)),
     ("two-sites", false, |lab| lifecycle::example(lab, "two-sites", 3)),

@@ -1,8 +1,9 @@
-//! Scenarios of what surrounds the nodes: monitoring, clocks, tuning and support bundles.
+//! Scenarios of what surrounds the nodes: monitoring, clocks, tuning, load and support bundles.
 
-use super::lab::{Lab, changes};
+use super::lab::{CONFIRM, Lab, NODES, changes};
 use crate::hosts::{address, output, wait_until};
 use anyhow::{Result, ensure};
+use serde_json::json;
 use std::fs;
 use std::process::Command;
 
@@ -45,6 +46,29 @@ pub(super) fn support_bundle(lab: &Lab) -> Result<()> {
         ensure!(contents.contains(part), "the bundles lack {part}");
     }
     expect_no_secret(lab, &contents)
+}
+
+/// Measures the cluster from a fourth host, which has no package before or after.
+pub(super) fn load(lab: &Lab) -> Result<()> {
+    let host = NODES.end() + 1;
+    let client = json!({format!("host{host}"): {"ansible_host": address(host).to_string()}});
+    lab.write("client.json", &json!({"gavel_load": {"hosts": client}}))?;
+    let inventory = lab.inventory.display();
+    let words = format!(
+        "load.yml -i {inventory}/client.json -e gavel_load_key={inventory}/client.key \
+         -e gavel_load_rate=500 -e gavel_load_seconds=4"
+    );
+    super::refusals::expect(lab, &words, &["gavel_confirm"])?;
+    // A busy machine may make the run invalid, which fails the playbook after it has the report.
+    let (_, printed) = lab.try_play(&format!("{words} {CONFIRM}"))?;
+    let mut tar = Command::new("sh");
+    tar.current_dir(&lab.inventory).args(["-c", "cat artifacts/load-* | tar -xziO ./results.json"]);
+    let results = output(&mut tar).unwrap_or_default();
+    for part in ["\"correct\": true", "\"name\": \"journal\""] {
+        ensure!(results.contains(part), "{printed}\nthe results lack {part}");
+    }
+    lab.hosts.ssh(host, "! systemctl is-active gavel && dpkg --purge gavel")?;
+    expect_no_secret(lab, &printed)
 }
 
 pub(super) fn expect_no_secret(lab: &Lab, text: &str) -> Result<()> {

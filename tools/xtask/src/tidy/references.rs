@@ -14,6 +14,7 @@ const PROGRAMS: &[(&str, &[&str])] = &[
     ("gavel", &["tools/cli/src/", "tools/drills/src/"]),
     ("gaveld", &["engine/node/src/"]),
     ("gavel-tune", &["tuning/src/"]),
+    ("gavel-load", &["tools/load/src/"]),
 ];
 
 /// Arguments that clap adds to every program.

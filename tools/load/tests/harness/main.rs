@@ -1,6 +1,8 @@
-//! `gavel-load` against real nodes. A busy machine may make any run invalid, so these tests look at
-//! single checks and not at the verdict.
+//! `gavel-load` against its private nodes. A busy machine may make any run invalid, so these tests
+//! look at single checks and not at the verdict.
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
+
+mod deployed;
 
 use hdrhistogram::serialization::interval_log::{IntervalLogIterator, LogEntry};
 use rustix::process::{Pid, Signal, kill_process};
@@ -8,7 +10,7 @@ use serde_json::Value;
 use std::fs;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 
 /// This file name would be HTML markup if the report did not escape it.
 const CONFIG: &str = "<b>small.toml";
@@ -28,7 +30,17 @@ fn command(dir: &Path, args: &str) -> Command {
     fs::write(dir.join(CONFIG), small).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_gavel-load"));
     command.current_dir(dir).args(args.split(' '));
-    command.args(["--config", CONFIG, "--warmup", "0.2", "--out", "out", "--json"]);
+    command.args([
+        "--config",
+        CONFIG,
+        "--warmup",
+        "0.2",
+        "--floor-seconds",
+        "0.1",
+        "--out",
+        "out",
+        "--json",
+    ]);
     command
 }
 
@@ -38,7 +50,12 @@ impl Run {
     }
 
     fn within(dir: tempfile::TempDir, args: &str) -> Self {
-        let output = command(dir.path(), args).output().unwrap();
+        let mut command = command(dir.path(), args);
+        Self::ended(dir, command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap())
+    }
+
+    fn ended(dir: tempfile::TempDir, child: Child) -> Self {
+        let output = child.wait_with_output().unwrap();
         eprintln!("{}", String::from_utf8_lossy(&output.stderr));
         let line = serde_json::from_slice(&output.stdout).unwrap();
         Self { dir, status: output.status.code().unwrap(), line }
@@ -70,6 +87,7 @@ fn a_planted_stall_is_in_the_percentiles_and_is_named_as_the_nodes() {
         |stall: &Value| stall["cause"] == "node" && stall["lasted_ms"].as_f64() > Some(150.0);
     assert!(run.list("stalls").iter().any(is_planted));
     assert_eq!(run.list("stages").len(), 10);
+    assert!(run.line["floor"]["p50_us"].as_f64().unwrap() > 0.0, "{}", run.line);
     let page = run.file("report.html");
     assert_eq!(page.matches("<svg").count(), 4);
     assert!(page.contains("&lt;b>small.toml") && !page.contains("<b>"));
@@ -166,6 +184,8 @@ fn bad_flags_and_files_are_named_in_one_line_of_json() {
         ("run --rate 100 --speed 8", "--speed"),
         ("run --rate 100 --binary absent", "absent cannot be run"),
         ("run --rate 100 --binary /bin/true", "is not gaveld"),
+        ("run --rate 100 --key absent", "cannot be used with"),
+        ("run --rate 100 --connect 127.0.0.1:0", "cannot be used with"),
         ("compare --rate 100 --b-ack held", "needs a cluster"),
     ] {
         let run = Run::of(args);

@@ -1,0 +1,42 @@
+//! How the sessions of a load reach a venue.
+
+use anyhow::{Context, Result};
+use gavel_client::{Client, ClientConfig, Follow, Key};
+use gavel_types::SessionUuid;
+use std::net::SocketAddr;
+
+/// The cancel-on-disconnect type that covers both a lost connection and Terminate.
+const COD_ALWAYS: u8 = 3;
+
+/// A venue's addresses, and the terms of its sessions.
+#[derive(Clone, Debug, Default)]
+pub struct Access {
+    pub addrs: Vec<SocketAddr>,
+    pub key: Option<Key>,
+    /// True for a venue that was not started for this run. Its OrderIDs and ExecIDs cannot be
+    /// predicted, its nodes may name addresses beyond `addrs`, and it outlives the sessions, so
+    /// they ask for cancel-on-disconnect.
+    pub is_deployed: bool,
+    /// How long a deployed venue keeps the orders of a disconnected session.
+    pub cod_window_ms: u64,
+}
+
+impl Access {
+    /// Begins to connect a session. `adjust` sets the client's limits.
+    pub fn connect(
+        &self,
+        uuid: SessionUuid,
+        adjust: impl FnOnce(&mut ClientConfig),
+    ) -> Result<Client> {
+        let first = *self.addrs.first().context("a node has an address")?;
+        let mut config = ClientConfig::new(first, uuid);
+        (config.addrs, config.key) = (self.addrs.clone(), self.key.clone());
+        let mut follow = Follow::Configured;
+        if self.is_deployed {
+            (config.cod_type, config.cod_window_ms) = (COD_ALWAYS, self.cod_window_ms);
+            follow = Follow::Any;
+        }
+        adjust(&mut config);
+        Client::connect_following(config, follow).context("cannot create a client")
+    }
+}

@@ -1,0 +1,224 @@
+//! The traffic of one run: the floor, a warm-up, the schedule, and the check of every report.
+//!
+//! Invariants: however a run on a deployed venue ends, its orders are cancelled: by a mass cancel,
+//! or by cancel-on-disconnect where that cannot be sent.
+//! Not here: figures and verdicts (measure.rs).
+
+use crate::args::{Faults, Scenario};
+use crate::deployed::Deployed;
+use crate::drive::{Recording, drive};
+use crate::floor::{self, Floor};
+use crate::interrupt;
+use crate::metrics::Counters;
+use crate::schedule::{Arrivals, Schedule, check_count};
+use crate::usage::Usage;
+use crate::validity::Check;
+use crate::venue::Venue;
+use anyhow::{Context, Result, ensure};
+use gavel_contract::Plan;
+use gavel_lab::load::{Access, Fleet, Sessions, Shape, Transcript};
+use rustix::process::Pid;
+use std::net::SocketAddr;
+use std::time::SystemTime;
+
+/// Most messages in flight over all sessions. Further ones are sent late, which counts as the
+/// client's own delay.
+pub(crate) const IN_FLIGHT_MAX: u64 = 1 << 17;
+/// The reference book reads every live order for each message, and each session has its own. Runs
+/// with more messages times sessions than this are checked by the fast book.
+const REFERENCE_WORK_MAX: usize = 4_000_000;
+
+/// What the harness saw of a run.
+pub(crate) struct Observed {
+    pub(crate) began: SystemTime,
+    pub(crate) recording: Recording,
+    pub(crate) floor: Option<Floor>,
+    pub(crate) counters: Option<Counters>,
+    /// CPU usage before and after the run.
+    pub(crate) usage: [Usage; 2],
+    pub(crate) symbols: Vec<u32>,
+    /// How often a session had to connect again during the run.
+    pub(crate) reconnections: u64,
+    /// Descriptions of wrong reports and books.
+    pub(crate) differences: Vec<String>,
+    /// The checks of reports and cleanup. Empty if answers are missing, so that none can be made.
+    pub(crate) correctness: Vec<Check>,
+}
+
+/// The run's schedules, and its number of messages with the warm-up.
+struct Run<'a> {
+    scenario: &'a Scenario,
+    faults: &'a Faults,
+    warmup: Schedule,
+    schedule: &'a Schedule,
+    messages: usize,
+}
+
+pub(crate) fn observe(
+    scenario: &Scenario,
+    schedule: &Schedule,
+    faults: &Faults,
+) -> Result<Observed> {
+    let mut warmup =
+        Schedule::new(Arrivals::Fixed, schedule.rate(), scenario.warmup, scenario.seed)?;
+    warmup.name = "warm-up".into();
+    // The warm-up is a closed loop, so that it ends on time even if the node cannot keep up.
+    warmup.closed = Some(schedule.closed.unwrap_or(in_flight_max(scenario).min(4_096)));
+    let messages = warmup.due_ns.len() + schedule.due_ns.len();
+    check_count(messages)?;
+    let run = Run { scenario, faults, warmup, schedule, messages };
+    match &scenario.target.connect {
+        Some(connect) => run.on_deployed(Deployed::survey(scenario, connect)?),
+        None => run.on_private(),
+    }
+}
+
+fn in_flight_max(scenario: &Scenario) -> usize {
+    (IN_FLIGHT_MAX / scenario.sessions) as usize
+}
+
+impl Run<'_> {
+    fn on_private(&self) -> Result<Observed> {
+        let floor = floor::measure(self.scenario, self.schedule, None);
+        let venue = Venue::start(self.scenario, self.faults.wrong_fills)?;
+        let plan = &venue.settings.plan;
+        let mut fleet = self.fleet(plan, &Access { addrs: venue.addrs(), ..Access::default() })?;
+        let (process, counters) = (|addr| venue.process(addr), |addr| venue.counters(addr).ok());
+        let mut observed = Observed { floor, ..self.trade(&mut fleet, plan, process, counters)? };
+        if fleet.waiting() == 0 {
+            let (name, faults) = self.replay(&fleet.close(), plan);
+            observed.judge(&name, faults);
+        }
+        Ok(observed)
+    }
+
+    fn on_deployed(&self, venue: Deployed) -> Result<Observed> {
+        let floor = floor::measure(self.scenario, self.schedule, Some(venue.primary));
+        let mut fleet = self.fleet(&venue.plan, &venue.access)?;
+        fleet.may_roll_back = true;
+        let (mut observed, is_answered, is_clean) = interrupt::defer(|| {
+            let traded = self.trade(&mut fleet, &venue.plan, |_| None, |_| venue.counters());
+            let is_answered = fleet.waiting() == 0;
+            let is_clean = clean_up(&mut fleet, &venue.access);
+            Ok((Observed { floor, ..traded? }, is_answered, is_clean))
+        })?;
+        let transcript = fleet.close();
+        if is_answered {
+            let (name, faults) = self.check_from_outside(&transcript, venue.plan);
+            observed.judge(&name, faults);
+            let counts = transcript.counts;
+            observed.correctness.extend(
+                [
+                    ("messages refused", counts.refused),
+                    ("rollbacks of acknowledged messages", transcript.has_rolled_back.into()),
+                    ("cleanups that the venue did not confirm", (!is_clean).into()),
+                ]
+                .map(|(name, found)| Check::at_most(name, found as f64, 0.0)),
+            );
+        }
+        Ok(observed)
+    }
+
+    /// Establishes the sessions.
+    fn fleet(&self, plan: &Plan, access: &Access) -> Result<Fleet> {
+        let Scenario { seed, zipf, mix, sessions, .. } = *self.scenario;
+        let (sessions, in_flight_max) = (sessions as usize, in_flight_max(self.scenario));
+        let shape = Shape { sessions, seed, in_flight_max, zipf, mix };
+        let mut fleet = Fleet::shaped(plan, access, shape)?;
+        fleet.reserve(self.messages);
+        fleet.establish()?;
+        Ok(fleet)
+    }
+
+    /// Sends the warm-up and the schedule, and compares the venue's books with the reports.
+    fn trade(
+        &self,
+        fleet: &mut Fleet,
+        plan: &Plan,
+        process: impl Fn(SocketAddr) -> Option<Pid>,
+        counters: impl Fn(SocketAddr) -> Option<Counters>,
+    ) -> Result<Observed> {
+        let host = self.scenario.host;
+        drive(fleet, &self.warmup, host, (&Faults::default(), None))?;
+        ensure!(fleet.waiting() == 0, "the node did not answer the warm-up");
+        ensure!(
+            fleet.counts().refused == 0,
+            "in the warm-up {}. The run would time rejects: see the venue's throttle, risk limits, \
+             bands and kill switches",
+            fleet.first_fault().map_or("", String::as_str)
+        );
+        let primary = fleet.address().context("no session is connected")?;
+        let (before, began) = (counters(primary), SystemTime::now());
+        let (pid, reconnections) = (process(primary), fleet.reconnections());
+        let used = Usage::of(pid);
+        let recording = drive(fleet, self.schedule, host, (self.faults, pid))?;
+        let usage = [used, Usage::of(pid)];
+        let reconnections = fleet.reconnections() - reconnections;
+        let before = before.filter(|_| reconnections == 0 && fleet.waiting() == 0);
+        let counters = before.and_then(|before| Some(counters(primary)?.since(&before)));
+        let mut differences = Vec::new();
+        if fleet.waiting() == 0 && !self.scenario.target.allow_other_orders {
+            fleet.settle(&mut |_| {})?;
+            differences = fleet.compare_books()?.1;
+        }
+        Ok(Observed {
+            began,
+            recording,
+            floor: None,
+            counters,
+            usage,
+            symbols: plan.book.symbols.iter().map(|spec| spec.symbol.0).collect(),
+            reconnections,
+            differences,
+            correctness: Vec::new(),
+        })
+    }
+
+    /// Replays the run on another book. Returns the name of that check, and the differences.
+    fn replay(&self, transcript: &Transcript, plan: &Plan) -> (String, Vec<String>) {
+        let by_reference = self.messages * self.scenario.sessions as usize <= REFERENCE_WORK_MAX;
+        let book = if by_reference { "the reference book" } else { "a second fast book" };
+        eprintln!("checking every report against {book}");
+        (format!("differences from {book}"), transcript.replay(plan, by_reference).faults)
+    }
+
+    /// As [`Run::replay`], for a venue whose conventions are unknown. With other traders, or after
+    /// a rollback, only each session's own reports can be checked against each other.
+    fn check_from_outside(&self, transcript: &Transcript, mut plan: Plan) -> (String, Vec<String>) {
+        let is_disturbed = transcript.has_rolled_back || transcript.counts.refused > 0;
+        if self.scenario.target.allow_other_orders || is_disturbed {
+            return ("contradictions within a session's reports".into(), transcript.faults());
+        }
+        plan.book.conventions = transcript.conventions();
+        let (name, faults) = self.replay(transcript, &plan);
+        // No single report shows this convention. The whole run must fit one of its two values.
+        plan.book.conventions.requeue_on_decrease = true;
+        if !faults.is_empty() && self.replay(transcript, &plan).1.is_empty() {
+            return (format!("{name} with requeue_on_decrease"), Vec::new());
+        }
+        (name, faults)
+    }
+}
+
+/// Cancels the run's orders and finishes its sessions; false if the cancel is not confirmed.
+fn clean_up(fleet: &mut Fleet, access: &Access) -> bool {
+    if let Err(error) = fleet.cancel_all() {
+        eprintln!(
+            "gavel-load: the run's orders could not be cancelled: {error:#}. The venue cancels them \
+             {} ms after it notices the lost connection, or after its next start.",
+            access.cod_window_ms
+        );
+        return false;
+    }
+    // The sessions have no orders now. If they cannot be finished, they expire.
+    let _ = fleet.leave();
+    true
+}
+
+impl Observed {
+    fn judge(&mut self, name: &str, faults: Vec<String>) {
+        self.differences.extend(faults);
+        self.differences.iter().for_each(|what| eprintln!("gavel-load: {what}"));
+        self.correctness.push(Check::at_most(name, self.differences.len() as f64, 0.0));
+    }
+}
