@@ -79,12 +79,18 @@ fn short_frames_go_past_the_kernel_and_arrive_once_even_if_every_datagram_is_los
     });
     let (room, began) = (vec![0; PEER_FRAME_BYTES_MAX], Instant::now());
     let mut pair = Pair { nodes: [first, node(1)], orders, clock, room, began };
-    while pair.round()[0].is_empty() || pair.nodes[0].room_bytes(NodeId(2)) == 0 {
+    // A new connection clears the route, so the datagram that shows the route must come after it.
+    while pair.nodes[0].room_bytes(NodeId(2)) == 0 {
+        pair.round();
+    }
+    while pair.round()[0].is_empty() {
         pair.nodes[1].send(NodeId(1), Lane::Datagram, b"heartbeat", &[]);
     }
-    pair.stream();
     let by_kernel = || ["InDatagrams", "OutDatagrams"].map(|name| kernel_count("Udp:", name));
-    assert_eq!(network.on_server(by_kernel), [0, 0]);
+    // Until the first datagram has shown the route, the node's probes go through the kernel.
+    let [_, early_probes] = network.on_server(by_kernel);
+    pair.stream();
+    assert_eq!(network.on_server(by_kernel), [0, early_probes]);
     assert!(by_kernel()[0] >= 20, "each batch begins with a short frame");
     run("ip rule add priority 2 table local");
     run("ip rule add priority 1 ipproto udp blackhole");
