@@ -28,8 +28,11 @@ const DRIVER_MODE: u32 = 1 << 2;
 const LOAD_8: u8 = 0x71;
 const LOAD_16: u8 = 0x69;
 const LOAD_32: u8 = 0x61;
+const LOAD_64: u8 = 0x79;
 const LOAD_WIDE: u8 = 0x18;
-const STORE_32: u8 = 0x63;
+/// The stack is written only in whole slots of eight bytes. Without CAP_PERFMON, the verifier of
+/// Linux 6.1 refuses a second store to a part of a slot.
+const STORE_64: u8 = 0x7B;
 const COPY: u8 = 0xBF;
 const SET: u8 = 0xB7;
 const ADD: u8 = 0x07;
@@ -207,8 +210,9 @@ fn skip_kernel_connections(ip: i16) -> Vec<Step> {
     const STATE: i16 = 72;
     const LISTEN: i32 = 10;
     // Both addresses and both ports follow each other in the frame as in `struct bpf_sock_tuple`.
-    let copy = |at: i16| [(LOAD_32, (4, 2), ip + 12 + at, 0), (STORE_32, (10, 4), at - 16, 0)];
-    let mut steps = [0, 4, 8].map(copy).concat();
+    let copy =
+        |(load, at): (u8, i16)| [(load, (4, 2), ip + 12 + at, 0), (STORE_64, (10, 4), at - 16, 0)];
+    let mut steps = [(LOAD_64, 0), (LOAD_32, 8)].map(copy).concat();
     steps.extend([
         (COPY, (1, 6), 0, 0),
         (COPY, (2, 10), 0, 0),
@@ -236,7 +240,7 @@ fn drop_on_new_queues(map: &OwnedFd) -> [Step; 11] {
         // For a SYN, skip the other nine instructions.
         (JUMP_IF, (8, 0), 9, SYN),
         (SET, (4, 0), 0, 0),
-        (STORE_32, (10, 4), -16, 0),
+        (STORE_64, (10, 4), -16, 0),
         (LOAD_WIDE, (1, PSEUDO_MAP_FD), 0, map.as_raw_fd()),
         (0, (0, 0), 0, 0),
         (COPY, (2, 10), 0, 0),
@@ -306,6 +310,16 @@ mod tests {
         // SAFETY: the kernel reads the frame, and writes its results into the attributes.
         checked(unsafe { libc::syscall(libc::SYS_bpf, PROG_TEST_RUN, &raw mut run, 40) } as i32)?;
         Ok(run[0] >> 32 == XDP_DROP as u64)
+    }
+
+    #[test]
+    fn no_store_writes_a_part_of_a_stack_slot() {
+        let redirect = Redirect { interface: String::new(), tcp: Some(ORDERS), udp: Some(ORDERS) };
+        let any_file = std::fs::File::open("/dev/null").unwrap().into();
+        let code = assemble(&redirect, &[Vec::new(), Vec::new()], &any_file);
+        // The low three bits of an opcode are its class; classes 2 and 3 store.
+        let stores: Vec<_> = code.iter().map(|it| *it as u8).filter(|it| it & 6 == 2).collect();
+        assert!(!stores.is_empty() && stores.iter().all(|it| *it == STORE_64), "{stores:x?}");
     }
 
     #[test]
