@@ -37,7 +37,7 @@ struct Asked {
     /// The node's configuration: its topology says which CPUs are Gavel's.
     #[arg(long, global = true, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// "shared", "pinned" or a file, in place of the configuration's topology.
+    /// A built-in topology, such as "appliance", or a file, in place of the configuration's.
     #[arg(long, global = true, value_name = "NAME|FILE")]
     topology: Option<String>,
     /// Only these knobs.

@@ -17,6 +17,7 @@ pub mod cpu_set;
 pub mod ethtool;
 pub mod files;
 pub mod gate;
+pub mod hardware;
 pub mod knob;
 pub mod locality;
 pub mod measure;

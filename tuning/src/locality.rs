@@ -6,6 +6,7 @@
 
 use crate::cpu_set::CpuSet;
 use crate::files::Files;
+use crate::hardware::{cache_sharers, device_node, siblings};
 use crate::placement::{Placement, numa_node};
 
 /// Warnings about shared cores, separate L3 caches and remote devices. Empty if no tile is pinned.
@@ -13,9 +14,10 @@ use crate::placement::{Placement, numa_node};
 pub fn remarks(host: &impl Files, cpus: &Placement) -> Vec<String> {
     let mut remarks = Vec::new();
     let Some((first, _)) = cpus.tiles.first() else { return remarks };
+    let pinned: CpuSet = cpus.tiles.iter().map(|(cpu, _)| *cpu).collect();
+    let reserved = cpus.isolated.without(&pinned);
     for (cpu, tile) in &cpus.tiles {
-        let core = set(host, &format!("{CPU}{cpu}/topology/thread_siblings_list"));
-        let others = core.without(&[*cpu].into_iter().collect());
+        let others = siblings(host, *cpu).without(&reserved).without(&[*cpu].into_iter().collect());
         if !others.is_empty() {
             remarks.push(format!(
                 "{tile} on CPU {cpu} shares its core with CPU {others}: leave that one without work, or \
@@ -23,8 +25,8 @@ pub fn remarks(host: &impl Files, cpus: &Placement) -> Vec<String> {
             ));
         }
     }
-    let cache = set(host, &format!("{CPU}{first}/cache/index3/shared_cpu_list"));
-    let far = cpus.isolated.without(&cache);
+    let cache = cache_sharers(host, *first);
+    let far = pinned.without(&cache);
     if !cache.is_empty() && !far.is_empty() {
         remarks.push(format!(
             "CPU {far} has another L3 cache than CPU {first}: each message between such tiles takes \
@@ -34,13 +36,7 @@ pub fn remarks(host: &impl Files, cpus: &Placement) -> Vec<String> {
     let home = numa_node(host, *first);
     for (folder, kind) in [("/sys/class/net", "network card"), ("/sys/block", "disk")] {
         for name in host.names(folder) {
-            // A disk's NUMA node is that of its controller.
-            let places = ["device/numa_node", "device/device/numa_node"];
-            let text = places
-                .iter()
-                .find_map(|place| host.read(&format!("{folder}/{name}/{place}")).ok().flatten());
-            // -1 means that the node is unknown.
-            let node = text.and_then(|text| text.trim().parse::<usize>().ok());
+            let node = device_node(host, &format!("{folder}/{name}"));
             if let Some(node) = node.filter(|node| *node != home) {
                 remarks.push(format!(
                     "the {kind} {name} is attached to NUMA node {node}, and the tiles run on node \
@@ -50,14 +46,6 @@ pub fn remarks(host: &impl Files, cpus: &Placement) -> Vec<String> {
         }
     }
     remarks
-}
-
-const CPU: &str = "/sys/devices/system/cpu/cpu";
-
-/// A list of CPUs; empty if the host does not say.
-fn set(host: &impl Files, path: &str) -> CpuSet {
-    let text = host.read(path).ok().flatten().unwrap_or_default();
-    CpuSet::from_list(&text).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -5,8 +5,9 @@
 
 use crate::cpu_set::CpuSet;
 use crate::files::Files;
-use anyhow::{Context, Result, bail};
-use gavel_config::{Host, Settings, TileCpu, Topology, expand};
+use crate::hardware;
+use anyhow::{Context, Result, anyhow, bail};
+use gavel_config::{Appliance, Host, Settings, TileCpu, Topology, expand};
 use std::path::Path;
 
 /// The CPUs of a host, as a topology divides them.
@@ -14,14 +15,14 @@ use std::path::Path;
 pub struct Placement {
     /// Name of the topology.
     pub topology: String,
-    /// CPUs that one tile has for itself.
+    /// CPUs that one tile has for itself, and those that the topology reserves.
     pub isolated: CpuSet,
     /// All online CPUs that are not isolated.
     pub housekeeping: CpuSet,
     /// All CPUs of the node, for its cgroup partition. Empty unless the topology pins every
     /// thread and leaves a CPU to the system.
     pub partition: CpuSet,
-    /// Name of the tile on each isolated CPU.
+    /// The CPU and the name of each pinned tile.
     pub tiles: Vec<(usize, String)>,
 }
 
@@ -36,16 +37,21 @@ impl Placement {
             None => Settings::parse("defaults", "")?,
         };
         let name = topology.unwrap_or(&settings.topology);
+        let online = online(host)?;
+        if let Some(appliance) = Appliance::named(name, &settings) {
+            let planned = appliance.planned(&hardware::read(host, &online, &settings));
+            let planned = planned.map_err(|it| anyhow!("topology {name}: {}. {}", it.what, it.fix));
+            return Self::of_topology(host, &planned?);
+        }
         let built_in = Topology::built_in(name).map(str::to_owned);
         let text = match built_in {
             Some(text) => text,
             None => {
                 let path = expand(name, |name| std::env::var(name).ok())
-                    .map_err(|(what, fix)| anyhow::anyhow!("topology {name}: {what}. {fix}"))?;
+                    .map_err(|(what, fix)| anyhow!("topology {name}: {what}. {fix}"))?;
                 gavel_text::read(&path)?
             }
         };
-        let online = online(host)?;
         let offered = Host {
             allowed_cpus: online.iter().collect(),
             numa_nodes: online.iter().map(|cpu| numa_node(host, cpu)).collect(),
@@ -65,7 +71,7 @@ impl Placement {
             TileCpu::Any => None,
         });
         let tiles: Vec<_> = pinned.collect();
-        let isolated: CpuSet = tiles.iter().map(|(cpu, _)| *cpu).collect();
+        let isolated: CpuSet = topology.isolated().collect();
         let housekeeping = online.without(&isolated);
         if housekeeping.is_empty() {
             bail!(
@@ -74,10 +80,10 @@ impl Placement {
                 topology.name
             );
         }
-        let node: CpuSet = isolated.iter().chain(topology.housekeeping.iter().copied()).collect();
+        let node: CpuSet = topology.pinned().chain(topology.housekeeping.iter().copied()).collect();
         let is_pinned = tiles.len() == topology.tiles.len() && !topology.housekeeping.is_empty();
         let partition =
-            if is_pinned && !online.is_within(&node) { node } else { CpuSet::default() };
+            if is_pinned && !housekeeping.is_within(&node) { node } else { CpuSet::default() };
         Ok(Self { topology: topology.name.clone(), isolated, housekeeping, partition, tiles })
     }
 }

@@ -9,6 +9,7 @@
 #![forbid(unsafe_code)]
 
 mod admin;
+mod appliance;
 mod changes;
 mod cluster;
 mod decimal;
@@ -27,6 +28,7 @@ mod transport;
 mod typography;
 
 pub use admin::{AdminListen, AdminSettings, effective_keys};
+pub use appliance::{Appliance, Core, Hardware, UnfitHost};
 pub use changes::{changes, conventions_set};
 pub use cluster::{ClusterSettings, FOUNDING_DISK, PEERS_MAX, PeerSettings};
 pub use decimal::parse_decimal;
@@ -43,7 +45,7 @@ pub use transport::TransportSettings;
 /// The manual: every key at its default.
 pub const DEFAULT_TOML: &str = include_str!("../default.toml");
 
-/// The built-in topologies: (name, text).
+/// The built-in topologies that are the same on every host: (name, text). See also [`Appliance`].
 pub const TOPOLOGIES: [(&str, &str); 3] = [
     ("shared", include_str!("../topologies/shared.toml")),
     ("pinned", include_str!("../topologies/pinned.toml")),

@@ -1,15 +1,19 @@
 //! Which agents share a thread, and where it runs.
 
-use crate::error::{from_toml, line_at};
+use crate::error::{from_toml, line_at, line_of};
 use crate::{ConfigError, TOPOLOGIES};
 use serde::Deserialize;
+use std::fmt;
 use toml::Spanned;
 
 /// The agents that every topology must place, in the order in which an order passes them.
 pub const AGENTS: [&str; 5] = ["gateway", "sequencer", "journal", "executor", "egress"];
 
 /// The agent that only a cluster's member has. A topology need not place it.
-const REPLICATOR: &str = "replicator";
+pub(crate) const REPLICATOR: &str = "replicator";
+
+/// Most CPUs that an affinity mask can name.
+const CPUS_MAX: usize = 1_024;
 
 /// The host's CPUs and NUMA nodes, as gavel-io reads them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -64,6 +68,9 @@ pub struct Topology {
     pub tiles: Vec<Tile>,
     /// CPUs for threads that may block; empty = any.
     pub housekeeping: Vec<usize>,
+    /// CPUs that are isolated with the tiles' CPUs but run no thread of the node, such as the other
+    /// hardware threads of the tiles' cores.
+    pub reserved: Vec<usize>,
 }
 
 #[derive(Deserialize)]
@@ -72,12 +79,14 @@ struct RawTopology {
     name: String,
     tile: Vec<RawTile>,
     #[serde(default)]
-    housekeeping: RawHousekeeping,
+    housekeeping: RawCpus,
+    #[serde(default)]
+    reserved: RawCpus,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct RawHousekeeping {
+struct RawCpus {
     cpus: Vec<usize>,
 }
 
@@ -110,6 +119,19 @@ impl Topology {
         agents
     }
 
+    /// The CPUs that tiles are pinned to.
+    pub fn pinned(&self) -> impl Iterator<Item = usize> {
+        self.tiles.iter().filter_map(|tile| match tile.cpu {
+            TileCpu::Cpu(cpu) => Some(cpu),
+            TileCpu::Any => None,
+        })
+    }
+
+    /// The CPUs that a tuned host isolates.
+    pub fn isolated(&self) -> impl Iterator<Item = usize> {
+        self.pinned().chain(self.reserved.iter().copied())
+    }
+
     /// Text of a built-in topology.
     #[must_use]
     pub fn built_in(name: &str) -> Option<&'static str> {
@@ -125,6 +147,24 @@ impl Topology {
         let raw: RawTopology =
             toml::from_str(text).map_err(|error| from_toml(file, text, &error, manual))?;
         Check { file, text, host, housekeeping: &raw.housekeeping.cpus }.topology(&raw)
+    }
+}
+
+/// Writes the topology as a topology file.
+impl fmt::Display for Topology {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let quoted = |text: &str| toml::Value::from(text);
+        writeln!(f, "name = {}", quoted(&self.name))?;
+        for Tile { name, agents, cpu, idle } in &self.tiles {
+            writeln!(f, "\n[[tile]]\nname = {}\nagents = {agents:?}", quoted(name))?;
+            match cpu {
+                TileCpu::Cpu(cpu) => writeln!(f, "cpu = {cpu}")?,
+                TileCpu::Any => writeln!(f, "cpu = \"any\"")?,
+            }
+            writeln!(f, "idle = {}", quoted(&format!("{idle:?}").to_lowercase()))?;
+        }
+        writeln!(f, "\n[housekeeping]\ncpus = {:?}", self.housekeeping)?;
+        writeln!(f, "\n[reserved]\ncpus = {:?}", self.reserved)
     }
 }
 
@@ -159,7 +199,31 @@ impl Check<'_> {
         }
         self.spinning(raw, &tiles)?;
         self.numa(raw, &tiles)?;
-        Ok(Topology { name: raw.name.clone(), tiles, housekeeping: raw.housekeeping.cpus.clone() })
+        let (housekeeping, reserved) = (raw.housekeeping.cpus.clone(), raw.reserved.cpus.clone());
+        let topology = Topology { name: raw.name.clone(), tiles, housekeeping, reserved };
+        self.other_cpus(&topology)?;
+        Ok(topology)
+    }
+
+    /// Checks the CPUs of `[housekeeping]` and `[reserved]`.
+    fn other_cpus(&self, topology: &Topology) -> Result<(), ConfigError> {
+        let Topology { housekeeping, reserved, .. } = topology;
+        let refuse = |section, what, fix: &str| {
+            let line = line_of(self.text, section, 0, "cpus");
+            Err(ConfigError { file: self.file.into(), line, what, fix: fix.into() })
+        };
+        for (section, cpus) in [("housekeeping", housekeeping), ("reserved", reserved)] {
+            if let Some(cpu) = cpus.iter().find(|cpu| **cpu >= CPUS_MAX) {
+                let what = format!("[{section}] names CPU {cpu}");
+                return refuse(section, what, &format!("Write CPU numbers below {CPUS_MAX}"));
+            }
+        }
+        let mut used = topology.pinned().chain(housekeeping.iter().copied());
+        if let Some(cpu) = used.find(|cpu| reserved.contains(cpu)) {
+            let what = format!("CPU {cpu} is reserved, and a tile or housekeeping uses it");
+            return refuse("reserved", what, "Take it out of [reserved]");
+        }
+        Ok(())
     }
 
     fn tile(&self, raw: &RawTile, before: &[Tile]) -> Result<Tile, ConfigError> {
@@ -287,7 +351,7 @@ mod tests {
             idle: Idle::Park,
         };
         let tiles = vec![tile(&AGENTS)];
-        let mut topology = Topology { name: String::new(), tiles, housekeeping: Vec::new() };
+        let mut topology = Topology { tiles, ..Topology::parse("s", &shared(), &host(1)).unwrap() };
         assert_eq!(topology.agents_of(&tile(&AGENTS))[1..3], ["sequencer", REPLICATOR]);
         topology.tiles.push(tile(&[REPLICATOR]));
         assert_eq!(topology.agents_of(&tile(&AGENTS)), AGENTS);
@@ -303,13 +367,24 @@ mod tests {
     }
 
     #[test]
+    fn a_topology_that_is_printed_reads_back_the_same() {
+        for text in [shared(), pinned() + "[reserved]\ncpus = [7]\n"] {
+            let topology = Topology::parse("t.toml", &text, &host(8)).unwrap();
+            assert_eq!(Topology::parse("t.toml", &topology.to_string(), &host(8)), Ok(topology));
+        }
+    }
+
+    #[test]
     fn errors_name_the_tile_the_line_and_the_fix() {
         let swap = |from: &str, to: &str| pinned().replacen(from, to, 1);
         let mut numa = host(8);
         numa.numa_nodes[6] = 1;
         let fifo = Host { fifo: true, ..host(7) };
         let small = swap("cpu = 2", "cpu = 9");
-        let cases: [(String, Host, usize, &str); 9] = [
+        let cases: [(String, Host, usize, &str); 12] = [
+            (swap("[0, 1]", "[0, 1024]"), host(8), 36, "CPU numbers below 1024"),
+            (pinned() + "[reserved]\ncpus = [1]", host(8), 38, "CPU 1 is reserved"),
+            (pinned() + "[reserved]\ncpus = [6]", host(8), 38, "CPU 6 is reserved"),
             (small, host(8), 8, "tile \"gateway\" wants CPU 9"),
             (swap("cpu = 2", "cpu = 1"), host(8), 8, "is for housekeeping"),
             (

@@ -6,6 +6,7 @@
 //! Not here: thread placement (the topology), tuning of the host.
 //! Source: sched(7), sched_setaffinity(2); sysfs-devices-system-cpu.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::mem::MaybeUninit;
 
@@ -109,6 +110,46 @@ pub fn confine_current(cpus: &[usize]) -> Result<(), CpuFault> {
     }
     let doing = format!("confining a thread to CPUs {}", ranges(cpus));
     Err(CpuFault::System { doing, why: io::Error::last_os_error().to_string() })
+}
+
+/// As [`confine_current`], for every thread of this process. A thread of the kernel, such as an
+/// io_uring worker, may keep its CPUs.
+///
+/// # Errors
+/// [`CpuFault`] if the kernel refuses it for the calling thread.
+pub fn confine_process(cpus: &[usize]) -> Result<(), CpuFault> {
+    confine_current(cpus)?;
+    let (set, mut done) = (set_of(cpus), BTreeSet::new());
+    // A thread may start another before it is confined, so list them until none is new.
+    loop {
+        let tasks = std::fs::read_dir("/proc/self/task").into_iter().flatten().flatten();
+        let ids = tasks.filter_map(|task| task.file_name().to_str()?.parse::<libc::pid_t>().ok());
+        let new: Vec<_> = ids.filter(|id| done.insert(*id)).collect();
+        if new.is_empty() {
+            return Ok(());
+        }
+        for id in new {
+            // SAFETY: the set is ours and of the size named. An ended thread is skipped.
+            unsafe { libc::sched_setaffinity(id, size_of::<libc::cpu_set_t>(), &raw const set) };
+        }
+    }
+}
+
+/// The calling thread's CPUs, and those of `more` that its cpuset permits, ascending. A process
+/// starts without the isolated CPUs, but may pin threads to them.
+#[must_use]
+pub fn reachable_cpus(more: impl IntoIterator<Item = usize>) -> Vec<usize> {
+    let allowed = allowed_cpus();
+    let mut wider = allowed.clone();
+    wider.extend(more.into_iter().filter(|cpu| *cpu < CPUS_MAX && !allowed.contains(cpu)));
+    // The wider set includes the current CPU, so this thread does not move to an isolated one.
+    if wider == allowed || confine_current(&wider).is_err() {
+        return allowed;
+    }
+    let reachable = allowed_cpus();
+    // The thread had these CPUs a moment ago.
+    let _ = confine_current(&allowed);
+    reachable
 }
 
 /// Sets the calling thread's scheduling policy and reads it back.

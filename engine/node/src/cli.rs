@@ -45,14 +45,16 @@ pub fn run_with(args: Vec<OsString>, life: LifeCycle<'_>) -> ExitCode {
     };
     let code = if args.print_config {
         print(DEFAULT_TOML)
-    } else if args.print_topology {
+    } else if args.print_topology && !args.check {
         print(&TOPOLOGIES.map(|(_, text)| format!("{text}\n")).concat())
     } else if let Some(path) = &args.make_key {
         make_key(path)
     } else if let Some(process) = args.reload {
         reload_result::request(process)
     } else if args.check {
+        let prints_topology = args.print_topology;
         match prepare(args, Vec::new()).and_then(|it| directory_files::check(&it).map(|()| it)) {
+            Ok(start) if prints_topology => print(&start.topology.to_string()),
             Ok(start) => {
                 warnings::log(&start);
                 warnings::warn_of_key(&start);

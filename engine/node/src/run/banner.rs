@@ -2,7 +2,7 @@
 
 use crate::events::{self, Kind, event};
 use crate::start::Start;
-use gavel_config::{DurableMode, Idle};
+use gavel_config::{DurableMode, Idle, TileCpu};
 use gavel_io::memory::MemoryFault;
 use gavel_io::storage::{self, FileLogStore, Keeps, LogDirectory};
 use gavel_pipeline::Handles;
@@ -41,7 +41,11 @@ impl Banner {
                 Idle::Yield => "yields",
                 Idle::Park => "parks",
             };
-            format!("{} ({}; {idle} when idle)", tile.name, tile.agents.join(" "))
+            let place = match tile.cpu {
+                TileCpu::Cpu(cpu) => format!(" on CPU {cpu}"),
+                TileCpu::Any => String::new(),
+            };
+            format!("{} ({}; {idle} when idle){place}", tile.name, tile.agents.join(" "))
         });
         let tiles = tiles.collect::<Vec<_>>().join(", ");
         Self(vec![

@@ -45,6 +45,7 @@ const STOP_GRACE: Duration = Duration::from_millis(500);
 pub fn serve(start: &Start) -> Result<(), Failure> {
     let (life, began, settings) = (Life::begin(start)?, Instant::now(), &start.settings);
     let mut banner = Banner::begin(start);
+    move_near_tiles(start)?;
     let verdict = preflight::check(start);
     verdict.warnings.iter().for_each(|warning| event!(HostLimit, "{warning}"));
     let untuned = verdict.refusal.map_or_else(|| tuning::check(start), Err);
@@ -100,8 +101,8 @@ fn run(
     // A sleeper lets a tile wait for I/O readiness. Without one, an idle tile polls for work at
     // short intervals.
     let sleeper = (start.topology.tiles.len() == 1).then(|| Sleeper::new(&readiness).ok());
-    let tiles = start_tiles(&life, agents, sleeper.flatten())?;
     move_to_housekeeping(start)?;
+    let tiles = start_tiles(&life, agents, sleeper.flatten())?;
     if !life.signals.begin_serving() {
         // Another thread is ending the process.
         return Ok(());
@@ -140,12 +141,22 @@ fn run(
     Ok(())
 }
 
-/// Confines the calling thread to the housekeeping CPUs, if the topology names any.
+/// Confines the calling thread to the topology's CPUs before it allocates the tiles' memory. Linux
+/// takes a page from the NUMA node of the thread that first touches it.
+fn move_near_tiles(Start { topology, .. }: &Start) -> Result<(), Failure> {
+    if topology.housekeeping.is_empty() || topology.pinned().next().is_none() {
+        return Ok(());
+    }
+    let cpus: Vec<usize> = topology.pinned().chain(topology.housekeeping.iter().copied()).collect();
+    cpu::confine_current(&cpus).map_err(Failure::usage)
+}
+
+/// Confines all threads that exist so far to the housekeeping CPUs, if the topology names any.
 fn move_to_housekeeping(start: &Start) -> Result<(), Failure> {
     if start.topology.housekeeping.is_empty() {
         return Ok(());
     }
-    cpu::confine_current(&start.topology.housekeeping).map_err(Failure::usage)
+    cpu::confine_process(&start.topology.housekeeping).map_err(Failure::usage)
 }
 
 /// Gives clients time to receive their last reports; a second signal cuts it short.
@@ -192,10 +203,13 @@ fn start_tiles(
         }
         let (placed_in, placed) = mpsc::sync_channel(1);
         let idler = Idler::new(tile.idle, sleeper.take());
-        let running = tile::start(tile, mine, clock.clone(), Arc::clone(stop), idler, move |how| {
-            // The receiver waits below; if it is gone the node is ending anyway.
-            let _ = placed_in.send(how);
-        });
+        // A new thread inherits the housekeeping CPUs, if there are any.
+        let place = (tile, (!start.topology.housekeeping.is_empty()).then(|| start.cpus.clone()));
+        let running =
+            tile::start(place, mine, clock.clone(), Arc::clone(stop), idler, move |how| {
+                // The receiver waits below; if it is gone the node is ending anyway.
+                let _ = placed_in.send(how);
+            });
         tiles.push(running.map_err(no_thread)?);
         let pinned = placed.recv().unwrap_or_else(|_| Err("the tile ended".into()));
         pinned.map_err(|what| Failure::usage(format!("tile {:?}: {what}", tile.name)))?;

@@ -107,7 +107,7 @@ pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
     ];
     let place = &start.topology.tiles[0];
     let idler = Idler::new(place.idle, Sleeper::new(&readiness).ok()).without_polling();
-    let tile = tile::start(place, agents, clock, Arc::clone(&life.stop), idler, drop);
+    let tile = tile::start((place, None), agents, clock, Arc::clone(&life.stop), idler, drop);
     let tiles = vec![tile.map_err(no_thread)?];
     if !life.signals.begin_serving() {
         return Ok(());

@@ -142,7 +142,7 @@ mod tests {
         let tile = Tile { name: "hot".into(), agents: vec![], cpu: TileCpu::Any, idle: Idle::Park };
         let (clock, stop) = (SystemClock::new(), Arc::new(AtomicBool::new(false)));
         let tile = crate::run::tile::start(
-            &tile,
+            (&tile, None),
             vec![Box::new(Stuck(stuck))],
             clock,
             Arc::clone(&stop),

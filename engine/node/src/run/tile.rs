@@ -49,9 +49,10 @@ impl Drop for AbortOnPanic {
 }
 
 /// Starts a tile. The new thread calls `placed` once, with the result of pinning itself to the CPU
-/// that the topology names.
+/// that the topology names. A tile without a CPU of its own runs on `any_cpus`, or without
+/// them on the caller's CPUs.
 pub(super) fn start(
-    tile: &Tile,
+    (tile, any_cpus): (&Tile, Option<Vec<usize>>),
     mut agents: Vec<Box<dyn Agent + Send>>,
     clock: impl Clock + Send + 'static,
     stop: Arc<AtomicBool>,
@@ -64,11 +65,11 @@ pub(super) fn start(
     let published = Arc::clone(&progress);
     let handle = builder.spawn(move || {
         let pinned = match cpu {
-            TileCpu::Any => Ok(()),
-            TileCpu::Cpu(cpu) => cpu::pin_current(cpu).map_err(|fault| fault.to_string()),
+            TileCpu::Any => any_cpus.map_or(Ok(()), |cpus| cpu::confine_current(&cpus)),
+            TileCpu::Cpu(cpu) => cpu::pin_current(cpu),
         };
         let is_pinned = pinned.is_ok();
-        placed(pinned);
+        placed(pinned.map_err(|fault| fault.to_string()));
         if !is_pinned {
             return;
         }

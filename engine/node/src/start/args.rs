@@ -21,7 +21,7 @@ pub(crate) struct Args {
     /// Address of the admin API, the metrics and the status page (admin.listen).
     #[arg(long, value_name = "IP:PORT|off", overrides_with = "admin")]
     pub(crate) admin: Option<String>,
-    /// "shared", "pinned", "two-cores" or a file (node.topology).
+    /// "shared", "appliance", "two-cores", "pinned" or a file (node.topology).
     #[arg(long, value_name = "NAME|FILE")]
     pub(crate) topology: Option<String>,
     /// While serving, keep the order address in this file (one line, IP:PORT). It is removed at
@@ -60,7 +60,8 @@ pub(crate) struct Args {
     /// then exit.
     #[arg(long, value_name = "FILE")]
     pub(crate) make_key: Option<PathBuf>,
-    /// Print the built-in topologies, then exit.
+    /// Print the built-in topology files, then exit. With --check, print this node's topology, as
+    /// derived for this host.
     #[arg(long)]
     pub(crate) print_topology: bool,
 }

@@ -14,6 +14,7 @@ pub mod preflight;
 pub(crate) mod prepare;
 pub(crate) mod ready_file;
 mod redirects;
+mod topology;
 pub(crate) mod tuning;
 pub(crate) mod warnings;
 

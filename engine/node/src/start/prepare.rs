@@ -6,8 +6,8 @@
 use super::args::Args;
 use super::inputs::Start;
 use super::origin::{COMMAND_LINE, Origin, absolute};
-use super::{admin_files, redirects};
-use gavel_config::{ConfigError, Host, Settings, Topology, line_of, parse_keys};
+use super::{admin_files, redirects, topology};
+use gavel_config::{ConfigError, Settings, line_of, parse_keys};
 use gavel_io::{cpu, credentials, xdp::Redirect};
 use std::path::{Path, PathBuf};
 
@@ -50,7 +50,7 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
         Some(_) => Origin::flag("--topology"),
         None => key("node.topology"),
     };
-    let topology = topology(&origin, &settings.topology, &mut notes)?;
+    let topology = topology::load(&origin, &settings, &mut notes)?;
     let trace = args.trace.as_ref().map(|written| trace_path(written, &mut notes)).transpose()?;
     settings.transport.loader = key("xdp.loader").path(&settings.transport.loader, &mut notes)?;
     let cpus = cpu::allowed_cpus();
@@ -127,29 +127,4 @@ fn apply_flags(
         flags.push(("node.topology", name.clone()));
     }
     Ok(flags)
-}
-
-fn topology(
-    origin: &Origin<'_>,
-    name: &str,
-    notes: &mut Vec<String>,
-) -> Result<Topology, ConfigError> {
-    let host = host();
-    if let Some(text) = Topology::built_in(name) {
-        return Topology::parse(&format!("topologies/{name}.toml"), text, &host);
-    }
-    let path = origin.path(Path::new(name), notes)?;
-    if !path.exists() {
-        let what = format!("is {name:?}, and there is no file {}", absolute(&path).display());
-        let fix = "Write \"shared\" or \"pinned\", or the path of a topology of your own";
-        return Err(origin.refuse(&what, fix));
-    }
-    Topology::parse(&path.display().to_string(), &origin.text(&path)?, &host)
-}
-
-/// The CPUs and NUMA nodes that a topology may use on this host.
-fn host() -> Host {
-    let allowed_cpus = cpu::allowed_cpus();
-    let numa_nodes = allowed_cpus.iter().map(|cpu| cpu::numa_node(*cpu).unwrap_or(0)).collect();
-    Host { allowed_cpus, numa_nodes, fifo: false }
 }

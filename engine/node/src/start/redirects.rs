@@ -29,12 +29,12 @@ pub(crate) fn redirects(
     };
     let beside_gateway = |key, agent| {
         let Some(topology) = topology else { return Ok(()) };
-        let mut tiles = topology.tiles.iter().map(|tile| &tile.agents);
+        let mut tiles = topology.tiles.iter().map(|tile| topology.agents_of(tile));
         if tiles.any(|agents| agents.contains(&"gateway") && agents.contains(&agent)) {
             return Ok(());
         }
         let what = format!("needs the agents gateway and {agent} on one tile");
-        Err(refuse(key, &what, "Change node.topology (docs/operating/host.md)"))
+        Err(refuse(key, &what, "Change node.topology, for example to \"appliance\""))
     };
     let mut redirects = Vec::new();
     if let Some(interface) = settings.transport.orders_interface.clone() {
@@ -52,7 +52,13 @@ pub(crate) fn redirects(
         })?;
         let udp = specific("peers", listen, "cluster.listen or this node in cluster.peers")?;
         match redirects.first_mut().filter(|orders| orders.interface == interface) {
-            Some(both) => both.udp = beside_gateway("peers", "sequencer").map(|()| udp)?,
+            Some(both) => {
+                // The replicator uses the gateway's device. Topology files that keep only the
+                // sequencer beside the gateway are accepted too: the two threads then share a lock.
+                beside_gateway("peers", "sequencer")
+                    .or_else(|_| beside_gateway("peers", "replicator"))?;
+                both.udp = udp;
+            }
             None => redirects.push(Redirect { interface, tcp: None, udp }),
         }
     }

@@ -21,4 +21,5 @@ mod rules;
 mod session;
 mod snapshot;
 mod support;
+mod topology;
 mod transport;
