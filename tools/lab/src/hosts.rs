@@ -59,6 +59,37 @@ impl Net {
     }
 }
 
+/// The network between private nodes and their clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum Network {
+    Loopback,
+    /// Each node in a network namespace of its own, on kernel sockets.
+    Veth,
+    /// As veth, with AF_XDP for orders and peers. It needs root.
+    Xdp,
+}
+
+impl Network {
+    /// Unless the network is loopback, the first call runs the command line again in a new
+    /// namespace.
+    ///
+    /// # Errors
+    /// As for [`move_in`].
+    pub fn enter(self) -> Result<()> {
+        if self == Self::Loopback { Ok(()) } else { move_in() }
+    }
+
+    /// Creates a host for each of `nodes`, after [`Network::enter`]; None on loopback.
+    ///
+    /// # Errors
+    /// As for [`Hosts::new`].
+    pub fn hosts(self, nodes: u8) -> Result<Option<Hosts>> {
+        let mut hosts = (self != Self::Loopback).then(|| Hosts::new(nodes)).transpose()?;
+        hosts.iter_mut().for_each(|hosts| hosts.uses_xdp = self == Self::Xdp);
+        Ok(hosts)
+    }
+}
+
 /// Moves this process into network and mount namespaces of its own, by running its command line
 /// again there. Returns if it has moved in already.
 ///
@@ -74,7 +105,7 @@ pub fn move_in() -> Result<()> {
         ensure!(
             found.is_ok_and(|status| status.success()),
             "each node gets a network namespace, for which `{tool}` is missing: \
-             install {package}, or try --kill host in a drill"
+             install {package}, or try --kill host in a drill, and elsewhere loopback"
         );
     }
     // Without root, try a user namespace.
@@ -88,7 +119,7 @@ pub fn move_in() -> Result<()> {
     let Some(way) = ways.iter().find(works) else {
         bail!(
             "each node gets a network namespace, which this user may not make here: \
-             run it as root, or try --kill host in a drill"
+             run it as root, or try --kill host in a drill, and elsewhere loopback"
         );
     };
     let own = crate::node::own_binary()?;

@@ -5,6 +5,7 @@ use serde_json::Value;
 use sha2::{Digest, Sha256};
 use std::fmt::Write;
 use std::io::BufRead;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 /// One round of a small day; ids are used again in every round, as recorded days do.
@@ -86,6 +87,22 @@ fn a_day_is_rebuilt_whatever_is_in_flight_and_whenever_the_node_dies() {
     }
 }
 
+/// A node that gets no AF_XDP sockets does not start, and the replay then fails.
+#[test]
+fn a_day_is_rebuilt_through_af_xdp_by_a_node_that_is_killed() {
+    let is_root = std::fs::metadata("/proc/self").is_ok_and(|own| own.uid() == 0);
+    if !is_root {
+        return eprintln!("SKIPPED: AF_XDP needs root");
+    }
+    let dir = place();
+    let script = ROUND.repeat(20);
+    write(dir.path(), &script, BOOK);
+    let more = ["--network", "xdp", "--topology", "appliance-trial-4", "--kill-at", "50"];
+    let (status, report) = replay(dir.path(), &more);
+    assert_eq!((status, field(&report, "kills")), (0, 1), "{report}");
+    assert_eq!(report["digest"], digest(&script));
+}
+
 #[test]
 fn every_disagreement_is_found() {
     for (what, lie, counts) in [
@@ -127,6 +144,8 @@ fn a_replay_that_cannot_run_gives_status_2_and_the_reason() {
         (&["--ack", "quorum"], "only the rule local"),
         (&["--connect", "127.0.0.1:1", "--kill-at", "5"], "cannot be used with"),
         (&["--connect", "nowhere"], "HOST:PORT"),
+        (&["--connect", "127.0.0.1:1", "--network", "xdp"], "cannot be used with"),
+        (&["--topology", "round"], "node.topology is \"round\""),
     ] {
         let output = gavel(dir.path(), &[&base[..], args].concat());
         assert_eq!(output.status.code(), Some(2), "{args:?}");

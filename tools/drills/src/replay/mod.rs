@@ -21,6 +21,7 @@ use crate::progress;
 use crate::session;
 use anyhow::{Context, Result, bail, ensure};
 use gavel_client::{Application, Client, ClientConfig, Event};
+use gavel_lab::hosts::Network;
 use gavel_text::Source;
 use gavel_types::SymbolId;
 use gavel_types::limits::MD_DEPTH_MAX;
@@ -86,6 +87,12 @@ pub struct ReplayArgs {
     /// throttles and trading hours are ignored.
     #[arg(long, value_name = "FILE", conflicts_with = "connect")]
     pub config: Option<PathBuf>,
+    /// The network between the private nodes and the client.
+    #[arg(long, value_enum, default_value = "loopback", conflicts_with = "connect")]
+    pub network: Network,
+    /// The private nodes' topology, such as appliance-trial-8 (node.topology).
+    #[arg(long, value_name = "NAME|FILE", conflicts_with = "connect")]
+    pub topology: Option<String>,
 }
 
 /// The result of a replay.
@@ -130,6 +137,7 @@ pub struct ReplayReport {
 /// # Errors
 /// If the files, the node or the session failed, so that nothing could be checked.
 pub fn run(args: &ReplayArgs) -> Result<Outcome> {
+    args.network.enter()?;
     let (report, tally) = replay(args)?;
     if args.json {
         println!("{}", serde_json::to_string(&report)?);
@@ -223,7 +231,8 @@ fn start_nodes(args: &ReplayArgs, config: Option<PathBuf>) -> Result<PrivateClus
     );
     let ack = ack.unwrap_or("quorum").to_owned();
     let setup = ClusterSetup { nodes, ack, dir: args.data.clone(), config };
-    PrivateCluster::start_venue(&gavel_lab::node::own_binary()?, &setup, None, "")
+    let hosts = args.network.hosts(nodes)?;
+    PrivateCluster::start_venue(&gavel_lab::node::own_binary()?, &setup, hosts, "")
 }
 
 /// A replay under way.
@@ -259,7 +268,10 @@ struct Outages {
 
 impl<'a> Run<'a> {
     fn new(args: &'a ReplayArgs, day: Day) -> Result<Self> {
-        let config = args.config.as_deref().map(venue::configuration).transpose()?;
+        let is_needed =
+            args.config.is_some() || args.topology.is_some() || args.network != Network::Loopback;
+        let config = || venue::configuration(args.config.as_deref(), args.topology.as_deref());
+        let config = is_needed.then(config).transpose()?;
         let nodes = match &args.connect {
             Some(_) => None,
             None => Some(start_nodes(args, config.as_ref().map(|file| file.path().to_owned()))?),

@@ -28,20 +28,24 @@ const SECTIONS: &[&str] = &[
     "symbol",
 ];
 
-/// Writes the private node's configuration to a temporary file.
+/// Writes the private node's configuration to a temporary file: that at `path`, or the defaults,
+/// with `topology` in place of its own.
 ///
 /// # Errors
 /// If the file at `path` is invalid, with the line number.
-pub(super) fn configuration(path: &Path) -> Result<NamedTempFile> {
-    let name = path.display().to_string();
-    let text = gavel_text::read(path)?;
-    Settings::parse(&name, &text)?;
+pub(super) fn configuration(path: Option<&Path>, topology: Option<&str>) -> Result<NamedTempFile> {
+    let mut text = String::new();
+    if let Some(path) = path {
+        text = gavel_text::read(path)?;
+        Settings::parse(&path.display().to_string(), &text)?;
+    }
+    let text = for_a_replay(&text, topology)?;
     let mut file = NamedTempFile::new().context("no temporary file can be made (TMPDIR)")?;
-    file.write_all(for_a_replay(&text)?.as_bytes()).context("the private node's configuration")?;
+    file.write_all(text.as_bytes()).context("the private node's configuration")?;
     Ok(file)
 }
 
-fn for_a_replay(text: &str) -> Result<String> {
+fn for_a_replay(text: &str, topology: Option<&str>) -> Result<String> {
     let mut venue: toml::Table = text.parse()?;
     // `sessions_max` is kept, because the retransmission memory is divided by it.
     let sessions_max = venue.get("sessions").and_then(|sessions| sessions.get("sessions_max"));
@@ -50,6 +54,11 @@ fn for_a_replay(text: &str) -> Result<String> {
     if let Some(sessions_max) = sessions_max {
         let sessions = toml::Table::from_iter([("sessions_max".to_owned(), sessions_max)]);
         venue.insert("sessions".to_owned(), sessions.into());
+    }
+    if let Some(topology) = topology {
+        let node = venue.entry("node").or_insert(toml::Table::new().into());
+        let node = node.as_table_mut().context("[node] is a table")?;
+        node.insert("topology".to_owned(), topology.into());
     }
     Ok(toml::to_string(&venue)?)
 }
@@ -90,7 +99,7 @@ mod tests {
             [book]\norders_max = 77\n[[symbol]]\nid = 5\nname = 'A'\ntick = '0.5'\nlot = 2\n\
             price_min = '1'\nprice_max = '9'\nqty_max = 8\nstp = 'cancel-both'\n";
         let venue = Settings::parse("venue.toml", text).unwrap();
-        let replay = Settings::parse("replay.toml", &for_a_replay(text).unwrap()).unwrap();
+        let replay = Settings::parse("replay.toml", &for_a_replay(text, None).unwrap()).unwrap();
         assert_eq!(replay.plan.book, venue.plan.book);
         assert_eq!((replay.keys, replay.plan.session.throttle_per_s), (None, 0));
         assert_eq!(replay.plan.session.sessions_max, 9);
