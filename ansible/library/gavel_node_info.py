@@ -133,6 +133,7 @@ def main():
         **service(module),
         configured=configured(),
         files=files(),
+        loader_enabled=os.path.islink("/etc/systemd/system/gavel.service.wants/gavel-xdp.service"),
         has_data_dir=os.path.isdir(params["data_dir"]),
         data_free_mib=free_mib(params["data_dir"]),
         system_free_mib={path: free_mib(path) for path in ["/usr", params["package_dir"]]},

@@ -20,5 +20,6 @@
         'restart' in gavel_steps
         or gavel_version and (gavel_version != gavel_host.version or gavel_host.program_replaced)
         or 'files' in gavel_steps
-        and (gavel_node_written is changed or gavel_node_digest != gavel_host.settings_digest)
+        and (gavel_node_written is changed or gavel_node_digest != gavel_host.settings_digest
+             or gavel_node_needs_loader != gavel_host.loader_enabled)
         or gavel_tuning_cpus | default({}) is changed

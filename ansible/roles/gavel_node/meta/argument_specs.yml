@@ -7,10 +7,10 @@ argument_specs:
         type: dict
         description: >-
           Sections of gavel.toml, as `gaveld --print-config` lists them. The role sets addresses,
-          paths and peers.
+          paths and peers. With an interface in `xdp`, it also runs the AF_XDP loader.
       gavel_node_topology:
         type: raw
-        description: The name of a built-in topology, or a mapping with the keys of a topology file.
+        description: A built-in topology, such as `appliance`, or a mapping with the keys of a topology file.
       gavel_node_flags:
         type: list
         elements: str

@@ -44,8 +44,8 @@
     break_when: gavel_node_written is failed
   register: gavel_node_written
   vars:
-    # A login lacks the tiles' CPUs once they are isolated, so gaveld would refuse the topology here.
-    # gavel-tune checks it against all CPUs that are online.
+    # A gaveld that does not know the appliance refuses a topology whose CPUs are isolated, because a
+    # login lacks them. gavel-tune checks a topology file against all CPUs that are online.
     gavel_node_checks:
       topology.toml: sh -c 'gavel-tune check --only boot.isolcpus --topology "$0"; [ $? != 2 ]' %s
-      gavel.toml: gaveld --check --topology shared --config %s
+      gavel.toml: gaveld --check {{ '' if gavel_node_is_appliance else '--topology shared' }} --config %s

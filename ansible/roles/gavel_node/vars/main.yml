@@ -25,6 +25,11 @@ gavel_node_managed:
       - { name: admin, role: admin, token_file: /etc/gavel/admin.token }
       - { name: metrics, role: viewer, token_file: /etc/gavel/metrics.token }
 gavel_node_settings: "{{ gavel_node_config | combine(gavel_node_managed, recursive=true, list_merge='append') }}"
+gavel_node_is_appliance: "{{ gavel_node_topology is string and gavel_node_topology is match('appliance') }}"
+# A playbook that writes no files starts the node with the configuration that the host has.
+gavel_node_needs_loader: >-
+  {{ (gavel_node_config.xdp.orders | default('') != '' or gavel_node_config.xdp.peers | default('') != '')
+     if 'files' in gavel_steps else gavel_host.loader_enabled }}
 gavel_node_peers:
   cluster:
     peers: "{{ gavel_members | gavel_peers(inventory_hostname) }}"

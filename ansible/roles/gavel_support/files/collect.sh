@@ -17,7 +17,7 @@ save package.txt dpkg-query --show gavel
 save gavel.toml cat /etc/gavel/gavel.toml
 save unit.txt systemctl cat gavel
 save service.txt systemctl status gavel
-save journal.txt journalctl --unit gavel --since "$since" --output short-iso-precise
+save journal.txt journalctl -u gavel -u gavel-xdp --since "$since" --output short-iso-precise
 save kernel.txt journalctl --dmesg --since "$since"
 save cluster.json gavel cluster status "$data" --json
 save status.json gavel status --json --admin "$data" \

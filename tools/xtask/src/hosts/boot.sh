@@ -26,8 +26,10 @@ echo 'AuthorizedKeysFile /etc/ssh/authorized_keys' >"$tree/etc/ssh/sshd_config.d
 chroot "$tree" useradd --create-home deploy
 echo 'deploy ALL=(ALL) NOPASSWD: ALL' >"$tree/etc/sudoers.d/deploy"
 
-# /sys and /proc/sys are read-only in the host, and it cannot set the clock.
+# /sys and /proc/sys are read-only in the host, and it cannot set the clock. It may attach XDP
+# programs to the interfaces of its own network namespace, and lock their memory.
 exec systemd-nspawn --boot --quiet --register=no --keep-unit --console=passive \
     --directory="$tree" --machine="$name" --network-namespace-path="/run/netns/$namespace" \
     --resolv-conf=off --timezone=off --link-journal=no \
-    --drop-capability=CAP_SYS_TIME --system-call-filter=@memlock
+    --drop-capability=CAP_SYS_TIME --capability=CAP_BPF,CAP_NET_ADMIN,CAP_IPC_LOCK \
+    --system-call-filter='@memlock bpf'

@@ -66,6 +66,7 @@ const SCENARIOS: &[Scenario] = &[
     ("restart", false, lifecycle::restart_and_switchover),
     ("monitoring", false, services::monitoring),
     ("tuning", false, services::tuning),
+    ("appliance", false, services::appliance),
     ("support-bundle", false, services::support_bundle),
     ("load", false, services::load),
     ("members", false, lifecycle::members),

@@ -1,4 +1,4 @@
-//! Scenarios of what surrounds the nodes: monitoring, clocks, tuning, load and support bundles.
+//! Scenarios of what surrounds the nodes: monitoring, clocks, tuning, bypass, load and support.
 
 use super::lab::{CONFIRM, Lab, NODES, changes};
 use crate::hosts::{address, output, wait_until};
@@ -8,6 +8,15 @@ use std::fs;
 use std::process::Command;
 
 const MONITORING_HOST: u8 = 3;
+/// Lines appended to the inventory, whose last variable is `gavel_node_config`.
+const APPLIANCE: &str = "      xdp: { orders: eth0, peers: eth0, required: true }
+      orders: { receive: io_uring }
+    gavel_node_topology: appliance-trial-4\n";
+/// A test host inherits this machine's hard limit on locked memory, which the unit cannot raise.
+/// A drop-in lets the node lock its AF_XDP frames all the same.
+const MAY_LOCK: &str =
+    "[Service]\nCapabilityBoundingSet=CAP_IPC_LOCK\nAmbientCapabilities=CAP_IPC_LOCK";
+const MAY_LOCK_PATH: &str = "/etc/systemd/system/gavel.service.d/lock.conf";
 
 pub(super) fn monitoring(lab: &Lab) -> Result<()> {
     ensure!(changes(&lab.play("time-sync.yml")?)? == 0, "site.yml did not set up chrony");
@@ -34,6 +43,27 @@ pub(super) fn tuning(lab: &Lab) -> Result<()> {
     super::refusals::expect(lab, check, &["vm.swappiness"])?;
     lab.play("tuning.yml")?;
     ensure!(swappiness()? == ["10"; 3], "the tuning was not applied");
+    Ok(())
+}
+
+/// Moves a cluster that trades to the appliance's tiles with AF_XDP, and back.
+pub(super) fn appliance(lab: &Lab) -> Result<()> {
+    let path = lab.inventory.join("hosts.yml");
+    let before = fs::read_to_string(&path)?;
+    lab.on_nodes(&format!("echo '{MAY_LOCK}' >{MAY_LOCK_PATH}"))?;
+    fs::write(&path, format!("{before}{APPLIANCE}"))?;
+    lab.play_under_load("site.yml")?;
+    let units = "systemctl show --property=ActiveState,UnitFileState --value gavel-xdp | xargs";
+    ensure!(lab.on_nodes(units)? == ["active enabled"; 3], "the loader does not run");
+    for said in lab.on_nodes("journalctl --unit gavel --output cat")? {
+        let parts = ["appliance-trial-4: gateway", "AF_XDP for TCP", "kernel TCP, io_uring"];
+        ensure!(parts.iter().all(|part| said.contains(part)), "{said}\nit is no appliance");
+    }
+    ensure!(changes(&lab.play("site.yml")?)? == 0, "the second run reports changes");
+    lab.on_nodes(&format!("rm {MAY_LOCK_PATH}"))?;
+    fs::write(&path, before)?;
+    lab.play_under_load("site.yml")?;
+    ensure!(lab.on_nodes(units)? == ["inactive disabled"; 3], "the loader was left running");
     Ok(())
 }
 
