@@ -89,7 +89,7 @@ fn a_day_is_rebuilt_whatever_is_in_flight_and_whenever_the_node_dies() {
 
 /// A node that gets no AF_XDP sockets does not start, and the replay then fails.
 #[test]
-fn a_day_is_rebuilt_through_af_xdp_by_a_node_that_is_killed() {
+fn a_day_goes_on_through_af_xdp_when_the_primary_of_three_appliances_dies() {
     let is_root = std::fs::metadata("/proc/self").is_ok_and(|own| own.uid() == 0);
     if !is_root {
         return eprintln!("SKIPPED: AF_XDP needs root");
@@ -97,8 +97,9 @@ fn a_day_is_rebuilt_through_af_xdp_by_a_node_that_is_killed() {
     let dir = place();
     let script = ROUND.repeat(20);
     write(dir.path(), &script, BOOK);
-    let more = ["--network", "xdp", "--topology", "appliance-trial-4", "--kill-at", "50"];
-    let (status, report) = replay(dir.path(), &more);
+    let more = "--nodes 3 --kill-at 50 --network xdp --topology appliance-trial-4";
+    let (status, report) = replay(dir.path(), &more.split(' ').collect::<Vec<_>>());
+    assert_eq!(report["book_ok"], 20 * 5, "{report}");
     assert_eq!((status, field(&report, "kills")), (0, 1), "{report}");
     assert_eq!(report["digest"], digest(&script));
 }
