@@ -1,10 +1,12 @@
 //! Members that lost everything: real processes, one of whose directories is removed.
 
-use crate::{gavel, gavel_json, place};
+use crate::rule::REST;
+use crate::{SMALL_MEMORY, gavel, gavel_json, place};
 use gavel_client::{Client, ClientConfig, Limit};
 use gavel_lab::Signal;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_lab::node::{PrivateNode, Setup};
+use gavel_lab::pause::pause;
 use gavel_node::control::{Answer, Request, ask};
 use gavel_types::{ClOrdId, Price, Qty, SessionUuid, Side, SymbolId, TimeInForce};
 use serde_json::Value;
@@ -19,8 +21,7 @@ const WITHIN: Duration = Duration::from_secs(60);
 const ORDERS: u64 = 700;
 
 /// Small segments, which fill after some hundred orders and are recycled after a snapshot.
-const SMALL: &str = "[journal]\nsegment_mib = 1\n[snapshots]\nevery_records = 300\nkeep = 1\n\
-    [book]\norders_max = 65536\nlevels_max = 1024\n";
+const SMALL: &str = "[journal]\nsegment_mib = 1\n[snapshots]\nevery_records = 300\nkeep = 1\n";
 
 /// Enters resting orders one at a time at the primary.
 fn trade(addrs: Vec<SocketAddr>, session: [u8; 16], orders: u64) {
@@ -50,7 +51,7 @@ fn wait(what: &str, is_so: &mut dyn FnMut() -> bool) {
     let began = Instant::now();
     while !is_so() {
         assert!(began.elapsed() < WITHIN, "{what}");
-        std::thread::yield_now();
+        pause(REST);
     }
 }
 
@@ -64,7 +65,7 @@ fn newest(dir: &Path, data: &Path) -> Option<Value> {
 #[test]
 fn a_node_whose_directory_is_gone_comes_back_with_the_same_book() {
     let dir = place();
-    std::fs::write(dir.path().join("small.toml"), SMALL).unwrap();
+    std::fs::write(dir.path().join("small.toml"), [SMALL, SMALL_MEMORY].concat()).unwrap();
     let setup = ClusterSetup {
         nodes: 3,
         ack: "quorum".into(),
@@ -129,7 +130,7 @@ fn a_node_whose_directory_is_gone_comes_back_with_the_same_book() {
 fn a_single_node_becomes_a_cluster_and_loses_nothing() {
     let dir = place();
     let small = dir.path().join("small.toml");
-    std::fs::write(&small, SMALL).unwrap();
+    std::fs::write(&small, [SMALL, SMALL_MEMORY].concat()).unwrap();
     let nodes = dir.path().join("nodes");
     let setup = ClusterSetup {
         nodes: 3,

@@ -34,6 +34,11 @@ use serde_json::Value;
 use std::path::Path;
 use std::process::{Command, Output};
 
+/// Limits that shrink a node's memory. Most of a start is the first touch of that memory.
+const SMALL_MEMORY: &str = "[orders]\nconnections_max = 256\n[retransmit]\npool_mib = 32\n\
+    [reports]\ngather_mib = 2\n\
+    [book]\norders_max = 65536\nlevels_max = 1024\npages_max = 4096\nsymbols_max = 64\n";
+
 /// Runs `gavel` in `dir`.
 fn gavel(dir: &Path, args: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_gavel"));
@@ -52,7 +57,7 @@ fn gavel_json(dir: &Path, args: &[&str]) -> (i32, Value) {
 /// A directory on a real filesystem, with a configuration of a small node.
 fn place() -> tempfile::TempDir {
     let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-    let small = "[journal]\nsegment_mib = 4\n[book]\norders_max = 65536\nlevels_max = 1024\n";
+    let small = format!("[journal]\nsegment_mib = 4\n{SMALL_MEMORY}");
     std::fs::write(dir.path().join("small.toml"), small).unwrap();
     dir
 }

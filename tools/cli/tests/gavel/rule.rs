@@ -22,6 +22,10 @@ const SEGMENT_BYTES: u64 = 4 << 20;
 /// Longest wait for a node.
 pub(crate) const WITHIN: Duration = Duration::from_secs(60);
 
+/// The pause between two polls. Busy polling would take the CPU from the nodes' shadows, which have
+/// the lowest priority.
+pub(crate) const REST: Duration = Duration::from_millis(5);
+
 pub(crate) fn binary() -> PathBuf {
     PathBuf::from(env!("CARGO_BIN_EXE_gavel"))
 }
@@ -82,7 +86,7 @@ pub(crate) fn wait<T>(what: &str, look: &mut dyn FnMut() -> Option<T>) -> T {
             return seen;
         }
         assert!(began.elapsed() < WITHIN, "{what}");
-        std::thread::yield_now();
+        gavel_lab::pause::pause(REST);
     }
 }
 
