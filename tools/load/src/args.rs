@@ -3,6 +3,7 @@
 use crate::schedule::Arrivals;
 use crate::validity::HostClass;
 use clap::builder::RangedU64ValueParser;
+use gavel_lab::hosts::Network;
 use gavel_lab::load::Mix;
 use gavel_types::Price;
 use std::path::{Path, PathBuf};
@@ -146,23 +147,6 @@ impl Scenario {
             "{verb} starts nodes of its own. For a running venue, use run or sweep with --connect"
         );
         Ok(())
-    }
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub(crate) enum Network {
-    Loopback,
-    /// Each node in a network namespace of its own, on kernel sockets.
-    Veth,
-    /// As veth, with AF_XDP for orders and peers. It needs root.
-    Xdp,
-}
-
-impl Network {
-    /// Unless the network is loopback, the first call runs the command line again in a new
-    /// namespace.
-    pub(crate) fn enter(self) -> anyhow::Result<()> {
-        if self == Self::Loopback { Ok(()) } else { gavel_lab::hosts::move_in() }
     }
 }
 

@@ -3,12 +3,13 @@
 //! A pair of runs is the unit that is resampled: samples within one run are not independent.
 //! Source: Efron's percentile bootstrap.
 
-use crate::args::{Network, RATE_MAX, Scenario, rule, up_to};
+use crate::args::{RATE_MAX, Scenario, rule, up_to};
 use crate::measure::measure_in;
 use crate::report::{Page, Table};
 use crate::results::{self, Percentiles, Summary};
 use crate::{Verdict, chart};
 use anyhow::{Result, ensure};
+use gavel_lab::hosts::Network;
 use gavel_types::Random;
 use schemars::JsonSchema;
 use serde::Serialize;

@@ -1,13 +1,12 @@
 //! A private node or cluster, which is started for one run.
 
-use crate::args::{Network, Scenario};
+use crate::args::Scenario;
 use crate::interrupt::Cleanup;
 use crate::metrics::Counters;
 use anyhow::{Context, Result, anyhow};
 use gavel_admin::client::{Client, Credentials};
 use gavel_config::Settings;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
-use gavel_lab::hosts::Hosts;
 use gavel_lab::node::own_binary;
 use rustix::process::Pid;
 use std::fs;
@@ -44,9 +43,7 @@ impl Venue {
         fs::write(&config, table.to_string())?;
         let binary = scenario.binary.clone().map_or_else(own_binary, Ok)?;
         let data = Some(dir.path().join("data"));
-        let has_hosts = scenario.network != Network::Loopback;
-        let mut hosts = has_hosts.then(|| Hosts::new(scenario.nodes)).transpose()?;
-        hosts.iter_mut().for_each(|hosts| hosts.uses_xdp = scenario.network == Network::Xdp);
+        let hosts = scenario.network.hosts(scenario.nodes)?;
         let (nodes, ack) = (scenario.nodes, scenario.ack.clone());
         let setup = ClusterSetup { nodes, ack, dir: data, config: Some(config) };
         let nodes = PrivateCluster::start_venue(&binary, &setup, hosts, "")?;
