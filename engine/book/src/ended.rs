@@ -12,9 +12,9 @@
 //! because every ending order would have to update it although few are ever queried.
 
 use crate::reports::OrderView;
-use crate::simd_tags::{WIDE, equal_wide};
 use alloc::vec;
 use alloc::vec::Vec;
+use gavel_simd::Isa;
 use gavel_types::{
     ClOrdId, OrdStatus, OrderId, OrderState, Price, Qty, SessionSlot, Side, SymbolId,
 };
@@ -147,6 +147,8 @@ pub(crate) struct Ended {
     rings: Vec<Ring>,
     /// False under rules versions before `TRADING_DAYS`, which keep no history.
     is_kept: bool,
+    /// The instructions with which tags are searched.
+    isa: Isa,
 }
 
 #[inline(always)]
@@ -168,7 +170,7 @@ impl Ended {
             id_tags: [0; ENDED_MAX],
             entries: zerocopy::FromZeros::new_zeroed(),
         };
-        Self { rings: vec![empty; sessions_max as usize], is_kept: true }
+        Self { rings: vec![empty; sessions_max as usize], is_kept: true, isa: Isa::best() }
     }
 
     /// Appends an entry to the session's history, if the current rules keep one.
@@ -195,16 +197,14 @@ impl Ended {
             OrderId(0) => (&ring.name_tags, tag(sought.cl_ord_id.0)),
             OrderId(id) => (&ring.id_tags, tag(id)),
         };
-        let (blocks, kept) = (tags.as_chunks::<WIDE>().0, ring.kept());
-        for block in (kept.start / WIDE as u64..kept.end.div_ceil(WIDE as u64)).rev() {
-            let mut alike = equal_wide(&blocks[block as usize % blocks.len()], wanted);
-            while let Some(lane) = alike.checked_ilog2() {
-                let number = block * WIDE as u64 + u64::from(lane);
-                let order = &ring.entries[place(number)];
-                if kept.contains(&number) && sought.is(order) {
-                    return Some(order);
+        let (next, kept) = (place(ring.count), ring.count.min(ENDED_MAX as u64) as usize);
+        // The newer entries lie before the next one to be overwritten, the older ones from it on.
+        for (start, mut end) in [(0, next), (next, kept)] {
+            while let Some(at) = self.isa.rposition(&tags[start..end], wanted) {
+                end = start + at;
+                if sought.is(&ring.entries[end]) {
+                    return Some(&ring.entries[end]);
                 }
-                alike ^= 1 << lane;
             }
         }
         None

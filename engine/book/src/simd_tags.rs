@@ -2,11 +2,11 @@
 //!
 //! Inputs -> outputs: an array of tags and a value -> a bitmask of the tags that equal it.
 //! Invariants: the result equals that of the scalar version in the tests.
-//! Not here: what the tags mean (cl_ord_ids.rs, ended.rs).
+//! Not here: what the tags mean (cl_ord_ids.rs).
 //!
 //! A scalar scan has an unpredictable branch per tag; this comparison has none.
 
-use wide::{i8x16, i16x8, i16x16};
+use wide::i16x8;
 
 /// The number of tags that [`equal`] compares at once.
 pub(crate) const LANES: usize = 8;
@@ -16,19 +16,6 @@ pub(crate) const LANES: usize = 8;
 pub(crate) fn equal(values: &[u16; LANES], wanted: u16) -> u32 {
     let values: i16x8 = wide::bytemuck::cast(*values);
     values.simd_eq(i16x8::splat(wanted.cast_signed())).to_bitmask()
-}
-
-/// Tags that [`equal_wide`] compares at one time.
-pub(crate) const WIDE: usize = 32;
-
-/// [`equal`] for a cache line of tags.
-#[inline(always)]
-pub(crate) fn equal_wide(values: &[u16; WIDE], wanted: u16) -> u32 {
-    let halves: [i16x16; 2] = wide::bytemuck::cast(*values);
-    let alike = |half: i16x16| {
-        i8x16::from_i16x16_saturate(half.simd_eq(i16x16::splat(wanted.cast_signed()))).to_bitmask()
-    };
-    alike(halves[0]) | alike(halves[1]) << 16
 }
 
 /// The scalar version, for comparison in tests.
@@ -48,15 +35,13 @@ mod tests {
     fn the_simd_comparison_equals_the_scalar_one() {
         let mut dice = 1_u64;
         for _ in 0..20_000 {
-            let values: [u16; WIDE] = core::array::from_fn(|_| {
+            let values: [u16; LANES] = core::array::from_fn(|_| {
                 dice = dice.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
                 // Use few distinct values, so that they repeat, including both ends of the range.
                 ((dice >> 61) as u16).wrapping_sub(2)
             });
             for wanted in [0, 1, 2, 5, u16::MAX, u16::MAX - 1] {
-                assert_eq!(equal_wide(&values, wanted), equal_scalar(&values, wanted));
-                let few = values.first_chunk().unwrap();
-                assert_eq!(equal(few, wanted), equal_scalar(few, wanted), "{few:?}");
+                assert_eq!(equal(&values, wanted), equal_scalar(&values, wanted), "{values:?}");
             }
         }
         assert_eq!(equal(&[7, 1, 7, 2, 3, 4, 5, 7], 7), 0b1000_0101);

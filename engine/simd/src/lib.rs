@@ -1,12 +1,17 @@
-//! Processor features that safe Rust does not offer: so far, only memory prefetching.
+//! Processor features that safe Rust does not offer: memory prefetching, and vector instructions
+//! that are chosen at run time (search.rs).
 //!
 //! Inputs -> outputs: an element of a slice -> nothing; its cache line starts loading.
 //! Invariants: a prefetch has no visible effect except on timing.
 //! Limits: a prefetched line may be evicted before it is used; a processor has about ten prefetches
 //! in flight, and further ones wait.
-//! Not here: vector comparisons (crate `wide`, which needs no unsafe code of ours).
-#![no_std]
-#![allow(clippy::inline_always, reason = "each is one instruction")]
+//! Not here: single comparisons that are inlined into their callers (crate `wide`).
+#![cfg_attr(not(test), no_std)]
+#![allow(clippy::inline_always, reason = "a few instructions, or compiled for the caller's CPU")]
+
+mod search;
+
+pub use search::Isa;
 
 /// The size of a cache line.
 const LINE_BYTES: usize = 64;

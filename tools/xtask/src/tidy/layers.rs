@@ -116,6 +116,7 @@ const OUTSIDE: &[(&str, &str)] = &[
     ("rtrb", "the one ring"),
     ("crc32c", "Castagnoli with SSE4.2, for the log"),
     ("wide", "several numbers compared at one time, without unsafe of our own"),
+    ("cpufeatures", "which vector instructions the CPU and the kernel support"),
     ("prost", "Protocol Buffers, in which the directory's requests arrive and are logged"),
     ("xxhash-rust", "state digests; fixed specification, no dependency"),
 ];

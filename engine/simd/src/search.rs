@@ -1,0 +1,146 @@
+//! Searches 16-bit tags for a value, with AVX2 where the CPU has it.
+//!
+//! Inputs -> outputs: tags and a value -> the position of the last tag that equals it.
+//! Invariants: every instruction set gives the result of `Iterator::rposition`, the scalar twin. An
+//! [`Isa`] exists only for instructions that the CPU and the operating system support.
+//! Not here: what the tags mean; AVX-512, which was no faster than AVX2 (bench `scans`).
+
+use wide::{i8x16, i16x16};
+
+/// The number of tags that are compared in one step: a cache line.
+const BLOCK_TAGS: usize = 32;
+
+type Block = [u16; BLOCK_TAGS];
+
+/// An instruction set that this CPU supports.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Isa(Kind);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kind {
+    /// What the program was compiled for: SSE2 on x86-64.
+    Baseline,
+    #[cfg(target_arch = "x86_64")]
+    Avx2,
+}
+
+impl Isa {
+    /// The usable instruction sets, from the baseline to the widest.
+    pub fn supported() -> impl Iterator<Item = Self> {
+        let kinds = [
+            Some(Kind::Baseline),
+            #[cfg(target_arch = "x86_64")]
+            x86::has_avx2().then_some(Kind::Avx2),
+        ];
+        kinds.into_iter().flatten().map(Self)
+    }
+
+    /// The widest usable instruction set.
+    #[must_use]
+    pub fn best() -> Self {
+        Self::supported().last().unwrap_or(Self(Kind::Baseline))
+    }
+
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self.0 {
+            Kind::Baseline => "baseline",
+            #[cfg(target_arch = "x86_64")]
+            Kind::Avx2 => "AVX2",
+        }
+    }
+
+    /// The position of the last tag that equals `wanted`.
+    #[inline]
+    #[must_use]
+    pub fn rposition(self, tags: &[u16], wanted: u16) -> Option<usize> {
+        match self.0 {
+            Kind::Baseline => rposition_baseline(tags, wanted),
+            #[cfg(target_arch = "x86_64")]
+            // SAFETY: only `supported` creates this variant, after it has detected AVX2.
+            Kind::Avx2 => unsafe { x86::rposition_avx2(tags, wanted) },
+        }
+    }
+}
+
+/// Searches block by block from the end. `equal` gives a bitmask of a block's matching tags.
+#[inline(always)]
+fn rposition_by(tags: &[u16], wanted: u16, equal: impl Fn(&Block) -> u32) -> Option<usize> {
+    let Some(first) = tags.first_chunk() else {
+        return tags.iter().rposition(|tag| *tag == wanted);
+    };
+    let mut rest = tags;
+    while let Some((before, block)) = rest.split_last_chunk() {
+        if let Some(lane) = equal(block).checked_ilog2() {
+            return Some(before.len() + lane as usize);
+        }
+        rest = before;
+    }
+    // The first block covers the remainder, and otherwise only tags that did not match.
+    equal(first).checked_ilog2().map(|lane| lane as usize)
+}
+
+fn rposition_baseline(tags: &[u16], wanted: u16) -> Option<usize> {
+    let splat = i16x16::splat(wanted.cast_signed());
+    rposition_by(tags, wanted, |block| {
+        let [low, high]: [i16x16; 2] = wide::bytemuck::cast(*block);
+        let equal = |half: i16x16| i8x16::from_i16x16_saturate(half.simd_eq(splat)).to_bitmask();
+        equal(low) | equal(high) << 16
+    })
+}
+
+#[cfg(target_arch = "x86_64")]
+mod x86 {
+    use super::rposition_by;
+    use core::arch::x86_64::{
+        __m256i, _mm256_cmpeq_epi16, _mm256_movemask_epi8, _mm256_packs_epi16,
+        _mm256_permute4x64_epi64, _mm256_set1_epi16,
+    };
+
+    cpufeatures::new!(avx2, "avx2");
+
+    pub(super) fn has_avx2() -> bool {
+        avx2::get()
+    }
+
+    #[target_feature(enable = "avx2")]
+    pub(super) fn rposition_avx2(tags: &[u16], wanted: u16) -> Option<usize> {
+        let splat = _mm256_set1_epi16(wanted.cast_signed());
+        rposition_by(tags, wanted, |block| {
+            let [low, high]: [__m256i; 2] = wide::bytemuck::cast(*block);
+            let (low, high) = (_mm256_cmpeq_epi16(low, splat), _mm256_cmpeq_epi16(high, splat));
+            // Packing interleaves the 128-bit lanes of its inputs; the permutation undoes that.
+            let bytes = _mm256_permute4x64_epi64::<0b11_01_10_00>(_mm256_packs_epi16(low, high));
+            _mm256_movemask_epi8(bytes).cast_unsigned()
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    proptest! {
+        /// Searches again before each match, so that lengths, alignments and lanes all vary.
+        #[test]
+        fn every_instruction_set_finds_what_the_scalar_search_finds(
+            mut tags in proptest::collection::vec(any::<u16>(), 0..600),
+            planted in proptest::collection::vec(0..600_usize, 0..12),
+            wanted in prop_oneof![Just(0), Just(0x8000), Just(u16::MAX), any::<u16>()],
+            start in 0..BLOCK_TAGS,
+        ) {
+            for at in planted {
+                tags.get_mut(at).into_iter().for_each(|tag| *tag = wanted);
+            }
+            let mut end = Some(tags.len());
+            while let Some(tags) = end.and_then(|end| tags.get(start..end)) {
+                let scalar = tags.iter().rposition(|tag| *tag == wanted);
+                for isa in Isa::supported() {
+                    prop_assert_eq!(isa.rposition(tags, wanted), scalar, "{}", isa.name());
+                }
+                end = scalar.map(|at| start + at);
+            }
+        }
+    }
+}
