@@ -65,10 +65,12 @@ impl Book {
         let book = &self.books[place.index()];
         let market = book.reference_first();
         // Prices above the highest bid and below the lowest ask trade nothing.
-        let mut bid = self.collected(place, BIDS, book.side(gavel_types::Side::Buy).first());
+        let mut bids = self.collected(place, BIDS);
+        let mut bid = bids.next();
         let top = bid?.0;
-        let lowest = self.collected(place, ASKS, book.ladders[ASKS.index()].first())?.0;
-        let mut supply = self.supply_up_to(place, top);
+        let mut asks = self.collected(place, ASKS).take_while(|(ticks, _)| *ticks <= top);
+        let (lowest, mut supply) = asks.next()?;
+        supply += asks.map(|(_, qty)| qty).sum::<u64>();
         let mut ask = self.ask_below(place, top + 1);
         let wanted = market.filter(|&price| book.rules.is_legal_price(price));
         let mut wanted = wanted.map(|price| book.rules.ticks(price)).filter(|&ticks| ticks <= top);
@@ -77,16 +79,13 @@ impl Book {
         loop {
             let level = |of: Option<(u64, u64)>| of.map(|(ticks, _)| ticks);
             let Some(ticks) = level(bid).max(level(ask)).max(wanted) else { break };
-            if ticks < lowest {
+            // The supply only falls from here on, and no volume exceeds it.
+            if ticks < lowest || best.is_some_and(|best| supply < best.volume()) {
                 break;
             }
             if let Some((_, qty)) = bid.filter(|(at, _)| *at == ticks) {
                 demand += qty;
-                bid = self.collected(
-                    place,
-                    BIDS,
-                    book.ladders[BIDS.index()].after(&self.pages, ticks),
-                );
+                bid = bids.next();
             }
             let auction = Auction { ticks, demand, supply };
             if auction.volume() > 0
@@ -105,8 +104,11 @@ impl Book {
 
     /// True if the candidate at the lower price is better than the one at the higher price.
     fn is_better(&self, place: BookIndex, lower: &Auction, higher: &Auction) -> bool {
+        if lower.volume() != higher.volume() {
+            return lower.volume() > higher.volume();
+        }
         let book = &self.books[place.index()];
-        let gain = (lower.volume(), higher.imbalance()).cmp(&(higher.volume(), lower.imbalance()));
+        let gain = higher.imbalance().cmp(&lower.imbalance());
         let surplus = if self.conventions.surplus_before_reference {
             // With equal imbalance, a bid surplus at both prices favours the higher one and an ask
             // surplus the lower. Mixed surpluses do not decide.
@@ -131,45 +133,22 @@ impl Book {
             .is_gt()
     }
 
-    /// Ticks and quantity of the first level, from `level` on, that takes part in an auction.
-    fn collected(
-        &self,
-        place: BookIndex,
-        ladder: LadderIndex,
-        mut level: Option<LevelId>,
-    ) -> Option<(u64, u64)> {
-        let book = &self.books[place.index()];
-        loop {
-            let id = level?;
-            let ticks = self.levels.level(id).ticks;
-            let qty = self.seen(place, id);
-            if qty > 0 {
-                return Some((ticks, qty));
-            }
-            level = book.ladders[ladder.index()].after(&self.pages, ticks);
-        }
+    /// Ticks and quantity of each level that takes part in an auction, in priority order.
+    fn collected(&self, place: BookIndex, ladder: LadderIndex) -> impl Iterator<Item = (u64, u64)> {
+        let levels = self.books[place.index()].ladders[ladder.index()].levels(&self.pages);
+        let levels = levels.map(move |id| (self.levels.level(id).ticks, self.seen(place, id)));
+        levels.filter(|(_, qty)| *qty > 0)
     }
 
     /// A level's auction quantity: includes hidden quantity, excludes all-or-none orders.
+    #[inline]
     fn seen(&self, place: BookIndex, id: LevelId) -> u64 {
-        let book = &self.books[place.index()];
-        if book.all_or_none == 0 && book.icebergs == 0 {
+        if self.books[place.index()].has_plain_levels() {
             return self.levels.level(id).qty.0;
         }
         let slots = self.levels.queue(&self.orders, id);
         let regular = slots.filter(|&slot| !self.orders.order(slot).is(flag::ALL_OR_NONE));
         regular.map(|slot| self.orders.open(slot).0).sum()
-    }
-
-    fn supply_up_to(&self, book: BookIndex, top: u64) -> u64 {
-        let ladder = &self.books[book.index()].ladders[ASKS.index()];
-        let mut level = ladder.first();
-        let mut supply = 0;
-        while let Some(id) = level.filter(|&id| self.levels.level(id).ticks <= top) {
-            supply += self.seen(book, id);
-            level = ladder.after(&self.pages, self.levels.level(id).ticks);
-        }
-        supply
     }
 
     /// Ticks and auction quantity of the highest ask level below `ticks` that takes part.

@@ -80,15 +80,11 @@ impl Book {
     /// Fills `into` with the best levels of a side; returns how many there are.
     fn top(&self, place: BookIndex, side: Side, into: &mut [MdLevel]) -> usize {
         let book = &self.books[place.index()];
-        let ladder = book.side(side);
-        let mut next = ladder.first();
         let mut count = 0;
-        for shown in into {
-            let Some(id) = next else { break };
+        for id in book.side(side).levels(&self.pages).take(into.len()) {
             let level = self.levels.level(id);
-            *shown = MdLevel { price: book.rules.price(level.ticks), qty: level.qty };
+            into[count] = MdLevel { price: book.rules.price(level.ticks), qty: level.qty };
             count += 1;
-            next = ladder.after(&self.pages, level.ticks);
         }
         count
     }

@@ -2,10 +2,11 @@
 //!
 //! Inputs -> outputs: an aggressor's terms and quantity -> the fillable quantity and its cost.
 //! Invariants: no state changes; the sweep fills what is computed here.
-//! Limits: time is linear in the resting orders visited.
+//! Limits: time is linear in the levels visited. With self-trade prevention, icebergs or
+//! all-or-none orders it is linear in the resting orders visited.
 
 use crate::book::Book;
-use crate::levels::LevelId;
+use crate::levels::{Level, LevelId};
 use crate::orders::flag;
 use crate::terms::Terms;
 use gavel_types::{Price, Qty, StpInstruction};
@@ -31,17 +32,18 @@ impl Book {
     pub(crate) fn fillable(&self, terms: &Terms, wanted: Qty) -> Fillable {
         let mut fillable = Fillable::default();
         let book = &self.books[terms.book.index()];
-        let ladder = book.side(terms.side.opposite());
-        let mut level = ladder.first();
-        while let Some(id) = level.filter(|_| fillable.qty < wanted.0) {
-            let ticks = self.levels.level(id).ticks;
-            if !terms.reaches(ticks) || !terms.is_within_dynamic(ticks) {
+        let can_sum_levels = book.has_plain_levels() && terms.stp == StpInstruction::Allow;
+        for id in book.side(terms.side.opposite()).levels(&self.pages) {
+            let Level { ticks, qty, .. } = *self.levels.level(id);
+            if fillable.qty == wanted.0 || !terms.reaches(ticks) || !terms.is_within_dynamic(ticks)
+            {
                 break;
             }
-            if !self.fillable_at_level(terms, id, wanted, &mut fillable) {
+            if can_sum_levels {
+                fillable.add(qty.0, book.rules.price(ticks), wanted);
+            } else if !self.fillable_at_level(terms, id, wanted, &mut fillable) {
                 break;
             }
-            level = ladder.after(&self.pages, ticks);
         }
         fillable
     }
@@ -62,6 +64,9 @@ impl Book {
         for slot in self.levels.queue(&self.orders, id) {
             let order = self.orders.order(slot);
             let left = wanted.0 - fillable.qty;
+            if left == 0 {
+                break;
+            }
             if order.is(flag::ALL_OR_NONE) && order.leaves.0 > left {
                 continue;
             }
@@ -69,7 +74,7 @@ impl Book {
                 if terms.stp == StpInstruction::CancelResting {
                     continue;
                 }
-                return left == 0;
+                return false;
             }
             fillable.add(order.leaves.0, price, wanted);
             if self.conventions.iceberg_keeps_place {

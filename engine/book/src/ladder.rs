@@ -66,6 +66,12 @@ impl Ladder {
         (self.first != LevelId::NIL).then_some(self.first)
     }
 
+    /// All levels, in priority order.
+    #[inline]
+    pub(crate) fn levels<'a>(&self, pages: &'a Pages) -> impl Iterator<Item = LevelId> + use<'a> {
+        pages.descending(&self.tree).map(LevelId)
+    }
+
     /// True if an opposite order with the limit `ticks` would cross the first level.
     #[inline]
     pub(crate) fn reaches(&self, ticks: u64) -> bool {

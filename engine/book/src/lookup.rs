@@ -43,10 +43,8 @@ impl Book {
         mut show: impl FnMut(Slot),
     ) {
         let ladder = &self.books[book.index()].ladders[ladder.index()];
-        let mut level = ladder.first();
-        while let Some(id) = level {
+        for id in ladder.levels(&self.pages) {
             self.levels.queue(&self.orders, id).for_each(&mut show);
-            level = ladder.after(&self.pages, self.levels.level(id).ticks);
         }
     }
 

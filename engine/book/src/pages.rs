@@ -13,6 +13,7 @@
 //! Unlike a window of ticks with an overflow, this needs no second structure for far
 //! prices and no moving of the window, and memory only where there are orders.
 
+mod descending;
 mod verify;
 
 use alloc::boxed::Box;
@@ -437,6 +438,12 @@ impl Pages {
 
     /// The value of the lowest key above `key`, which need not be in the tree.
     pub(crate) fn above(&self, tree: &Tree, key: u64) -> Option<u32> {
+        let higher = |page: &Page, index: usize| page.bits & !1 << index;
+        if let Some(page) = self.recent_leaf(tree, key).map(|leaf| self.page(leaf))
+            && let bits @ 1.. = higher(page, key as usize & 63)
+        {
+            return Some(page.children[bits.trailing_zeros() as usize]);
+        }
         let mut best = None;
         let mut at = tree.root;
         while at != PageId::NIL {
@@ -449,7 +456,7 @@ impl Pages {
                 break;
             }
             let index = page.index(key);
-            let bits = page.bits & !1 << index;
+            let bits = higher(page, index);
             if bits != 0 {
                 best = Some((page.shift, page.children[bits.trailing_zeros() as usize]));
             }
@@ -542,6 +549,7 @@ mod tests {
                 let above = model.range(key + 1..).next().map(|(_, value)| *value);
                 assert_eq!(pages.above(&tree, key), above);
                 assert_eq!(pages.highest(&tree), model.values().next_back().copied());
+                assert!(pages.descending(&tree).eq(model.values().rev().copied()));
                 let used = pages.verify(&tree);
                 assert_eq!(used as usize, counted(&model));
                 assert_eq!(pages.free_count() + used, pages.capacity());

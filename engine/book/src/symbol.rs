@@ -322,6 +322,13 @@ impl SymbolBook {
         &self.ladders[resting(side).index() ^ 1]
     }
 
+    /// True if there are no icebergs and no all-or-none orders, so that each level's displayed
+    /// quantity is exactly what can trade there.
+    #[inline]
+    pub(crate) fn has_plain_levels(&self) -> bool {
+        self.all_or_none == 0 && self.icebergs == 0
+    }
+
     /// True if the symbol has untriggered stop orders.
     #[inline]
     pub(crate) fn has_stops(&self) -> bool {

@@ -11,7 +11,6 @@ use super::{
 };
 use crate::book::Book;
 use crate::ended::EndedRow;
-use crate::levels::LevelId;
 use crate::orders::{Slot, flag};
 use crate::positions::Position;
 use alloc::vec;
@@ -111,11 +110,8 @@ fn position_row(position: &Position) -> PositionRow {
 /// The queues of all levels.
 fn queues(book: &Book) -> impl Iterator<Item = Chain> + '_ {
     let ladders = book.books.iter().flat_map(|book| book.ladders.iter());
-    let levels = ladders.flat_map(move |ladder| {
-        let ticks = move |id: LevelId| book.levels.level(id).ticks;
-        core::iter::successors(ladder.first(), move |&id| ladder.after(&book.pages, ticks(id)))
-    });
-    levels
+    ladders
+        .flat_map(|ladder| ladder.levels(&book.pages))
         .map(|id| book.levels.level(id))
         .map(|level| Chain { first: level.head, count: level.count })
 }
