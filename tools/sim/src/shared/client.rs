@@ -221,15 +221,27 @@ impl SimClient {
             return true;
         };
         self.input.extend_from_slice(&self.scratch[..bytes]);
-        self.show(&mut turn.checkers.borrow_mut());
         let mut verdict = Ok(());
         let Some(mut session) = self.session.take() else { return false };
-        let input = core::mem::take(&mut self.input);
-        let outcome = session.on_bytes(turn.now, &input, &mut |event| {
-            if verdict.is_ok() {
-                verdict = self.on_event(&event, turn.checkers);
+        let mut input = core::mem::take(&mut self.input);
+        let outcome = loop {
+            // The SDK may refuse the answer to Establish, and then reads no report that follows it.
+            // So the checkers see only one frame at a time until the session is established.
+            let frames_max = if session.is_established() { usize::MAX } else { 1 };
+            let shown = self.show(&input, frames_max, &mut turn.checkers.borrow_mut());
+            let end = if shown == frames_max { self.seen } else { input.len() };
+            let outcome = session.on_bytes(turn.now, &input[..end], &mut |event| {
+                if verdict.is_ok() {
+                    verdict = self.on_event(&event, turn.checkers);
+                }
+            });
+            let Ok(read) = outcome else { break outcome };
+            input.drain(..read);
+            self.seen -= read;
+            if shown < frames_max {
+                break outcome;
             }
-        });
+        };
         if turn.random.one_in(4) {
             self.saved = Some(session.checkpoint());
         }
@@ -238,23 +250,23 @@ impl SimClient {
         let of_client =
             |v: Violation| Violation::new(v.checker, format!("client {}: {}", self.client, v.what));
         turn.checkers.borrow_mut().judge(verdict.map_err(of_client));
-        match outcome {
-            Ok(read) => {
-                self.input.drain(..read);
-                self.seen -= read;
-            }
-            Err(reason) => self.disconnect(reason, turn),
+        if let Err(reason) = outcome {
+            self.disconnect(reason, turn);
         }
         true
     }
 
-    /// Passes newly completed frames to the checkers.
-    fn show(&mut self, checkers: &mut Checkers) {
-        while let Ok(Some(frame)) = split_server(&self.input[self.seen..]) {
-            let whole = &self.input[self.seen..self.seen + frame.whole_bytes];
-            checkers.on_frame(self.client, whole);
+    /// Passes up to `frames_max` newly completed frames to the checkers. Returns their count.
+    fn show(&mut self, input: &[u8], frames_max: usize, checkers: &mut Checkers) -> usize {
+        let mut shown = 0;
+        while shown < frames_max
+            && let Ok(Some(frame)) = split_server(&input[self.seen..])
+        {
+            checkers.on_frame(self.client, &input[self.seen..self.seen + frame.whole_bytes]);
             self.seen += frame.whole_bytes;
+            shown += 1;
         }
+        shown
     }
 
     fn on_event(&mut self, event: &Event<'_>, checkers: &Shared) -> Verdict {
