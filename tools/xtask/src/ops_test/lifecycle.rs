@@ -72,6 +72,19 @@ pub(super) fn configure(lab: &Lab) -> Result<()> {
     lab.on_nodes("grep 'keep = 3' /var/lib/gavel/configuration.toml").map(drop)
 }
 
+pub(super) fn cluster_key(lab: &Lab) -> Result<()> {
+    let keys = || lab.on_nodes("sha256sum /etc/gavel/cluster.key");
+    let (processes, old) = (lab.process_ids()?, keys()?);
+    fs::remove_file(lab.inventory.join("secrets/cluster.key"))?;
+    lab.play("secrets.yml")?;
+    lab.play_under_load("rotate-cluster-key.yml")?;
+    let new = keys()?;
+    ensure!(new.iter().all(|key| *key == new[0] && *key != old[0]), "a node lacks the new key");
+    ensure!(lab.process_ids()? == processes, "a new cluster key restarted a node");
+    ensure!(changes(&lab.play("configure.yml")?)? == 0, "a node kept the old key too");
+    Ok(())
+}
+
 pub(super) fn restart_and_switchover(lab: &Lab) -> Result<()> {
     let target = lab.primary()?.0 % 3 + 1;
     lab.play_under_load(&format!("switchover.yml -e gavel_target=host{target}"))?;

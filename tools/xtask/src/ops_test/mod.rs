@@ -63,6 +63,7 @@ const SCENARIOS: &[Scenario] = &[
     ("replace-node", true, recovery::replace_node),
     ("failed-upgrade", false, recovery::failed_upgrade),
     ("configure", false, lifecycle::configure),
+    ("cluster-key", false, lifecycle::cluster_key),
     ("restart", false, lifecycle::restart_and_switchover),
     ("monitoring", false, services::monitoring),
     ("tuning", false, services::tuning),
