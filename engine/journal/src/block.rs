@@ -244,10 +244,12 @@ pub(crate) fn strip<'a>(
     if torn > 0 {
         return Err(Damage::Torn { sectors: torn });
     }
-    for (sector, piece) in sectors.zip(room.chunks_exact_mut(SECTOR_ROOM_BYTES)) {
+    let used = HEADER_BYTES + fields.payload_bytes as usize;
+    let pieces = room.chunks_exact_mut(SECTOR_ROOM_BYTES).take(used.div_ceil(SECTOR_ROOM_BYTES));
+    for (sector, piece) in sectors.zip(pieces) {
         piece.copy_from_slice(&sector[STAMP_BYTES..]);
     }
-    let payload = &room[HEADER_BYTES..HEADER_BYTES + fields.payload_bytes as usize];
+    let payload = &room[HEADER_BYTES..used];
     if crc32c::crc32c(payload) == fields.payload_crc { Ok(payload) } else { Err(Damage::Rotten) }
 }
 

@@ -22,21 +22,44 @@ mod tests;
 
 use crate::block::{self, Damage};
 use crate::format::{BlockFields, Probe, UNIT_BYTES, probe};
-use crate::recovery::window::{READ_BYTES, Window};
+pub use crate::recovery::window::READ_BYTES;
+use crate::recovery::window::Window;
 use crate::recovery::{Breach, Corruption, LogPoint, Place, Refusal, Step, room, view};
 use alloc::boxed::Box;
 use gavel_contract::LogReader;
 use gavel_types::{Index, LogRecord};
 
-/// The minimum read size: four times a block with a single order.
-const READ_BYTES_MIN: usize = 16 * 1_024;
+/// The sizes of recent blocks, from which the size of the unread log is estimated. The watermarks
+/// count records and blocks, not bytes.
+#[derive(Clone, Copy, Debug)]
+struct Recent {
+    bytes: u64,
+    records: u64,
+    blocks: u64,
+}
+
+impl Recent {
+    const ONE_ORDER: Self = Self { bytes: UNIT_BYTES as u64, records: 1, blocks: 1 };
+
+    /// Adds a block. Older blocks count half whenever two full reads have passed.
+    fn add(&mut self, block: &BlockFields) {
+        if self.bytes > 2 * READ_BYTES as u64 {
+            let Self { bytes, records, blocks } = *self;
+            *self =
+                Self { bytes: bytes / 2, records: records.div_ceil(2), blocks: blocks.div_ceil(2) };
+        }
+        self.bytes += block.block_bytes() as u64;
+        self.records += u64::from(block.count);
+        self.blocks += 1;
+    }
+}
 
 /// A reader of a log that is still being written.
 pub struct Tail<R> {
     window: Window<R>,
     room: Box<[u8]>,
     segment_bytes: u64,
-    read_bytes: usize,
+    recent: Recent,
     point: LogPoint,
 }
 
@@ -88,8 +111,7 @@ impl<R: LogReader> Tail<R> {
         );
         assert!(from.end.offset_bytes <= segment_bytes, "a point lies in its segment");
         let window = Window::new(reader);
-        let read_bytes = READ_BYTES_MIN;
-        Self { window, room: room(), segment_bytes, read_bytes, point: from }
+        Self { window, room: room(), segment_bytes, recent: Recent::ONE_ORDER, point: from }
     }
 
     /// Moves to another point of the same log.
@@ -98,7 +120,7 @@ impl<R: LogReader> Tail<R> {
     /// As [`Tail::new`].
     pub fn seek(&mut self, to: LogPoint) {
         assert!(to.end.offset_bytes <= self.segment_bytes, "a point lies in its segment");
-        self.window.forget(self.read_bytes);
+        self.window.forget();
         self.point = to;
     }
 
@@ -106,6 +128,21 @@ impl<R: LogReader> Tail<R> {
     #[must_use]
     pub const fn point(&self) -> LogPoint {
         self.point
+    }
+
+    /// An estimate of the log's bytes from the current position up to the record `last`.
+    #[must_use]
+    pub fn bytes_until(&self, last: Index) -> usize {
+        self.estimate(Limit::Record(last))
+    }
+
+    fn estimate(&self, limit: Limit) -> usize {
+        let (next, last, recent) = match limit {
+            Limit::Record(last) => (self.point.end.index.0, last.0, self.recent.records),
+            Limit::Block(last) => (self.point.end.block_seq, last, self.recent.blocks),
+        };
+        let count = last.saturating_add(1).saturating_sub(next);
+        usize::try_from(count.saturating_mul(self.recent.bytes) / recent).unwrap_or(usize::MAX)
     }
 
     /// Reads the next block if all of it is durable, and visits its records. None if there is no
@@ -151,16 +188,16 @@ impl<R: LogReader> Tail<R> {
         visit: &mut impl FnMut(Step<'_>),
     ) -> Result<Option<BlockFields>, Refusal> {
         let place = self.point.next_place(self.segment_bytes);
-        let ahead = self.window.ahead_bytes(place.segment, place.offset_bytes);
-        if ahead > 0
+        // Reading beyond the durable end would cost the disk time, and be of no use.
+        let wanted = self.estimate(durable).min(READ_BYTES).next_multiple_of(UNIT_BYTES);
+        self.window.read_in_pieces_of(wanted);
+        if self.window.ahead_bytes(place.segment, place.offset_bytes) > 0
             && let Found::Taken(fields) = self.take(place, durable, visit)?
         {
             return Ok(Some(fields));
         }
         // The buffer was filled before the block was written, or ends too soon: read again.
-        self.read_bytes = if ahead > 0 { self.read_bytes / 2 } else { self.read_bytes * 2 };
-        self.read_bytes = self.read_bytes.clamp(READ_BYTES_MIN, READ_BYTES);
-        self.window.forget(self.read_bytes);
+        self.window.forget();
         match self.take(place, durable, visit)? {
             Found::Taken(fields) => Ok(Some(fields)),
             Found::Later => Ok(None),
@@ -208,6 +245,7 @@ impl<R: LogReader> Tail<R> {
         let followed = point.follow(place, &fields, payload, visit);
         followed.map_err(|breach| Refusal::Broken { place, breach })?;
         self.point = point;
+        self.recent.add(&fields);
         Ok(Found::Taken(fields))
     }
 }

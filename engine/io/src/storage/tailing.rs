@@ -19,18 +19,24 @@ use std::io;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-/// Most bytes that one system call reads; no reader of the log asks for more.
-const CHUNK_BYTES: usize = 1 << 20;
+/// Most bytes that one system call reads. Kept small, because a write of the log may wait behind a
+/// read.
+const CHUNK_BYTES: usize = 128 << 10;
 
 const _: () = assert!(CHUNK_BYTES.is_multiple_of(ALIGNMENT_BYTES));
 
 /// Reads the segments of a directory that is written to. Takes no lock.
 pub struct TailingReader {
+    files: Files,
+    /// Aligned memory for the reads that O_DIRECT would refuse.
+    piece: Buffers,
+}
+
+/// The directory's segments, of which one is open.
+struct Files {
     directory: PathBuf,
     direct: bool,
     open: Option<(SegmentNo, File)>,
-    /// One piece, aligned as O_DIRECT asks.
-    piece: Buffers,
 }
 
 impl TailingReader {
@@ -41,15 +47,18 @@ impl TailingReader {
     pub fn new(directory: &Path) -> Result<Self, StoreFault> {
         let piece = Buffers::new(1, CHUNK_BYTES)
             .map_err(|e| fault("allocating a buffer to read", directory, &e))?;
-        Ok(Self { directory: directory.to_owned(), direct: true, open: None, piece })
+        let files = Files { directory: directory.to_owned(), direct: true, open: None };
+        Ok(Self { files, piece })
     }
 
     /// True unless direct I/O has turned out not to work here.
     #[must_use]
     pub fn direct(&self) -> bool {
-        self.direct
+        self.files.direct
     }
+}
 
+impl Files {
     fn path(&self, segment: SegmentNo) -> PathBuf {
         self.directory.join(file_name(segment))
     }
@@ -80,13 +89,12 @@ impl TailingReader {
         Ok(())
     }
 
-    /// Fills the piece from an aligned place on; returns how many bytes there were, at most `len`.
-    fn fill(&mut self, segment: SegmentNo, at: u64, len: usize) -> Result<usize, StoreFault> {
+    /// Fills aligned memory from an aligned place on; returns how many bytes there were.
+    fn fill(&mut self, segment: SegmentNo, at: u64, into: &mut [u8]) -> Result<usize, StoreFault> {
         let path = self.path(segment);
         loop {
             self.open(segment)?;
             let (_, file) = self.open.as_ref().expect("the segment was just opened");
-            let into = &mut self.piece.bytes(BufferId(0))[..len];
             match faults::call(Step::Read, &path, || file.read_at(into, at)) {
                 Ok(bytes) => return Ok(bytes),
                 Err(e) if e.kind() == io::ErrorKind::Interrupted => {}
@@ -105,7 +113,7 @@ impl TailingReader {
 
 impl LogReader for TailingReader {
     fn segments(&mut self) -> Result<Vec<SegmentInfo>, StoreFault> {
-        list(&self.directory)
+        list(&self.files.directory)
     }
 
     fn read(
@@ -117,15 +125,21 @@ impl LogReader for TailingReader {
         let mut done = 0;
         while done < into.len() {
             let from = offset_bytes + done as u64;
-            // Direct reads must be aligned: read a larger range, and copy out the requested part.
-            let before = (from % ALIGNMENT_BYTES as u64) as usize;
-            let wanted = (before + into.len() - done).next_multiple_of(ALIGNMENT_BYTES);
-            let len = wanted.min(CHUNK_BYTES);
-            let read = self.fill(segment, from - before as u64, len)?;
-            let bytes = read.saturating_sub(before).min(into.len() - done);
-            let piece = &self.piece.bytes(BufferId(0))[before.min(read)..];
-            into[done..done + bytes].copy_from_slice(&piece[..bytes]);
-            done += bytes;
+            let (before, rest) = ((from % ALIGNMENT_BYTES as u64) as usize, &mut into[done..]);
+            let len = (before + rest.len()).next_multiple_of(ALIGNMENT_BYTES).min(CHUNK_BYTES);
+            let is_aligned = before == 0 && rest.as_ptr().addr().is_multiple_of(ALIGNMENT_BYTES);
+            let read;
+            if is_aligned && len <= rest.len() {
+                read = self.files.fill(segment, from, &mut rest[..len])?;
+                done += read;
+            } else {
+                // Read a larger, aligned range, and copy out the requested part.
+                let piece = &mut self.piece.bytes(BufferId(0))[..len];
+                read = self.files.fill(segment, from - before as u64, piece)?;
+                let bytes = read.saturating_sub(before).min(rest.len());
+                rest[..bytes].copy_from_slice(&piece[before..][..bytes]);
+                done += bytes;
+            }
             if read < len {
                 break;
             }
@@ -146,6 +160,7 @@ mod tests {
         std::fs::write(directory.path().join(file_name(SegmentNo(1))), &bytes).unwrap();
         let mut direct = TailingReader::new(directory.path()).unwrap();
         let mut plain = SegmentReader::new(directory.path());
+        let mut aligned = Buffers::new(1, 2 * CHUNK_BYTES).unwrap();
         let end = bytes.len() as u64;
         for at in [
             0,
@@ -165,6 +180,9 @@ mod tests {
                 let read = direct.read(SegmentNo(1), at, &mut one).unwrap();
                 assert_eq!(plain.read(SegmentNo(1), at, &mut other), Ok(read), "{at} {len}");
                 assert_eq!(one[..read], other[..read], "{at} {len}");
+                let aligned = &mut aligned.bytes(BufferId(0))[..len];
+                assert_eq!(direct.read(SegmentNo(1), at, aligned), Ok(read), "{at} {len}");
+                assert_eq!(aligned[..read], other[..read], "{at} {len}");
             }
         }
         assert_eq!(direct.segments(), plain.segments());

@@ -5,19 +5,21 @@
 //! Limits: [`READ_BYTES`] at a time or less, or one block if that is more.
 //! Not here: what the bytes mean.
 
-use crate::format::BLOCK_BYTES_MAX;
+use crate::format::{BLOCK_BYTES_MAX, UNIT_BYTES};
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::{LogReader, SegmentNo, StoreFault};
 
 /// The read size: a device gives its full rate at this size.
-pub(crate) const READ_BYTES: usize = 1 << 20;
+pub const READ_BYTES: usize = 1 << 20;
 
 const _: () = assert!(READ_BYTES <= BLOCK_BYTES_MAX);
 
 pub(crate) struct Window<R> {
     reader: R,
     bytes: Vec<u8>,
+    /// The first index of `bytes` whose address is aligned, so that direct I/O needs no copy.
+    start: usize,
     /// Bytes that are read at a time, at least.
     read_bytes: usize,
     segment: SegmentNo,
@@ -27,9 +29,11 @@ pub(crate) struct Window<R> {
 
 impl<R: LogReader> Window<R> {
     pub(crate) fn new(reader: R) -> Self {
+        let bytes = vec![0; BLOCK_BYTES_MAX + UNIT_BYTES];
         Self {
             reader,
-            bytes: vec![0; BLOCK_BYTES_MAX],
+            start: bytes.as_ptr().addr().wrapping_neg() % UNIT_BYTES,
+            bytes,
             read_bytes: READ_BYTES,
             segment: SegmentNo(0),
             from: 0,
@@ -48,10 +52,14 @@ impl<R: LogReader> Window<R> {
         if inside { end - offset_bytes } else { 0 }
     }
 
-    /// Discards the buffer, and reads `read_bytes` at a time from now on.
-    pub(crate) fn forget(&mut self, read_bytes: usize) {
-        assert!(read_bytes <= READ_BYTES, "a window holds no more");
+    /// Discards the buffer.
+    pub(crate) fn forget(&mut self) {
         self.filled = 0;
+    }
+
+    /// Reads `read_bytes` at a time from now on.
+    pub(crate) fn read_in_pieces_of(&mut self, read_bytes: usize) {
+        assert!(read_bytes <= READ_BYTES, "a window holds no more");
         self.read_bytes = read_bytes;
     }
 
@@ -67,13 +75,13 @@ impl<R: LogReader> Window<R> {
             && offset_bytes >= self.from
             && offset_bytes + len as u64 <= self.from + self.filled as u64;
         if !inside {
-            let into = &mut self.bytes[..len.max(self.read_bytes)];
+            let into = &mut self.bytes[self.start..][..len.max(self.read_bytes)];
             self.filled = 0;
             self.filled = self.reader.read(segment, offset_bytes, into)?;
             (self.segment, self.from) = (segment, offset_bytes);
         }
         let at = (offset_bytes - self.from) as usize;
         let end = self.filled.min(at + len);
-        Ok(&self.bytes[at.min(end)..end])
+        Ok(&self.bytes[self.start..][at.min(end)..end])
     }
 }

@@ -4,7 +4,8 @@ use super::Tail;
 use crate::memory::{MemoryReader, Random};
 use crate::recovery::{Breach, Corruption, LogPoint, Refusal};
 use crate::tests::{Image, Placed, Rig, plan, records_of, scan_all};
-use gavel_contract::{JournalPlan, SegmentNo};
+use core::cell::Cell;
+use gavel_contract::{JournalPlan, LogReader, SegmentInfo, SegmentNo, StoreFault};
 use gavel_types::{Index, LogRecord};
 
 const SEGMENT: u64 = 64 * 1_024;
@@ -196,4 +197,30 @@ fn a_tail_behind_a_journal_reads_what_was_durable_and_nothing_else() {
             assert_eq!(at.chain, end.chain);
         }
     }
+}
+
+/// A reader that counts the bytes that it is asked for.
+struct Counting<'a>(MemoryReader, &'a Cell<u64>);
+
+impl LogReader for Counting<'_> {
+    fn segments(&mut self) -> Result<Vec<SegmentInfo>, StoreFault> {
+        self.0.segments()
+    }
+
+    fn read(&mut self, segment: SegmentNo, at: u64, into: &mut [u8]) -> Result<usize, StoreFault> {
+        self.1.set(self.1.get() + into.len() as u64);
+        self.0.read(segment, at, into)
+    }
+}
+
+#[test]
+fn a_steadily_growing_log_is_read_once() {
+    let (mut image, asked_bytes) = (Image::new(2), Cell::new(0));
+    let reader = Counting(image.disk.reader(), &asked_bytes);
+    let mut tail = Tail::new(reader, SEGMENT, LogPoint::ORIGIN);
+    for durable in 1..=15 {
+        image.block(1);
+        while durable % 5 == 0 && tail.next(Index(durable), &mut |_| ()).unwrap().is_some() {}
+    }
+    assert_eq!((tail.point().end.offset_bytes, asked_bytes.get()), (15 * 4_096, 15 * 4_096));
 }

@@ -20,9 +20,6 @@ const REST_MIN: Duration = Duration::from_millis(1);
 /// The longest sleep, which bounds how long a request for old reports or records goes unnoticed.
 const REST_MAX: Duration = Duration::from_millis(8);
 
-/// How long the shadow leaves the disk alone once it has caught up with the log (ns).
-pub(crate) const SHADOW_READ_PAUSE_NS: u64 = 10_000_000;
-
 /// A background thread's share of a contended CPU.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Priority {

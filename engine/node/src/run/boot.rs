@@ -14,7 +14,7 @@ use super::signals::{Signal, Signals};
 use super::trace::Trace;
 use super::transport::{self, Transport};
 use super::watch::Watch;
-use super::{authenticator, background, messages, registration, reload, tile};
+use super::{authenticator, messages, registration, reload, tile};
 use crate::admin::{self, Agents, Examiner, Listener};
 use crate::disk::fail_stop::FailStop;
 use crate::disk::open;
@@ -126,7 +126,7 @@ fn run(
         watch,
         reload,
     };
-    life.serve(shadow.with_read_pause(background::SHADOW_READ_PAUSE_NS), serving)?;
+    life.serve(shadow.paced(), serving)?;
     messages::stopping();
     member.iter().for_each(|member| member.control.step_down());
     handles.stop.set(true);

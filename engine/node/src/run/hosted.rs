@@ -8,7 +8,7 @@
 use super::idle::Idler;
 use super::life::{Life, Serving};
 use super::recover::{Recovered, Storage};
-use super::{background, messages, tile};
+use super::{messages, tile};
 use crate::admin::diagnosis::Diagnosis;
 use crate::admin::{self, Agents, Examiner};
 use crate::cluster::network;
@@ -124,7 +124,7 @@ pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
         watch,
         reload: &|| reload(start, &*service),
     };
-    life.serve(shadow.with_read_pause(background::SHADOW_READ_PAUSE_NS), serving)?;
+    life.serve(shadow.paced(), serving)?;
     service.drain();
     member.control.step_down();
     life.end(tiles);

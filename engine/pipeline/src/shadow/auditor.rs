@@ -79,6 +79,11 @@ impl Auditor {
         (auditor, ends.slices)
     }
 
+    /// True if a digest of the executor waits to be compared.
+    pub(super) fn is_behind_executor(&mut self) -> bool {
+        self.from_executor.peek().is_some()
+    }
+
     /// Reports that the executor continues from the shadow's state at `index`. `compare` leaves a
     /// ring slot free for this verdict.
     pub(super) fn on_repaired(&mut self, index: Index) {

@@ -37,6 +37,11 @@ impl Desk {
         }
     }
 
+    /// True if a request waits for the shadow to apply more records.
+    pub(super) fn has_waiting(&self) -> bool {
+        !self.waiting.is_empty()
+    }
+
     /// Answers the requests that are ready, in order. Returns how many it served.
     pub(super) fn serve<F: FileStore, C: Codec>(
         &mut self,

@@ -192,17 +192,29 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         &self.machine
     }
 
-    /// Applies the next blocks, all of them at or below `limit`; returns how many.
+    /// True if a snapshot was requested and is not written yet.
+    pub(super) fn owes_snapshot(&self) -> bool {
+        self.wanted.is_some()
+    }
+
+    /// An estimate of the unread log's bytes up to the record `last`.
+    pub(super) fn bytes_until(&mut self, last: Index) -> usize {
+        self.tail.blocks().bytes_until(last)
+    }
+
+    /// Applies the next blocks, all of them at or below `limit`, and stops once `target` is
+    /// applied. Returns how many.
     ///
     /// # Errors
     /// A message for the operator if the log is damaged.
     pub(super) fn follow<F: FileStore, C: Codec>(
         &mut self,
         limit: Index,
+        target: Index,
         context: &mut Context<F, C>,
     ) -> Result<usize, String> {
         let mut blocks = 0;
-        while blocks < BLOCKS_PER_CYCLE {
+        while blocks < BLOCKS_PER_CYCLE && self.applied() < target {
             self.block.clear();
             let taken = self.tail.next(limit, &mut |record| self.block.push(*record));
             self.apply_block(context);

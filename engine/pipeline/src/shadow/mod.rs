@@ -24,6 +24,7 @@ mod auditor;
 mod desk;
 mod following;
 mod kept;
+mod pace;
 mod scrub;
 mod start;
 pub(crate) mod store;
@@ -47,6 +48,7 @@ use gavel_link::{Counter, CounterWriter, LogPosition, Reader, Watermark, Waterma
 use gavel_replication::Needed;
 use gavel_session::Sessioned;
 use gavel_types::{Index, NodeId, planted};
+use pace::{Backlog, Pace};
 
 /// Most blocks of the log applied in one duty cycle.
 pub const BLOCKS_PER_CYCLE: usize = 16;
@@ -223,8 +225,7 @@ pub struct Shadow<M, R, F, C> {
     commit: Watermark,
     asked: Counter,
     sizes: Sizes,
-    read_pause_ns: u64,
-    reads_at: gavel_types::Nanos,
+    pace: Option<Pace>,
 }
 
 impl<M, R, F, C> Shadow<M, R, F, C> {
@@ -296,16 +297,15 @@ where
             commit,
             asked,
             sizes,
-            read_pause_ns: 0,
-            reads_at: gavel_types::Nanos(0),
+            pace: None,
         }
     }
 
-    /// Sets a pause between reads once the shadow has caught up with the log. Without one, every
-    /// write of the log is followed by a read that competes with the next write.
+    /// Makes the shadow read the log in few, large pieces. Otherwise every write of the log is
+    /// followed by a read that competes with the next write.
     #[must_use]
-    pub fn with_read_pause(self, read_pause_ns: u64) -> Self {
-        Self { read_pause_ns, ..self }
+    pub fn paced(self) -> Self {
+        Self { pace: Some(Pace::default()), ..self }
     }
 
     #[must_use]
@@ -370,14 +370,15 @@ where
         };
         let applied = following.applied();
         let served = self.desk.serve(&mut following.store, &mut self.context, applied);
-        if now.mono < self.reads_at {
-            return served;
-        }
-        match following.follow(limit, &mut self.context) {
+        let target = self.pace.as_mut().map_or(LogPosition::INDEX_MAX, |pace| {
+            let is_awaited = following.owes_snapshot()
+                || self.desk.has_waiting()
+                || self.context.auditor.as_mut().is_some_and(Auditor::is_behind_executor);
+            let bytes = following.bytes_until(limit);
+            pace.target(now.mono, Backlog { applied, limit, bytes, is_awaited })
+        });
+        match following.follow(limit, target, &mut self.context) {
             Ok(blocks) => {
-                if (1..BLOCKS_PER_CYCLE).contains(&blocks) && self.read_pause_ns > 0 {
-                    self.reads_at = gavel_types::Nanos(now.mono.0 + self.read_pause_ns);
-                }
                 let asked = (asked, limit);
                 let scrubbed = following.scrub(now, &mut self.context);
                 if !self.context.auditor.as_ref().is_some_and(|auditor| auditor.is_in_doubt) {
