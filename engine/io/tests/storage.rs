@@ -11,8 +11,12 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 const PAGE: usize = 4096;
-const MODES: [DurableMode; 3] =
-    [DurableMode::UringDsync, DurableMode::UringFdatasync, DurableMode::Thread];
+const MODES: [DurableMode; 4] = [
+    DurableMode::UringDsync,
+    DurableMode::UringFdatasync,
+    DurableMode::Thread,
+    DurableMode::Inline,
+];
 
 /// Every way of writing that this host has.
 fn ways() -> Vec<StoreOptions> {
@@ -20,7 +24,7 @@ fn ways() -> Vec<StoreOptions> {
     let mut ways = Vec::new();
     for mode in MODES {
         let flavours: &[UringFlavour] = match mode {
-            DurableMode::Thread => &[UringFlavour::Plain],
+            DurableMode::Thread | DurableMode::Inline => &[UringFlavour::Plain],
             _ => &[UringFlavour::Plain, UringFlavour::Coop, UringFlavour::Defer],
         };
         for &uring in flavours {
@@ -159,6 +163,8 @@ mod port {
                         other => panic!("{other:?}"),
                     }
                 }
+                // Completed writes are reported first, so the segment may need a poll of its own.
+                prepared |= store.poll() == Some(LogDone::Prepared(SegmentNo(2)));
             }
         });
     }
@@ -407,7 +413,9 @@ mod files {
     fn eight(place: &Path, freed_segments_max: usize) -> FileLogStore {
         let mut directory = LogDirectory::open(place).unwrap();
         directory.next_incarnation().unwrap();
-        let mut store = directory.store(&StoreOptions { freed_segments_max, ..options() }).unwrap();
+        let remove_after_idle = Duration::ZERO;
+        let options = StoreOptions { freed_segments_max, remove_after_idle, ..options() };
+        let mut store = directory.store(&options).unwrap();
         for segment in 1..=8 {
             prepare(&mut store, segment);
             store.buffer(BufferId(0)).fill(segment as u8);
@@ -454,11 +462,9 @@ mod files {
         // Segments 5 to 8 are open, so none may be recycled or removed.
         prepare_above(&mut store, 9, 8);
         assert_eq!(read_segment(place.path(), 9, PAGE), [0; PAGE], "a new one");
-        // Segment 9 has taken the slot of 5, so 5 can go. Removal follows a request's result, and
-        // is complete by the next result.
-        prepare_above(&mut store, 9, 8);
-        prepare_above(&mut store, 9, 0);
-        assert_eq!(numbers(place.path()), [6, 7, 8, 9], "what is open stays");
+        // Segment 9 has taken the slot of 5, so 5 can be reused.
+        prepare_above(&mut store, 10, 8);
+        assert_eq!(numbers(place.path()), [6, 7, 8, 9, 10], "what is open stays");
         for segment in 6..9 {
             assert_eq!(read_segment(place.path(), segment, PAGE), [segment as u8; PAGE]);
         }
@@ -469,12 +475,15 @@ mod files {
         let place = tempfile::tempdir().unwrap();
         let mut store = eight(place.path(), 1);
         std::fs::write(place.path().join("wal-0000000000000000.seg"), [1; 100]).unwrap();
-        prepare_above(&mut store, 9, 5);
+        (9..=12).for_each(|segment| prepare_above(&mut store, segment, 0));
+        prepare_above(&mut store, 13, 9);
         // Removal follows the result; a second request waits until it is done.
-        prepare_above(&mut store, 9, 0);
-        assert_eq!(numbers(place.path()), [4, 5, 6, 7, 8, 9]);
+        prepare_above(&mut store, 13, 0);
+        let left = numbers(place.path());
+        // Five are needed, and as many are kept for reuse; one on a disk that is nearly full.
+        assert!(left == Vec::from_iter(4..=13) || left == Vec::from_iter(8..=13), "{left:?}");
         drop(store);
-        assert_eq!(read_segment(place.path(), 9, PAGE), [1; PAGE]);
+        assert_eq!(read_segment(place.path(), 13, PAGE), [1; PAGE]);
     }
 
     #[test]

@@ -214,6 +214,19 @@ impl<S: LogStore> Journal<S> {
         }
     }
 
+    /// Prepares the segment that the next block goes to, and in an empty log the one after it too.
+    /// It writes no block. Call it before the first duty cycle, until it returns true: the segments
+    /// are ready then, or the disk is full, or the journal has a fault.
+    pub fn prepare_first_segments(&mut self, now: Nanos) -> bool {
+        self.reap(now);
+        if self.fault.is_some() {
+            return true;
+        }
+        self.tend_segments(now);
+        let spare_segments = u64::from(self.next.block_seq == 1);
+        !self.segments.is_preparing_within(spare_segments)
+    }
+
     /// Why the process must end, if it must: a write failed, or a segment could not be made for a
     /// reason other than space. From then on the journal does nothing, and `durable` stays.
     #[must_use]

@@ -43,6 +43,14 @@ pub(super) fn keeps_dsync(directory: &Path) -> bool {
     known != Some(libc::FUSE_SUPER_MAGIC)
 }
 
+/// True if the directory is on tmpfs or ramfs, where a write waits for no device.
+#[must_use]
+pub fn is_in_memory(directory: &Path) -> bool {
+    const RAMFS_MAGIC: libc::c_long = 0x8584_58f6;
+    let known = File::open(directory).ok().and_then(|file| file_system(&file));
+    matches!(known, Some(libc::TMPFS_MAGIC | RAMFS_MAGIC))
+}
+
 /// True if a read or a write was refused for its alignment.
 pub(super) fn is_misaligned(error: &io::Error) -> bool {
     error.raw_os_error() == Some(libc::EINVAL)

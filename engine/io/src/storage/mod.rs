@@ -1,5 +1,5 @@
 //! The log on a disk: a locked directory of pre-written segments, written past the page cache,
-//! durable by one of three ways ([`DurableMode`]).
+//! durable by one of four ways ([`DurableMode`]).
 //!
 //! Inputs -> outputs: `gavel_contract::LogStore` and `LogReader` over a directory.
 //! Invariants: a write is reported only when the device has it; a short write is a failure; what is
@@ -13,7 +13,9 @@ mod ahead;
 mod buffers;
 mod directory;
 pub(crate) mod fault;
+mod freed;
 mod identity;
+mod inline;
 mod medium;
 mod prepare;
 mod probe;
@@ -24,6 +26,7 @@ mod tailing;
 mod uring;
 mod writer;
 
+pub use access::is_in_memory;
 pub use ahead::AheadReader;
 pub use directory::LogDirectory;
 pub use identity::Identity;
@@ -36,7 +39,7 @@ pub use tailing::TailingReader;
 /// still in flight.
 pub const OPEN_SEGMENTS_MAX: usize = 4;
 
-/// How a write is made durable. All three give the same guarantee.
+/// How a write is made durable. All give the same guarantee.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DurableMode {
     /// An io_uring write with RWF_DSYNC. One completion a write, which a kernel worker delivers.
@@ -45,6 +48,9 @@ pub enum DurableMode {
     UringFdatasync,
     /// pwritev2 with RWF_DSYNC on a thread of the store's own.
     Thread,
+    /// pwritev2 with RWF_DSYNC on the calling thread. For a log in memory: on a disk the caller
+    /// would block.
+    Inline,
 }
 
 /// How io_uring signals completions.
@@ -70,8 +76,11 @@ pub struct StoreOptions {
     pub buffer_bytes: usize,
     /// Bytes of each segment, a multiple of 4,096.
     pub segment_bytes: u64,
-    /// Most obsolete segments kept for reuse; the others are removed.
+    /// Most obsolete segments kept for reuse while the disk is nearly full.
     pub freed_segments_max: usize,
+    /// How long the log must be idle before surplus segments are removed, unless the disk is
+    /// nearly full.
+    pub remove_after_idle: std::time::Duration,
     /// How io_uring signals completions.
     pub uring: UringFlavour,
     /// CPUs for the store's threads and io_uring's workers. If empty, they inherit the affinity.
@@ -100,6 +109,7 @@ impl StoreOptions {
             buffer_bytes,
             segment_bytes,
             freed_segments_max: 2,
+            remove_after_idle: std::time::Duration::from_secs(1),
             uring: UringFlavour::Plain,
             housekeeping_cpus: Vec::new(),
             writer_spin_us: 0,

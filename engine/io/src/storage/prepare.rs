@@ -3,7 +3,7 @@
 //! ```text
 //! wanted: 8, free below: 5        2 3 4 | 5 6 7
 //! the oldest is taken for it      3 4   | 5 6 7 8     renamed, the directory synced
-//! with more than are kept         4     | 5 6 7 8     removed, oldest first, after the answer
+//! with more than are kept         4     | 5 6 7 8     removed, oldest first, when the log is idle
 //! ```
 //!
 //! Inputs -> outputs: a segment number and the floor (the first segment still needed) -> an open,
@@ -13,17 +13,18 @@
 //! never overwritten, and only segments below the floor are recycled, so a crash may leave one
 //! under either name. A recycled segment keeps its old blocks, which recovery (gavel-journal) never
 //! mistakes for new ones.
-//! Limits: one segment at a time; chunks of [`CHUNK_BYTES`], with pauses of up to [`PAUSE`]
-//! between them; [`REMOVALS_MAX`] removals at a time.
-//! Not here: when a segment is wanted, and which are needed (the journal is told).
+//! Limits: one segment at a time, in chunks of [`CHUNK_BYTES`]; [`REMOVALS_MAX`] removals at a
+//! time.
+//! Not here: when a segment is wanted (the journal asks), and which are kept (freed.rs).
 
 use super::buffers::Buffers;
 use super::fault::{fault, refusal};
+use super::freed::{self, Freed};
 use super::identity::sync_directory;
 use super::{room, segment};
 use crate::cpu;
 use crate::faults::{self, Step};
-use gavel_contract::{BufferId, SegmentInfo, SegmentNo, StoreFault, StoreFaultKind};
+use gavel_contract::{BufferId, SegmentNo, StoreFault, StoreFaultKind};
 use std::fs::{File, OpenOptions};
 use std::io;
 use std::os::fd::AsRawFd;
@@ -32,7 +33,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Unit of the pre-writing. A log write that waits behind one chunk waits about 90 us; behind 1 MiB
 /// it would wait 240 us, and the whole segment would be ready hardly sooner.
@@ -42,8 +43,8 @@ const CHUNK_BYTES: usize = 256 * 1024;
 /// it is ready when that is half full. Writing it all at once would delay the log's writes.
 const LEAD: u64 = 2;
 
-/// The pause between two chunks while pre-writing is ahead of the pace set by [`LEAD`].
-const PAUSE: Duration = Duration::from_millis(40);
+/// Pre-writing goes beyond the pace set by [`LEAD`] only while the log has been idle this long.
+const IDLE_AFTER: Duration = Duration::from_millis(40);
 
 /// Most obsolete segments removed after each segment that is prepared.
 const REMOVALS_MAX: usize = 64;
@@ -64,6 +65,20 @@ struct Desk {
     /// Bytes of the segment that are written without a pause.
     due_bytes: AtomicU64,
     answer: Mutex<Option<Answer>>,
+    /// The number of the log's writes. Only the store changes it.
+    writes: AtomicU64,
+}
+
+impl Desk {
+    fn is_asked(&self) -> bool {
+        self.state.load(Ordering::Acquire) == ASKED
+    }
+
+    /// True if the chunk at this offset is to be written now. Before the log's first write, all are.
+    fn is_due(&self, offset_bytes: u64) -> bool {
+        offset_bytes < self.due_bytes.load(Ordering::Relaxed)
+            || self.writes.load(Ordering::Relaxed) == 0
+    }
 }
 
 /// Where and how segments are created.
@@ -73,6 +88,7 @@ pub(super) struct Site {
     pub(super) segment_bytes: u64,
     pub(super) direct: bool,
     pub(super) freed_segments_max: usize,
+    pub(super) remove_after_idle: Duration,
     pub(super) housekeeping_cpus: Vec<usize>,
 }
 
@@ -99,6 +115,7 @@ impl Preparer {
             free_below: AtomicU64::new(0),
             due_bytes: AtomicU64::new(0),
             answer: Mutex::new(None),
+            writes: AtomicU64::new(0),
         });
         let directory = site.directory.clone();
         let zeros = Buffers::new(1, CHUNK_BYTES)
@@ -122,6 +139,13 @@ impl Preparer {
         self.desk.due_bytes.store(due_bytes, Ordering::Relaxed);
         self.desk.state.store(ASKED, Ordering::Release);
         self.wake();
+    }
+
+    /// Tells the thread that the log is not idle.
+    #[inline]
+    pub(super) fn count_write(&mut self) {
+        let writes = &self.desk.writes;
+        writes.store(writes.load(Ordering::Relaxed) + 1, Ordering::Relaxed);
     }
 
     /// Paces pre-writing by how far the log has filled its current segment.
@@ -170,7 +194,7 @@ fn work(desk: &Desk, site: &Site, mut zeros: Buffers) {
         let _ = cpu::confine_current(&site.housekeeping_cpus);
     }
     while !desk.stop.load(Ordering::Acquire) {
-        if desk.state.load(Ordering::Acquire) != ASKED {
+        if !desk.is_asked() {
             std::thread::park();
             continue;
         }
@@ -182,7 +206,7 @@ fn work(desk: &Desk, site: &Site, mut zeros: Buffers) {
         *desk.answer.lock().unwrap_or_else(PoisonError::into_inner) = Some(answer);
         desk.state.store(ANSWERED, Ordering::Release);
         // A failed cleanup is retried after the next segment.
-        let _ = remove_freed(site, wanted.free_below);
+        let _ = remove_surplus(site, wanted.free_below, desk);
     }
 }
 
@@ -194,10 +218,9 @@ fn make(site: &Site, wanted: Wanted, zeros: &[u8], desk: &Desk) -> Answer {
         sync_names(&site.directory)?;
         return open(site, &path);
     }
-    let freed = freed(site, wanted.free_below)?;
-    if let Some(oldest) = freed.iter().find(|info| info.bytes == site.segment_bytes) {
-        assert!(oldest.segment < wanted.segment, "what is wanted is needed");
-        let from = site.directory.join(segment::file_name(oldest.segment));
+    if let Some(oldest) = Freed::list(site, wanted.free_below)?.oldest() {
+        assert!(oldest < wanted.segment, "what is wanted is needed");
+        let from = site.directory.join(segment::file_name(oldest));
         // If unsharing its blocks fails, reuse it anyway: a write that finds no space is retried.
         let _ = room::secure(&from);
         give_name(&from, &path)?;
@@ -213,29 +236,49 @@ fn make(site: &Site, wanted: Wanted, zeros: &[u8], desk: &Desk) -> Answer {
     open(site, &path)
 }
 
-/// Segments that are not needed any more, oldest first.
-fn freed(site: &Site, free_below: SegmentNo) -> Result<Vec<SegmentInfo>, StoreFault> {
-    if free_below.0 <= 1 {
-        return Ok(Vec::new());
-    }
-    let mut listed = segment::list(&site.directory)?;
-    listed.retain(|info| info.segment < free_below);
-    Ok(listed)
-}
-
-/// Removes obsolete segments beyond `freed_segments_max`, and those of the wrong size for reuse.
-fn remove_freed(site: &Site, free_below: SegmentNo) -> Result<(), StoreFault> {
-    let freed = freed(site, free_below)?;
-    let is_whole = |info: &&SegmentInfo| info.bytes == site.segment_bytes;
-    let whole = freed.iter().filter(is_whole).count();
-    let more = freed.iter().filter(is_whole).take(whole.saturating_sub(site.freed_segments_max));
-    let useless = freed.iter().filter(|info| !is_whole(info));
-    for info in useless.chain(more).take(REMOVALS_MAX) {
-        let path = site.directory.join(segment::file_name(info.segment));
-        faults::call(Step::Remove, &path, || std::fs::remove_file(&path))
-            .map_err(|e| fault("removing", &path, &e))?;
+/// Removes surplus segments, each when the log is idle or the disk nearly full. Returns early when
+/// another segment is wanted.
+fn remove_surplus(site: &Site, free_below: SegmentNo, desk: &Desk) -> Result<(), StoreFault> {
+    let is_short = freed::is_short_of_room(&site.directory);
+    let surplus = Freed::list(site, free_below)?.surplus(site.freed_segments_max, is_short);
+    let idle = if is_short { Duration::ZERO } else { site.remove_after_idle };
+    let is_called = || desk.stop.load(Ordering::Acquire) || desk.is_asked();
+    let mut quiet = Quiet::since_now(desk);
+    for segment in surplus.into_iter().take(REMOVALS_MAX) {
+        if !quiet.wait(idle, is_called) {
+            break;
+        }
+        freed::remove(site, segment)?;
     }
     Ok(())
+}
+
+/// Measures for how long the log has not been written.
+struct Quiet<'a> {
+    desk: &'a Desk,
+    writes: u64,
+    since: Instant,
+}
+
+impl<'a> Quiet<'a> {
+    fn since_now(desk: &'a Desk) -> Self {
+        Self { desk, writes: desk.writes.load(Ordering::Relaxed), since: Instant::now() }
+    }
+
+    /// Waits until the log has been idle for `idle`, and returns true; or until `is_over` holds
+    /// when the thread wakes, and returns false.
+    fn wait(&mut self, idle: Duration, is_over: impl Fn() -> bool) -> bool {
+        loop {
+            if self.desk.writes.load(Ordering::Relaxed) != self.writes {
+                *self = Self::since_now(self.desk);
+            }
+            let left = idle.saturating_sub(self.since.elapsed());
+            if left.is_zero() || is_over() {
+                return left.is_zero();
+            }
+            std::thread::park_timeout(left);
+        }
+    }
 }
 
 /// Opens an existing segment for writing, and checks its size.
@@ -266,8 +309,10 @@ fn pre_write(site: &Site, aside: &Path, zeros: &[u8], desk: &Desk) -> Result<(),
     room::write_in_place(&file);
     faults::call(Step::Reserve, aside, || reserve(&file, site.segment_bytes))
         .map_err(|e| fault("taking space for", aside, &e))?;
-    let mut at = 0;
+    let (mut at, mut quiet) = (0, Quiet::since_now(desk));
     while at < site.segment_bytes {
+        let is_due = || desk.is_due(at) || desk.stop.load(Ordering::Relaxed);
+        let is_early = !is_due() && quiet.wait(IDLE_AFTER, is_due);
         if desk.stop.load(Ordering::Relaxed) {
             let facts =
                 format!("pre-writing {}: cancelled because the store is closing", aside.display());
@@ -277,8 +322,10 @@ fn pre_write(site: &Site, aside: &Path, zeros: &[u8], desk: &Desk) -> Result<(),
         faults::call(Step::Write, aside, || file.write_all_at(&zeros[..bytes], at))
             .map_err(|e| fault("pre-writing", aside, &e))?;
         at += bytes as u64;
-        if at >= desk.due_bytes.load(Ordering::Relaxed) && at < site.segment_bytes {
-            std::thread::park_timeout(PAUSE);
+        if is_early && at < site.segment_bytes {
+            // Flush the device's cache now. Otherwise the next order's flush would have to.
+            faults::call(Step::Sync, aside, || file.sync_data())
+                .map_err(|e| fault("syncing", aside, &e))?;
         }
     }
     faults::call(Step::Sync, aside, || file.sync_all()).map_err(|e| fault("syncing", aside, &e))
@@ -319,32 +366,57 @@ fn sync_names(directory: &Path) -> Result<(), StoreFault> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::time::Instant;
 
-    const SEGMENT_BYTES: u64 = 64 << 20;
+    const SEGMENT_BYTES: u64 = 1 << 20;
 
-    #[test]
-    fn a_segment_that_is_needed_soon_is_written_without_pauses() {
-        let place = tempfile::tempdir().unwrap();
+    fn preparer(place: &Path, remove_after_idle: Duration) -> Preparer {
         let site = Site {
-            directory: place.path().into(),
+            directory: place.into(),
             segment_bytes: SEGMENT_BYTES,
             direct: false,
             freed_segments_max: 0,
+            remove_after_idle,
             housekeeping_cpus: Vec::new(),
         };
-        let mut preparer = Preparer::start(site).unwrap();
-        preparer.desk.segment.store(1, Ordering::Relaxed);
-        let asked = Instant::now();
-        preparer.ask(Wanted { segment: SegmentNo(2), free_below: SegmentNo(0) });
-        preparer.keep_ahead_of(SEGMENT_BYTES / LEAD);
+        Preparer::start(site).unwrap()
+    }
+
+    /// Asks for a segment, and calls `meanwhile` until it is there.
+    fn prepare(preparer: &mut Preparer, wanted: (u64, u64), meanwhile: impl Fn(&mut Preparer)) {
+        preparer.ask(Wanted { segment: SegmentNo(wanted.0), free_below: SegmentNo(wanted.1) });
         let answer = loop {
+            meanwhile(preparer);
             match preparer.poll() {
                 Some((_, answer)) => break answer,
                 None => std::thread::yield_now(),
             }
         };
         assert_eq!(answer.unwrap().metadata().unwrap().len(), SEGMENT_BYTES);
-        assert!(asked.elapsed() < 255 * PAUSE, "it took {:?}", asked.elapsed());
+    }
+
+    #[test]
+    fn a_segment_is_ready_when_a_busy_log_is_half_way_to_it_or_the_log_is_idle() {
+        let place = tempfile::tempdir().unwrap();
+        let mut preparer = preparer(place.path(), Duration::ZERO);
+        prepare(&mut preparer, (1, 0), |_| ());
+        prepare(&mut preparer, (2, 0), |preparer| {
+            preparer.count_write();
+            preparer.keep_ahead_of(SEGMENT_BYTES / LEAD);
+        });
+        prepare(&mut preparer, (3, 0), |_| ());
+    }
+
+    #[test]
+    fn no_segment_is_removed_before_the_log_has_been_idle() {
+        let place = tempfile::tempdir().unwrap();
+        if freed::is_short_of_room(place.path()) {
+            return eprintln!("SKIPPED: the disk is nearly full");
+        }
+        let mut preparer = preparer(place.path(), Duration::from_secs(3_600));
+        (1..=6).for_each(|segment| prepare(&mut preparer, (segment, 0), |_| ()));
+        (7..=8).for_each(|segment| prepare(&mut preparer, (segment, 6), |_| ()));
+        drop(preparer);
+        let left = segment::list(place.path()).unwrap();
+        assert_eq!(left.iter().map(|it| it.segment.0).collect::<Vec<_>>(), [3, 4, 5, 6, 7, 8]);
     }
 }

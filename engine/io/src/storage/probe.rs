@@ -8,6 +8,7 @@
 
 use super::buffers::{ALIGNMENT_BYTES, Buffers};
 use super::fault::fault;
+use super::inline::Inline;
 use super::store::{Engine, Job, TIMEOUT};
 use super::uring::Uring;
 use super::writer::{Habits, Writer};
@@ -88,6 +89,9 @@ pub(super) fn choose_engine(
     direct: bool,
     notes: &mut Vec<String>,
 ) -> Result<(Engine, DurableMode), StoreFault> {
+    if options.mode == DurableMode::Inline {
+        return Ok((Engine::Inline(Inline::new(buffers.count())), options.mode));
+    }
     let options = &mut options.clone();
     if !access::keeps_dsync(directory) {
         options.writer_syncs = true;

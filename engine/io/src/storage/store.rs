@@ -1,14 +1,15 @@
-//! The log store over files: buffers, open segments, and one of two engines underneath.
+//! The log store over files: buffers, open segments, and one of three engines underneath.
 //!
 //! Inputs -> outputs: `LogStore` as the journal sees it.
 //! Invariants: a write completes once, and its buffer and file stay valid until then. A short write
 //! is a failure. After "no room" the buffer is unchanged, so the write can be retried.
 //! Limits: [`super::StoreOptions`].
-//! Not here: how bytes become durable (uring.rs, writer.rs), how segments come to be (prepare.rs).
+//! Not here: how bytes become durable (uring.rs, writer.rs, inline.rs), how segments come to be (prepare.rs).
 
 use super::buffers::{ALIGNMENT_BYTES, Buffers};
 use super::fault::fault;
 use super::identity::sync_directory;
+use super::inline::Inline;
 use super::prepare::{self, Preparer, Site, Wanted};
 use super::probe;
 use super::uring::Uring;
@@ -89,6 +90,7 @@ impl Landed {
 pub(super) enum Engine {
     Uring(Box<Uring>),
     Writer(Writer),
+    Inline(Inline),
 }
 
 impl Engine {
@@ -96,6 +98,7 @@ impl Engine {
         match self {
             Self::Uring(uring) => uring.submit(job),
             Self::Writer(writer) => writer.submit(job),
+            Self::Inline(inline) => inline.submit(job),
         }
     }
 
@@ -103,13 +106,14 @@ impl Engine {
         match self {
             Self::Uring(uring) => uring.poll(),
             Self::Writer(writer) => writer.poll(),
+            Self::Inline(inline) => inline.poll(),
         }
     }
 
     pub(super) fn install(&mut self, slot: usize, file: RawFd) -> io::Result<()> {
         match self {
             Self::Uring(uring) => uring.install(slot, file),
-            Self::Writer(_) => Ok(()),
+            Self::Writer(_) | Self::Inline(_) => Ok(()),
         }
     }
 }
@@ -162,6 +166,7 @@ impl FileLogStore {
             segment_bytes: options.segment_bytes,
             direct,
             freed_segments_max: options.freed_segments_max,
+            remove_after_idle: options.remove_after_idle,
             housekeeping_cpus: options.housekeeping_cpus.clone(),
         };
         let mut store = Self {
@@ -198,12 +203,12 @@ impl FileLogStore {
     }
 
     /// A descriptor that is readable when a write has completed; valid while the store lives.
-    /// `None` with the writer thread, which wakes the poller through an eventfd instead.
+    /// `None` without io_uring. The writer thread wakes the poller through an eventfd instead.
     #[must_use]
     pub fn readiness(&self) -> Option<RawFd> {
         match &*self.engine {
             Engine::Uring(uring) => Some(uring.readiness()),
-            Engine::Writer(_) => None,
+            Engine::Writer(_) | Engine::Inline(_) => None,
         }
     }
 
@@ -370,6 +375,7 @@ impl LogStore for FileLogStore {
         assert!(write.offset_bytes.is_multiple_of(unit as u64), "an offset is a multiple of 4,096");
         let end = write.offset_bytes.checked_add(write.len_bytes as u64);
         assert!(end.is_some_and(|e| e <= self.segment_bytes()), "a write fits in its segment");
+        self.preparer.count_write();
         if self.preparing.is_some() {
             self.preparer.keep_ahead_of(write.offset_bytes + write.len_bytes as u64);
         }

@@ -65,7 +65,8 @@ impl Uring {
         worker_cpus: &[usize],
         notes: &mut Vec<String>,
     ) -> io::Result<Self> {
-        assert!(mode != DurableMode::Thread, "a ring writes in a ring's way");
+        let is_uring = matches!(mode, DurableMode::UringDsync | DurableMode::UringFdatasync);
+        assert!(is_uring, "only io_uring's modes use a ring");
         let entries = (2 * buffers.len()).next_power_of_two();
         let entries = u32::try_from(entries).map_err(io::Error::other)?;
         let (ring, flavour) = ring(entries, flavour, notes)?;

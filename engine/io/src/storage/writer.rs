@@ -173,7 +173,7 @@ fn gather(jobs: &mut rtrb::Consumer<Job>, batch: &mut Vec<Job>) {
 
 /// Writes contiguous jobs. Returns how many bytes are durable, and the errno that stopped the
 /// write, if any. A short write is resumed where it stopped.
-fn write_all(batch: &[Job]) -> (u64, Option<i32>) {
+pub(super) fn write_all(batch: &[Job]) -> (u64, Option<i32>) {
     let mut jobs = [batch[0]; GATHER_MAX];
     let jobs = &mut jobs[..batch.len()];
     jobs.copy_from_slice(batch);

@@ -88,6 +88,14 @@ impl World {
         }
     }
 
+    /// Leaves files that the next start removes, as a process does that dies while it pre-writes.
+    /// Whether a run removes a freed segment depends on its threads' timing.
+    pub(crate) fn leave_unfinished_segments(&self) {
+        for number in 1..=4 {
+            std::fs::write(self.directory.join(format!("wal-{number:016x}.seg.tmp")), []).unwrap();
+        }
+    }
+
     /// Starts, writes so many records more, and ends.
     pub(crate) fn live(&mut self, failure: Option<Failure>, records: u64) -> End {
         self.lives += 1;
@@ -106,7 +114,8 @@ impl World {
         let incarnation = directory.next_incarnation().map_err(text)?;
         let (buffers, bytes) = (PLAN.blocks_in_flight_max + 1, PLAN.block_bytes_max);
         let options = StoreOptions::new(buffers, bytes, PLAN.segment_bytes);
-        let options = StoreOptions { mode: self.mode, freed_segments_max: 1, ..options };
+        let (mode, remove_after_idle) = (self.mode, std::time::Duration::ZERO);
+        let options = StoreOptions { mode, freed_segments_max: 1, remove_after_idle, ..options };
         let store = directory.store(&options).map_err(text)?;
         let found = self.recover(&directory)?;
         if let Some(segment) = found.unprepared {
@@ -158,9 +167,9 @@ impl World {
         let names = segments.map(|entry| entry.unwrap().file_name().into_string().unwrap());
         let segments = names.filter(|name| name.ends_with(".seg")).count() as u64;
         let needed = ends[0].end.segment.0 - self.points[0].end.segment.0 + 1;
-        // Extra segments: the next one, one kept for reuse, three that were open when they became
-        // obsolete, and one that became obsolete after the last cleanup.
-        assert!(segments <= needed + 1 + 1 + 3 + 1, "{segments} segments, {needed} are needed");
+        // In use are also the next segment, three that were open when they became obsolete, and
+        // one that became obsolete after the last cleanup. As many are kept for reuse.
+        assert!(segments <= 2 * (needed + 1 + 3 + 1), "{segments} segments, {needed} are needed");
     }
 
     fn run(&mut self, mut life: Life<impl LogStore>, records: u64, for_ever: bool) -> End {

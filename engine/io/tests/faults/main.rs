@@ -34,6 +34,7 @@ fn every_operation_fails(mode: DurableMode, failure: Failure, stride: u64) -> Ta
         // A log with something in it, so that the start that fails has something to read.
         if at / 2 % 2 == 1 {
             assert_eq!(world.live(None, RECORDS / 2), End::Done);
+            world.leave_unfinished_segments();
         }
         let end = world.live(Some(Failure { at, ..failure }), RECORDS);
         let Some(Failed { step, path }) = world.failed.take() else {

@@ -105,6 +105,12 @@ impl Segments {
         self.offset_bytes = 0;
     }
 
+    /// True while the current segment, or one of the `spare` after it, is awaited from the store
+    /// for the first time.
+    pub(super) fn is_preparing_within(&self, spare: u64) -> bool {
+        self.asking == Asking::Asked { refused: false } && self.ready.0 < self.segment.0 + spare
+    }
+
     /// The segment to ask for now, if any.
     pub(super) fn wanted(&mut self, now: Nanos) -> Option<SegmentNo> {
         if self.ready > self.segment {

@@ -76,11 +76,12 @@ impl Banner {
             ),
         }
         let mode = match store.mode() {
-            storage::DurableMode::UringDsync => DurableMode::UringDsync,
-            storage::DurableMode::UringFdatasync => DurableMode::UringFdatasync,
-            storage::DurableMode::Thread => DurableMode::Thread,
+            storage::DurableMode::UringDsync => DurableMode::UringDsync.name(),
+            storage::DurableMode::UringFdatasync => DurableMode::UringFdatasync.name(),
+            storage::DurableMode::Thread => DurableMode::Thread.name(),
+            storage::DurableMode::Inline => "a write to memory",
         };
-        self.add("durable by", mode.name());
+        self.add("durable by", mode);
         store.notes().iter().chain(&medium.remark).for_each(|note| self.add("", note));
         let rule = match medium.keeps {
             _ if start.settings.cluster.is_some() => {

@@ -26,6 +26,10 @@ use std::io::ErrorKind;
 use std::os::fd::RawFd;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
+
+/// How often a start looks whether the log's first segments are prepared.
+const SEGMENT_POLL: Duration = Duration::from_millis(1);
 
 /// The data directory and the ready file, which this process holds until the value is dropped.
 pub(super) struct Storage {
@@ -92,6 +96,10 @@ impl Storage {
             let removed = self.directory.remove_unprepared(segment, plan.journal.segment_bytes);
             removed.map_err(Failure::directory)?;
         }
+        // A node that says it is ready must not keep its first client waiting for a segment.
+        while !node.journal.prepare_first_segments(clock.now().mono) {
+            std::thread::park_timeout(SEGMENT_POLL);
+        }
         let step = ClockStep::resume(data, node.sequencer.step_guard(), clock.now());
         let watch = Watch::new(&node.handles, full_disk, step);
         Ok(Recovered { node, member, watch, readiness })
@@ -146,6 +154,9 @@ fn store_options(start: &Start) -> StoreOptions {
     );
     options.housekeeping_cpus.clone_from(&start.topology.housekeeping);
     match settings.durable_mode {
+        DurableMode::Auto if storage::is_in_memory(&settings.data_dir) => {
+            options.mode = storage::DurableMode::Inline;
+        }
         // Keep the default mode. uring-dsync would save a wake-up, but its completion runs in a
         // kernel worker that is bound to one CPU, and waits a scheduler tick whenever a thread
         // spins there.

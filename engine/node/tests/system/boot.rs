@@ -49,6 +49,16 @@ fn the_smallest_rings_that_are_allowed_serve() {
 }
 
 #[test]
+fn a_new_node_is_ready_only_when_its_first_two_segments_are_written() {
+    let place = Place::new(&Config { segment_mib: 64, ..Config::default() });
+    let node = place.start();
+    for segment in 1..=2 {
+        assert!(place.data().join(format!("wal-{segment:016x}.seg")).exists(), "{segment}");
+    }
+    node.stop();
+}
+
+#[test]
 fn an_invalid_topology_is_refused_with_its_line() {
     let place = Place::new(&Config::default());
     let file = place.path().join("mine.toml");

@@ -1,0 +1,105 @@
+//! Segments that the log no longer needs: which one is reused, and which are removed.
+//!
+//! A reused segment needs no pre-writing. A removal can hold up the log's writes for a long time,
+//! above all on a file system that discards. So as many are kept as the log has in use, which is
+//! what it will need until the next snapshot frees more.
+//!
+//! Inputs -> outputs: a directory and the first segment still needed -> segments below it.
+//! Limits: on a nearly full disk ([`SHORT_BELOW`]) only `freed_segments_max` are kept.
+//! Not here: when a segment is removed (prepare.rs).
+
+use super::fault::fault;
+use super::prepare::Site;
+use super::segment;
+use crate::faults::{self, Step};
+use gavel_contract::{SegmentInfo, SegmentNo, StoreFault};
+use std::ffi::CString;
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
+
+/// A disk is short of room if less than one part in this many is free.
+const SHORT_BELOW: u64 = 10;
+
+/// The segments below the first one that is needed.
+#[derive(Debug, Default)]
+pub(super) struct Freed {
+    /// Those of the right size for reuse, oldest first.
+    whole: Vec<SegmentNo>,
+    useless: Vec<SegmentNo>,
+    /// The number of segments that are needed.
+    needed: usize,
+}
+
+impl Freed {
+    pub(super) fn list(site: &Site, free_below: SegmentNo) -> Result<Self, StoreFault> {
+        if free_below.0 <= 1 {
+            return Ok(Self::default());
+        }
+        Ok(Self::among(&segment::list(&site.directory)?, free_below, site.segment_bytes))
+    }
+
+    fn among(listed: &[SegmentInfo], free_below: SegmentNo, segment_bytes: u64) -> Self {
+        let mut freed = Self::default();
+        for info in listed {
+            match (info.segment < free_below, info.bytes == segment_bytes) {
+                (true, true) => freed.whole.push(info.segment),
+                (true, false) => freed.useless.push(info.segment),
+                (false, _) => freed.needed += 1,
+            }
+        }
+        freed
+    }
+
+    /// The segment to reuse next.
+    pub(super) fn oldest(&self) -> Option<SegmentNo> {
+        self.whole.first().copied()
+    }
+
+    /// The segments to remove, in order.
+    pub(super) fn surplus(self, kept_min: usize, is_short_of_room: bool) -> Vec<SegmentNo> {
+        let kept = if is_short_of_room { kept_min } else { kept_min.max(self.needed) };
+        let more = self.whole.len().saturating_sub(kept);
+        [&self.useless[..], &self.whole[..more]].concat()
+    }
+}
+
+pub(super) fn remove(site: &Site, segment: SegmentNo) -> Result<(), StoreFault> {
+    let path = site.directory.join(segment::file_name(segment));
+    faults::call(Step::Remove, &path, || std::fs::remove_file(&path))
+        .map_err(|e| fault("removing", &path, &e))
+}
+
+/// True if the file system is nearly full, or does not say how full it is.
+pub(super) fn is_short_of_room(directory: &Path) -> bool {
+    let Ok(name) = CString::new(directory.as_os_str().as_bytes()) else { return true };
+    // SAFETY: all zeros is a value of the struct, which has numbers only.
+    let mut about: libc::statvfs = unsafe { std::mem::zeroed() };
+    // SAFETY: the name ends in zero and lives for the call; the kernel writes one struct, ours.
+    let failed = unsafe { libc::statvfs(name.as_ptr(), &raw mut about) };
+    failed != 0 || about.f_bavail < about.f_blocks / SHORT_BELOW
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The surplus among segments 1 to 10, of which 2 has the wrong size.
+    fn surplus(free_below: u64, is_short_of_room: bool) -> Vec<u64> {
+        let info = |n| SegmentInfo { segment: SegmentNo(n), bytes: if n == 2 { 1 } else { 64 } };
+        let listed: Vec<_> = (1..=10).map(info).collect();
+        let freed = Freed::among(&listed, SegmentNo(free_below), 64);
+        freed.surplus(2, is_short_of_room).iter().map(|segment| segment.0).collect()
+    }
+
+    #[test]
+    fn as_many_freed_segments_are_kept_as_the_log_has_in_use() {
+        assert_eq!(surplus(6, false), [2]);
+        assert_eq!(surplus(8, false), [2, 1, 3, 4]);
+        assert_eq!(surplus(10, false), [2, 1, 3, 4, 5, 6, 7]);
+    }
+
+    #[test]
+    fn a_nearly_full_disk_gets_its_room_back() {
+        assert_eq!(surplus(6, true), [2, 1, 3]);
+    }
+}
