@@ -74,7 +74,7 @@ impl Desk {
         self.state.load(Ordering::Acquire) == ASKED
     }
 
-    /// True if the chunk at this offset is to be written now. Before the log's first write, all are.
+    /// True if the chunk at this offset is to be written now. All are until the log's first write.
     fn is_due(&self, offset_bytes: u64) -> bool {
         offset_bytes < self.due_bytes.load(Ordering::Relaxed)
             || self.writes.load(Ordering::Relaxed) == 0

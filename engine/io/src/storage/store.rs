@@ -4,7 +4,8 @@
 //! Invariants: a write completes once, and its buffer and file stay valid until then. A short write
 //! is a failure. After "no room" the buffer is unchanged, so the write can be retried.
 //! Limits: [`super::StoreOptions`].
-//! Not here: how bytes become durable (uring.rs, writer.rs, inline.rs), how segments come to be (prepare.rs).
+//! Not here: how bytes become durable (uring.rs, writer.rs, inline.rs), how segments come to be
+//! (prepare.rs).
 
 use super::buffers::{ALIGNMENT_BYTES, Buffers};
 use super::fault::fault;
