@@ -30,7 +30,7 @@ pub fn serve(transport: &str, address: SocketAddr, socket: &Path) -> Result<()> 
     let clock = SystemClock::new();
     let (mut ingress, mut egress) = tcp::listen(address, CONNECTIONS as u32, &clock)?;
     let mut readiness = vec![ingress.readiness()];
-    // Frames are redirected while the keeper lives.
+    // Frames arrive through AF_XDP only while `keeper` holds its connection to the XDP loader.
     let mut keeper = None;
     match (transport, address) {
         ("epoll", _) => {}

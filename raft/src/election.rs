@@ -77,7 +77,7 @@ impl Raft {
         if self.is_voter() { NodeSet::one(self.options.id) } else { NodeSet::EMPTY }
     }
 
-    /// SAFETY 15: true if this node knows that it is barred for having lost durable state.
+    /// SAFETY 15: true if this node knows that its votes are ignored because it lost durable state.
     fn is_barred(&self) -> bool {
         self.hard.barred.has(self.options.id)
     }

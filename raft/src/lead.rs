@@ -24,7 +24,7 @@ use gavel_types::{Index, LogId, LogPosition, NodeId, Term, TermRun, planted};
 pub(crate) struct Lead {
     /// When the leader was elected.
     pub(crate) won: Now,
-    /// True once the hold-back is over.
+    /// True once the hold-back, a new leader's wait for older leases to expire, is over.
     pub(crate) is_open: bool,
     /// True once this term's lease is given up for good.
     pub(crate) is_revoked: bool,

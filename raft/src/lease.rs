@@ -1,4 +1,4 @@
-//! The leader's lease, and a new leader's hold-back.
+//! The leader's lease, and a new leader's hold-back: its wait for older leases to expire.
 //!
 //! Inputs -> outputs: rounds of heartbeats and their answers, evidence of death -> a deadline.
 //! Invariants: a lease counts from when a round was *sent*; a new leader waits a whole lease after

@@ -6,9 +6,9 @@ pub const NODES_MAX: usize = 32;
 /// Most members of a configuration, old and new halves, learners and witnesses together.
 pub const MEMBERS_MAX: usize = 16;
 
-/// Term runs preallocated in a log: one for each term since the last compaction. More are allocated
-/// during an election if needed. A run is kept as long as its entries, for followers, and is never
-/// refused, because this log may be the only electable one.
+/// Term runs (ranges of entries of one term) preallocated in a log: one for each term since the
+/// last compaction. More are allocated during an election if needed. A run is kept as long as its
+/// entries, for followers, and is never refused, because this log may be the only electable one.
 pub const RUNS_MAX: usize = 256;
 
 /// Unreachable for a term or an index, even at 10^9 a second for a hundred years. Higher values are

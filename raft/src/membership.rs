@@ -131,8 +131,9 @@ impl Raft {
         self.hard_changed();
     }
 
-    /// SAFETY 15: adopts the leader's set of barred nodes, so that it survives that leader. Ignored
-    /// if the configurations differ: a node may have been added again in between.
+    /// SAFETY 15: adopts the leader's set of barred nodes (those whose votes are ignored because
+    /// they lost durable state), so that the set survives that leader. Skipped if the
+    /// configurations differ: a node may have been added again in between.
     pub(crate) fn learn_barred(&mut self, barred: NodeSet, config: Index) {
         let news = barred.without(self.hard.barred);
         if !news.is_empty() && config == self.config_at().index {

@@ -108,7 +108,8 @@ pub enum Body {
         last: Index,
         /// The highest index that the follower's log may have had before damage; else `last`.
         held: Index,
-        /// The newest runs of the follower's log at or below `prev`.
+        /// The newest term runs (ranges of entries of one term) of the follower's log, up to
+        /// `prev`.
         runs: Runs,
     },
     /// The leader's periodic heartbeat.
@@ -119,9 +120,11 @@ pub enum Body {
         commit: Index,
         /// The last entry on the leader's disk.
         durable: Index,
-        /// Whether the leader's hold-back is over, so that it may hold a lease (SAFETY 12).
+        /// Whether the leader's initial wait for older leases to expire is over, so that it may
+        /// hold a lease (SAFETY 12).
         is_open: bool,
-        /// The barred nodes (SAFETY 15), under the configuration at the given index.
+        /// The nodes that have lost durable state, whose votes and acknowledgements are ignored
+        /// until they are added again (SAFETY 15). Valid under the configuration at `config`.
         barred: NodeSet,
         /// The index of the leader's configuration.
         config: Index,

@@ -180,7 +180,7 @@ pub struct Holder {
     pub disk: DiskId,
     /// The index that the leader reported as committed and durable. Its log must never be shorter.
     pub kept: Index,
-    /// True if the leader announced that its own hold-back was over.
+    /// True if the leader announced that its own wait for older leases to expire was over.
     pub was_open: bool,
     /// True if the leader is dead, or has given up its lease.
     pub is_gone: bool,

@@ -134,7 +134,8 @@ pub enum Dropped {
     Address,
     /// From another cluster generation.
     Generation,
-    /// From an earlier incarnation of its sender, or from a barred node.
+    /// From an earlier incarnation of its sender, or from a node that has lost durable state and
+    /// was not added again yet.
     Incarnation,
     /// From a disk that is not the member's.
     Disk,

@@ -2,7 +2,7 @@
 //!
 //! Invariants: a read index is confirmed by a round of heartbeats that began after the request;
 //! every request has a unique id; nothing is answered before an entry of the leader's own term is
-//! committed, nor in its hold-back (SAFETY 11).
+//! committed, nor in its hold-back, the wait for older leases to expire (SAFETY 11).
 //! Limits: [`READS_MAX`] pending reads. Reads that wait together share one round.
 //! Not here: waiting until the index is applied: the host does.
 //! Source: Thesis 6.4, 6.4.1; Raft 8.

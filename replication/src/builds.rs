@@ -21,7 +21,7 @@ use gavel_types::{Nanos, NodeId};
 /// A build that reads [`gavel_types::CommandKind::SetAck`].
 pub(crate) const READS_RULES: u64 = 1;
 
-/// A build that also reads operators' commands and rosters.
+/// A build that also reads operators' commands and rosters (lists of members with their addresses).
 pub(crate) const READS_OPERATORS: u64 = 2;
 
 /// A build that also answers pings.
@@ -30,7 +30,8 @@ pub(crate) const READS_PINGS: u64 = 3;
 /// A build that also reads host names in a roster.
 pub(crate) const READS_NAMES: u64 = 4;
 
-/// A build that also sends and reads summaries.
+/// A build that also sends and reads summaries: messages about a node's data directory and
+/// settings.
 pub(crate) const READS_SUMMARIES: u64 = 5;
 
 /// The support level of this build.

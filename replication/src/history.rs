@@ -26,8 +26,8 @@ use gavel_raft::limits::TERMS_PER_GENERATION;
 use gavel_raft::{ClusterGeneration, DiskId, Input, NodeSet};
 use gavel_types::{Index, Nanos, NodeId, Term, planted};
 
-/// How long the status shows that this directory was an old copy. Rejoining may take less time than
-/// passes between two status requests.
+/// How long the status shows that this data directory was an old copy. Rejoining may take less time
+/// than passes between two status requests.
 const RENAMED_NS: u64 = 30_000_000_000;
 
 /// Older builds counted generations from 1, so two clusters may share a generation below this
@@ -49,15 +49,15 @@ pub fn first_term(known: Term, utc: Nanos) -> Term {
 /// The history of a data directory that belongs to no cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Origin {
-    /// The directory's history, or the previous one if it has not served since it was restored or
-    /// left its cluster.
+    /// The data directory's history, or the previous one if it has not served since it was restored
+    /// or left its cluster.
     generation: ClusterGeneration,
     has_served: bool,
 }
 
 impl Origin {
-    /// The origin of a directory that left the history `former` in term `left`, and whose log ends
-    /// in term `last`.
+    /// The origin of a data directory that left the history `former` in term `left`, and whose log
+    /// ends in term `last`.
     #[must_use]
     pub fn new(former: ClusterGeneration, left: Term, last: Term) -> Self {
         let has_served = last > left;
@@ -83,7 +83,7 @@ pub struct Directories {
     pub foreign: NodeSet,
     /// Old copies that have not been added again.
     pub stale: NodeSet,
-    /// True if this node's directory was recently found to be an old copy.
+    /// True if this node's data directory was recently found to be an old copy.
     pub was_stale: bool,
     pub empty: NodeSet,
     /// Intended voters that do not vote.
@@ -105,7 +105,7 @@ pub(crate) struct History {
     /// disk id, and no peer has a disk id that it knows. The generation cannot show this, because
     /// all clusters that older builds founded have the same one.
     pub(crate) is_foreign: bool,
-    /// When this node's directory was last found to be an old copy.
+    /// When this node's data directory was last found to be an old copy.
     pub(crate) renamed_at: Option<Nanos>,
 }
 

@@ -1,4 +1,5 @@
-//! Recognises a member whose directory was put back to an older copy, or lost a confirmed write.
+//! Recognises a member whose data directory was put back to an older copy, or lost a confirmed
+//! write.
 //!
 //! Each start of a node draws a token, and its vote file keeps the last [`INCARNATIONS_KEPT`]. Each
 //! peer keeps, in its own vote file, the newest start and token that it has seen of that node, and
@@ -10,8 +11,10 @@
 //! | another token for the start that the peer saw | before that start, even after restarts |
 //! | a shorter log | the same start, or the disk lost a write |
 //!
-//! The peer bars the node and tells it so. The node then gives its disk a new name, and the leader
-//! adds it as it adds an empty one: as a learner first.
+//! The peer *bars* the node, which means that it ignores the node's votes and acknowledgements, and
+//! tells it so. The node then renames its disk (takes a new disk id), and the leader adds it as it
+//! adds an empty one: as a learner first. A *summary* is a peer's periodic message about its data
+//! directory and settings.
 //!
 //! Inputs -> outputs: peers' summaries -> barred nodes, a new name for this node's disk.
 //! Invariants: a peer of which a token is known takes part in no election before it is checked.
@@ -185,7 +188,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             && !self.builds.older_than(READS_SUMMARIES).has(msg.from)
     }
 
-    /// Bars a member whose directory is an old copy, and notes the progress of any other.
+    /// Bars a member whose data directory is an old copy, and notes the progress of any other.
     pub(crate) fn check_life(&mut self, from: NodeId, summary: &Summary) {
         let is_member = self.raft.config().disk_of(from) == DiskId(summary.disk);
         if !is_member || self.raft.hard_state().barred.has(from) {
@@ -202,7 +205,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     /// Renames this node's disk if a peer bars it, or if the leader has replaced it by a disk that
-    /// this directory knows nothing of.
+    /// this data directory knows nothing of.
     pub(crate) fn check_own_disk(&mut self, summary: &Summary) {
         let (own, counted) = (self.raft.disk(), DiskId(summary.your_disk));
         let is_replaced = summary.says(Fact::Leads)
@@ -260,7 +263,7 @@ mod tests {
         Config::of_voters(NodeSet::of(&[1, 2, 31]), DiskId(7))
     }
 
-    /// The state of the same directory `starts` starts later.
+    /// The state of the same data directory `starts` starts later.
     fn restarted(incarnations: &Incarnations, starts: u32, seed: u64) -> Incarnations {
         let life = Incarnation(incarnations.incarnation + starts);
         Incarnations::begin(incarnations.stored(&config()).as_bytes(), &config(), life, seed)
@@ -274,8 +277,8 @@ mod tests {
         summary
     }
 
-    /// Returns a directory's backup image, its state one start later, and a peer that has seen that
-    /// start and was restarted since.
+    /// Returns a data directory's backup image, its state one start later, and a peer that has seen
+    /// that start and was restarted since.
     fn image_and_witness() -> (Incarnations, Incarnations, Incarnations) {
         let image = Incarnations::begin(&[], &config(), Incarnation(65_535), 1);
         let later = restarted(&image, 1, 2);

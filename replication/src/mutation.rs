@@ -35,7 +35,7 @@ pub enum Mutation {
     MajorityUnchecked,
     /// A learner becomes a voter before it has the log.
     PromotedEmpty,
-    /// After a snapshot, a member's new disk is held against the old disk's count of starts.
+    /// After a snapshot, a member's new disk is checked against the old disk's count of starts.
     StartsInherited,
     /// An executor that differs from its shadow keeps running.
     ExecutorTrusted,
@@ -68,11 +68,11 @@ pub enum Mutation {
     DrainsForever,
     /// An executor that differs counts as repaired without a copy of the shadow.
     RepairSkipped,
-    /// A member whose directory is an old copy is not barred.
+    /// The votes of a member whose data directory is an old copy still count.
     OldCopyTrusted,
     /// A start forgets what the node knew of its peers' disks.
     PeersForgotten,
-    /// A member that is barred waits for an operator.
+    /// A member whose data directory is an old copy waits for an operator instead of rejoining.
     OldCopyStaysBarred,
     /// A cluster that is founded from a log takes the next generation's terms, not the clock's.
     TermsReused,

@@ -106,7 +106,7 @@ pub(crate) enum Note<'a> {
     Pong(Pong),
     /// The digests of one part of the state of a sender whose digest differs from the majority's.
     Slice(SliceSums),
-    /// The sender's directory and settings. Its bytes follow the head.
+    /// The sender's data directory and settings. Its bytes follow the head.
     Summary(Summary),
 }
 

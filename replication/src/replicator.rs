@@ -88,7 +88,7 @@ pub struct ReplicatorCounts {
     pub snapshots_taken: u64,
     /// Received snapshots that were invalid or could not be written.
     pub snapshots_failed: u64,
-    /// Times that this node's directory was found to be an old copy, and joined again.
+    /// Times that this node's data directory was found to be an old copy, and joined again.
     pub disks_renamed: u64,
 }
 

@@ -42,8 +42,8 @@ pub struct ReplicatorStart<'a> {
     pub configs: &'a [ConfigAt],
     /// The stored roster, or that of the configuration file.
     pub roster: &'a Roster,
-    /// True if the directory never belonged to a cluster. The node does not vote until a leader has
-    /// added it, or the planned nodes have founded a cluster (`members.rs`).
+    /// True if the data directory never belonged to a cluster. The node does not vote until a
+    /// leader has added it, or the planned nodes have founded a cluster (`members.rs`).
     pub is_newcomer: bool,
     /// How far the log reached before some of it was damaged; the default if nothing was.
     pub unsure: LogId,
@@ -55,7 +55,7 @@ pub struct ReplicatorStart<'a> {
     pub openings: &'a Arc<dyn Openings>,
     /// The newest rules and the largest limits in the log; the default if it names none.
     pub regime: Regime,
-    /// Where the directory comes from, if it was restored or left a cluster.
+    /// Where the data directory comes from, if it was restored or left a cluster.
     pub origin: Origin,
     /// The seed for election timeouts; different at each node.
     pub seed: u64,

@@ -11,7 +11,8 @@ use gavel_raft::{ClusterGeneration, Config, ConfigAt, DiskId, HardState, Incarna
 use gavel_types::limits::COMMAND_BODY_BYTES;
 use gavel_types::{Command, CommandKind, Index, LogRecord, NodeId, SeqNo, Term};
 
-/// Bytes of a hard state: term, vote, generation, barred nodes, incarnations, superseded flag.
+/// Bytes of a hard state: term, vote, generation, the nodes whose votes are ignored, incarnations,
+/// superseded flag.
 pub const HARD_BYTES: usize = 8 + 1 + 4 + 4 + 4 * NODES_MAX + 1;
 
 /// Bytes of a hard state followed by its [`ExposedTerms`].
@@ -26,8 +27,8 @@ pub const CONFIG_AT_BYTES: usize = 8 + 1 + COMMAND_BODY_BYTES;
 /// Bytes of a [`Membership`].
 pub const MEMBERSHIP_BYTES: usize = 4 + 1 + CONFIG_AT_BYTES;
 
-/// The offset of the start tokens of this node and its peers in a vote: after [`member_bytes`] and
-/// a [`Membership`].
+/// The offset, in a vote, of the random tokens that identify the starts of this node and its peers:
+/// after [`member_bytes`] and a [`Membership`].
 pub(crate) const INCARNATIONS_AT: usize = MEMBER_BYTES + MEMBERSHIP_BYTES;
 
 /// Bytes of a vote.

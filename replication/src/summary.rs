@@ -37,11 +37,11 @@ pub(crate) enum Fact {
     Leads,
     /// The sender has seen a newer history.
     IsSuperseded,
-    /// The sender's directory is of another cluster with the same generation.
+    /// The sender's data directory is of another cluster with the same generation.
     IsForeign,
-    /// The sender's directory is an old copy that has not been added again.
+    /// The sender's data directory is an old copy that has not been added again.
     IsStale,
-    /// The sender considers the receiver's directory an old copy.
+    /// The sender considers the receiver's data directory an old copy.
     BarsYou,
     /// The sender cannot lead: its log is damaged, or it is unfit.
     CannotLead,
@@ -155,7 +155,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.send_summaries();
     }
 
-    /// Sends the due summaries, once this start's token and the disk id are durable.
+    /// Sends the due summaries, once this start's random token and the disk id are durable.
     #[inline]
     pub(crate) fn send_summaries(&mut self) {
         if self.summaries.due.is_empty() || !self.votes.is_identity_durable() {

@@ -14,8 +14,8 @@
 //!
 //! A summary is a peer's periodic message about its data directory and settings.
 //!
-//! Inputs -> outputs: the log's first records of terms, answers to pings, summaries -> this node's
-//! opening.
+//! Inputs -> outputs: the log's first records of terms, answers to pings, summaries -> the first
+//! record of a term that this node leads.
 //! Invariants: version and limits never fall; a member takes no record that it cannot apply.
 //! Not here: the rules.
 //! Source: SAFETY 22.

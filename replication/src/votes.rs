@@ -20,9 +20,10 @@ pub(crate) fn replaced_disks(older: &Config, newer: &Config) -> NodeSet {
     replaced.fold(NodeSet::EMPTY, |nodes, node| nodes.or(NodeSet::one(node)))
 }
 
-/// Returns the hard state without the incarnations and bars of these nodes. A new disk counts its
-/// starts from one, so compared with the old disk's count its messages would be dropped for ever.
-/// The core resets them itself only when it takes the configuration from an append.
+/// Returns the hard state without what it knows of these nodes: their start counts, and whether
+/// their votes are ignored (`barred`). A new disk counts its starts from one, so compared with the
+/// old disk's count its messages would be dropped for ever. The core resets both itself only when
+/// it takes the configuration from an append.
 pub(crate) fn forgetting(mut hard: HardState, nodes: NodeSet) -> HardState {
     nodes.iter().for_each(|node| hard.seen[usize::from(node.0)] = Incarnation(0));
     HardState { barred: hard.barred.without(nodes), ..hard }
@@ -44,7 +45,7 @@ pub(crate) struct Votes<V> {
     pub(crate) incarnations: Incarnations,
     /// The encoding of `incarnations` in the newest version.
     written_incarnations: [u8; VOTE_BYTES - INCARNATIONS_AT],
-    /// The first write that has this start's token and the disk's present name.
+    /// The first write that has this node's current disk id and the random token of this start.
     identity_seq: u64,
 }
 
@@ -89,13 +90,13 @@ impl<V: VoteStore> Votes<V> {
         self.writing.is_none() && self.next.is_none()
     }
 
-    /// True once this start's token and the disk's name are durable: peers may be told them.
+    /// True once this start's random token and the disk id are durable, so peers may be told them.
     #[inline]
     pub(crate) fn is_identity_durable(&self) -> bool {
         self.seq - u64::from(self.writing.is_some()) >= self.identity_seq
     }
 
-    /// Writes a new name of the disk.
+    /// Writes a new disk id.
     pub(crate) fn rename_disk(
         &mut self,
         disk: DiskId,

@@ -45,7 +45,7 @@ impl BootLine {
         let (has_grub, mut scripts) = (grub.is_some(), Vec::from_iter(grub));
         for path in host.names(GRUB_FOLDER).iter().map(|name| format!("{GRUB_FOLDER}/{name}")) {
             if path.ends_with(".cfg") && path != DROP_IN {
-                // A file that this user may not read only costs a remark.
+                // An unreadable file is skipped: at worst, a remark on a conflict is missing.
                 scripts.extend(host.read(&path).ok().flatten());
             }
         }

@@ -1,6 +1,6 @@
 //! Judges a boot parameter by what the kernel makes of it, not by its spelling.
 //!
-//! Inputs -> outputs: a knob, the command lines, the kernel's files -> the knob's state.
+//! Inputs -> outputs: a knob (a host setting), the kernel's command lines and files -> its state.
 //! Invariants: where a file shows the kernel's set of CPUs, that file decides.
 //! Source: Documentation/admin-guide/kernel-parameters.rst, kernel/sched/isolation.c.
 
@@ -12,7 +12,7 @@ use crate::survey::{Reading, State};
 use crate::value::{Format, Rule};
 use std::collections::BTreeSet;
 
-/// The kernel ignores a later word of these names unless it has the same CPUs as the first.
+/// The kernel ignores a repetition of these parameters unless it has the same CPUs as the first.
 const FIRST_COUNTS: [&str; 2] = ["isolcpus", "nohz_full"];
 
 /// The value of a parameter that names CPUs, such as `managed_irq,domain,2-6`.
@@ -78,14 +78,16 @@ impl Parameter<'_> {
     fn is_in_order(&self) -> bool {
         if self.knob.format != Format::List {
             let (booted, shown) = (self.booted(), self.shown.as_deref().map(str::trim));
-            // The last number counts, while words such as those of `tsc=` add up.
+            // Of repeated numeric values the last counts, while flags such as those of `tsc=` add
+            // up.
             let numeric = |want| {
                 booted.last().copied().into_iter().chain(shown).any(|it| number(it) == Some(want))
             };
             return number(self.want).map_or_else(|| booted.contains(&self.want), numeric);
         }
         let (want, now) = (self.cpus(self.want).unwrap_or_default(), self.in_force());
-        // An operator may set more CPUs aside, for other programs. A word of gavel-tune is exact.
+        // An operator may set more CPUs aside, for other programs. A parameter that gavel-tune
+        // wrote must match exactly.
         let has_cpus = match self.knob.rule {
             _ if self.line.next.contains_key(self.name) => now.set == want.set,
             Rule::Within => !now.set.is_empty() && now.set.is_within(&want.set),
@@ -115,7 +117,7 @@ impl Parameter<'_> {
     fn earlier_word(&self) -> Option<&str> {
         let want = self.cpus(self.want).filter(|_| FIRST_COUNTS.contains(&self.name))?;
         let mut foreign = self.booted();
-        // gavel-tune's word is the last one, and has all of the wanted flags.
+        // gavel-tune's own value is the last one, and has all of the wanted flags.
         foreign.pop_if(|last| self.cpus(last).is_some_and(|last| last.flags == want.flags));
         foreign.extend(values(&self.line.others, self.name));
         foreign.into_iter().find(|value| self.cpus(value).is_some_and(|it| it.set != want.set))

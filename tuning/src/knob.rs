@@ -1,4 +1,4 @@
-//! The knobs, as `knobs.toml` lists them.
+//! The knobs: the host settings that gavel-tune checks, as `knobs.toml` lists them.
 
 use crate::measure::Probe;
 use crate::value::{Format, Rule};

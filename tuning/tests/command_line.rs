@@ -246,7 +246,7 @@ fn no_restart_is_promised_while_an_earlier_word_would_win() {
         ("quiet", in_grub, 1),
         ("quiet", &format!("#{in_grub}"), 3),
         ("quiet", &format!("{in_grub}GRUB_CMDLINE_LINUX=''"), 3),
-        // gavel-tune's own word for an earlier topology is replaced.
+        // The parameter that gavel-tune wrote for an earlier topology is replaced.
         ("isolcpus=managed_irq,domain,1-2", "", 3),
     ];
     for (line, grub, expected) in cases {

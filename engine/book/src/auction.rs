@@ -79,7 +79,7 @@ impl Book {
         loop {
             let level = |of: Option<(u64, u64)>| of.map(|(ticks, _)| ticks);
             let Some(ticks) = level(bid).max(level(ask)).max(wanted) else { break };
-            // The supply only falls from here on, and no volume exceeds it.
+            // At lower prices the quantity for sale only falls, and no traded volume can exceed it.
             if ticks < lowest || best.is_some_and(|best| supply < best.volume()) {
                 break;
             }

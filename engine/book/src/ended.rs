@@ -147,7 +147,7 @@ pub(crate) struct Ended {
     rings: Vec<Ring>,
     /// False under rules versions before `TRADING_DAYS`, which keep no history.
     is_kept: bool,
-    /// The instructions with which tags are searched.
+    /// The SIMD instruction set for searching the hashes of order ids.
     isa: Isa,
 }
 

@@ -1,7 +1,7 @@
 //! Computes an order's immediately fillable quantity and its cost, before it is accepted.
 //!
 //! Inputs -> outputs: an aggressor's terms and quantity -> the fillable quantity and its cost.
-//! Invariants: no state changes; the sweep fills what is computed here.
+//! Invariants: no state changes; matching then fills exactly what is computed here.
 //! Limits: time is linear in the levels visited. With self-trade prevention, icebergs or
 //! all-or-none orders it is linear in the resting orders visited.
 

@@ -1,4 +1,4 @@
-//! Compares 16-bit tags with one value, using SIMD.
+//! Compares 16-bit tags (short hashes of order ids) with one value, using SIMD.
 //!
 //! Inputs -> outputs: an array of tags and a value -> a bitmask of the tags that equal it.
 //! Invariants: the result equals that of the scalar version in the tests.

@@ -13,7 +13,8 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 const NAME: &str = "appliance";
-/// The topologies that run an appliance's tiles on any host: (name, cores of the appliance).
+/// Trial topologies, which run the threads of `appliance` on a host of any size: (name, number of
+/// cores of the imitated host).
 const TRIALS: [(&str, usize); 3] =
     [("appliance-trial-4", 4), ("appliance-trial-8", 8), ("appliance-trial-16", 16)];
 /// One tile for the network, and one for the log and the book.

@@ -147,7 +147,7 @@ pub fn reachable_cpus(more: impl IntoIterator<Item = usize>) -> Vec<usize> {
         return allowed;
     }
     let reachable = allowed_cpus();
-    // The thread had these CPUs a moment ago.
+    // Restore the affinity. The thread had these CPUs a moment ago, so an error is ignored.
     let _ = confine_current(&allowed);
     reachable
 }

@@ -1,9 +1,11 @@
 //! Files beside the log: snapshots and stored reports, in the log's directory.
 //!
 //! ```text
-//! snap-<index>.gvs    a snapshot        snap-<index>.gvs.tmp    half of one
-//!                                       snap-<index>.gvs.part   what came of another node's
-//! rep-<number>.gvr    stored reports                            (numbers in 16 hex digits)
+//! snap-<index>.gvs         a complete snapshot
+//! snap-<index>.gvs.tmp     a snapshot that this node is still writing
+//! snap-<index>.gvs.part    a snapshot that is still being received from another node
+//! rep-<number>.gvr         stored reports
+//! (indexes and numbers have 16 hex digits)
 //! ```
 //!
 //! Inputs -> outputs: the calls of the file port -> system calls.
@@ -12,7 +14,7 @@
 //! rarely read soon.
 //! Limits: [`READERS_MAX`] files open for reading; a file stays open for writing until it is
 //! synced; `bytes_per_s`, if the operator set it.
-//! Not here: the log's segments; who may use the directory (its lock is the log's).
+//! Not here: the log's segments; locking the data directory (the log's lock covers it).
 //! Source: open(2), sync_file_range(2), posix_fadvise(2), fdatasync(2), rename(2).
 
 use crate::faults::{self, Step};

@@ -1,4 +1,4 @@
-//! Searches 16-bit tags for a value, with AVX2 where the CPU has it.
+//! Searches an array of tags (16-bit hashes) for a value, with AVX2 where the CPU has it.
 //!
 //! Inputs -> outputs: tags and a value -> the position of the last tag that equals it.
 //! Invariants: every instruction set gives the result of `Iterator::rposition`, the scalar twin. An

@@ -107,8 +107,7 @@ impl Trio {
     }
 
     /// Runs one round: `entries` entries are appended, sent to both followers, written by all
-    /// three,
-    /// acknowledged and committed. Eight steps, four messages.
+    /// three, acknowledged and committed. Eight steps, four messages.
     ///
     /// # Panics
     /// If it does not commit: a bug.

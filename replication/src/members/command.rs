@@ -1,4 +1,5 @@
-//! An operator's changes of the members: checked, then written into the roster.
+//! An operator's changes of the members: checked, then written into the roster (the list of the
+//! members that the operator wants).
 //!
 //! Inputs -> outputs: a [`MemberChange`] -> an edited roster, or a [`MemberRefusal`].
 //! Invariants: repeating a change has no further effect. No accepted change leaves the cluster

@@ -1,4 +1,5 @@
-//! The leader moves the core's configuration towards the roster, one node at a time.
+//! The leader moves the Raft configuration towards the roster (the members that the operator
+//! wants), one node at a time.
 //!
 //! ```text
 //! joins:     says hello -> learner -> has what is committed -> voter -> active

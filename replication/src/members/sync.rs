@@ -1,4 +1,5 @@
-//! Replication of the roster, beside the log: a node needs addresses before it can fetch a log.
+//! Replication of the roster (the wanted members and their addresses), beside the log: a node needs
+//! addresses before it can fetch a log.
 //!
 //! ```text
 //! every node: sends its stored roster to its peers, and adopts any higher version

@@ -24,7 +24,7 @@ use gavel_contract::{Lane, Peers, TailArchive, VoteStore};
 use gavel_raft::{Body, LogId, Message, NodeSet, Role};
 use gavel_types::{Index, Nanos, NodeId, planted};
 
-/// Heartbeats for which one offer keeps a member from taking records.
+/// Heartbeats for which a member refuses records after the leader has offered it a snapshot.
 const FENCE_HEARTBEATS: u64 = 16;
 /// Minimum time between two snapshot requests of a leader to its shadow.
 const SNAPSHOT_AGAIN_NS: u64 = 1_000_000_000;
@@ -92,7 +92,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// - appends while this node waits for a snapshot;
     /// - vote requests of a node that was wrong and has not matched since, unless no other node
     ///   wins;
-    /// - election messages from a directory that may be an old copy.
+    /// - election messages from a node whose data directory may be an old copy.
     #[inline]
     pub(crate) fn ignores(&self, msg: &Message) -> bool {
         match msg.body {

@@ -1,4 +1,5 @@
-//! An operator's verification also has every member read its log and snapshots again.
+//! Scrubbing: on an operator's verification, every member rereads its log and snapshots to find
+//! damage.
 //!
 //! Inputs -> outputs: requests, in this node and in peers' summaries -> requests to the shadow;
 //! the shadow's counters -> who has finished, and who found damage.

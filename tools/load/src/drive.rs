@@ -82,7 +82,7 @@ struct Run<'a> {
     answered: AtomicUsize,
 }
 
-/// Runs the schedule. Faults need the process of the primary.
+/// Runs the schedule. `primary` is the primary's process id, which is needed to inject faults.
 pub(crate) fn drive(
     fleet: &mut (impl Sessions + Send),
     schedule: &Schedule,

@@ -1,4 +1,5 @@
-//! The traffic of one run: the floor, a warm-up, the schedule, and the check of every report.
+//! The traffic of one run: a measurement of the host's least possible latency (the floor), a
+//! warm-up, the schedule, and the check of every report.
 //!
 //! Invariants: however a run on a deployed venue ends, its orders are cancelled: by a mass cancel,
 //! or by cancel-on-disconnect where that cannot be sent.
@@ -182,8 +183,9 @@ impl Run<'_> {
         (format!("differences from {book}"), transcript.replay(plan, by_reference).faults)
     }
 
-    /// As [`Run::replay`], for a venue whose conventions are unknown. With other traders, or after
-    /// a rollback, only each session's own reports can be checked against each other.
+    /// As [`Run::replay`], for a venue whose optional matching behaviours are unknown. With other
+    /// traders, or after a rollback, only each session's own reports can be checked against each
+    /// other.
     fn check_from_outside(&self, transcript: &Transcript, mut plan: Plan) -> (String, Vec<String>) {
         let is_disturbed = transcript.has_rolled_back || transcript.counts.refused > 0;
         if self.scenario.target.allow_other_orders || is_disturbed {
@@ -191,7 +193,7 @@ impl Run<'_> {
         }
         plan.book.conventions = transcript.conventions();
         let (name, faults) = self.replay(transcript, &plan);
-        // No single report shows this convention. The whole run must fit one of its two values.
+        // No single report shows `requeue_on_decrease`. The whole run must fit one of its values.
         plan.book.conventions.requeue_on_decrease = true;
         if !faults.is_empty() && self.replay(transcript, &plan).1.is_empty() {
             return (format!("{name} with requeue_on_decrease"), Vec::new());

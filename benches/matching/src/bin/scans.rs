@@ -1,5 +1,5 @@
-//! `scans`: times the requests that scan many price levels or ended orders, and the tag search with
-//! each instruction set of this CPU.
+//! `scans`: times the requests that scan many price levels or ended orders, and the SIMD search
+//! among the 16-bit hashes (tags) of order ids, with each instruction set of this CPU.
 //!
 //! The book has [`LEVELS`] adjacent levels a side, each with [`ORDERS_PER_LEVEL`] orders, and stays
 //! in the cache. Market data events are on. Times are wall time, the median of [`ROUNDS`] rounds.

@@ -137,11 +137,12 @@ fn moves(making: &mut Making, _number: usize) {
 
 fn sparse(making: &mut Making, number: usize) {
     const WIDTH: i64 = 30_000;
-    /// Operations of one swing, up and down.
+    /// The number of operations in which the mid price swings up and down once.
     const PERIOD: i64 = 20_000;
     const QUARTER: i64 = PERIOD / 4;
     let at = number as i64 % PERIOD;
-    // A triangle that begins in the middle: up, down through it, and up again.
+    // The mid price follows a triangle wave: from `MIDDLE` up to its peak, down to its trough, and
+    // back to `MIDDLE`.
     let height = match at / QUARTER {
         0 => at,
         1 | 2 => 2 * QUARTER - at,

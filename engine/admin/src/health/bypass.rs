@@ -34,7 +34,7 @@ pub(super) fn check(found: &mut Findings, bypass: &Bypass) {
     }
 }
 
-/// Splits a text of the form "cause. Cure".
+/// Splits a problem's message into its first sentence, the cause, and the rest, the remedy.
 fn split(trouble: &str) -> (&str, String) {
     let (cause, cure) = trouble.split_once(". ").unwrap_or((trouble, "See the loader's log"));
     (cause, format!("{cure}."))

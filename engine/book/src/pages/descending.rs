@@ -3,9 +3,9 @@
 //! Invariants: the tree is borrowed, so it cannot change between two values.
 //! Not here: finding the neighbour of one key ([`Pages::below`]).
 //!
-//! Each value comes from the leaf's bitmap alone, so the loads of the caller's levels overlap. A
-//! lookup of each next key must first wait for the level before it. Vector gathers of a leaf's
-//! levels lose to this loop (docs/concepts/performance.md, *Scans and SIMD*).
+//! The next value is found from the leaf's bitmap alone, so the CPU can load several of the
+//! caller's price levels in parallel. A lookup of each next key would have to wait for the previous
+//! level. SIMD gathers are slower than this loop (docs/concepts/performance.md, *Scans and SIMD*).
 
 use super::{DEPTH_MAX, PageId, Pages, STEP, Tree};
 

@@ -1,7 +1,8 @@
 //! The send and receive buffers for one peer. Both are allocated once.
 //!
 //! Inputs -> outputs: frames -> bytes of a stream, and back.
-//! Invariants: a frame is queued whole or not at all; only frames with a valid tag are delivered.
+//! Invariants: a frame is queued whole or not at all; only frames with a valid authentication tag
+//! are delivered.
 //! Limits: [`OUT_BYTES`] queued for sending; the receive buffer holds two frames of maximum length.
 //! Not here: authentication (seal.rs).
 
@@ -170,7 +171,7 @@ impl Outgoing {
     }
 
     /// Writes a datagram's header and frame to `into`, and returns the length. `None` without a
-    /// connection, because the tag needs the session key.
+    /// connection, because the authentication tag needs the session key.
     pub(super) fn seal_datagram(
         &mut self,
         (own, lane): (NodeId, u8),
@@ -249,7 +250,7 @@ impl Incoming {
         self.link.as_mut().is_some_and(|(_, session)| session.opens_datagram(lane, head, frame))
     }
 
-    /// Stores a stream frame that arrived as a datagram. Returns false if its tag is invalid.
+    /// Stores a stream frame that arrived as a datagram. Returns false if authentication fails.
     pub(super) fn accept_express(&mut self, head: &DatagramHead, frame: &[u8]) -> bool {
         let is_good = self.link.as_ref().is_some_and(|(_, it)| it.opens_express(head, frame));
         if is_good {

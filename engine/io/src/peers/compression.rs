@@ -5,7 +5,7 @@
 //!
 //! Invariants: a compressed frame is shorter than the plain one; no call allocates.
 //! Limits: [`FRAME_BYTES_MIN`], [`AFTER_CONGESTION_BYTES`], [`SKIPPED_AFTER_FAILURE`].
-//! Not here: tags, which cover the bytes as they are sent (seal.rs).
+//! Not here: the frames' authentication tags, which are computed after compression (seal.rs).
 
 use gavel_contract::PEER_FRAME_BYTES_MAX;
 

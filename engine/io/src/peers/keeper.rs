@@ -189,7 +189,7 @@ impl Keeper {
         session.history.is_some_and(|told| told < self.shared.history.load(Ordering::Relaxed))
     }
 
-    /// Asks for the next tick.
+    /// Allows the next [`News::Tick`] to be queued.
     pub(super) fn end_tick(&self) {
         self.shared.is_tick_due.store(false, Ordering::Release);
     }

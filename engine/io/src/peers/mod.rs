@@ -2,15 +2,16 @@
 //!
 //! ```text
 //! keeper threads: accept, dial, shake hands, probe  --sockets with a session key-->  PeerNet
-//! PeerNet (hot):  frames with a tag each, in buffers that were made at the start
+//! PeerNet (hot):  authenticated frames, in buffers that were allocated at the start
 //! ```
 //!
 //! Each node dials every other one and sends on the connection that it dialled; so between two
 //! nodes there are two connections, one for each direction.
 //!
 //! Inputs -> outputs: addresses and the cluster's key -> the port [`Peers`].
-//! Invariants: a frame is handed out only if its sender knows the key, its tag is good, and it is
-//! the next one of its connection (SAFETY 15); no call of the port blocks or allocates.
+//! Invariants: a frame is handed out only if its sender knows the key, its authentication tag is
+//! valid, and it is the next one of its connection (SAFETY 15); no call of the port blocks or
+//! allocates.
 //! Limits: [`OUT_BYTES`] queued for each node; one frame is at most
 //! [`gavel_contract::PEER_FRAME_BYTES_MAX`].
 //! Not here: what a frame says (replication).

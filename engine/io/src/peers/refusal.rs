@@ -117,7 +117,7 @@ pub struct PeerCounts {
     pub key: u64,
     /// Handshakes of members with other instruments or conventions.
     pub configuration: u64,
-    /// Frames without a good tag.
+    /// Frames with an invalid authentication tag.
     pub frames: u64,
 }
 

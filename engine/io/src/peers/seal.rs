@@ -26,7 +26,7 @@ use zerocopy::little_endian::{U32, U64};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout, Unaligned};
 use zeroize::Zeroizing;
 
-/// Bytes of a frame's tag.
+/// Bytes of a frame's authentication tag (MAC).
 pub(super) const TAG_BYTES: usize = 16;
 
 /// Versions of the frames that this build speaks. A connection uses the newest that both sides do.

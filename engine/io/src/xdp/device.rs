@@ -1,7 +1,8 @@
 //! The sockets of one interface, shared by order entry (TCP) and the peer network (UDP).
 //!
-//! Invariants: both users run on one thread, and the keeper takes their lock only when sockets come
-//! or go. Unread UDP frames do not hold up TCP. Frames leave through queue 0, in order.
+//! Invariants: both users run on one thread, and the thread that replaces sockets (keeper.rs) takes
+//! their lock only when sockets come or go. Unread UDP frames do not hold up TCP. Frames leave
+//! through queue 0, in order.
 //! Limits: [`DEFERRED_MAX`] UDP frames wait for their reader; more are dropped.
 
 use super::meter::{Counts, Meter};
@@ -70,7 +71,7 @@ impl Device {
         self.0.epoll.as_raw_fd()
     }
 
-    /// The state at the keeper's last check. Reading it does not disturb the hot thread.
+    /// The state at the last periodic check. Reading it does not disturb the hot thread.
     #[must_use]
     pub fn state(&self) -> State {
         lock(&self.0.state).clone()

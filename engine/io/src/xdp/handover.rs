@@ -6,9 +6,9 @@
 //! node:   the rings are set up               loader: a Report
 //! ```
 //!
-//! A greeting lists all that the node wants redirected; the nth greeting attaches the nth
-//! interface. If no socket is lacking, the loader reports at once. Either side may refuse in place
-//! of its message; the node then gives up its sockets of that interface.
+//! A greeting lists all addresses whose traffic the node wants through AF_XDP; the nth greeting
+//! attaches the nth interface. If no socket is lacking, the loader reports at once. Either side may
+//! refuse in place of its message; the node then gives up its sockets of that interface.
 //!
 //! Invariants: the loader only compares requests with those that its own configuration allows.
 //! Release 0.2 knows only greetings, and is recognised by the bare words "sockets" and "ready".
@@ -35,7 +35,8 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 const REFUSED: &str = "refused: ";
 /// The loader's offer of sockets, which also says that it answers a [`Request`].
 pub(super) const SOCKETS: &str = "sockets 2";
-/// The node's answer, which also says that it reads VLAN tags, packets in parts, and a [`Report`].
+/// The node's answer to an offer. It also says that the node can read VLAN tags, packets that span
+/// several frames, and a [`Report`].
 pub(super) const READY: &str = "ready 2";
 
 /// What a node asks about an interface.
@@ -48,7 +49,7 @@ pub(super) enum Request {
 }
 
 impl Request {
-    /// The message for the interface of the nth redirect.
+    /// The text of this request for the nth interface of the node's configuration.
     pub(super) fn about(self, nth: usize) -> String {
         format!("{} {nth}", if self == Self::Attach { "attach" } else { "check" })
     }
@@ -61,7 +62,7 @@ pub(super) fn greeting(redirects: &[Redirect]) -> String {
 /// How an interface is served. In a message each field is a line.
 pub(super) struct Report {
     pub(super) mode: String,
-    /// The loader of release 0.2 reports the mode only.
+    /// `None` from a loader of release 0.2, which reports only the mode.
     pub(super) mtu: Option<usize>,
     pub(super) obstacle: Option<String>,
     pub(super) drawback: Option<String>,
@@ -97,7 +98,7 @@ impl Message {
     }
 }
 
-/// The connection between node and loader. Frames are redirected while it lasts.
+/// The connection between node and loader. The node gets frames through AF_XDP while it lasts.
 pub(super) struct LoaderLink(UnixStream);
 
 impl LoaderLink {
@@ -106,8 +107,8 @@ impl LoaderLink {
         Ok(Self(stream))
     }
 
-    /// Lifts the timeout. Frames flow while the other process is stopped or slow, so giving it up
-    /// would end connections for nothing.
+    /// Removes the timeout. Frames keep flowing while the other process is stopped or slow, so a
+    /// timeout would end clients' connections needlessly.
     pub(super) fn wait_without_limit(&self) -> io::Result<()> {
         self.0.set_read_timeout(None)
     }

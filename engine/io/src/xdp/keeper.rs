@@ -1,8 +1,9 @@
-//! The node's side: gets the sockets from the loader, checks that they still get their frames, and
-//! gets new ones after the loader or an interface has gone and returned.
+//! The keeper, the node's side of AF_XDP setup. It gets the sockets from the loader (a privileged
+//! process), checks that they still receive frames, and gets new ones after the loader or an
+//! interface has gone and returned.
 //!
 //! Inputs -> outputs: the loader's answers -> the sockets and the [`State`] of each [`Device`].
-//! Invariants: trouble on one interface leaves the others alone. Lost sockets are closed one
+//! Invariants: a failure on one interface does not affect the others. Lost sockets are closed one
 //! interval later, so that the TCP stack can still send its resets through them.
 //! Limits: [`INTERVAL`], [`BACKOFF`], [`DROPS_LAST`].
 
@@ -28,14 +29,17 @@ const DROPS_LAST: Duration = Duration::from_secs(60);
 
 const START_IT: &str = "Start it: `systemctl start gavel-xdp`, or `gaveld --xdp-loader`";
 
-/// Whether and how AF_XDP serves an interface. A trouble reads "cause. Cure".
+/// Whether and how AF_XDP serves an interface. `obstacle` and `drawback` are messages for the
+/// operator: a sentence with the cause, then one with the remedy.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct State {
-    /// The program's mode, whether frames are copied, and the queues; `None` without sockets.
+    /// The XDP mode, whether frames are copied, and the queues; `None` without sockets.
     pub mode: Option<String>,
-    /// Why no frame is bypassed. With sockets, the link is down or the address is missing.
+    /// Why no traffic goes through AF_XDP. If the sockets exist, the cause is that the link is down
+    /// or the IP address is missing.
     pub obstacle: Option<String>,
-    /// Why the program runs in generic mode on a card that may be able to do better.
+    /// Why the XDP program runs in the slower generic mode, although the network card's driver may
+    /// support native mode.
     pub drawback: Option<String>,
     /// True if frames for the node were dropped in the last minute.
     pub has_recent_drops: bool,
@@ -46,12 +50,12 @@ pub struct Keeper {
     path: PathBuf,
     greeting: String,
     link: Option<LoaderLink>,
-    /// True if the loader is of release 0.2, which answers only greetings.
+    /// True if the loader is of release 0.2, which answers only the initial request (the greeting).
     is_loader_old: bool,
     ports: Vec<Port>,
 }
 
-/// One redirect.
+/// One network interface: the addresses whose traffic goes through AF_XDP, and its sockets.
 struct Port {
     redirect: Redirect,
     device: Device,
@@ -66,8 +70,8 @@ struct Port {
 }
 
 impl Keeper {
-    /// Asks the loader that listens at `path` for the sockets of each redirect. A device that gets
-    /// none says why in its [`Device::state`].
+    /// Asks the loader that listens at `path` for the sockets of each interface in `redirects`. A
+    /// device that gets none says why in its [`Device::state`].
     ///
     /// # Errors
     /// If the process may open no more files.
@@ -91,17 +95,17 @@ impl Keeper {
         Ok(keeper)
     }
 
-    /// The device of each redirect, in their order.
+    /// The device of each interface, in the order given to [`Keeper::start`].
     #[must_use]
     pub fn devices(&self) -> Vec<Device> {
         self.ports.iter().map(|port| port.device.clone()).collect()
     }
 
-    /// Waits for the next interval or the loader's end, and brings every device up to date.
-    /// `changed` gets each redirect whose mode or obstacle has changed.
+    /// Waits for the next interval or the loader's exit, and brings every device up to date.
+    /// `changed` is called for each interface whose [`State::mode`] or [`State::obstacle`] changed.
     pub fn follow(&mut self, mut changed: impl FnMut(&Redirect, &State)) {
-        // poll(2) ignores a negative descriptor. The loader never speaks unasked, so its
-        // connection is readable only when it has ended.
+        // poll(2) ignores a negative descriptor. The loader sends only replies, so its connection
+        // is readable here only when it has been closed.
         let fd = self.link.as_ref().map_or(-1, LoaderLink::readiness);
         let mut watched = libc::pollfd { fd, events: libc::POLLIN, revents: 0 };
         // SAFETY: the kernel writes to one pollfd, which is ours.
@@ -166,7 +170,8 @@ impl Keeper {
         Ok(())
     }
 
-    /// Gives up every socket. A device that was refused keeps that cause while the loader runs.
+    /// Gives up every socket, and records `obstacle` as the reason. A device that the loader has
+    /// just refused keeps the reason of that refusal.
     fn disconnect(&mut self, obstacle: &str) {
         let had_link = self.link.take().is_some();
         for port in self.ports.iter_mut().filter(|port| !had_link || port.state.mode.is_some()) {
@@ -176,7 +181,7 @@ impl Keeper {
 }
 
 impl Port {
-    /// Sends a request and takes the answer. Returns true if it shows a loader of release 0.2.
+    /// Sends a request and handles the answer. Returns true if the loader is of release 0.2.
     fn ask(&mut self, link: &LoaderLink, request: &str) -> io::Result<bool> {
         link.send(request, &[])?;
         let (mut answer, mut sockets, mut is_old) = (link.receive()?, Vec::new(), false);
@@ -234,7 +239,7 @@ impl Port {
         }
     }
 
-    /// Shows the state through the device. Returns true if its mode or obstacle has changed.
+    /// Copies the state to the device, for readers. Returns true if `mode` or `obstacle` changed.
     fn publish(&mut self) -> bool {
         let dropped = self.device.counts().dropped_frames;
         if dropped > self.last_drop.map_or(0, |(count, _)| count) {

@@ -1,4 +1,5 @@
-//! The privileged side: attaches the programs, and gives sockets to one node after another.
+//! The loader, a privileged process: attaches the XDP programs, and gives AF_XDP sockets to one
+//! node process after another.
 //!
 //! Invariants: programs stay attached between nodes, because attaching resets the link on many
 //! cards. Every answer follows a fresh look at the interface, so it says what runs now. The loader
@@ -42,7 +43,7 @@ struct Kernel {
     has_multi_buffer: bool,
 }
 
-/// One redirect.
+/// One network interface: the addresses whose traffic goes through AF_XDP, and its XDP program.
 struct Port {
     redirect: Redirect,
     attached: Option<Attached>,
@@ -50,7 +51,7 @@ struct Port {
     refusal: Option<String>,
 }
 
-/// A program on its interface.
+/// An XDP program that is attached to an interface.
 struct Attached {
     program: Program,
     plan: Plan,
@@ -58,7 +59,7 @@ struct Attached {
     tags: [Vec<Tag>; 2],
     /// Why the driver refused the program, if an operator can cure that.
     drawback: Option<String>,
-    /// The queues from 0 on that have a socket of the node.
+    /// The number of receive queues, counted from queue 0, for which the node has a socket.
     sockets: usize,
     is_zero_copy: bool,
 }
@@ -140,8 +141,8 @@ impl Loader {
     }
 }
 
-/// Updates the port, if there is one, whose interface is the parent of the nth port's. It must go
-/// first, because the kernel refuses a new program below an interface that has one.
+/// Updates the entry of `ports`, if any, for the parent interface of the nth entry. The parent must
+/// go first, because the kernel refuses a new XDP program below an interface that has one.
 fn attach_below(ports: &mut [Port], nth: usize, kernel: &Kernel, interfaces: &[Interface]) {
     let index = |port: &Port| kernel.ioctls.index(&port.redirect.interface).ok();
     let upper = index(&ports[nth]);
@@ -151,7 +152,7 @@ fn attach_below(ports: &mut [Port], nth: usize, kernel: &Kernel, interfaces: &[I
         return;
     };
     if let Some(lower) = ports.iter_mut().find(|port| index(port) == Some(parent)) {
-        // A failure recurs, and is reported, when that port is asked about.
+        // A failure recurs, and is reported, when the node asks about the parent interface.
         let _ = lower.update(kernel, interfaces);
     }
 }
@@ -169,7 +170,7 @@ impl Port {
         }
         match interfaces {
             Ok(interfaces) => self.update(kernel, &interfaces)?,
-            // A failed look is no reason to end connections; the next check looks again.
+            // Failing to list the interfaces must not end connections; the next check retries.
             Err(_) if request == Request::Check => {}
             Err(error) => return Err(error),
         }
@@ -183,7 +184,7 @@ impl Port {
         link.send(&if is_current { report.to_string() } else { report.mode }, &[])
     }
 
-    /// Makes the program fit the interface as it is now. Detaches it if none can.
+    /// Replaces the XDP program if the interface has changed. Detaches it if no program can work.
     fn update(&mut self, kernel: &Kernel, interfaces: &[Interface]) -> io::Result<()> {
         let (old, Kernel { ioctls, has_multi_buffer }) = (self.attached.take(), kernel);
         let index = ioctls.index(&self.redirect.interface);
@@ -217,7 +218,8 @@ impl Attached {
         Ok(Self { program, plan, tags, drawback, sockets: 0, is_zero_copy: true })
     }
 
-    /// True if the program serves this plan too. It stays while an address is missing.
+    /// True if the attached program also fits `plan`. A missing IP address does not count against
+    /// it.
     fn fits(&self, plan: &Plan) -> bool {
         let mut tags = plan.tags.iter().zip(&self.tags);
         self.program.is_on(plan.index)
@@ -287,7 +289,7 @@ fn interfaces() -> io::Result<Vec<Interface>> {
     netlink::interfaces().map_err(failing("listing the interfaces", cure))
 }
 
-/// True if the kernel knows XDP_USE_SG. It checks the flags of a bind before the interface.
+/// True if the kernel knows XDP_USE_SG. bind(2) checks its flags before it looks for the interface.
 fn has_multi_buffer() -> io::Result<bool> {
     let nowhere = SocketAddrXdp::new(Flags::XDP_USE_SG, 0, 0);
     Ok(rustix::net::bind(xdp_socket()?, &nowhere) != Err(Errno::INVAL))

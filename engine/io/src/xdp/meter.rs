@@ -1,4 +1,5 @@
-//! The numbers that a device's hot thread, its keeper and the readers of metrics share.
+//! The counters of an AF_XDP device. They are shared by its hot thread, the thread that replaces
+//! its sockets (the keeper), and the readers of metrics.
 //!
 //! Invariants: each number has one writer at a time, so the hot thread needs no locked instruction.
 
@@ -26,7 +27,7 @@ pub(crate) struct Meter {
     // The hot thread writes these.
     pub(super) received_frames: Number,
     pub(super) sent_frames: Number,
-    /// Frames for which the node had no room.
+    /// Frames that the node dropped for lack of buffer space.
     pub(super) own_drops: Number,
     pub(crate) received_bytes: Number,
     pub(crate) sent_bytes: Number,
@@ -45,7 +46,7 @@ pub(crate) struct Meter {
 pub struct Counts {
     pub received_frames: u64,
     pub sent_frames: u64,
-    /// Frames that were redirected and lost: too long, or arriving faster than they were read.
+    /// Frames that XDP passed to the node and that were lost: too long, or not read fast enough.
     pub dropped_frames: u64,
     /// Bytes that the node has read from clients through AF_XDP.
     pub received_bytes: u64,

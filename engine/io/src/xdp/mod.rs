@@ -7,7 +7,7 @@
 //!
 //! Inputs -> outputs: [`Redirect`]s and the loader's socket -> a [`Device`] for each interface.
 //! Invariants: without a node or without the loader, every frame goes to the kernel. An error for
-//! an operator reads "cause. Cure".
+//! an operator has a sentence with the cause, then one with the remedy.
 //! Limits: Linux 5.9, Ethernet with up to two VLAN tags, IPv4 without options or fragments;
 //! [`QUEUES_MAX`] queues.
 //! Not here: TCP (transport/stack), what peers send (peers/); ARP and ICMP (the kernel).
@@ -39,10 +39,12 @@ use std::net::SocketAddrV4;
 /// Most receive queues of an interface; each gets a socket.
 pub const QUEUES_MAX: usize = 128;
 
-/// The largest IP packet that is sent or invited, also on a link with jumbo frames.
+/// The largest IP packet that is sent, or advertised to TCP peers, even on a link with jumbo
+/// frames.
 const MTU_MAX: usize = 1_500;
 
-/// The traffic of one interface that goes to the node.
+/// The local addresses on one interface whose traffic the XDP program redirects to the node's
+/// AF_XDP sockets, past the kernel's IP stack.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Redirect {
     pub interface: String,

@@ -1,4 +1,4 @@
-//! Ethernet, IPv4, TCP and UDP headers of redirected frames.
+//! Ethernet, IPv4, TCP and UDP headers of the frames that go through AF_XDP.
 //!
 //! Invariants: a frame of any content is parsed or refused. An answer goes to the hardware address
 //! that the frame came from, with the same VLAN tags, so there is no routing table and no neighbour

@@ -1,6 +1,6 @@
-//! Decides whether and how AF_XDP can serve a redirect on the interface that it names.
+//! Decides whether and how AF_XDP can serve the configured addresses on a network interface.
 //!
-//! | the named interface is             | the program runs                                        |
+//! | the configured interface is        | the XDP program runs                                    |
 //! |------------------------------------|---------------------------------------------------------|
 //! | a card                             | in its driver, if the driver accepts it                 |
 //! | a card below the address's VLANs   | the same; it matches the tags, which answers repeat     |
@@ -40,7 +40,7 @@ pub(super) struct Plan {
     pub(super) queues: usize,
     /// The MTU of the named interface.
     pub(super) card_mtu: usize,
-    /// The least MTU of that interface and of the VLANs that have the addresses.
+    /// The least MTU among the interface and the VLANs that have the node's IP addresses.
     pub(super) mtu: usize,
     pub(super) has_lro: bool,
     /// The VLAN tags of TCP and of UDP frames, outermost first; `None` without such an address.
@@ -67,7 +67,7 @@ impl Plan {
             () if self.has_lro => lro,
             () => queues,
         };
-        // A full stop would end the cause.
+        // Remove full stops: readers split the message into cause and remedy at the first one.
         let reason = reason.trim_end_matches('.').replace(". ", "; ");
         Some(format!(
             "the driver of {name} refused the XDP program: {reason}. Try `{cure}` or see `dmesg`, \
@@ -77,7 +77,7 @@ impl Plan {
 }
 
 impl Host<'_> {
-    /// Plans a redirect on the interface with this index.
+    /// Plans how to serve the addresses of `redirect` on the interface with this index.
     pub(super) fn plan(&self, redirect: &Redirect, index: u32) -> Result<Plan, String> {
         let named = self.find(index).ok_or("it has just been removed. See `ip link`")?;
         if !named.is_ethernet {

@@ -76,7 +76,8 @@ impl Program {
         let map = create(MAP_CREATE, [pair(MAP_TYPE_XSKMAP, 4), pair(4, super::QUEUES_MAX as u32)]);
         let cure = "Give the loader CAP_BPF and CAP_NET_ADMIN";
         let map = map.map_err(failing("creating a BPF map", cure))?;
-        // A kernel that has XDP links complains of this descriptor, and not of the command.
+        // Probe with an invalid descriptor: a kernel that supports XDP links rejects the
+        // descriptor, an older one the command.
         let probe = bpf(LINK_CREATE, [pair(u32::MAX, index), pair(ATTACH_XDP, 0)]);
         if probe.is_err_and(|error| error.raw_os_error() == Some(libc::EINVAL)) {
             return Err(io::Error::other("this kernel has no XDP links. Use Linux 5.9 or later"));
@@ -96,7 +97,7 @@ impl Program {
         Ok(Self { map, link, is_native: false, refusal })
     }
 
-    /// True if the program is still on the interface with this index. A link ends with its
+    /// True if the program is still on the interface with this index. A BPF link ends with its
     /// interface, and a new interface may get the same index.
     pub(super) fn is_on(&self, index: u32) -> bool {
         // `struct bpf_link_info`, whose fifth word is the index, or 0 once the link has ended.
@@ -148,7 +149,8 @@ fn assemble(redirect: &Redirect, tags: &[Vec<Tag>; 2], map: &OwnedFd) -> Vec<u64
     steps.into_iter().map(instruction).collect()
 }
 
-/// Redirects a matching frame. A failed comparison jumps to the end of the rule.
+/// The instructions that pass a matching frame to the AF_XDP socket. A failed comparison jumps to
+/// the end of these instructions.
 fn rule(protocol: i32, to: SocketAddrV4, tags: &[Tag], map: &OwnedFd) -> Vec<Step> {
     let big = |value: u16| i32::from(value.to_be());
     // Width, offset, mask and value of each tag's EtherType and VLAN id.
@@ -157,7 +159,7 @@ fn rule(protocol: i32, to: SocketAddrV4, tags: &[Tag], map: &OwnedFd) -> Vec<Ste
     };
     let mut fields: Vec<_> = (12..).step_by(4).zip(tags).flat_map(tag).collect();
     let ip = 14 + 4 * tags.len() as i16;
-    // The same of EtherType, version and header length, fragment, protocol, address and port.
+    // Likewise for EtherType, IP version and header length, fragment, protocol, address and port.
     fields.extend([
         (LOAD_16, ip - 2, -1, big(0x0800)),
         (LOAD_8, ip, -1, 0x45),
@@ -231,8 +233,8 @@ fn skip_kernel_connections(ip: i16) -> Vec<Step> {
     steps
 }
 
-/// While queue 0 has a socket, has a queue without one drop every segment but a SYN. Such a queue
-/// was just added, and the kernel would answer the node's connections on it with resets.
+/// The instructions that drop every segment but a SYN on a queue without a socket, while queue 0
+/// has one. Such a queue was just added, and the kernel would reset the node's connections on it.
 fn drop_on_new_queues(map: &OwnedFd) -> [Step; 11] {
     const SYN: i32 = 2;
     [
@@ -301,7 +303,8 @@ mod tests {
         let map = create(MAP_CREATE, [pair(MAP_TYPE_XSKMAP, 4), pair(4, 1)])?;
         let redirect = Redirect { interface: String::new(), tcp: Some(ORDERS), udp: None };
         let mut code = assemble(&redirect, &[tags.into(), Vec::new()], &map);
-        // The map is empty, so the result for a queue without a socket marks a redirect.
+        // The socket map is empty, so a matching frame gets the action for a queue without a
+        // socket. That action therefore shows that the frame matched.
         let no_socket = code.iter_mut().find(|it| **it == instruction((SET, (9, 0), 0, XDP_PASS)));
         *no_socket.unwrap() = instruction((SET, (9, 0), 0, XDP_DROP));
         let program = load(&code).unwrap();

@@ -213,7 +213,7 @@ fn a_new_queue_gets_a_socket_and_ends_no_connection() {
 fn an_interface_that_vanishes_ends_its_connections_and_is_served_when_it_returns() {
     let Some(network) = can_bypass().then(Network::new) else { return };
     let mut server = Server::on(network, "wire");
-    // The second time it is back before the keeper looks.
+    // In the second pass, the interface is back before the node's periodic check misses it.
     for waits in [true, false] {
         let (_client, conn) = bypassed(&mut server);
         run("ip link delete wire");

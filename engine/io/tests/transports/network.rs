@@ -101,7 +101,7 @@ impl Network {
     }
 }
 
-/// A loader that serves one node, and that node's keeper, each on a thread.
+/// An XDP loader that serves one node, and that node's socket checks (`Keeper`), each on a thread.
 pub(crate) struct Running {
     pub(crate) device: Device,
     /// Gets a message after each of the keeper's checks. Dropping it ends the keeper.

@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 
 static DEVICES: OnceLock<Vec<(Redirect, Device)>> = OnceLock::new();
 
-/// Makes the device of each redirect known to [`figures`].
+/// Registers the AF_XDP device of each interface, so that [`figures`] reports on it.
 pub(crate) fn watch(redirects: &[Redirect], devices: &[Device]) {
     DEVICES.get_or_init(|| redirects.iter().cloned().zip(devices.iter().cloned()).collect());
 }

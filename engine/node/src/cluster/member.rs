@@ -121,7 +121,7 @@ pub(crate) fn assemble<M: OrderMachine, I: Ingress, E: Egress>(
     Ok((node, FailStop(replicator), member))
 }
 
-/// Refuses a directory that has voted as another node, or in another cluster.
+/// Refuses a data directory that has voted as another node, or in another cluster.
 fn check_directory(data: &Path, cluster: &ClusterSettings) -> Result<(), String> {
     let has_voted = votes::read_vouched(data, votes::NAME)?.is_some_and(|vote| vote.term.0 > 0);
     let Some(before) = stored_config::cluster(data).filter(|_| has_voted) else { return Ok(()) };

@@ -65,7 +65,7 @@ pub(crate) fn reload_key(start: &Start) {
     }
 }
 
-/// Looks up the members' `orders` names, because a redirect carries an IP address.
+/// Looks up the members' `orders` names, because clients are redirected to a leader by IP address.
 pub(super) struct OrderAddresses {
     network: PeerWatch,
     own: SocketAddr,

@@ -8,8 +8,8 @@
 //! ```
 //!
 //! Inputs -> outputs: a data directory and a name that was typed -> a single node's directory.
-//! Invariants: refused while a node runs on the directory, or if the name is not the cluster's.
-//! After a crash halfway the node is still a member, and the command can be repeated.
+//! Invariants: refused while a node runs on the data directory, or if the name is not the
+//! cluster's. After a crash halfway the node is still a member, and the command can be repeated.
 //! Not here: recovery of a former member's log (`StartMode::FormerMember`).
 //! Source: SAFETY 16.
 
@@ -36,7 +36,7 @@ pub struct Question {
     pub others: Vec<u8>,
 }
 
-/// How to start the node on a directory that has left its cluster.
+/// How to start the node on a data directory that has left its cluster.
 #[must_use]
 pub fn next_step(directory: &Path) -> String {
     let name = directory.display();
@@ -52,10 +52,10 @@ pub fn next_step(directory: &Path) -> String {
     }
 }
 
-/// The confirmation needed before this directory's member may continue alone.
+/// The confirmation needed before this data directory's member may continue alone.
 ///
 /// # Errors
-/// If the directory does not belong to a member, or does not name its cluster.
+/// If the data directory does not belong to a member, or does not name its cluster.
 pub fn question(directory: &Path) -> Result<Question, String> {
     let name = directory.display();
     if !is_member(directory) {
@@ -76,11 +76,11 @@ pub fn question(directory: &Path) -> Result<Question, String> {
     Ok(Question { others: others.map(|id| id.0).collect(), cluster: cluster.name })
 }
 
-/// Takes the member on this directory out of its cluster. `typed` is the name that the operator
-/// typed, as a statement that every other node was stopped for good.
+/// Takes the member on this data directory out of its cluster. `typed` is the name that the
+/// operator typed, as a statement that every other node was stopped for good.
 ///
 /// # Errors
-/// If `typed` is not the cluster's name, a node runs on the directory, or a write fails.
+/// If `typed` is not the cluster's name, a node runs on the data directory, or a write fails.
 pub fn decide(directory: &Path, typed: &str, now: Now) -> Result<(), String> {
     let Question { cluster, others } = question(directory)?;
     if typed.trim() != cluster {
@@ -88,7 +88,7 @@ pub fn decide(directory: &Path, typed: &str, now: Now) -> Result<(), String> {
             "{typed:?} is not the name of this node's cluster: nothing is changed"
         ));
     }
-    // The lock ensures that no node runs on the directory or starts meanwhile.
+    // The lock ensures that no node runs on the data directory or starts meanwhile.
     let _lock = LogDirectory::open(directory).map_err(|fault| fault.to_string())?;
     check_log(directory)?;
     let others = others.iter().map(u8::to_string).collect::<Vec<_>>().join(", ");
@@ -102,7 +102,7 @@ pub fn decide(directory: &Path, typed: &str, now: Now) -> Result<(), String> {
 }
 
 /// Refuses a log that a single node could not start from, while the operator can still choose
-/// another member's directory.
+/// another member's data directory.
 fn check_log(directory: &Path) -> Result<(), String> {
     let Ok(log) = StoredLog::open(directory) else { return Ok(()) };
     let start = log.starts().map(|mut starts| starts.next().unwrap_or(LogPoint::ORIGIN));

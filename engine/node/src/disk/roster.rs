@@ -1,4 +1,5 @@
-//! The file `members`: a magic number, the roster, and a CRC-32C.
+//! The file `members`: a magic number, the roster (the cluster's members, with their roles and
+//! addresses), and a CRC-32C.
 //!
 //! Inputs -> outputs: the file, or else `cluster.peers` -> the roster that a member starts with.
 //! Invariants: the file is replaced atomically.
@@ -13,8 +14,8 @@ use std::path::Path;
 pub(crate) const NAME: &str = "members";
 const MAGIC: &[u8] = b"GAVELMB1";
 
-/// The roster that a node starts with. A directory without a vote belongs to no cluster: a file
-/// that an earlier cluster left there is removed.
+/// The roster that a node starts with. A data directory without a stored Raft vote belongs to no
+/// cluster, so a `members` file that an earlier cluster left there is removed.
 pub(crate) fn open(data: &Path, cluster: &ClusterSettings, voted: bool) -> Result<Roster, String> {
     let path = data.join(NAME);
     if !voted && path.exists() {

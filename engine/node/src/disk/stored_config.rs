@@ -25,7 +25,7 @@ pub(crate) fn store(directory: &Path, text: &str) {
     let _ = std::fs::write(&half, text).and_then(|()| std::fs::rename(&half, &path));
 }
 
-/// The `[cluster]` settings of the last start in this directory, if it had any.
+/// The `[cluster]` settings of the last start in this data directory, if it had any.
 pub(crate) fn cluster(directory: &Path) -> Option<ClusterSettings> {
     let kept = std::fs::read_to_string(directory.join(NAME)).ok()?;
     Settings::parse(NAME, &kept).ok()?.cluster

@@ -95,7 +95,7 @@ pub(crate) fn new_disk_id(vote: &Vote) -> DiskId {
     ))
 }
 
-/// True if this directory belongs to a member of a cluster.
+/// True if this data directory belongs to a member of a cluster.
 #[must_use]
 pub fn is_member(directory: &Path) -> bool {
     let path = directory.join(NAME);
@@ -112,8 +112,8 @@ pub(crate) fn is_still_outside(data: &Path, vote: &[u8]) -> bool {
         && membership(vote).is_some_and(|membership| membership.config.is_none())
 }
 
-/// The log's durable mark as recorded in the newest vote, if the directory belongs to a current or
-/// former member.
+/// The log's durable mark as recorded in the newest vote, if the data directory belongs to a
+/// current or former member.
 ///
 /// # Errors
 /// If there is a vote, and it cannot be read.
@@ -145,7 +145,7 @@ pub(crate) fn vouched_by(data: &Path, vote: &Vote) -> Result<Option<Vouched>, St
     })
 }
 
-/// Contents of the [`FORMER`] file for a restored directory: the backup's term and history
+/// Contents of the [`FORMER`] file for a restored data directory: the backup's term and history
 /// generation. The first start, alone or in a new cluster, begins a new history above them.
 pub(crate) fn vote_of_restored(term: Term, generation: ClusterGeneration) -> Vec<u8> {
     let hard = HardState { term, generation, ..HardState::default() };
@@ -157,7 +157,8 @@ pub(crate) fn vote_of_restored(term: Term, generation: ClusterGeneration) -> Vec
     file
 }
 
-/// Opens the vote file of a directory, making it if there is none, and reads the newest record.
+/// Opens the vote file of a data directory, making it if there is none, and reads the newest
+/// record.
 ///
 /// # Errors
 /// If it cannot be read or made, or a vote was lost.

@@ -49,7 +49,7 @@ pub(crate) fn open(start: &Start, clock: &SystemClock) -> Result<Transport, Fail
     Ok(Transport { ingress, egress, peers, readiness, names })
 }
 
-/// The AF_XDP device of each redirect. A thread keeps them supplied with sockets from now on.
+/// The AF_XDP device of each configured interface. Starts a thread that replaces lost sockets.
 fn devices(Start { redirects, settings, .. }: &Start) -> Result<Vec<Device>, Failure> {
     if redirects.is_empty() {
         return Ok(Vec::new());

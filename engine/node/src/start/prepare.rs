@@ -74,8 +74,9 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
     })
 }
 
-/// The loader's socket and redirects. The loader reads nothing else that the configuration names:
-/// it has neither the node's CPUs, nor its environment, nor its credentials.
+/// The XDP loader's socket path, and the addresses whose traffic goes through AF_XDP. The loader
+/// reads nothing else that the configuration names: it has neither the node's CPUs, nor its
+/// environment, nor its credentials.
 pub(crate) fn prepare_loader(args: &Args) -> Result<(PathBuf, Vec<Redirect>), ConfigError> {
     let notes = &mut Vec::new();
     let (file, text) = configuration(args, notes)?;

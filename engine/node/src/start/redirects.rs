@@ -5,8 +5,8 @@ use gavel_config::{ConfigError, Settings, Topology, line_of};
 use gavel_io::xdp::Redirect;
 use std::net::SocketAddr;
 
-/// The AF_XDP redirects that `[xdp]` configures, checked against the addresses and the topology.
-/// The loader runs no agents, and so has no topology.
+/// The interfaces and addresses whose traffic `[xdp]` sends through AF_XDP, checked against the
+/// listen addresses and the topology. The XDP loader runs no agents, and so has no topology.
 pub(crate) fn redirects(
     settings: &Settings,
     topology: Option<&Topology>,

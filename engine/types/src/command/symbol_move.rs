@@ -21,7 +21,8 @@ code! {
         Open = 5,
         /// Target: deletes the copy.
         Discard = 6,
-        /// The second half of the next row.
+        /// The second half of a row that is too long for one command. It precedes the command with
+        /// the row's first half.
         Extension = 15,
         /// Row: the symbol's definition. It begins a copy.
         Definition = 16,

@@ -81,7 +81,8 @@ pub(crate) enum ClusterAdminVerb {
     },
 }
 
-/// The way to the node: the control socket if a directory is named, and otherwise the admin API.
+/// The way to the node: the control socket if a data directory is named, and otherwise the admin
+/// API.
 #[derive(Debug, clap::Args)]
 pub(crate) struct SocketOrApi {
     /// Use the control socket in the primary's data directory, or in the directory of `gavel

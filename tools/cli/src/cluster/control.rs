@@ -57,7 +57,7 @@ pub(super) fn leader_of(members: &[PathBuf]) -> Result<&PathBuf> {
     leader.context("no node there leads: an election may be under way")
 }
 
-/// The status of the node on this directory, or `None` if it is not running.
+/// The status of the node on this data directory, or `None` if it is not running.
 pub(crate) fn status_of(dir: &Path) -> Option<Status> {
     match ask(dir, Request::Status) {
         Ok(Answer::Status(status)) => Some(status),

@@ -1,6 +1,6 @@
 //! `gavel data journal cat`: records, one a line.
 //!
-//! Inputs -> outputs: a directory, a range -> lines, by index.
+//! Inputs -> outputs: a data directory, a range -> lines, by index.
 //! Invariants: records are printed once, in order, from complete blocks, up to where recovery would
 //! stop. If recovery would refuse the log, every readable record is printed and gaps are reported
 //! on standard error.

@@ -1,6 +1,6 @@
 //! `gavel data journal ls`: the segments, and whether they are needed.
 //!
-//! Inputs -> outputs: a directory -> a line for each segment.
+//! Inputs -> outputs: a data directory -> a line for each segment.
 //! Invariants: a segment's contents come from reading it, its state from recovery's decision. Exit
 //! status 0 whatever is found.
 //! Not here: checking the log (verify.rs).

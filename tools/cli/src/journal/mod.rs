@@ -1,6 +1,7 @@
 //! `gavel data journal`: inspects the log of a stopped node or a copy, even if it is damaged.
 //!
-//! Inputs -> outputs: a directory -> its segments, records, counts, and what recovery would decide.
+//! Inputs -> outputs: a data directory -> its segments, records, counts, and what recovery would
+//! decide.
 //! Invariants: nothing is locked or changed, except that `digest` takes the lock as a node does.
 //! Only gavel-journal's recovery code decides what is valid.
 //! Limits: memory grows with segments and damaged blocks, not with records; `digest` holds one

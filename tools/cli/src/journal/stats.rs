@@ -1,6 +1,6 @@
 //! `gavel data journal stats`: records by kind, blocks by size, bytes, rates.
 //!
-//! Inputs -> outputs: a directory -> counts of all records up to the log's end.
+//! Inputs -> outputs: a data directory -> counts of all records up to the log's end.
 //! Invariants: a record is counted once.
 //! Not here: latencies, which a log does not record.
 

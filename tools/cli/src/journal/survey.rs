@@ -1,6 +1,6 @@
-//! Lists a directory's segments, snapshots and possible recovery points.
+//! Lists a data directory's segments, snapshots and possible recovery points.
 //!
-//! Inputs -> outputs: a directory -> a [`Survey`].
+//! Inputs -> outputs: a data directory -> a [`Survey`].
 //! Invariants: nothing is locked or changed; what is missing or damaged is a value, not an error.
 //! Limits: a few words of memory for each segment and snapshot.
 //! Not here: what is in the blocks.
@@ -57,7 +57,7 @@ pub(super) struct Survey {
 }
 
 impl Survey {
-    /// Lists the directory, and reads the snapshots' headers.
+    /// Lists the data directory, and reads the snapshots' headers.
     ///
     /// # Errors
     /// If it cannot be listed, or holds no segments.

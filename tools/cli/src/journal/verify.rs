@@ -1,7 +1,7 @@
 //! `gavel data journal verify`: recovery's decision, and the state of every block.
 //!
-//! Inputs -> outputs: a directory -> the result of recovery from each snapshot, and the position of
-//! each damaged block.
+//! Inputs -> outputs: a data directory -> the result of recovery from each snapshot, and the
+//! position of each damaged block.
 //! Invariants: exit status 0 only if every snapshot leads to the same end of the log, and no block
 //! that one of them needs is damaged.
 //! Limits: [`DAMAGED_MAX`] damaged blocks are listed, all are counted.

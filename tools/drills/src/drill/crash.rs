@@ -5,8 +5,8 @@
 //! Invariants checked: after each restart every message is answered once, the report streams have
 //! no gap, and the books equal the sessions' live orders. At the end the reports and the book in
 //! the node's log equal those of an uninterrupted run of the same messages.
-//! Limits: segments and snapshots are counted from the directory after each kill, so those that are
-//! created and removed between two kills are missed.
+//! Limits: segments and snapshots are counted from the data directory after each kill, so those
+//! that are created and removed between two kills are missed.
 //! Not here: a crash of the host; SIGKILL leaves the page cache intact.
 
 use crate::load::{REST, Sessions};
@@ -156,7 +156,7 @@ fn print_table(report: &CrashReport) {
     println!("verdict    {}", if report.agrees() { "everything stands" } else { "BROKEN" });
 }
 
-/// The segments and snapshots seen in the node's directory.
+/// The segments and snapshots seen in the node's data directory.
 #[derive(Debug, Default)]
 struct Traces {
     first_segment: u64,
@@ -165,7 +165,7 @@ struct Traces {
 }
 
 impl Traces {
-    /// Lists the directory, and adds to what was seen before.
+    /// Lists the data directory, and adds to what was seen before.
     fn look(&mut self, data: &Path) -> Result<()> {
         let mut segments = BTreeSet::new();
         for entry in std::fs::read_dir(data).context("the node's directory cannot be listed")? {

@@ -76,7 +76,7 @@ pub struct Counts {
     pub reports: u64,
     /// Reports that contradict what was received before.
     pub faults: u64,
-    /// The faults that are a reject, or a cancellation by the venue.
+    /// How many of the `faults` are a reject, or a cancellation by the venue.
     pub refused: u64,
     /// Gaps in the report numbers, and ranges that the engine could no longer retransmit.
     pub gaps: u64,
@@ -100,7 +100,7 @@ pub(crate) struct Ledger {
     next_number: u64,
     last_exec_id: u64,
     pub(crate) digest: ReportDigest,
-    /// The conventions of the venue that its rejects have shown.
+    /// The venue's optional matching behaviours, as far as its rejects have shown them.
     pub(crate) conventions: Conventions,
     /// A hash of each TrdMatchID, added for an aggressor's fill and subtracted for a resting
     /// order's. The sum is 0 over sessions that trade only with each other.

@@ -1,4 +1,5 @@
-//! The symbols of a generated flow: their legal prices and quantities, and a random mid price.
+//! The symbols of a generated order flow: their legal prices and quantities, and a random mid
+//! price.
 //!
 //! Inputs -> outputs: the symbols' definitions -> a symbol for the next order, with its mid price.
 //! Invariants: every price and quantity of an [`Instrument`] is legal for its symbol.
@@ -66,7 +67,7 @@ impl Instrument {
 }
 
 impl Market {
-    /// `symbols` ascend. The n-th gets flow in proportion to 1 / n^zipf.
+    /// `symbols` must be in ascending order. The n-th gets orders in proportion to 1 / n^zipf.
     pub(crate) fn new(symbols: &[SymbolSpec], zipf: f64) -> Self {
         let instruments: Vec<_> = symbols.iter().filter_map(Instrument::of).collect();
         let weights = (1..=instruments.len()).scan(0.0, |sum, rank| {

@@ -48,7 +48,7 @@ pub const REST: Duration = Duration::from_micros(50);
 
 /// Longest wait for sessions or answers.
 const TIMEOUT: Duration = Duration::from_secs(120);
-/// The same for a deployed venue, which is not starting or recovering.
+/// Longest wait on a deployed venue. It is shorter, because such a venue is not starting up.
 const DEPLOYED_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One trading session.

@@ -50,7 +50,7 @@ impl Transcript {
         self.sessions.iter().flat_map(|(_, ledger)| ledger.faults()).cloned().collect()
     }
 
-    /// The conventions that the venue's rejects have shown.
+    /// The venue's optional matching behaviours, as far as its rejects have shown them.
     #[must_use]
     pub fn conventions(&self) -> Conventions {
         let seen = || self.sessions.iter().map(|(_, ledger)| ledger.conventions);

@@ -83,7 +83,7 @@ fn json(response: &Response) -> Result<Value> {
     response.json().map_err(|problem| anyhow!("--admin: {}", problem.detail))
 }
 
-/// The terms of a symbol with these settings, around `price` if there is one.
+/// The usable prices and quantities of a symbol with these settings, around `price` if given.
 pub(super) fn terms(settings: &SymbolSettings, price: Option<Price>) -> Result<Tradable> {
     let SymbolSettings { phase, reference, definition, bands, .. } = settings;
     if phase != "continuous" {

@@ -1,9 +1,9 @@
 //! A venue that runs already: its addresses, the symbols that a run may trade, and its counters.
 //!
-//! Inputs -> outputs: `--connect` and its flags -> the terms of the sessions, and a plan with the
-//! chosen symbols, their prices narrowed to those that the flow may use.
-//! Invariants: the survey enters no order that can trade or rest; it refuses symbols with live
-//! orders before it sends a priced order to any symbol.
+//! Inputs -> outputs: `--connect` and its flags -> the sessions' settings, and a plan with the
+//! chosen symbols, their prices narrowed to those that the generated orders may use.
+//! Invariants: the survey (the inspection of the symbols before a run) enters no order that can
+//! trade or rest; it refuses symbols with live orders before it sends a priced order to any symbol.
 //! Limits: [`SYMBOLS_MAX`], [`IDS_PROBED`].
 //! Not here: the run itself (observe.rs).
 
@@ -50,7 +50,7 @@ struct Terms {
     high: Price,
 }
 
-/// The terms of a symbol, or the reason why it cannot be traded.
+/// A symbol's usable prices and quantities, or the reason why it cannot be traded.
 type Tradable = Result<Terms, String>;
 
 impl Deployed {
@@ -133,7 +133,7 @@ impl Survey<'_> {
         Ok(specs)
     }
 
-    /// The terms from the admin API, or else from probes.
+    /// A symbol's usable prices and quantities, from the admin API, or else from test orders.
     fn terms(&mut self, symbol: SymbolId, price: Option<Price>) -> Result<Tradable> {
         match self.admin.map(|admin| admin.settings(symbol)).transpose()?.flatten() {
             Some(settings) => admin::terms(&settings, price),

@@ -182,8 +182,8 @@ impl Scout {
         Ok(Ok(Terms { tick: Price(tick), lot: Qty(lot), qty_max: Qty(qty_max), low, high }))
     }
 
-    /// Checks that the symbol trades continuously, and that both ends of the terms are in its band.
-    /// Fails if a probe has halted the symbol.
+    /// Checks that the symbol trades continuously, and that the lowest and highest price of `terms`
+    /// are in its price band. Fails if a probe has halted the symbol.
     pub(super) fn confirm(&mut self, symbol: SymbolId, terms: Terms) -> Result<Tradable> {
         for price in [terms.low, terms.high] {
             // A call phase rejects post-only orders.

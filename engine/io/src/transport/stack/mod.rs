@@ -54,7 +54,7 @@ pub(super) struct SharedStack(Arc<Mutex<Stack>>);
 pub(super) struct Stack {
     device: Device,
     frame: Vec<u8>,
-    /// The device's count of withdrawals at the last round.
+    /// How often the device had lost its AF_XDP traffic to the kernel, as of the last poll.
     withdrawals: u64,
     tcp: Tcp,
 }

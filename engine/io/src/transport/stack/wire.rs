@@ -14,7 +14,8 @@ pub(super) struct Wire<'a, L> {
     pub(super) link: &'a mut L,
     pub(super) route: Route,
     pub(super) received: Option<&'a [u8]>,
-    /// The numbers of the last segment sent to the client, which smoltcp does not reveal.
+    /// Sequence number, acknowledgement number and window of the last segment sent to the client.
+    /// smoltcp does not reveal them.
     pub(super) sent: &'a mut Acknowledgement,
 }
 

@@ -89,7 +89,7 @@ pub struct TcpIngress {
     lingering: VecDeque<Lingering>,
     now: Nanos,
     counters: IngressCounters,
-    /// The kernel's connections from other hosts.
+    /// The number of connections from other hosts that use kernel sockets, not AF_XDP.
     remote_clients: u64,
     /// Reads the sockets in place of epoll and recv.
     multishot: Option<Multishot>,

@@ -1,4 +1,4 @@
-//! Plans on described hosts, because a test machine's kernel may lack VLANs and bonds.
+//! Plans AF_XDP on mock hosts, because a test machine's kernel may lack VLANs and bonds.
 
 use super::*;
 use std::net::SocketAddrV4;
@@ -133,7 +133,7 @@ fn before_linux_6_6_cards_that_merge_segments_below_the_interface_are_refused() 
         assert!(refusal.ends_with(&format!("gro off` for {cards}")), "{refusal}");
         plan(name, name, Driver { has_gro: false, ..CARD }, false).unwrap();
     }
-    // The kernel does not merge on the card that has the program.
+    // The kernel does not merge packets (GRO) before the XDP program on the card itself.
     plan("eth0", "eth0", CARD, false).unwrap();
 }
 

@@ -1,4 +1,4 @@
-//! Whether the node whose directory is backed up holds its cluster's current state.
+//! Whether the node whose data directory is backed up holds its cluster's current state.
 //!
 //! Invariants: the answer comes from the node's own health findings. An election that ends within
 //! [`GRACE`] does not make a backup stale.
@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 const GRACE: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_millis(50);
 
-/// Why a backup of the member that runs on this directory may lack acknowledged records. `None`
-/// also for a single node, and for a directory on which no node runs.
+/// Why a backup of the member that runs on this data directory may lack acknowledged records.
+/// `None` also for a single node, and for a directory on which no node runs.
 #[must_use]
 pub fn why_stale(data: &Path) -> Option<String> {
     let began = Instant::now();

@@ -1,6 +1,6 @@
 //! Read-only access to a data directory for tools, whether or not its node is running.
 //!
-//! Inputs -> outputs: a directory -> its configuration, its records, its state at any record.
+//! Inputs -> outputs: a data directory -> its configuration, its records, its state at any record.
 //! Invariants: nothing is locked or changed; the log is validated by the same scan as in recovery.
 //! Limits: a replay takes the memory of one machine. A running node may recycle segments under a
 //! slow reader, which then fails and can try again.
@@ -30,7 +30,7 @@ use std::path::{Path, PathBuf};
 /// The hint in errors when a log does not match the configuration that a tool uses.
 const OTHER_CONFIGURATION: &str = "(--config names its file)";
 
-/// The text and the settings that a directory was written under: those of `--config` if given,
+/// The text and the settings that a data directory was written under: those of `--config` if given,
 /// else those kept in it, else the defaults, since the first release kept none.
 ///
 /// # Errors
@@ -54,7 +54,7 @@ pub fn usual_bytes(segments: &[SegmentInfo]) -> Option<u64> {
     lengths.max_by_key(|bytes| (count(*bytes), *bytes))
 }
 
-/// The log and the snapshots of one directory.
+/// The log and the snapshots of one data directory.
 #[derive(Debug)]
 pub struct StoredLog {
     directory: PathBuf,
@@ -91,7 +91,7 @@ impl StoredLog {
     /// log's origin, whose segments may have been recycled.
     ///
     /// # Errors
-    /// If the directory cannot be listed.
+    /// If the data directory cannot be listed.
     pub fn starts(&self) -> Result<Box<dyn DoubleEndedIterator<Item = LogPoint>>> {
         let (mut files, mut codec) = (DataFiles::new(&self.directory, 0), Zstd::new()?);
         let intact = snapshot::list(&mut files)?
