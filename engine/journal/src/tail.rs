@@ -60,6 +60,7 @@ pub struct Tail<R> {
     room: Box<[u8]>,
     segment_bytes: u64,
     recent: Recent,
+    read_bytes_max: usize,
     point: LogPoint,
 }
 
@@ -111,7 +112,8 @@ impl<R: LogReader> Tail<R> {
         );
         assert!(from.end.offset_bytes <= segment_bytes, "a point lies in its segment");
         let window = Window::new(reader);
-        Self { window, room: room(), segment_bytes, recent: Recent::ONE_ORDER, point: from }
+        let (recent, read_bytes_max) = (Recent::ONE_ORDER, READ_BYTES);
+        Self { window, room: room(), segment_bytes, recent, read_bytes_max, point: from }
     }
 
     /// Moves to another point of the same log.
@@ -121,7 +123,14 @@ impl<R: LogReader> Tail<R> {
     pub fn seek(&mut self, to: LogPoint) {
         assert!(to.end.offset_bytes <= self.segment_bytes, "a point lies in its segment");
         self.window.forget();
-        self.point = to;
+        (self.point, self.read_bytes_max) = (to, READ_BYTES);
+    }
+
+    /// As [`Tail::seek`], for a visit of about `bytes`: until the next seek, no read is larger
+    /// unless a block is.
+    pub fn seek_for(&mut self, to: LogPoint, bytes: usize) {
+        self.seek(to);
+        self.read_bytes_max = bytes.min(READ_BYTES);
     }
 
     /// The current position: all earlier records were returned, and no later one.
@@ -189,7 +198,7 @@ impl<R: LogReader> Tail<R> {
     ) -> Result<Option<BlockFields>, Refusal> {
         let place = self.point.next_place(self.segment_bytes);
         // Reading beyond the durable end would cost the disk time, and be of no use.
-        let wanted = self.estimate(durable).min(READ_BYTES).next_multiple_of(UNIT_BYTES);
+        let wanted = self.estimate(durable).min(self.read_bytes_max).next_multiple_of(UNIT_BYTES);
         self.window.read_in_pieces_of(wanted);
         if self.window.ahead_bytes(place.segment, place.offset_bytes) > 0
             && let Found::Taken(fields) = self.take(place, durable, visit)?

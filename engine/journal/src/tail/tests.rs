@@ -224,3 +224,18 @@ fn a_steadily_growing_log_is_read_once() {
     }
     assert_eq!((tail.point().end.offset_bytes, asked_bytes.get()), (15 * 4_096, 15 * 4_096));
 }
+
+#[test]
+fn a_short_visit_reads_no_more_than_it_announced() {
+    let (mut image, asked_bytes) = (Image::new(2), Cell::new(0));
+    for _ in 0..15 {
+        image.block(1);
+    }
+    let reader = Counting(image.disk.reader(), &asked_bytes);
+    let mut tail = Tail::new(reader, SEGMENT, LogPoint::ORIGIN);
+    tail.seek_for(LogPoint::ORIGIN, 8_192);
+    for _ in 0..2 {
+        tail.step(15, &mut |_| ()).unwrap().unwrap();
+    }
+    assert_eq!(asked_bytes.get(), 8_192);
+}

@@ -181,7 +181,7 @@ impl Pass {
             return Ok(None);
         }
         let (back, mut bytes) = (tail.point(), 0);
-        tail.seek(self.at);
+        tail.seek_for(self.at, LOG_STEP_BYTES as usize);
         let outcome = loop {
             match tail.step(self.until_block - 1, &mut |_| ()) {
                 Ok(Some(block)) => bytes += block.block_bytes() as u64,
