@@ -46,6 +46,9 @@ const LEAD: u64 = 2;
 /// Pre-writing goes beyond the pace set by [`LEAD`] only while the log has been idle this long.
 const IDLE_AFTER: Duration = Duration::from_millis(40);
 
+/// How often the idle thread checks whether the disk is nearly full.
+const ROOM_CHECKED_EVERY: Duration = Duration::from_secs(1);
+
 /// Most obsolete segments removed after each segment that is prepared.
 const REMOVALS_MAX: usize = 64;
 
@@ -89,6 +92,8 @@ pub(super) struct Site {
     pub(super) direct: bool,
     pub(super) freed_segments_max: usize,
     pub(super) remove_after_idle: Duration,
+    /// Tells whether the disk of a directory is nearly full.
+    pub(super) is_short_of_room: fn(&Path) -> bool,
     pub(super) housekeeping_cpus: Vec<usize>,
 }
 
@@ -193,20 +198,24 @@ fn work(desk: &Desk, site: &Site, mut zeros: Buffers) {
     if !site.housekeeping_cpus.is_empty() {
         let _ = cpu::confine_current(&site.housekeeping_cpus);
     }
+    let mut free_below = SegmentNo(0);
     while !desk.stop.load(Ordering::Acquire) {
         if !desk.is_asked() {
-            std::thread::park();
+            // Other files may fill the disk while the log stays in one segment.
+            if (site.is_short_of_room)(&site.directory) {
+                let _ = remove_surplus(site, free_below, desk);
+            }
+            std::thread::park_timeout(ROOM_CHECKED_EVERY);
             continue;
         }
-        let wanted = Wanted {
-            segment: SegmentNo(desk.segment.load(Ordering::Relaxed)),
-            free_below: SegmentNo(desk.free_below.load(Ordering::Relaxed)),
-        };
+        free_below = SegmentNo(desk.free_below.load(Ordering::Relaxed));
+        let wanted =
+            Wanted { segment: SegmentNo(desk.segment.load(Ordering::Relaxed)), free_below };
         let answer = make(site, wanted, zeros.bytes(BufferId(0)), desk);
         *desk.answer.lock().unwrap_or_else(PoisonError::into_inner) = Some(answer);
         desk.state.store(ANSWERED, Ordering::Release);
         // A failed cleanup is retried after the next segment.
-        let _ = remove_surplus(site, wanted.free_below, desk);
+        let _ = remove_surplus(site, free_below, desk);
     }
 }
 
@@ -237,12 +246,13 @@ fn make(site: &Site, wanted: Wanted, zeros: &[u8], desk: &Desk) -> Answer {
 }
 
 /// Removes surplus segments, each when the log is idle or the disk nearly full. Returns early when
-/// another segment is wanted.
+/// another segment is wanted, or when the disk becomes nearly full, which enlarges the surplus.
 fn remove_surplus(site: &Site, free_below: SegmentNo, desk: &Desk) -> Result<(), StoreFault> {
-    let is_short = freed::is_short_of_room(&site.directory);
+    let is_short_now = || (site.is_short_of_room)(&site.directory);
+    let is_short = is_short_now();
     let surplus = Freed::list(site, free_below)?.surplus(site.freed_segments_max, is_short);
     let idle = if is_short { Duration::ZERO } else { site.remove_after_idle };
-    let is_called = || desk.stop.load(Ordering::Acquire) || desk.is_asked();
+    let is_called = || desk.stop.load(Ordering::Acquire) || desk.is_asked() || is_short_now();
     let mut quiet = Quiet::since_now(desk);
     for segment in surplus.into_iter().take(REMOVALS_MAX) {
         if !quiet.wait(idle, is_called) {
@@ -376,6 +386,7 @@ mod tests {
             direct: false,
             freed_segments_max: 0,
             remove_after_idle,
+            is_short_of_room: |directory| directory.join("short").exists(),
             housekeeping_cpus: Vec::new(),
         };
         Preparer::start(site).unwrap()
@@ -409,14 +420,27 @@ mod tests {
     #[test]
     fn no_segment_is_removed_before_the_log_has_been_idle() {
         let place = tempfile::tempdir().unwrap();
-        if freed::is_short_of_room(place.path()) {
-            return eprintln!("SKIPPED: the disk is nearly full");
-        }
         let mut preparer = preparer(place.path(), Duration::from_secs(3_600));
         (1..=6).for_each(|segment| prepare(&mut preparer, (segment, 0), |_| ()));
         (7..=8).for_each(|segment| prepare(&mut preparer, (segment, 6), |_| ()));
         drop(preparer);
         let left = segment::list(place.path()).unwrap();
         assert_eq!(left.iter().map(|it| it.segment.0).collect::<Vec<_>>(), [3, 4, 5, 6, 7, 8]);
+    }
+
+    #[test]
+    fn kept_segments_are_removed_when_the_disk_of_an_idle_log_fills() {
+        let place = tempfile::tempdir().unwrap();
+        let mut preparer = preparer(place.path(), Duration::ZERO);
+        (1..=4).for_each(|segment| prepare(&mut preparer, (segment, 0), |_| ()));
+        prepare(&mut preparer, (5, 3), |_| ());
+        let kept = place.path().join(segment::file_name(SegmentNo(2)));
+        assert!(kept.exists());
+        std::fs::write(place.path().join("short"), "").unwrap();
+        let since = Instant::now();
+        while kept.exists() {
+            assert!(since.elapsed() < 30 * ROOM_CHECKED_EVERY, "the segment stays");
+            std::thread::yield_now();
+        }
     }
 }
