@@ -5,7 +5,6 @@ use serde_json::Value;
 use sha2::{Digest, Sha256};
 use std::fmt::Write;
 use std::io::BufRead;
-use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 /// One round of a small day; ids are used again in every round, as recorded days do.
@@ -90,9 +89,9 @@ fn a_day_is_rebuilt_whatever_is_in_flight_and_whenever_the_node_dies() {
 /// A node that gets no AF_XDP sockets does not start, and the replay then fails.
 #[test]
 fn a_day_goes_on_through_af_xdp_when_the_primary_of_three_appliances_dies() {
-    let is_root = std::fs::metadata("/proc/self").is_ok_and(|own| own.uid() == 0);
-    if !is_root {
-        return eprintln!("SKIPPED: AF_XDP needs root");
+    let probe = std::process::Command::new("unshare").args(["--net", "true"]).output();
+    if !probe.is_ok_and(|probe| probe.status.success()) {
+        return eprintln!("SKIPPED: AF_XDP needs root, and the right to make network namespaces");
     }
     let dir = place();
     let script = ROUND.repeat(20);

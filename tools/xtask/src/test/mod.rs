@@ -56,7 +56,7 @@ fn run_nextest(
     args: &TestArgs,
     python: Option<&Path>,
 ) -> Result<(bool, Report)> {
-    let mut cargo = workspace.cargo(["nextest", "run", "--no-fail-fast"]);
+    let mut cargo = workspace.cargo(["nextest", "run", "--tests", "--no-fail-fast"]);
     select(&mut cargo, args);
     cargo.args(&args.names).envs(python.map(|python| (PYTHON_VARIABLE, python)));
     let junit = workspace.target()?.join(report::JUNIT);
