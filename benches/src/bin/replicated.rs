@@ -52,6 +52,12 @@ struct Args {
     /// Match on a thread of its own, as under the topology "pinned", and count that thread only.
     #[arg(long)]
     split: bool,
+    /// gaveld's configuration, without a `[cluster]` section.
+    #[arg(long, conflicts_with = "split")]
+    config: Option<PathBuf>,
+    /// Measure this gaveld, such as an earlier release's, in place of this build.
+    #[arg(long)]
+    gaveld: Option<PathBuf>,
     /// One line of JSON on standard output.
     #[arg(long)]
     json: bool,
@@ -142,14 +148,12 @@ fn wait_for_rest() -> Result<()> {
     Ok(())
 }
 
-fn start(place: &Path, ack: &str, config: &Path) -> Result<PrivateCluster> {
+fn start(gaveld: &Path, place: &Path, ack: &str, config: &Path) -> Result<PrivateCluster> {
     let dir = Some(place.join(ack));
-    PrivateCluster::start(&ClusterSetup {
-        nodes: 3,
-        ack: ack.to_owned(),
-        dir,
-        config: Some(config.into()),
-    })
+    PrivateCluster::start_as(
+        gaveld,
+        &ClusterSetup { nodes: 3, ack: ack.to_owned(), dir, config: Some(config.into()) },
+    )
 }
 
 fn measure(args: &Args) -> Result<()> {
@@ -159,15 +163,19 @@ fn measure(args: &Args) -> Result<()> {
     let config = place.join("nodes.toml");
     let topology = place.join("split.toml");
     std::fs::write(&topology, SPLIT)?;
-    let text =
-        if args.split { format!("[node]\ntopology = {topology:?}\n") } else { String::new() };
+    let text = match &args.config {
+        Some(file) => gavel_text::read(file).with_context(|| file.display().to_string())?,
+        None if args.split => format!("[node]\ntopology = {topology:?}\n"),
+        None => String::new(),
+    };
+    let gaveld = args.gaveld.clone().map_or_else(std::env::current_exe, Ok)?;
     std::fs::write(&config, &text)?;
-    let mut node = node::start(&place, &text)?;
+    let mut node = PrivateNode::start_as(gaveld.clone(), &node::setup(&place, &text)?)?;
     let mut single = Venue::single(&node, args)?;
     let mut least = Times::new();
     let mut clusters = Vec::new();
     for (ack, what) in [("quorum", "three, quorum"), ("local", "three, local")] {
-        let mut cluster = start(&place, ack, &config)?;
+        let mut cluster = start(&gaveld, &place, ack, &config)?;
         let mut venue = Venue::cluster(what, &cluster, args)?;
         wait_for_rest()?;
         for _ in 0..args.rounds {
