@@ -138,7 +138,8 @@ enum Left {
 impl<P: Port> Egress<P> {
     /// Allocates all the memory that egress will use.
     #[must_use]
-    pub fn new(plan: &Plan, mut links: EgressLinks, port: P, start: EgressStart) -> Self {
+    pub fn new(plan: &Plan, mut links: EgressLinks, port: P, mut start: EgressStart) -> Self {
+        start.term_runs.reserve(standing::RUNS_KEPT);
         let is_alone = links.speaker.is_none();
         assert!(plan.lease_ms == 0 || !is_alone, "a lease needs a cluster to grant it");
         let (connections, sessions) =

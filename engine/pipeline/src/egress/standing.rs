@@ -31,7 +31,7 @@ use gavel_wire::numbers::Numbers;
 use gavel_wire::server::{self, Primary, TERM_RUNS_MAX, TermRun, generation_of};
 
 /// Term runs kept: twice as many as are sent to a client, so that trimming the list is rare.
-const RUNS_KEPT: usize = 2 * TERM_RUNS_MAX;
+pub(super) const RUNS_KEPT: usize = 2 * TERM_RUNS_MAX;
 
 // Clients and the cluster must derive the same generation from a term.
 const _: () = assert!(server::TERMS_PER_GENERATION == gavel_raft::limits::TERMS_PER_GENERATION);

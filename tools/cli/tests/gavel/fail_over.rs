@@ -27,15 +27,19 @@ fn submit(client: &mut Client, id: u64) {
     client.submit(&order.into()).unwrap();
 }
 
-/// SAFETY 8, 18: each order is accepted exactly once across leader changes.
+/// SAFETY 8, 18: each order is accepted exactly once across leader changes. A member that allocates
+/// on its hot thread aborts.
 #[test]
 fn a_client_that_knows_one_node_finds_every_primary() {
     let dir = place();
+    let config = dir.path().join("small.toml");
+    let small = std::fs::read_to_string(&config).unwrap();
+    std::fs::write(&config, format!("[node]\nhot_alloc = 'abort'\n{small}")).unwrap();
     let setup = ClusterSetup {
         nodes: 3,
         ack: "quorum".to_owned(),
         dir: Some(dir.path().join("nodes")),
-        config: Some(dir.path().join("small.toml")),
+        config: Some(config),
     };
     let binary = Path::new(env!("CARGO_BIN_EXE_gavel"));
     let mut cluster = PrivateCluster::start_as(binary, &setup).unwrap();
