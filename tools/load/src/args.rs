@@ -109,6 +109,7 @@ pub(crate) struct Target {
     pub(crate) key: Option<PathBuf>,
     /// Trade these symbols. Default: those that are open.
     #[arg(long, value_name = "ID", value_delimiter = ',', conflicts_with = "symbols")]
+    #[arg(value_parser = symbol_id)]
     pub(crate) symbol: Vec<u32>,
     /// Trade around this price. Default: the book's best, the reference price, or 100.
     #[arg(long, value_parser = gavel_config::parse_decimal)]
@@ -185,4 +186,8 @@ pub(crate) fn rule(text: &str) -> Result<String, String> {
 /// An enum value's name on the command line.
 pub(crate) fn name_of(choice: &impl clap::ValueEnum) -> String {
     choice.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
+}
+
+fn symbol_id(text: &str) -> Result<u32, &'static str> {
+    text.parse().map_err(|_| "a symbol's id is expected; `gavel venue symbols` lists the ids")
 }

@@ -7,10 +7,14 @@ use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::{Duration, Instant};
 
 /// Attempts to remove the directory, since a starting node may add a file meanwhile.
 const REMOVALS_MAX: usize = 10;
+
+/// Signals within this time count as one. timeout(1) signals both its child and the child's group.
+const REPEATS_WITHIN: Duration = Duration::from_millis(250);
 
 /// True while [`defer`] runs.
 static IS_DEFERRING: AtomicBool = AtomicBool::new(false);
@@ -43,14 +47,16 @@ pub(crate) fn watch() -> Result<()> {
     Ok(())
 }
 
-/// Defers the first signal that arrives while [`defer`] runs.
+/// Defers the first signal that arrives while [`defer`] runs, and its immediate repeats.
 fn is_deferred(signal: i32) -> bool {
+    static FIRST_AT: OnceLock<Instant> = OnceLock::new();
     let is_first =
         IS_DEFERRING.load(Ordering::SeqCst) && DEFERRED.swap(signal, Ordering::SeqCst) == 0;
     if is_first {
+        FIRST_AT.get_or_init(Instant::now);
         eprintln!("gavel-load: cancelling the run's orders; a second signal ends it at once");
     }
-    is_first
+    is_first || FIRST_AT.get().is_some_and(|at| at.elapsed() < REPEATS_WITHIN)
 }
 
 /// Runs `work`, which calls [`check`] often. Fails if a signal arrived meanwhile.
@@ -91,5 +97,22 @@ impl Cleanup {
 impl Drop for Cleanup {
     fn drop(&mut self) {
         current().iter_mut().for_each(|(_, nodes)| nodes.clear());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_signal_that_is_sent_twice_at_once_does_not_cut_the_cleanup_short() {
+        let (mut deferred, start) = ([false; 2], Instant::now());
+        let outcome = defer(|| {
+            deferred = [is_deferred(SIGINT), is_deferred(SIGINT)];
+            Ok(())
+        });
+        DEFERRED.store(0, Ordering::SeqCst);
+        assert!(outcome.is_err());
+        assert!(deferred == [true; 2] || start.elapsed() >= REPEATS_WITHIN);
     }
 }

@@ -30,6 +30,9 @@ pub(crate) struct RunArgs {
     faults: Faults,
 }
 
+/// The label of a run whose log is on tmpfs.
+const IN_MEMORY: &str = "LOG IN MEMORY, not durable";
+
 pub(crate) fn run(args: &RunArgs) -> Result<Verdict> {
     let RunArgs { scenario, faults, .. } = args;
     results::prepare(scenario)?;
@@ -65,9 +68,12 @@ fn measure(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> Result<
     ensure!(!schedule.due_ns.is_empty(), "no message is due in {} s", schedule.seconds);
     scenario.network.enter()?;
     let out = &scenario.out;
-    let words = describe(scenario, schedule, faults);
+    let mut words = describe(scenario, schedule, faults);
     eprintln!("{words}");
     let observed = observe(scenario, schedule, faults)?;
+    if observed.log_in_memory {
+        words += &format!(", {IN_MEMORY}");
+    }
     let (recording, counters, usage) = (observed.recording, observed.counters, observed.usage);
     let times = Histograms::of(&recording);
     let mut checks = validity::checks(scenario.host, schedule, &recording, &times);
@@ -84,7 +90,7 @@ fn measure(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> Result<
             why: validity::why(&checks),
             correct,
             closed_loop: schedule.closed.is_some(),
-            log_in_memory: is_log_in_memory(scenario),
+            log_in_memory: observed.log_in_memory || is_log_in_memory(scenario),
             rate: schedule.rate().round() as u64,
             achieved: validity::achieved(schedule, &recording),
             sent: recording.sent,
@@ -152,7 +158,7 @@ fn describe(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> String
     parts.extend(scenario.symbols.map(|symbols| format!("{symbols} symbols")));
     let files = scenario.binary.iter().chain(&scenario.config).chain(&scenario.data);
     parts.extend(files.map(|path| path.display().to_string()));
-    parts.extend(is_log_in_memory(scenario).then(|| "LOG IN MEMORY, not durable".into()));
+    parts.extend(is_log_in_memory(scenario).then(|| IN_MEMORY.into()));
     parts.extend(faults.stall_ms.map(|ms| format!("a planted stall of {ms} ms each second")));
     parts.extend(faults.kill_at.map(|percent| format!("the primary killed at {percent} %")));
     parts.extend(faults.wrong_fills.then(|| "planted wrong fills".into()));

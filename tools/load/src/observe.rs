@@ -34,6 +34,8 @@ pub(crate) struct Observed {
     pub(crate) began: SystemTime,
     pub(crate) recording: Recording,
     pub(crate) floor: Option<Floor>,
+    /// True if a deployed venue's admin API says that the primary's log is in memory.
+    pub(crate) log_in_memory: bool,
     pub(crate) counters: Option<Counters>,
     /// CPU usage before and after the run.
     pub(crate) usage: [Usage; 2],
@@ -104,6 +106,7 @@ impl Run<'_> {
             Ok((Observed { floor, ..traded? }, is_answered, is_clean))
         })?;
         let transcript = fleet.close();
+        observed.log_in_memory = venue.is_log_in_memory();
         if is_answered {
             let (name, faults) = self.check_from_outside(&transcript, venue.plan);
             observed.judge(&name, faults);
@@ -166,6 +169,7 @@ impl Run<'_> {
             began,
             recording,
             floor: None,
+            log_in_memory: false,
             counters,
             usage,
             symbols: plan.book.symbols.iter().map(|spec| spec.symbol.0).collect(),

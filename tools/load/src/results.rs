@@ -62,7 +62,7 @@ pub(crate) struct Summary {
     /// Every message was answered, and every report is right.
     pub(crate) correct: bool,
     pub(crate) closed_loop: bool,
-    /// The log of the private nodes was on tmpfs, so no order was durable.
+    /// The log was on tmpfs, so no order was durable. For a running venue, only `--admin` shows it.
     pub(crate) log_in_memory: bool,
     /// Messages a second that were due.
     pub(crate) rate: u64,

@@ -112,6 +112,7 @@ fn storage(page: &mut Text, Status { storage, .. }: &Status) {
     page.gauge("gavel_intake_stopped", "1 while the disk is full.").flag(storage.intake_stopped);
     page.gauge("gavel_disk_free_bytes", "Room for the log.").value(storage.disk_free_bytes);
     page.gauge("gavel_disk_size_bytes", "Size of its file system.").value(storage.disk_size_bytes);
+    page.gauge("gavel_disk_in_memory", "1 if it is tmpfs or ramfs.").flag(storage.in_memory);
     page.gauge("gavel_raft_log_bytes", "Size of the log's segments.").value(storage.log_bytes);
     page.gauge("gavel_raft_log_entries", "Records after the snapshot.").value(storage.log_entries);
     page.gauge("gavel_snapshot_interval_entries", "Records between two snapshots; 0 if off.")

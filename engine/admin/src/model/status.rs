@@ -379,6 +379,9 @@ documents! {
         pub disk_free_bytes: u64,
         /// Size of its file system.
         pub disk_size_bytes: u64,
+        /// The data directory is on tmpfs or ramfs, so a restart of the host loses it.
+        #[serde(default)]
+        pub in_memory: bool,
         /// Size of the log's segments.
         pub log_bytes: u64,
         /// Records after the newest snapshot.

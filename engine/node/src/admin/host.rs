@@ -71,6 +71,7 @@ pub(super) fn read_storage(storage: &mut Storage, settings: &gavel_config::Setti
     let age = |time: f64| (unix_seconds(SystemTime::now()) - time).max(0.0);
     (storage.disk_free_bytes, storage.disk_size_bytes) =
         gauges::disk_bytes(data_dir).unwrap_or_default();
+    storage.in_memory = gavel_io::storage::is_in_memory(data_dir);
     storage.log_bytes = segments * settings.plan.journal.segment_bytes;
     storage.log_entries = last.saturating_sub(snapshots.first().map_or(0, |newest| newest.index));
     storage.snapshot_age_seconds = snapshots.first().map(|newest| age(newest.time));

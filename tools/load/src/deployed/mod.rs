@@ -71,6 +71,12 @@ impl Deployed {
         Ok(Self { access, plan, primary, admin })
     }
 
+    /// True if the primary's log is on tmpfs or ramfs. Without `--admin` that cannot be seen.
+    pub(crate) fn is_log_in_memory(&self) -> bool {
+        let counters = self.admin.as_ref().and_then(|admin| admin.counters().ok());
+        counters.and_then(|counters| counters.value("disk_in_memory")) == Some(1.0)
+    }
+
     /// The primary's counters; None without `--admin`.
     pub(crate) fn counters(&self) -> Option<Counters> {
         let counters = self.admin.as_ref()?.counters();
@@ -117,7 +123,8 @@ impl Survey<'_> {
         ensure!(
             occupied.is_empty() || self.target.allow_other_orders,
             "other sessions have live orders in symbol {}, and the run would trade with them. Name \
-             test symbols with --symbol, or go on with --allow-other-orders",
+             test symbols with --symbol, or go on with --allow-other-orders. The orders of a run \
+             that was killed end within seconds",
             occupied.join(", ")
         );
         let mut specs = Vec::new();

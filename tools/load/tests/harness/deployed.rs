@@ -37,7 +37,10 @@ struct Venue {
 
 impl Venue {
     fn start(nodes: u8, config: &str) -> Self {
-        let dir = folder();
+        Self::start_in(folder(), nodes, config)
+    }
+
+    fn start_in(dir: tempfile::TempDir, nodes: u8, config: &str) -> Self {
         let path = dir.path().join("venue.toml");
         fs::write(&path, format!("{config}\n{SMALL}")).unwrap();
         let data = Some(dir.path().join("data"));
@@ -137,6 +140,14 @@ fn a_default_node_is_measured_twice_and_keeps_no_order() {
     }
     venue.run(&Venue::start(1, "").admin_flag()).assert_refused("different venues");
     venue.run("--symbol 77").assert_refused("has no symbol 77");
+}
+
+#[test]
+fn a_venue_with_its_log_in_memory_is_labelled() {
+    let venue = Venue::start_in(tempfile::tempdir_in("/dev/shm").unwrap(), 1, "");
+    let run = venue.run(&venue.admin_flag());
+    assert_eq!(run.line["log_in_memory"], true, "{}", run.line);
+    assert!(run.file("report.html").contains("not durable"));
 }
 
 #[test]
