@@ -105,7 +105,7 @@ pub enum DisconnectReason {
     #[error("the engine was silent for longer than the keep-alive allows")]
     KeepaliveTimeout,
     /// The engine did not answer a request in time.
-    #[error("the engine did not answer in time")]
+    #[error("the engine did not answer in time (if it has no sessions.keys, use no key)")]
     AnswerTimeout,
     /// The session is established on another connection: an old one of this client whose end the
     /// engine has not noticed yet, or that of another client with the same session.
