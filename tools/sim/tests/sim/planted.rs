@@ -24,6 +24,7 @@ const FIRST_SEEDS: &[(&str, u64)] = &[
     ("promoted-empty", 3),
     ("read-before-applied", 5),
     ("session-exposed", 2),
+    ("starts-inherited", 26),
     ("vote-not-synced", 2),
 ];
 
@@ -91,7 +92,7 @@ fn bugs_of_the_replicator_and_the_core_are_found() {
     let names = "roster-unconfirmed promoted-empty executor-trusted minority-trusted \
         reads-miss-released stall-ignored session-exposed peers-forgotten terms-reused \
         older-history-serves opens-with-own-limits lease-unchecked apply-before-commit \
-        bound-not-enforced orphan-applied core-vote-twice";
+        bound-not-enforced orphan-applied starts-inherited core-vote-twice";
     for name in names.split_whitespace() {
         find_from_known_seed(Bug::named(name).unwrap());
     }
