@@ -91,8 +91,8 @@ impl Raft {
         self.begin_round(out);
     }
 
-    /// SAFETY 15: records how much the previous leader had committed and on its disk, so that a
-    /// shorter log there is detected. This log has those entries too.
+    /// SAFETY 15: records the last entry that was both committed and durable at the previous
+    /// leader. If that node returns with a shorter log, its disk has lost entries.
     fn remember_holder(&mut self) {
         let Holder { node, disk, kept, .. } = self.holder;
         if kept > Index(0) && node != self.options.id && self.config().disk_of(node) == disk {
@@ -238,7 +238,8 @@ impl Raft {
         true
     }
 
-    /// The term runs after `prev`. Fast path: nearly all appends lie within the leader's own term.
+    /// Returns the term runs of the entries after `prev`. Nearly all appends take the fast path,
+    /// for entries of the leader's own term.
     #[inline]
     fn runs_between(&self, prev: Index, until: Index) -> (Runs, Index) {
         let own_first = self.lead.own_first;

@@ -153,8 +153,8 @@ impl Levels {
         (order, id, is_empty)
     }
 
-    /// Unlinks an order with the given counted quantity, leaving its own links stale. The caller
-    /// ends or requeues it, and releases the level if it is empty now.
+    /// Unlinks an order, and subtracts the given quantity from its level's total. The order's own
+    /// links stay stale. The caller ends or requeues it, and releases the level if it is empty now.
     #[inline(always)]
     pub(crate) fn take_out(
         &mut self,

@@ -92,8 +92,8 @@ impl<M: OrderMachine> Sessioned<M> {
         Some(ExportedRow { row, session: session.uuid, key_id: Some(session.key_id) })
     }
 
-    /// Adds a command to the entry's checksum and builds its row. Returns false if there is nothing
-    /// to pass to the machine.
+    /// Adds a command to the checksum of its symbol's move, and decodes it into a row of the moving
+    /// state. Returns false if there is no row to pass to the machine.
     pub(super) fn take_row(
         &mut self,
         stamp: Stamp,
