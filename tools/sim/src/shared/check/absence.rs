@@ -1,5 +1,5 @@
 //! Checks disconnected sessions. Cancel-on-disconnect fires on a Tick, never early, and cancels
-//! every order. Only a disconnected session without live orders expires.
+//! every order. Only a disconnected session without live orders expires or is evicted.
 //!
 //! A naive model of the session timers. It derives connections, cancel-on-disconnect types, windows
 //! and live orders from records and reports, and never reads the machine's deadlines.
@@ -8,7 +8,8 @@
 //! - Disconnect: the timer starts, if the session's type covers the cause.
 //! - AdminStart: the timer restarts, if it ran or the session was connected with type 1 or 3.
 //! - Tick: the orders of sessions that are due are cancelled, and no others.
-//! - Negotiate into a used slot: a Tick must have found the old session expired.
+//! - Negotiate into a used slot: a Tick must have found the old session expired, or all slots must
+//!   be taken and the old session be disconnected and without live orders.
 //!
 //! Inputs -> outputs: records and their reports in log order -> verdicts.
 //! Source: SAFETY 21; the cancel-on-disconnect types are those of the B3 exchange.
@@ -43,6 +44,8 @@ struct Known {
 #[derive(Debug, Default)]
 pub struct Absence {
     sessions: BTreeMap<u32, Known>,
+    /// The number of slots; `None` if no session may be evicted.
+    sessions_max: Option<usize>,
     /// Live orders: OrderID -> session.
     live: BTreeMap<u64, u32>,
     idle_expiry_ns: u64,
@@ -55,6 +58,12 @@ pub struct Absence {
 }
 
 impl Absence {
+    /// A checker for a venue with this many session slots.
+    #[must_use]
+    pub fn new(sessions_max: usize) -> Self {
+        Self { sessions_max: Some(sessions_max), ..Self::default() }
+    }
+
     /// Call before a record is applied.
     pub fn on_record(&mut self, record: &LogRecord) {
         self.time = record.stamp.time;
@@ -142,9 +151,12 @@ impl Absence {
     }
 
     fn on_negotiated(&mut self, slot: SessionSlot) {
+        let is_full = self.sessions_max.is_some_and(|most| self.sessions.len() >= most);
+        let may_evict = is_full && !self.has_live(slot.0);
+        let may_go = |known: &Known| known.may_be_gone || (may_evict && known.conn.is_none());
         let before =
             self.sessions.insert(slot.0, Known { away_since: self.time, ..Known::default() });
-        if let Some(before) = before.filter(|before| !before.may_be_gone) {
+        if let Some(before) = before.filter(|before| !may_go(before)) {
             self.fail(format!("the session in slot {} is forgotten: {before:?}", slot.0));
         }
     }
@@ -341,6 +353,17 @@ mod tests {
         let mut absence = lost();
         establish(&mut absence, 11 * S);
         assert!(apply(&mut absence, 12 * S, Command::tick(), &[canceled()]).is_err());
+    }
+
+    #[test]
+    fn a_session_is_evicted_only_from_a_full_table_and_without_live_orders() {
+        let evicts = |sessions_max, reports: &[Report]| {
+            let mut absence = Absence { sessions_max: Some(sessions_max), ..lost() };
+            apply(&mut absence, 12 * S, Command::tick(), reports).is_ok()
+        };
+        assert!(evicts(1, &[canceled(), negotiated(SLOT)]));
+        assert!(!evicts(2, &[canceled(), negotiated(SLOT)]));
+        assert!(!evicts(1, &[negotiated(SLOT), canceled()]));
     }
 
     #[test]

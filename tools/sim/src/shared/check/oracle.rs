@@ -142,7 +142,10 @@ impl Oracle {
             history: History {
                 machine: Sessioned::new(&plan.session, ReferenceBook::new(&plan.book)),
                 records: Vec::new(),
-                told: ExpectedReports::default(),
+                told: ExpectedReports {
+                    absence: Absence::new(plan.session.sessions_max as usize),
+                    ..ExpectedReports::default()
+                },
                 changed: None,
             },
             points: vec![LogPoint::ORIGIN],
