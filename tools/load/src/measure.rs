@@ -136,9 +136,7 @@ fn waterfall(mut stages: Vec<Stage>, times: &Histograms) -> Vec<Stage> {
 }
 
 fn is_log_in_memory(scenario: &Scenario) -> bool {
-    const TMPFS_MAGIC: rustix::fs::FsWord = 0x0102_1994;
-    scenario.target.connect.is_none()
-        && rustix::fs::statfs(scenario.logs()).is_ok_and(|found| found.f_type == TMPFS_MAGIC)
+    scenario.target.connect.is_none() && gavel_io::storage::is_in_memory(scenario.logs())
 }
 
 fn describe(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> String {
