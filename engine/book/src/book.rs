@@ -26,13 +26,13 @@ use crate::symbol::{BookIndex, Places, SymbolBook};
 use crate::timers::Timers;
 use alloc::vec::Vec;
 use gavel_contract::{
-    AuditedOrder, BadState, BookPlan, Conventions, Machine, MoveRefusal, MoveRow, OrderMachine,
-    Outbox, StateSink, StateSource, StepResult,
+    Additions, Amendment, AuditedOrder, BadState, BookPlan, Conventions, Machine, MoveRefusal,
+    MoveRow, OrderMachine, Outbox, StateSink, StateSource, StepResult, SymbolState,
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Body, CancelReason, LogRecord, Nanos, Regime, RulesVersion, SessionSlot, Stamp, SymbolId,
-    VenueLimits,
+    Account, Body, CancelReason, ExecId, FirmId, LogRecord, Nanos, Regime, RulesVersion,
+    SessionSlot, Stamp, SteeringResult, SymbolId, VenueLimits,
 };
 use zerocopy::IntoBytes;
 
@@ -92,6 +92,8 @@ pub struct Book {
     pub(crate) timers: Timers,
     pub(crate) risk: Risk,
     pub(crate) receipt: Option<crate::Receipt>,
+    /// The symbol that a band halted last, until the session layer takes it. It is not saved.
+    pub(crate) halted: Option<SymbolId>,
     pub(crate) counters: Counters,
     /// Number of orders entered with an ExpireTime; breaks ties between equal ExpireTimes.
     pub(crate) entries: u64,
@@ -136,6 +138,7 @@ impl Book {
             timers: Timers::new(plan.orders_max),
             risk: Risk::new(plan.sessions_max, plan.accounts_max, plan.positions_max),
             receipt: None,
+            halted: None,
             counters: Counters::default(),
             entries: 0,
             now: Nanos(0),
@@ -261,11 +264,17 @@ impl Book {
                 self.finish(emit)
             }
             Body::DefineSymbol(asked) => self.define_symbol(session, asked, emit),
-            Body::SetPhase(asked) => self.set_phase(session, asked, emit),
+            Body::SetPhase(asked) => {
+                self.set_phase((session, session == SessionSlot::NONE), asked, emit)
+            }
             Body::SetBands(asked) => self.set_bands(session, asked, emit),
             Body::SetRisk(asked) => self.set_risk(session, asked, emit),
             Body::Kill(asked) => self.kill(session, asked, emit),
-            Body::Operator(command) => self.operate(command, emit),
+            Body::Operator(command) => {
+                let step = self.operate(command, emit);
+                self.recount();
+                step
+            }
             _ => self.finish(emit),
         }
     }
@@ -352,6 +361,8 @@ impl Machine for Book {
 }
 
 impl OrderMachine for Book {
+    const HAS_VENUE: bool = true;
+
     fn begin_session(&mut self, session: SessionSlot) {
         self.ended.begin(session);
     }
@@ -380,6 +391,7 @@ impl OrderMachine for Book {
         out: &mut impl Outbox,
     ) -> StepResult {
         assert!(self.paused.is_none(), "a paused record is finished before another one enters");
+        self.recount();
         let mut emit = Emit::resume(out, &stamp);
         let mass = self.whole_session(session, why);
         let step = self.continue_with(Task::MassCancel(mass));
@@ -393,6 +405,53 @@ impl OrderMachine for Book {
         out: &mut impl Outbox,
     ) -> Result<StepResult, MoveRefusal> {
         self.move_step(row).map(|step| self.run(step, &mut Emit::resume(out, &stamp)))
+    }
+
+    fn check_amendment(
+        &self,
+        amendment: &Amendment,
+        additions: &mut Additions,
+    ) -> Result<(), SteeringResult> {
+        self.vet(amendment, additions)
+    }
+
+    fn amend(&mut self, stamp: Stamp, amendment: &Amendment, out: &mut impl Outbox) -> StepResult {
+        assert!(self.paused.is_none(), "a paused record is finished before another one enters");
+        let mut emit = Emit::begin(out, &stamp);
+        emit.rules = self.regime.rules;
+        let step = self.apply_amendment(amendment, &mut emit);
+        self.run(step, &mut emit)
+    }
+
+    fn all_live_orders(&self) -> u32 {
+        self.orders.live()
+    }
+
+    #[inline(always)]
+    fn firm_of(&self, account: Account) -> FirmId {
+        self.risk.firms.of(account)
+    }
+
+    fn nth_symbol(&self, nth: usize) -> Option<SymbolId> {
+        self.books.get(nth).map(|book| book.rules.symbol)
+    }
+
+    fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
+        let settings = self.symbol_settings(symbol)?;
+        Some(SymbolState { definition: settings.definition, phase: settings.phase.phase })
+    }
+
+    #[inline]
+    fn take_halted(&mut self) -> Option<SymbolId> {
+        self.halted.take()
+    }
+
+    fn take_exec_id(&mut self) -> ExecId {
+        self.counters.exec()
+    }
+
+    fn has_controls(&self, session: SessionSlot) -> bool {
+        self.risk.sessions.get(session.0 as usize).is_some_and(crate::risk::Party::has_controls)
     }
 
     fn govern(&mut self, regime: &Regime) -> Result<(), BadState> {

@@ -5,9 +5,10 @@
 
 use crate::book::Book;
 use crate::orders::{Order, Slot, flag};
-use crate::risk::{Likeness, Wish};
+use crate::risk::{AccountIndex, Likeness, Wish};
 use gavel_types::{
-    Account, CancelRejectReason, NewOrder, OrderRejectReason, Price, Qty, ReplaceOrder,
+    Account, CancelRejectReason, FirmId, NewOrder, OrderRejectReason, Price, Qty, ReplaceOrder,
+    RulesVersion,
 };
 
 impl Book {
@@ -45,9 +46,48 @@ impl Book {
     fn check_wish(&mut self, order: &Order, wish: &Wish) -> Result<bool, OrderRejectReason> {
         let Order { account, book, .. } = *order;
         let of = if account == Account(0) { None } else { self.risk.account(account) };
-        let position = of.and_then(|of| self.position_of((account, of), book, Slot::NIL));
+        let position = of.and_then(|of| self.position_of(of, book, Slot::NIL));
+        if self.risk.firms.tracks_any
+            && let Some(firm) = self.risk.firms.tracked(account)
+        {
+            return self.check_for_firm(*order, *wish, firm).map(|()| true);
+        }
         self.risk.check(wish, of, position)?;
         Ok(of.is_some())
+    }
+
+    /// Runs the risk checks for an order of a tracked firm. The arguments are copies, so that other
+    /// orders can keep theirs in registers.
+    #[cold]
+    #[inline(never)]
+    fn check_for_firm(
+        &mut self,
+        order: Order,
+        wish: Wish,
+        firm: FirmId,
+    ) -> Result<(), OrderRejectReason> {
+        let parties = [self.risk.account(order.account), Some(AccountIndex::of_firm(firm))];
+        let positions = parties.map(|of| self.position_of(of?, order.book, Slot::NIL));
+        if self.is_blocked(&order) {
+            return Err(OrderRejectReason::Killed);
+        }
+        self.risk.check_with_firm(
+            &wish,
+            (parties[0], positions[0]),
+            (AccountIndex::of_firm(firm), positions[1]),
+        )
+    }
+
+    /// True if a stop or a kill switch covers the order.
+    pub(crate) fn is_blocked(&self, order: &Order) -> bool {
+        self.books[order.book.index()].is_killed
+            || self.risk.is_blocked(order.session, order.account)
+    }
+
+    /// True if an order outside the static band is rejected as Killed, and so halts nothing.
+    #[cold]
+    pub(crate) fn is_blocked_before_band(&self, order: &Order) -> bool {
+        self.regime.rules >= RulesVersion::REGISTER && self.is_blocked(order)
     }
 
     #[inline(always)]

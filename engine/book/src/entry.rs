@@ -106,8 +106,14 @@ impl Book {
     pub(crate) fn halt_if_asked(&mut self, book: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
         let halts = self.books[book.index()].bands.action == BandAction::Halt;
         if halts && self.is_continuous(book) {
-            self.move_to(book, TradingPhase::Halt, emit);
+            self.halt(book, emit);
         }
+    }
+
+    /// Halts a symbol whose band was breached.
+    pub(crate) fn halt(&mut self, book: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
+        self.halted = Some(self.books[book.index()].rules.symbol);
+        self.move_to(book, TradingPhase::Halt, emit);
     }
 
     /// Runs all checks on a new order; returns the order, or the first reject reason.
@@ -161,7 +167,8 @@ impl Book {
             return Err(No::ExchangeClosed);
         }
         if !book.is_within_band(asked.price) {
-            return Err(No::PriceExceedsBand);
+            let is_blocked = self.is_blocked_before_band(&order_of(session, place, asked, flags));
+            return Err(if is_blocked { No::Killed } else { No::PriceExceedsBand });
         }
         let is_gtd = asked.time_in_force == TimeInForce::Gtd;
         if is_gtd && asked.expire_time <= self.now {

@@ -205,11 +205,8 @@ impl Book {
     /// Matches an order that crosses or cannot rest.
     #[inline(never)]
     fn cross(&mut self, incoming: &mut Incoming, emit: &mut Emit<'_, impl Outbox>) -> Step {
-        let Order { book, stp, side, flags, mut leaves, .. } = *self.orders.order(incoming.slot);
-        let stp = match stp {
-            StpInstruction::Default => self.books[book.index()].rules.stp,
-            chosen => chosen,
-        };
+        let Order { book, side, flags, mut leaves, .. } = *self.orders.order(incoming.slot);
+        let stp = self.stp(self.orders.order(incoming.slot));
         // Risk tracking counts an account's live orders, so index this one before it trades.
         if flags & flag::RISK_TRACKED != 0 {
             self.index_incoming(incoming);

@@ -27,6 +27,7 @@
 
 extern crate alloc;
 
+mod amend;
 mod aon_match;
 mod aon_retry;
 mod auction;
@@ -42,6 +43,7 @@ mod entry;
 mod expiry;
 mod fast_path;
 mod fillable;
+mod firms;
 mod ladder;
 mod levels;
 mod lifecycle;
@@ -73,13 +75,14 @@ mod terms;
 #[cfg(test)]
 mod testing;
 mod timers;
+mod tracking;
 mod verify;
 
 pub use book::Book;
 pub use digest::LiveOrder;
 pub use ended::ENDED_MAX;
 pub use moves::Export;
-pub use operator::{Controls, Receipt, SymbolSettings, SymbolSummary};
+pub use operator::{Controls, CountedPosition, Holder, Receipt, SymbolSettings, SymbolSummary};
 
 /// The wire template id of OrderStatusRequest, quoted in a BusinessMessageReject.
 pub const ORDER_STATUS_REQUEST_TEMPLATE: u16 = 104;

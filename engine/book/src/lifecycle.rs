@@ -97,23 +97,6 @@ impl Book {
         self.orders.extra_mut(slot).expire_time = Nanos(0);
     }
 
-    /// Adds `by` to a tracked account's live order count, and updates its open quantity.
-    fn count_live(&mut self, slot: Slot, by: i32, (from, to): (Qty, Qty)) {
-        let Order { account, book, side, .. } = *self.orders.order(slot);
-        let account = self.risk.account(account).expect("a tracked order's account was named");
-        let live = &mut self.risk.accounts[account.index()].1.live;
-        *live = live.wrapping_add_signed(by);
-        self.risk.positions.opened(account, book, side, from, to);
-    }
-
-    /// Updates a tracked account's position when an order's open quantity changes.
-    pub(crate) fn opened(&mut self, slot: Slot, from: Qty, to: Qty) {
-        let order = self.orders.order(slot);
-        let account = self.risk.account(order.account);
-        let account = account.expect("a tracked order's account was named");
-        self.risk.positions.opened(account, order.book, order.side, from, to);
-    }
-
     /// The book, ladder and price (the stop price, for an untriggered stop) of an order's level.
     #[inline]
     pub(crate) fn home_of(&self, slot: Slot) -> (BookIndex, LadderIndex, Price) {

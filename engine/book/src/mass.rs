@@ -14,8 +14,8 @@ use crate::reports::{Counters, Emit, Steered};
 use gavel_contract::Outbox;
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Account, CancelReason, Kill, KillScope, MassAction, MassActionRejectReason, MassActionScope,
-    MassActionType, SessionSlot, SteeringResult, SymbolId,
+    Account, CancelReason, FirmId, Kill, KillScope, MassAction, MassActionRejectReason,
+    MassActionScope, MassActionType, SessionSlot, SteeringResult, SymbolId,
 };
 
 /// Maximum number of orders examined per step. A session may have many orders with few in scope,
@@ -31,6 +31,8 @@ enum Asked {
     Session,
     /// A kill switch, which covers the session slots up to and including `last`.
     Switch { kill: Kill, steered: Steered, last: u32 },
+    /// An operator's command for a firm, which covers every session and has no final report.
+    Firm(FirmId),
 }
 
 /// A mass cancel that is under way.
@@ -69,6 +71,14 @@ impl Book {
     pub(crate) fn whole_session(&self, session: SessionSlot, why: CancelReason) -> MassCancel {
         let next = self.session_orders.first(session);
         MassCancel { session, next, affected: 0, why, asked: Asked::Session }
+    }
+
+    /// Builds a mass cancel of all orders for a firm's accounts.
+    pub(crate) fn whole_firm(&self, firm: FirmId) -> MassCancel {
+        MassCancel {
+            asked: Asked::Firm(firm),
+            ..self.whole_session(SessionSlot(0), CancelReason::Killed)
+        }
     }
 
     /// Builds a mass cancel of all orders in the scope of a kill switch.
@@ -112,7 +122,11 @@ impl Book {
 
     /// Advances a kill switch to the next session with live orders; false if there is none.
     fn next_session(&self, mass: &mut MassCancel) -> bool {
-        let Asked::Switch { last, .. } = mass.asked else { return false };
+        let last = match mass.asked {
+            Asked::Switch { last, .. } => last,
+            Asked::Firm(_) => self.session_orders.sessions_max() - 1,
+            Asked::Request(_) | Asked::Session => return false,
+        };
         let mut later = mass.session.0 + 1..=last;
         let next = later.find(|&session| self.session_orders.count(SessionSlot(session)) > 0);
         mass.session = SessionSlot(next.unwrap_or(last));
@@ -130,6 +144,7 @@ impl Book {
         let (is_meant, request) = match &mass.asked {
             Asked::Request(asked) => (is_in_scope(asked, symbol, order), asked.cl_ord_id),
             Asked::Session => (true, order.cl_ord_id),
+            Asked::Firm(firm) => (self.risk.firms.of(order.account) == *firm, order.cl_ord_id),
             Asked::Switch { kill, .. } => (is_killed(kill, symbol, order), order.cl_ord_id),
         };
         if is_meant && self.books[order.book.index()].custody.admit_cancel() {
@@ -149,7 +164,7 @@ fn answer(mass: &MassCancel, counters: &mut Counters, emit: &mut Emit<'_, impl O
         Asked::Switch { steered, .. } => {
             emit.steered(*steered, SteeringResult::Done, mass.affected.into());
         }
-        Asked::Session => {}
+        Asked::Session | Asked::Firm(_) => {}
     }
 }
 

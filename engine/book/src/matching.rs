@@ -33,7 +33,6 @@ use crate::terms::Terms;
 use gavel_contract::Outbox;
 use gavel_types::{
     BandAction, CancelReason, Event, EventKind, Price, Qty, StpInstruction, TimeInForce,
-    TradingPhase,
 };
 
 /// The cursor value after the last order.
@@ -261,7 +260,7 @@ impl Book {
         let own_name = self.orders.order(slot).cl_ord_id;
         self.cancel_aggressor(slot, CancelReason::PriceBand, own_name, emit);
         if self.books[book.index()].bands.action == BandAction::Halt {
-            self.move_to(book, TradingPhase::Halt, emit);
+            self.halt(book, emit);
         }
     }
 

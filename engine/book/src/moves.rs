@@ -192,6 +192,7 @@ impl Book {
         self.risk.is_venue_killed
             || self.books[order.book.index()].is_killed
             || self.parties_of(order).iter().flatten().any(|party| party.is_killed)
+            || self.risk.firms.firm(self.risk.firms.of(order.account)).party.is_killed
     }
 
     /// The first order of this ladder or a later one; NIL if there is none.

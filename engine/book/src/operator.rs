@@ -11,7 +11,7 @@ use crate::risk::Party;
 use crate::symbol::{Bands, resting};
 use gavel_contract::Outbox;
 use gavel_types::{
-    Account, CommandKind, DefineSymbol, Kill, KillAction, KillScope, OperatorAction,
+    Account, CommandKind, DefineSymbol, FirmId, Kill, KillAction, KillScope, OperatorAction,
     OperatorCommand, Price, Qty, RiskLimits, RiskScope, SessionSlot, SetBands, SetPhase, SetRisk,
     Side, Stamp, SteeringResult, SymbolId, TradingPhase,
 };
@@ -38,6 +38,24 @@ pub struct Controls {
     pub is_killed: bool,
     /// True if order entry is stopped.
     pub is_stopped: bool,
+}
+
+/// An account or a firm, as the holder of a position.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Holder {
+    Account(Account),
+    Firm(FirmId),
+}
+
+/// A position as the risk checks count it: from the holder's first limit or kill switch on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct CountedPosition {
+    pub holder: Holder,
+    pub symbol: SymbolId,
+    /// Bought less sold.
+    pub net: i128,
+    /// The open quantity of live orders: buys, then sells.
+    pub open: [u64; 2],
 }
 
 /// A symbol's status and counts.
@@ -80,6 +98,7 @@ impl Book {
         let result = outcome.err().unwrap_or(SteeringResult::Done);
         self.receipt = Some(Receipt { request_id, stamp: emit.stamp(), result, cancelled: 0 });
         if outcome.is_ok() && matches!(action, OperatorAction::Kill | OperatorAction::MassCancel) {
+            self.recount();
             let (session, command) = (SessionSlot::NONE, CommandKind::Operator);
             let mass = self.killed(&kill, Steered { session, command, request_id });
             return self.continue_with(Task::MassCancel(mass));
@@ -94,7 +113,7 @@ impl Book {
         }
     }
 
-    fn check_target(&self, command: &OperatorCommand) -> Result<(), SteeringResult> {
+    pub(crate) fn check_target(&self, command: &OperatorCommand) -> Result<(), SteeringResult> {
         match command.scope {
             KillScope::Session if command.target >= self.regime.limits.sessions_max => {
                 Err(SteeringResult::UnknownSession)
@@ -141,6 +160,32 @@ impl Book {
     #[must_use]
     pub fn account_controls(&self, nth: usize) -> Option<(Account, Controls)> {
         self.risk.accounts.get(nth).map(|(account, party)| (*account, controls(party)))
+    }
+
+    /// A firm's controls, and its live orders if they are counted.
+    #[must_use]
+    pub fn firm_controls(&self, firm: FirmId) -> (Controls, Option<u32>) {
+        let firm = self.risk.firms.firm(firm);
+        (controls(&firm.party), firm.is_tracked.then_some(firm.party.live))
+    }
+
+    /// The positions that the risk checks count.
+    pub fn counted_positions(&self) -> impl Iterator<Item = CountedPosition> + '_ {
+        self.risk.positions.list().iter().map(|position| {
+            let account = || Holder::Account(self.risk.accounts[position.account.index()].0);
+            CountedPosition {
+                holder: position.account.firm().map_or_else(account, Holder::Firm),
+                symbol: self.books[position.book.index()].rules.symbol,
+                net: position.net,
+                open: position.open,
+            }
+        })
+    }
+
+    /// The price of a symbol's last trade of the day, if there is one.
+    #[must_use]
+    pub fn last_price(&self, symbol: SymbolId) -> Option<Price> {
+        Some(self.books[self.book_of(symbol)?.index()].last).filter(|price| *price != Price::NULL)
     }
 
     /// The settings of a symbol, if it is defined.
@@ -204,7 +249,7 @@ fn controls(party: &Party) -> Controls {
     Controls { limits, is_killed: party.is_killed, is_stopped: party.is_stopped }
 }
 
-fn as_set_risk(command: &OperatorCommand) -> Result<SetRisk, SteeringResult> {
+pub(crate) fn as_set_risk(command: &OperatorCommand) -> Result<SetRisk, SteeringResult> {
     let scope = match command.scope {
         KillScope::Account => RiskScope::Account,
         KillScope::Session => RiskScope::Session,

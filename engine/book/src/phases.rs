@@ -55,9 +55,10 @@ enum Stage {
 }
 
 impl Book {
+    /// Begins a phase change for a session, or for trading hours if `is_by_hours`.
     pub(crate) fn set_phase(
         &mut self,
-        session: SessionSlot,
+        (session, is_by_hours): (SessionSlot, bool),
         asked: &SetPhase,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
@@ -69,7 +70,6 @@ impl Book {
         };
         // The trading schedule opens only closed symbols; it never lifts a halt.
         let phase = self.books[place.index()].phase;
-        let is_by_hours = session == SessionSlot::NONE;
         if is_by_hours && asked.phase != TradingPhase::Closed && phase != TradingPhase::Closed {
             return self.finish_symbol(place, emit);
         }

@@ -1,10 +1,10 @@
-//! Positions of accounts: the net traded quantity, and the open quantity of their live orders.
+//! Positions of accounts and firms: the net traded quantity, and the open quantity of their live orders.
 //!
 //! Inputs -> outputs: trades and changes of live orders -> whether an order fits a position limit.
 //! Invariants: a position's open quantities equal those of the account's live orders in the symbol.
 //! Limits: `positions_max` positions, in a hash table with at least twice as many entries.
 //! Not here: which accounts are tracked (risk.rs), summing the live orders when a position is first
-//! tracked (steering.rs).
+//! tracked (tracking.rs).
 
 use crate::risk::{AccountIndex, Wish};
 use crate::symbol::BookIndex;
@@ -162,6 +162,11 @@ impl Positions {
             Side::Sell => -net,
         };
         held + open + i128::from(likeness.qty.0) <= i128::from(limit)
+    }
+
+    /// Sets every open quantity to 0, before the live orders are counted again.
+    pub(crate) fn forget_open(&mut self) {
+        self.list.iter_mut().for_each(|position| position.open = [0; 2]);
     }
 
     pub(crate) fn net(&self, position: PositionIndex) -> i128 {

@@ -8,6 +8,7 @@
 //! Source: RULES.md, whose sentences the comments quote.
 
 mod all_or_none;
+mod amend;
 mod auction;
 mod cancel;
 mod depth;
@@ -34,16 +35,18 @@ mod symbols;
 mod tests;
 mod verify;
 
+use crate::Holder;
 use crate::digest::{LiveOrder, StateDigest};
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use gavel_contract::{
-    BadState, BookPlan, Machine, MoveRefusal, MoveRow, OrderMachine, Outbox, StateSink,
-    StateSource, StepResult,
+    Additions, Amendment, BadState, BookPlan, Machine, MoveRefusal, MoveRow, OrderMachine, Outbox,
+    StateSink, StateSource, StepResult, SymbolState,
 };
 use gavel_types::{
-    Account, Body, CancelReason, Command, CommandKind, Index, LogRecord, Nanos, Price, Qty, Regime,
-    Report, RulesVersion, SessionSlot, Side, Stamp, SymbolId, Term, TimeInForce, VenueLimits,
+    Account, Body, CancelReason, Command, CommandKind, ExecId, FirmId, Index, LogRecord, Nanos,
+    Price, Qty, Regime, Report, ReportKind, RulesVersion, SessionSlot, Side, Stamp, SteeringResult,
+    StpInstruction, SymbolId, Term, TimeInForce, VenueLimits,
 };
 use order::Order;
 use past::Memory;
@@ -70,12 +73,24 @@ pub struct ReferenceBook {
     sessions: BTreeMap<SessionSlot, Party>,
     /// Risk state of the accounts that a SetRisk or Kill has targeted.
     accounts: BTreeMap<Account, Party>,
+    /// Risk state of the firms that ever had a limit, a stop or a kill switch.
+    firms: BTreeMap<FirmId, Party>,
+    /// The firm of each account that has one.
+    owners: BTreeMap<Account, FirmId>,
+    /// The self-trade prevention of each firm that has its own.
+    preventions: BTreeMap<FirmId, StpInstruction>,
     /// The net quantity of each tracked position.
-    positions: BTreeMap<(Account, SymbolId), i128>,
+    positions: BTreeMap<(Holder, SymbolId), i128>,
+    /// The symbols, in the order of their definition.
+    defined: Vec<SymbolId>,
+    /// The symbol that a band halted last, until it is taken.
+    halted: Option<SymbolId>,
     /// The order history of each session that has one.
     past: BTreeMap<SessionSlot, Memory>,
     /// The venue's kill switch.
     killed: bool,
+    /// Order entry is stopped for the venue.
+    stopped: bool,
     entries: u64,
     execs: u64,
     matches: u64,
@@ -86,6 +101,8 @@ pub struct ReferenceBook {
     stamp: Stamp,
     /// Reports of the last record that did not fit in the outbox yet.
     pending: VecDeque<Report>,
+    /// The account of each fill among those.
+    filled: VecDeque<Account>,
 }
 
 impl ReferenceBook {
@@ -103,7 +120,14 @@ impl ReferenceBook {
             generations: alloc::vec![1; plan.orders_max as usize],
             sessions: BTreeMap::new(),
             accounts: BTreeMap::new(),
+            firms: BTreeMap::new(),
+            owners: BTreeMap::new(),
+            preventions: BTreeMap::new(),
             positions: BTreeMap::new(),
+            defined: plan.symbols.iter().map(|spec| spec.symbol).collect(),
+            halted: None,
+            stopped: false,
+            filled: VecDeque::new(),
             past: BTreeMap::new(),
             killed: false,
             entries: 0,
@@ -167,6 +191,13 @@ impl ReferenceBook {
         self.symbols.get_mut(&symbol).expect("a symbol that has been found stays")
     }
 
+    /// Halts continuous trading after a band breach, if the band's action is Halt.
+    fn band_was_left(&mut self, symbol: SymbolId) {
+        if self.symbol_mut(symbol).halts() {
+            self.halted = Some(symbol);
+        }
+    }
+
     /// Runs a record's command. Due orders have already expired.
     fn act(&mut self, command: &Command, body: &Body<'_>) {
         let session = command.session;
@@ -179,7 +210,8 @@ impl ReferenceBook {
             Body::MassAction(asked) => self.mass_action(session, asked),
             Body::OrderStatus(asked) => self.order_status(session, command.client_seq, asked),
             Body::DefineSymbol(asked) => self.define_symbol(session, asked),
-            Body::SetPhase(asked) => self.set_phase(session, asked),
+            Body::SetPhase(asked) => self.set_phase((session, session == SessionSlot::NONE), asked),
+            Body::Operator(command) => self.operate(command),
             Body::SetBands(asked) => self.set_bands(session, asked),
             Body::SetRisk(asked) => self.set_risk(session, asked),
             Body::Kill(asked) => self.kill(session, asked),
@@ -206,7 +238,10 @@ impl ReferenceBook {
     fn deliver(&mut self, out: &mut impl Outbox) -> StepResult {
         while out.free() > 0 {
             let Some(report) = self.pending.pop_front() else { return StepResult::Done };
-            out.push(report);
+            match self.filled.pop_front_if(|_| report.kind == ReportKind::Trade.code()) {
+                Some(account) => out.fill(report, account),
+                None => out.push(report),
+            }
         }
         if self.pending.is_empty() { StepResult::Done } else { StepResult::Paused }
     }
@@ -289,6 +324,8 @@ impl Machine for ReferenceBook {
 }
 
 impl OrderMachine for ReferenceBook {
+    const HAS_VENUE: bool = true;
+
     fn begin_session(&mut self, session: SessionSlot) {
         self.past.remove(&session);
     }
@@ -336,6 +373,51 @@ impl OrderMachine for ReferenceBook {
     ) -> Result<StepResult, MoveRefusal> {
         self.stamp = stamp;
         self.move_step(row).map(|()| self.deliver(out))
+    }
+
+    fn check_amendment(
+        &self,
+        amendment: &Amendment,
+        additions: &mut Additions,
+    ) -> Result<(), SteeringResult> {
+        self.vet(amendment, additions)
+    }
+
+    fn amend(&mut self, stamp: Stamp, amendment: &Amendment, out: &mut impl Outbox) -> StepResult {
+        self.stamp = stamp;
+        self.apply_amendment(amendment);
+        self.deliver(out)
+    }
+
+    fn all_live_orders(&self) -> u32 {
+        self.live.len() as u32
+    }
+
+    fn firm_of(&self, account: Account) -> FirmId {
+        self.firm(account)
+    }
+
+    fn nth_symbol(&self, nth: usize) -> Option<SymbolId> {
+        self.defined.get(nth).copied()
+    }
+
+    fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
+        let known = self.symbols.get(&symbol)?;
+        Some(SymbolState { definition: known.terms.definition(symbol), phase: known.phase })
+    }
+
+    fn take_halted(&mut self) -> Option<SymbolId> {
+        self.halted.take()
+    }
+
+    fn take_exec_id(&mut self) -> ExecId {
+        self.exec_id()
+    }
+
+    fn has_controls(&self, session: SessionSlot) -> bool {
+        self.sessions
+            .get(&session)
+            .is_some_and(|it| it.killed || it.stopped || it.limits != Default::default())
     }
 
     fn govern(&mut self, regime: &Regime) -> Result<(), BadState> {

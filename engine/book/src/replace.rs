@@ -205,7 +205,11 @@ impl Book {
             return Err(No::ExchangeClosed);
         }
         if !book.is_within_band(new.price) {
-            return Err(No::PriceExceedsBand);
+            return Err(if self.is_blocked_before_band(new) {
+                No::Killed
+            } else {
+                No::PriceExceedsBand
+            });
         }
         if self.risk.is_armed {
             self.check_replace(slot, new, asked)?;

@@ -221,7 +221,10 @@ impl<'a, O: Outbox> Emit<'a, O> {
             last_qty: matched.qty,
             trd_match_id: matched.id,
         };
-        self.push(Report::exec_trade(*self.stamp, shown.order.session, &body));
+        assert!(self.room > 0, "room is looked for before a step");
+        self.room -= 1;
+        let report = Report::exec_trade(*self.stamp, shown.order.session, &body);
+        self.out.fill(report, shown.order.account);
     }
 
     #[inline(always)]

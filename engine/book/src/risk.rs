@@ -1,4 +1,4 @@
-//! Risk limits and kill switches of sessions and accounts (*parties*), and their state.
+//! Risk limits and kill switches of sessions, accounts and firms (*parties*), and their state.
 //!
 //! Inputs -> outputs: a proposed order or replace -> acceptance, or a reject reason.
 //! Invariants: the state depends only on the log; a rejected request changes nothing.
@@ -6,12 +6,13 @@
 //! plus [`ACCOUNT_SWITCHES_MAX`] more for kill switches.
 //! Not here: the callers of the checks (entry.rs, replace.rs), cancelling orders (mass.rs).
 
+use crate::firms::Firms;
 use crate::positions::{PositionIndex, Positions};
 use crate::symbol::BookIndex;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_simd::prefetch_whole;
-use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
+use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, firm_accounts_max};
 use gavel_types::{
     Account, Nanos, OrderRejectReason, Price, Qty, SessionSlot, SetRisk, Side, VenueLimits,
 };
@@ -71,11 +72,13 @@ pub(crate) struct Party {
     pub(crate) filled_at: Nanos,
     /// The last new order that passed, and its time; kept only if the duplicate check is on.
     pub(crate) last: Option<(Likeness, Nanos)>,
-    /// Live orders; counted here for accounts only.
+    /// Live orders; not counted here for sessions.
     pub(crate) live: u32,
+    /// The last TrdMatchID before the party was tracked: its positions hold the later trades.
+    pub(crate) since: u64,
 }
 
-const UNLIMITED: Party = Party {
+pub(crate) const UNLIMITED: Party = Party {
     limits: Limits {
         qty_max: 0,
         notional_max: 0,
@@ -92,15 +95,17 @@ const UNLIMITED: Party = Party {
     filled_at: Nanos(0),
     last: None,
     live: 0,
+    since: 0,
 };
 
 impl Party {
     /// True if the party differs from the default, and so must be saved in a snapshot.
     pub(crate) fn is_somebody(&self) -> bool {
-        self.is_killed
-            || self.is_stopped
-            || self.limits != Limits::default()
-            || self.filled_at != Nanos(0)
+        self.has_controls() || self.filled_at != Nanos(0)
+    }
+
+    pub(crate) fn has_controls(&self) -> bool {
+        self.is_killed || self.is_stopped || self.limits != Limits::default()
     }
 
     /// True if the token bucket is within its capacity, and a rate limit has a non-zero burst.
@@ -110,7 +115,7 @@ impl Party {
     }
 
     /// Sets new limits, fills the token bucket and forgets the last order.
-    fn limit(&mut self, limits: Limits, now: Nanos) {
+    pub(crate) fn limit(&mut self, limits: Limits, now: Nanos) {
         self.limits = limits;
         self.units = u64::from(limits.rate_burst) * TOKEN;
         self.filled_at = now;
@@ -171,7 +176,8 @@ pub(crate) struct Wish {
     pub(crate) session_live: u32,
 }
 
-/// The index of a tracked account: one for which limits or a kill switch were set.
+/// The index of a tracked account: one for which limits or a kill switch were set. Tracked firms
+/// have indices too (firms.rs).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(transparent)]
 pub(crate) struct AccountIndex(pub(crate) u32);
@@ -202,6 +208,9 @@ pub(crate) struct Risk {
     /// A hash table of indices into `accounts`; its length is a power of two.
     by_account: Vec<AccountIndex>,
     pub(crate) positions: Positions,
+    pub(crate) firms: Firms,
+    /// The counts of live orders are out of date; only within a record.
+    pub(crate) needs_recount: bool,
 }
 
 impl Risk {
@@ -217,6 +226,8 @@ impl Risk {
             accounts_max,
             by_account: vec![AccountIndex::NONE; places],
             positions: Positions::new(positions_max),
+            firms: Firms::new(firm_accounts_max(accounts_max)),
+            needs_recount: false,
         }
     }
 
@@ -225,6 +236,51 @@ impl Risk {
     pub(crate) fn account(&self, account: Account) -> Option<AccountIndex> {
         let place = self.by_account[self.seek(account)];
         (place != AccountIndex::NONE).then_some(place)
+    }
+
+    /// The indices of an account and of its firm, each if it is tracked.
+    #[inline(always)]
+    pub(crate) fn parties_of(&self, account: Account) -> [Option<AccountIndex>; 2] {
+        let firm = if self.firms.tracks_any { self.firms.tracked(account) } else { None };
+        [self.account(account), firm.map(AccountIndex::of_firm)]
+    }
+
+    pub(crate) fn party(&self, of: AccountIndex) -> &Party {
+        of.firm().map_or_else(|| &self.accounts[of.index()].1, |firm| &self.firms.firm(firm).party)
+    }
+
+    pub(crate) fn party_mut(&mut self, of: AccountIndex) -> &mut Party {
+        match of.firm() {
+            Some(firm) => &mut self.firms.firm_mut(firm).party,
+            None => &mut self.accounts[of.index()].1,
+        }
+    }
+
+    /// True if a stop or a kill switch covers the venue, the session, the account or its firm.
+    pub(crate) fn is_blocked(&self, session: SessionSlot, account: Account) -> bool {
+        let others = self.parties_of(account).into_iter().flatten().map(|of| self.party(of));
+        let mut parties = others.chain([&self.sessions[session.0 as usize]]);
+        self.is_venue_killed
+            || self.is_venue_stopped
+            || parties.any(|it| it.is_killed || it.is_stopped)
+    }
+
+    /// Checks a request against a firm's limits, and then as [`Risk::check`] does.
+    pub(crate) fn check_with_firm(
+        &mut self,
+        wish: &Wish,
+        (account, position): (Option<AccountIndex>, Option<PositionIndex>),
+        (firm, of_firm): (AccountIndex, Option<PositionIndex>),
+    ) -> Result<(), OrderRejectReason> {
+        let party = self.party(firm);
+        let (units, limit) = (party.units_at(wish.now), party.limits.position_max);
+        check_parties(false, [&UNLIMITED, party], [0, units], wish)?;
+        let fits = limit == 0 || of_firm.is_some_and(|it| self.positions.fits(it, wish, limit));
+        fits.then_some(()).ok_or(OrderRejectReason::RiskPosition)?;
+        check_prices([&UNLIMITED, party], wish)?;
+        self.check(wish, account, position)?;
+        self.party_mut(firm).pass(wish, units);
+        Ok(())
     }
 
     /// Prefetches an account's risk state and its position in a book, assuming no hash collision.
@@ -316,6 +372,7 @@ impl Risk {
             + self.accounts.capacity() * size_of::<(Account, Party)>()
             + self.by_account.capacity() * size_of::<AccountIndex>()
             + self.positions.memory_bytes()
+            + self.firms.memory_bytes()
     }
 }
 

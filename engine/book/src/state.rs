@@ -20,6 +20,10 @@
 //! SectionHead entered      slots of live orders: sessions ascending; of each, order of entry
 //! SectionHead sessions     a PartyRow for each session that has limits or a switch
 //! SectionHead accounts     a PartyRow for each account that was named, in that order
+//! FirmsHead, and the next three sections, only if Head2 says so
+//! SectionHead since        for each of those accounts, the last TrdMatchID before it was named
+//! SectionHead firms        a FirmRow for each firm with risk state or self-trade prevention
+//! SectionHead owners       each account of a firm, and that firm; ascending
 //! SectionHead positions    a PositionRow each
 //! SectionHead ended        an EndedRow for each order that ended and is remembered: sessions
 //!                          ascending; of each, the oldest first
@@ -40,8 +44,9 @@ pub(crate) use restore::restore;
 pub(crate) use save::save;
 
 use crate::book::Book;
+use crate::firms::Firm;
 use crate::orders::{Extra, Slot};
-use crate::risk::{Likeness, Limits, Party};
+use crate::risk::{Likeness, Limits, Party, UNLIMITED};
 use crate::symbol::{Bands, BookIndex, SymbolBook};
 use alloc::vec;
 use alloc::vec::Vec;
@@ -115,7 +120,8 @@ layout! {
         is_armed: u8,
         is_venue_killed: u8,
         is_venue_stopped: u8,
-        reserved: [u8; 1],
+        /// 1 if a `FirmsHead` follows the accounts; 0 before version 4 of the rules.
+        has_firms: u8,
         /// The number of `EndedRow`s. This field and the following ones are 0 in version 2.
         ended: u32,
         forgetful: u32,
@@ -233,7 +239,28 @@ layout! {
 }
 
 layout! {
-    /// An account's net position in a symbol.
+    /// The lengths of the sections of firms.
+    FirmsHead = 8 {
+        firms: u32,
+        owners: u32,
+    }
+}
+
+layout! {
+    /// A firm.
+    FirmRow = 128 {
+        party: PartyRow,
+        /// The last TrdMatchID before the firm was tracked.
+        since: u64,
+        is_tracked: u8,
+        /// A `StpInstruction` code.
+        stp: u8,
+        reserved: [u8; 6],
+    }
+}
+
+layout! {
+    /// An account's or a firm's net position in a symbol.
     PositionRow = 24 {
         account: u32,
         place: u32,
@@ -258,6 +285,9 @@ enum Section {
     Positions = 9,
     Ended = 10,
     Forgetful = 11,
+    Since = 12,
+    Firms = 13,
+    Owners = 14,
 }
 
 impl SectionHead {
@@ -362,11 +392,24 @@ impl PartyRow {
         };
         let (is_killed, is_stopped) = (self.is_killed == 1, self.is_stopped == 1);
         let (units, filled_at) = (self.units, self.filled_at);
-        let party = Party { limits, is_killed, is_stopped, units, filled_at, last, live: 0 };
+        let party = Party { limits, is_killed, is_stopped, units, filled_at, last, ..UNLIMITED };
         let is_known = last.is_none_or(|(last, _)| last.book.0 < books);
         // The encoding is canonical, so a valid row must re-encode to the same bytes.
         let is_same = Self::of(self.party, &party) == *self;
         (is_known && is_same && limits.collar >= 0 && party.is_bucket_sound()).then_some(party)
+    }
+}
+
+impl FirmRow {
+    fn of(id: u32, firm: &Firm) -> Self {
+        let (party, since) = (PartyRow::of(id, &firm.party), firm.party.since);
+        Self {
+            party,
+            since,
+            is_tracked: firm.is_tracked.into(),
+            stp: firm.stp.code(),
+            reserved: [0; 6],
+        }
     }
 }
 

@@ -3,22 +3,19 @@
 //! Inputs -> outputs: the commands -> one SteeringReport each (for a kill switch, after the
 //! Canceled reports of its orders).
 //! Invariants: a refused command changes nothing.
-//! Limits: `symbols_max`, `accounts_max`. The first limit or kill switch for an account costs a
-//! scan of all live orders.
+//! Limits: `symbols_max`, `accounts_max`.
 //! Not here: phases (phases.rs), risk checks (risk.rs), cancelling (mass.rs), permissions (the
 //! session layer).
 
 use crate::book::{Book, Step, Task};
-use crate::orders::{Order, Slot, flag};
-use crate::positions::{Position, PositionIndex};
 use crate::reports::{Emit, Steered};
-use crate::risk::{AccountIndex, Limits};
-use crate::symbol::{Bands, BookIndex, LadderIndex, Rules, SymbolBook};
+use crate::risk::Limits;
+use crate::symbol::{Bands, BookIndex, Rules, SymbolBook};
 use gavel_contract::{Outbox, SymbolSpec};
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
 use gavel_types::{
     Account, CommandKind, DefineSymbol, Kill, KillAction, KillScope, Price, Qty, RiskScope,
-    RulesVersion, SessionSlot, SetBands, SetRisk, Side, SteeringResult, SymbolId, TradingPhase,
+    RulesVersion, SessionSlot, SetBands, SetRisk, SteeringResult, SymbolId, TradingPhase,
 };
 
 impl Book {
@@ -48,9 +45,11 @@ impl Book {
         use SteeringResult as No;
         let limits = self.regime.limits;
         let rules = Rules::new(asked, limits.orders_max).ok_or(No::ValueIncorrect)?;
+        let may_widen = self.regime.rules >= RulesVersion::REGISTER;
+        let keeps_orders = |old: &Rules| rules.is_alike(old) || may_widen && rules.widens(old);
         match self.book_of(asked.symbol).map(|place| &self.books[place.index()]) {
             None if self.books.len() >= limits.symbols_max as usize => Err(No::NoRoom),
-            Some(book) if book.live > 0 && !book.rules.is_alike(&rules) => Err(No::OrdersLive),
+            Some(book) if book.live > 0 && !keeps_orders(&book.rules) => Err(No::OrdersLive),
             _ => Ok(rules),
         }
     }
@@ -76,10 +75,7 @@ impl Book {
         let (command, request_id) = (CommandKind::SetBands, asked.request_id);
         let result = match self.book_of(asked.symbol) {
             None => SteeringResult::UnknownSymbol,
-            Some(_) if asked.low < Price(0) || asked.high < asked.low => {
-                SteeringResult::ValueIncorrect
-            }
-            Some(_) if asked.dynamic < Price(0) => SteeringResult::ValueIncorrect,
+            Some(_) if !are_bands(asked) => SteeringResult::ValueIncorrect,
             Some(book) => {
                 let SetBands { low, high, dynamic, action, .. } = *asked;
                 self.books[book.index()].bands = Bands { low, high, dynamic, action };
@@ -106,14 +102,14 @@ impl Book {
     ) -> Step {
         let (command, request_id) = (CommandKind::SetRisk, asked.request_id);
         let result = self.limit(asked).err().unwrap_or(SteeringResult::Done);
+        self.recount();
         emit.steered(Steered { session, command, request_id }, result, 0);
         self.finish(emit)
     }
 
     pub(crate) fn limit(&mut self, asked: &SetRisk) -> Result<(), SteeringResult> {
         use SteeringResult as No;
-        let is_rate_whole = asked.rate_per_s == 0 || asked.rate_burst > 0;
-        if !is_rate_whole || asked.collar < Price(0) {
+        if !are_limits(asked) {
             return Err(No::ValueIncorrect);
         }
         let limits = Limits::of(asked);
@@ -122,123 +118,16 @@ impl Book {
                 if asked.target >= self.regime.limits.sessions_max {
                     return Err(No::UnknownSession);
                 }
-                if asked.position_max != Qty(0) {
-                    return Err(No::ValueIncorrect);
-                }
+                check_risk(asked)?;
                 self.risk.limit_session(asked.target, limits, self.now);
             }
             RiskScope::Account => {
-                let account = self.name_account(Account(asked.target), 0)?;
+                let account = self.track_account(Account(asked.target), 0)?;
                 self.risk.limit_account(account, limits, self.now);
             }
         }
         self.risk.is_armed = true;
         Ok(())
-    }
-
-    /// The account's index. Starts to track the account and its live orders if necessary. `spare`
-    /// is as in [`crate::risk::Risk::name`].
-    fn name_account(
-        &mut self,
-        account: Account,
-        spare: usize,
-    ) -> Result<AccountIndex, SteeringResult> {
-        if account == Account(0) {
-            return Err(SteeringResult::ValueIncorrect);
-        }
-        if let Some(at) = self.risk.account(account) {
-            return Ok(at);
-        }
-        if !self.risk.name(account, spare) {
-            return Err(SteeringResult::NoRoom);
-        }
-        let at = self.risk.account(account).expect("it was named");
-        let mut live = 0;
-        for slot in self.orders.used_slots() {
-            let node = self.orders.node_mut(slot);
-            if node.is_live() && node.order.account == account {
-                node.order.flags |= flag::RISK_TRACKED;
-                live += 1;
-            }
-        }
-        self.risk.accounts[at.index()].1.live = live;
-        Ok(at)
-    }
-
-    /// Starts to track a tracked account's position in a symbol, if it is new and there is room.
-    /// `aggressor` is an order at no level whose open quantity also counts, or NIL.
-    pub(crate) fn count_position(&mut self, account: Account, book: BookIndex, aggressor: Slot) {
-        if let Some(of) = self.risk.account(account) {
-            self.position_of((account, of), book, aggressor);
-        }
-    }
-
-    /// Like `count_position`, given the account's index. Returns the position if it is tracked.
-    #[inline]
-    pub(crate) fn position_of(
-        &mut self,
-        (account, of): (Account, AccountIndex),
-        book: BookIndex,
-        aggressor: Slot,
-    ) -> Option<PositionIndex> {
-        let known = self.risk.positions.find(of, book);
-        if known.is_some() || self.risk.positions.is_full() {
-            return known;
-        }
-        Some(self.begin_position((account, of), book, aggressor))
-    }
-
-    #[cold]
-    fn begin_position(
-        &mut self,
-        (account, of): (Account, AccountIndex),
-        book: BookIndex,
-        aggressor: Slot,
-    ) -> PositionIndex {
-        let mut open = [0; 2];
-        let mut add = |slot| {
-            let order = self.orders.order(slot);
-            if order.account == account {
-                open[usize::from(order.side == Side::Sell)] += self.orders.open(slot).0;
-            }
-        };
-        // Skip the scan of the symbol's orders if the account has no live order.
-        if self.risk.accounts[of.index()].1.live > 0 {
-            LadderIndex::ALL
-                .into_iter()
-                .for_each(|ladder| self.for_each_in(book, ladder, &mut add));
-        }
-        if aggressor != Slot::NIL {
-            add(aggressor);
-        }
-        self.risk.positions.begin(Position { account: of, book, net: 0, open })
-    }
-
-    /// Starts to track the positions of two orders that are about to trade. `aggressor` is as in
-    /// `count_position`.
-    pub(crate) fn count_positions(&mut self, traders: [Slot; 2], aggressor: Slot) {
-        for slot in traders {
-            let Order { account, book, flags, .. } = *self.orders.order(slot);
-            if flags & flag::RISK_TRACKED != 0 {
-                self.count_position(account, book, aggressor);
-            }
-        }
-    }
-
-    /// Adds a trade to the positions of the two orders' accounts, if they are tracked.
-    pub(crate) fn count_trades(&mut self, traders: [Slot; 2], qty: Qty) {
-        for slot in traders {
-            if self.orders.order(slot).is(flag::RISK_TRACKED) {
-                self.count_trade(slot, qty);
-            }
-        }
-    }
-
-    /// Adds a trade to a tracked account's position. The order's own quantity is already updated.
-    pub(crate) fn count_trade(&mut self, slot: Slot, qty: Qty) {
-        let Order { account, book, side, .. } = *self.orders.order(slot);
-        let account = self.risk.account(account).expect("a tracked order's account was named");
-        self.risk.positions.traded(account, book, side, qty);
     }
 
     pub(crate) fn kill(
@@ -253,6 +142,7 @@ impl Book {
             emit.steered(steered, result, 0);
             return self.finish(emit);
         }
+        self.recount();
         if asked.action == KillAction::Suspend {
             return self.continue_with(Task::MassCancel(self.killed(asked, steered)));
         }
@@ -267,7 +157,7 @@ impl Book {
             KillScope::Account => {
                 let has_spare = self.regime.rules >= RulesVersion::SWITCHES_FIND_ROOM;
                 let spare = if has_spare && is_on { ACCOUNT_SWITCHES_MAX } else { 0 };
-                let account = self.name_account(Account(asked.target), spare)?;
+                let account = self.track_account(Account(asked.target), spare)?;
                 self.risk.accounts[account.index()].1.is_killed = is_on;
             }
             KillScope::Session => {
@@ -285,4 +175,18 @@ impl Book {
         self.risk.is_armed = true;
         Ok(())
     }
+}
+
+pub(crate) fn are_bands(asked: &SetBands) -> bool {
+    asked.low >= Price(0) && asked.high >= asked.low && asked.dynamic >= Price(0)
+}
+
+fn are_limits(asked: &SetRisk) -> bool {
+    (asked.rate_per_s == 0 || asked.rate_burst > 0) && asked.collar >= Price(0)
+}
+
+/// Checks the values of risk limits. A session has no position.
+pub(crate) fn check_risk(asked: &SetRisk) -> Result<(), SteeringResult> {
+    let has_position = asked.scope == RiskScope::Account || asked.position_max == Qty(0);
+    (are_limits(asked) && has_position).then_some(()).ok_or(SteeringResult::ValueIncorrect)
 }

@@ -118,6 +118,15 @@ impl Rules {
             && self.qty_max == other.qty_max
     }
 
+    /// True if every order that `old` allows is legal under this definition, and means the same.
+    pub(crate) fn widens(&self, old: &Self) -> bool {
+        (self.tick, self.qty_scale) == (old.tick, old.qty_scale)
+            && old.lot.is_multiple_of(self.lot)
+            && self.price_min <= old.price_min
+            && self.price_max >= old.price_max
+            && self.qty_max >= old.qty_max
+    }
+
     #[inline]
     pub(crate) fn is_legal_price(&self, price: Price) -> bool {
         self.legal_ticks(price).is_some()

@@ -7,12 +7,14 @@
 use crate::book::Book;
 use crate::orders::{Order, Slot, flag};
 use crate::symbol::{BookIndex, LadderIndex, SymbolBook, resting};
-use gavel_types::{Account, Price, Side, StpInstruction};
+use gavel_types::{Account, FirmId, Price, Side, StpInstruction};
 
 /// The owner of an order, for self-trade prevention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Owner {
-    SmpId(u64),
+    /// An SMPID, and the firm within which it counts.
+    SmpId(u64, FirmId),
+    Firm(FirmId),
     Account(u32),
     Session(u32),
 }
@@ -66,11 +68,7 @@ impl Book {
         };
         let (low, high) =
             if book.bands.dynamic == Price(0) { (0, u64::MAX) } else { dynamic_band(book) };
-        let stp = match order.stp {
-            StpInstruction::Default => book.rules.stp,
-            chosen => chosen,
-        };
-        let owner = self.owner(order, smp_id);
+        let (stp, owner) = (self.stp(order), self.owner(order, smp_id));
         Terms { book: order.book, side: order.side, stp, owner, limit, low, high }
     }
 
@@ -92,10 +90,35 @@ impl Book {
         }
     }
 
+    /// An aggressor's self-trade prevention: its own, else its firm's, else its symbol's.
+    #[inline(always)]
+    pub(crate) fn stp(&self, order: &Order) -> StpInstruction {
+        let firms = &self.risk.firms;
+        let of_firm = || {
+            if firms.prevents_any {
+                firms.firm(firms.of(order.account)).stp
+            } else {
+                StpInstruction::Default
+            }
+        };
+        match order.stp {
+            StpInstruction::Default => match of_firm() {
+                StpInstruction::Default => self.books[order.book.index()].rules.stp,
+                chosen => chosen,
+            },
+            chosen => chosen,
+        }
+    }
+
     #[inline]
     pub(crate) fn owner(&self, order: &Order, smp_id: u64) -> Owner {
+        let firms = &self.risk.firms;
         if smp_id != 0 {
-            Owner::SmpId(smp_id)
+            Owner::SmpId(smp_id, firms.of(order.account))
+        } else if firms.prevents_any
+            && firms.firm(firms.of(order.account)).stp != StpInstruction::Default
+        {
+            Owner::Firm(firms.of(order.account))
         } else if order.account != Account(0) {
             Owner::Account(order.account.0)
         } else {

@@ -7,9 +7,10 @@
 use crate::book::Book;
 use crate::levels::LevelId;
 use crate::orders::{Extra, Node, Slot, flag};
+use crate::risk::AccountIndex;
 use crate::symbol::{BookIndex, LadderId, LadderIndex, resting, waiting};
 use crate::timers::TimerIndex;
-use gavel_types::{Price, Qty, SessionSlot, Side, TimeInForce};
+use gavel_types::{FirmId, Price, Qty, SessionSlot, Side, TimeInForce};
 
 impl Book {
     /// Checks every invariant of the state between two records.
@@ -142,30 +143,35 @@ impl Book {
         assert!(!order.is(flag::WAITS) || extra.stop_px != Price::NULL, "what waits has a price");
     }
 
-    /// Checks the order counts and open quantities of tracked accounts against their live orders.
+    /// Checks the order counts and open quantities of tracked parties against their live orders.
     fn verify_accounts(&self) {
-        for (account, party) in &self.risk.accounts {
-            let live = self
-                .orders
-                .live_slots()
-                .filter(|&slot| self.orders.order(slot).account == *account);
-            assert_eq!(live.count(), party.live as usize, "an account's orders are counted");
+        let is_of = |slot: Slot, of| {
+            self.risk.parties_of(self.orders.order(slot).account).contains(&Some(of))
+        };
+        let accounts = (0..self.risk.accounts.len() as u32).map(AccountIndex);
+        let firms = (1..self.risk.firms.list.len() as u32).map(FirmId).map(AccountIndex::of_firm);
+        for of in accounts.chain(firms) {
+            let live = self.orders.live_slots().filter(|&slot| is_of(slot, of));
+            assert_eq!(
+                live.count(),
+                self.risk.party(of).live as usize,
+                "a party's orders are counted"
+            );
         }
         for slot in self.orders.live_slots() {
             let order = self.orders.order(slot);
-            let is_known = self.risk.account(order.account).is_some();
+            let is_known = self.risk.parties_of(order.account) != [None; 2];
             assert_eq!(
                 order.is(flag::RISK_TRACKED),
                 is_known,
-                "orders of tracked accounts are marked"
+                "orders of tracked parties are marked"
             );
         }
         for position in self.risk.positions.list() {
-            let (account, _) = self.risk.accounts[position.account.index()];
             let mut open = [0; 2];
             for slot in self.orders.live_slots() {
                 let order = self.orders.order(slot);
-                if order.account == account && order.book == position.book {
+                if is_of(slot, position.account) && order.book == position.book {
                     open[usize::from(order.side == Side::Sell)] += self.orders.open(slot).0;
                 }
             }

@@ -12,6 +12,7 @@ extern crate alloc;
 
 mod address;
 mod agent;
+mod amendment;
 mod cluster;
 mod copies;
 mod credentials;
@@ -30,6 +31,7 @@ mod transport;
 
 pub use address::{Address, BadAddress, HOST_BYTES_MAX, HostName};
 pub use agent::{Agent, Clock, Now};
+pub use amendment::{Additions, Amendment, BustedFill, SymbolState};
 pub use cluster::{
     AckBounds, ClusterPlan, ClusterTiming, MemberAddress, MemberPlan, MemberRole, VerifyPlan,
 };

@@ -1,11 +1,20 @@
 //! What the session layer needs of a machine beyond [`Machine`]: its sessions' orders and symbols.
 
-use crate::{BadState, Machine, MoveRefusal, MoveRow, Outbox, StateSink, StepResult};
+use crate::{
+    Additions, Amendment, BadState, Machine, MoveRefusal, MoveRow, Outbox, StateSink, StepResult,
+    SymbolState,
+};
 use alloc::vec::Vec;
-use gavel_types::{CancelReason, Nanos, Regime, SessionSlot, Stamp, SymbolId};
+use gavel_types::{
+    Account, CancelReason, ExecId, FirmId, Nanos, Regime, SessionSlot, Stamp, SteeringResult,
+    SymbolId,
+};
 
 /// A machine that keeps the orders of client sessions.
 pub trait OrderMachine: Machine {
+    /// False for a machine that has no use for a venue's register, which then takes no memory.
+    const HAS_VENUE: bool = false;
+
     /// A new session takes this slot: forget the previous session's state. The slot has no live
     /// order.
     fn begin_session(&mut self, session: SessionSlot) {
@@ -53,6 +62,66 @@ pub trait OrderMachine: Machine {
     ) -> Result<StepResult, MoveRefusal> {
         let _ = (stamp, row, out);
         Err(MoveRefusal::Unsupported)
+    }
+
+    /// Checks an amendment against the present state and the `additions` of the change's earlier
+    /// amendments, and adds its own.
+    ///
+    /// # Errors
+    /// Why the change must be refused.
+    fn check_amendment(
+        &self,
+        amendment: &Amendment,
+        additions: &mut Additions,
+    ) -> Result<(), SteeringResult> {
+        let _ = (amendment, additions);
+        Ok(())
+    }
+
+    /// Applies an amendment; one that would be refused does nothing. Needs as many free slots as a
+    /// record, and pauses and resumes like one.
+    fn amend(&mut self, stamp: Stamp, amendment: &Amendment, out: &mut impl Outbox) -> StepResult {
+        let _ = (stamp, amendment, out);
+        StepResult::Done
+    }
+
+    /// The number of live orders of all sessions.
+    fn all_live_orders(&self) -> u32 {
+        0
+    }
+
+    /// The firm that owns an account, or [`FirmId::NONE`].
+    fn firm_of(&self, account: Account) -> FirmId {
+        let _ = account;
+        FirmId::NONE
+    }
+
+    /// The n-th symbol, in the order of definition.
+    fn nth_symbol(&self, nth: usize) -> Option<SymbolId> {
+        let _ = nth;
+        None
+    }
+
+    /// A symbol's definition and phase, if it is defined.
+    fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
+        let _ = symbol;
+        None
+    }
+
+    /// The symbol that a price band has halted since the last call.
+    fn take_halted(&mut self) -> Option<SymbolId> {
+        None
+    }
+
+    /// Takes the next ExecID, for an execution report that the session layer makes.
+    fn take_exec_id(&mut self) -> ExecId {
+        ExecId(0)
+    }
+
+    /// True if the session has risk limits, a kill switch or a stop.
+    fn has_controls(&self, session: SessionSlot) -> bool {
+        let _ = session;
+        false
     }
 
     /// Sets the limits and matching rules for the following records. A new machine has the limits

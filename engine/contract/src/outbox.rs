@@ -1,7 +1,7 @@
 //! Where a machine puts its reports, and outboxes for callers that have no ring.
 
 use alloc::vec::Vec;
-use gavel_types::{Event, Report};
+use gavel_types::{Account, Event, Report};
 
 /// Where a machine puts its reports.
 pub trait Outbox {
@@ -13,6 +13,15 @@ pub trait Outbox {
     /// # Panics
     /// If there is no free slot: machines check [`Outbox::free`] first.
     fn push(&mut self, report: Report);
+
+    /// Appends the report of a fill, which does not name its order's account. A trade is two
+    /// adjacent fills: the aggressor's first, in an auction the buyer's.
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "every trade passes through it")]
+    fn fill(&mut self, report: Report, account: Account) {
+        let _ = account;
+        self.push(report);
+    }
 
     /// Whether this outbox keeps events. If not, the machine does not produce them.
     const KEEPS_EVENTS: bool = false;

@@ -8,8 +8,8 @@ use gavel_contract::{
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Body, BusinessRejectReason, Command, Index, LogRecord, Nanos, RejectedMessage, Report, SeqNo,
-    SessionSlot, SessionUuid, Stamp, TermRun,
+    Body, BusinessRejectReason, Command, Index, InstrumentQuery, LogRecord, Nanos, RejectedMessage,
+    Report, SeqNo, SessionSlot, SessionUuid, Stamp, TermRun,
 };
 use gavel_wire::client::{business_reject, refusal};
 
@@ -18,21 +18,21 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
         assert!(self.pause.is_none(), "a paused record is finished before the next enters");
         assert!(record.stamp.index == self.applied.next(), "records are applied in log order");
         self.note_term(record.stamp);
-        let body = parse(&record.command);
-        let progress = if self.enters(&record.command, &body) {
-            self.handle(record, &body, out)
+        let progress = if record.stamp.time < self.turns.due {
+            self.dispatch(record, out)
         } else {
-            self.end_due_then(record, &body, out)
+            self.turn_then(record, out)
         };
-        if progress == StepResult::Done {
-            self.applied = record.stamp.index;
-        }
-        progress
+        self.finish(record.stamp, progress, out)
     }
 
     fn resume(&mut self, out: &mut impl Outbox) -> StepResult {
         let pause = self.pause.take().expect("only a paused record is resumed");
-        let is_inside = !matches!(pause, Pause::Waiting(_) | Pause::Sweep(_));
+        let is_inside = match pause {
+            Pause::Machine(_) | Pause::Ending(_) | Pause::Cancelling(_) => true,
+            Pause::Waiting(_) | Pause::Sweep(_) | Pause::Telling(_) => false,
+            Pause::Turning { is_inside, .. } => is_inside,
+        };
         if is_inside {
             let mut numbering = Numbering { out, sessions: &mut self.sessions };
             if self.machine.resume(&mut numbering) == StepResult::Paused {
@@ -40,17 +40,15 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
                 return StepResult::Paused;
             }
         }
-        let progress = match pause {
-            Pause::Machine => StepResult::Done,
-            Pause::Cancelling(stamp) | Pause::Sweep(stamp) => self.tick(stamp, out),
+        let (stamp, progress) = match pause {
+            Pause::Machine(stamp) | Pause::Telling(stamp) => (stamp, StepResult::Done),
+            Pause::Cancelling(stamp) | Pause::Sweep(stamp) => (stamp, self.tick(stamp, out)),
             Pause::Ending(record) | Pause::Waiting(record) => {
-                self.handle_with_room(&record, &parse(&record.command), out)
+                (record.stamp, self.handle_with_room(&record, &parse(&record.command), out))
             }
+            Pause::Turning { record, .. } => (record.stamp, self.turn_then(&record, out)),
         };
-        if progress == StepResult::Done {
-            self.applied = self.applied.next();
-        }
-        progress
+        self.finish(stamp, progress, out)
     }
 
     /// # Panics
@@ -65,7 +63,7 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
     }
 
     fn due(&self) -> Nanos {
-        self.deadlines.due().min(self.machine.due())
+        self.deadlines.due().min(self.machine.due()).min(self.turns.due)
     }
 
     fn save(&self, out: &mut impl StateSink) {
@@ -91,6 +89,7 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
             + self.free.capacity() * size_of::<SessionSlot>()
             + self.deadlines.memory_bytes()
             + self.moves.memory_bytes()
+            + self.register.memory_bytes()
             + self.term_runs.capacity() * size_of::<TermRun>()
     }
 }
@@ -135,6 +134,7 @@ impl Right {
             | Body::SetAck(_)
             | Body::Operator(_)
             | Body::Move(_)
+            | Body::Venue(_)
             | Body::Fragment(_)
             | Body::Tick
             | Body::Skip(_)
@@ -144,6 +144,31 @@ impl Right {
 }
 
 impl<M: OrderMachine> Sessioned<M> {
+    /// Applies a record once no calendar has a turn due.
+    #[inline(always)]
+    pub(super) fn dispatch(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
+        let body = parse(&record.command);
+        if self.enters(&record.command, &body) {
+            self.handle(record, &body, out)
+        } else {
+            self.end_due_then(record, &body, out)
+        }
+    }
+
+    /// Ends a record that is done, once subscribers are told what it has changed.
+    #[inline(always)]
+    fn finish(&mut self, stamp: Stamp, progress: StepResult, out: &mut impl Outbox) -> StepResult {
+        if progress == StepResult::Paused {
+            return progress;
+        }
+        if self.notices.may_have_subscribers && self.tell(stamp, out) == StepResult::Paused {
+            self.pause = Some(Pause::Telling(stamp));
+            return StepResult::Paused;
+        }
+        self.applied = stamp.index;
+        progress
+    }
+
     /// True if the record will reach the inner machine, which then fires its own due timers.
     #[inline]
     fn enters(&self, command: &Command, body: &Body<'_>) -> bool {
@@ -204,11 +229,18 @@ impl<M: OrderMachine> Sessioned<M> {
             Body::Skip(skip) => self.skip(stamp, slot, skip.until, out),
             Body::Rejected(rejected) => self.rejected(record, rejected, out),
             Body::Move(step) => self.move_step(record, step, out),
-            Body::SetPhase(hours) if slot == SessionSlot::NONE => match self.moves.defer(hours) {
-                true => StepResult::Done,
-                false => self.of_the_node(record, out),
-            },
-            Body::Operator(_) | Body::Fragment(_) => self.of_the_node(record, out),
+            Body::Venue(step) => self.venue_step(record, step, out),
+            Body::SetPhase(hours) if slot == SessionSlot::NONE => {
+                if self.register.settings().is_some() || self.moves.defer(hours) {
+                    return StepResult::Done;
+                }
+                self.notices.changed = Some(hours.symbol);
+                self.pass_on(record, out)
+            }
+            Body::Operator(_) | Body::Fragment(_) => self.pass_on(record, out),
+            Body::MarketData(query) if self.notices.listed.is_some() => {
+                self.list(record, InstrumentQuery::of(query).expect("it began the list"), out)
+            }
             Body::MarketData(_)
             | Body::OrderStatus(_)
             | Body::NewOrder(_)
@@ -224,12 +256,13 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
-    /// Applies a command of the node itself, which gets no answer.
-    fn of_the_node(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
+    /// Passes a record to the inner machine.
+    #[inline(always)]
+    pub(super) fn pass_on(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         let mut numbering = Numbering { out, sessions: &mut self.sessions };
         let progress = self.machine.apply(record, &mut numbering);
         if progress == StepResult::Paused {
-            self.pause = Some(Pause::Machine);
+            self.pause = Some(Pause::Machine(record.stamp));
         }
         progress
     }
@@ -287,7 +320,12 @@ impl<M: OrderMachine> Sessioned<M> {
         StepResult::Done
     }
 
-    fn refuse(&mut self, record: &LogRecord, why: &RejectedMessage, out: &mut impl Outbox) {
+    pub(super) fn refuse(
+        &mut self,
+        record: &LogRecord,
+        why: &RejectedMessage,
+        out: &mut impl Outbox,
+    ) {
         let body = business_reject(record.command.client_seq, why);
         let report = Report::business_reject(record.stamp, record.command.session, &body);
         Numbering { out, sessions: &mut self.sessions }.push(report);
@@ -310,17 +348,24 @@ impl<M: OrderMachine> Sessioned<M> {
             self.refuse(record, &why, out);
             return StepResult::Done;
         }
+        if right != Right::Trade
+            && self.has_register()
+            && let Some(progress) = self.consult(record, body, out)
+        {
+            return progress;
+        }
         if self.moves.may_concern(&record.command)
             && let Some(why) = self.check_route(record)
         {
             self.refuse(record, &why, out);
             return StepResult::Done;
         }
-        let mut numbering = Numbering { out, sessions: &mut self.sessions };
-        let progress = self.machine.apply(record, &mut numbering);
-        if progress == StepResult::Paused {
-            self.pause = Some(Pause::Machine);
+        if self.register.has_firms
+            && let Body::NewOrder(order) = body
+            && !self.is_for_own_account(record, order)
+        {
+            return self.enter_for_other(record, order, out);
         }
-        progress
+        self.pass_on(record, out)
     }
 }

@@ -2,11 +2,11 @@
 //! FinishedSending, and the start of a leader.
 
 use super::numbering::Numbering;
-use super::{NEVER, Sessioned};
+use super::{NEVER, Session, Sessioned};
 use gavel_contract::{OrderMachine, Outbox, StepResult};
 use gavel_types::limits::GAP_MAX;
 use gavel_types::{
-    AdminStart, ConnectionClosed, DisconnectCause, DisconnectSession, EstablishSession,
+    AdminStart, ConnId, ConnectionClosed, DisconnectCause, DisconnectSession, EstablishSession,
     EstablishmentAccepted, EstablishmentRefused, EstablishmentRejectCode, FinishSending,
     FlowFinished, Nanos, NegotiateSession, NegotiationAccepted, NegotiationRefused,
     NegotiationRejectCode, NotAppliedRange, Regime, Report, ReportNo, RulesVersion, SeqNo,
@@ -23,6 +23,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// all cancel-on-disconnect and expiry timers restart (SAFETY 21).
     pub(super) fn start(&mut self, stamp: Stamp, start: &AdminStart) -> StepResult {
         self.note_who_is_away(stamp, start);
+        self.drop_staged();
         self.idle_expiry_ns = start.idle_expiry_ms.saturating_mul(1_000_000);
         for slot in (0..self.sessions.len() as u32).map(SessionSlot) {
             if !self.sessions[slot.0 as usize].is_negotiated() {
@@ -76,7 +77,18 @@ impl<M: OrderMachine> Sessioned<M> {
         out: &mut impl Outbox,
     ) -> StepResult {
         let NegotiateSession { uuid, conn, timestamp, .. } = *ask;
+        // The admin API's own session has no connection and no key.
+        let role =
+            self.role_of(ask.key_id, ask.role).or((conn == ConnId::NONE).then_some(ask.role));
+        let ask = &NegotiateSession { role: role.unwrap_or(ask.role), ..*ask };
         let refusal = match self.find(&uuid) {
+            _ if role.is_none() => NegotiationRejectCode::Credentials,
+            Ok(slot) if self.sessions[slot.0 as usize].is_dormant => {
+                self.change(slot, |session| *session = Session::new(uuid));
+                self.moves.forget(slot);
+                self.begin(stamp, slot, ask, out);
+                return StepResult::Done;
+            }
             Ok(_) => NegotiationRejectCode::DuplicateId,
             Err(_) if uuid == SessionUuid::default() => NegotiationRejectCode::Unspecified,
             Err(_) if !self.finds_room(stamp.time, ask) => NegotiationRejectCode::NoRoom,
@@ -92,10 +104,21 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// Creates a session. The caller has checked that a slot is available.
     pub(super) fn create(&mut self, stamp: Stamp, ask: &NegotiateSession, out: &mut impl Outbox) {
-        let NegotiateSession { uuid, conn, timestamp, .. } = *ask;
         // Search again, because evictions may have shifted the position.
-        let at = self.find(&uuid).expect_err("a session that is new is not known");
-        let slot = self.insert(uuid, at);
+        let at = self.find(&ask.uuid).expect_err("a session that is new is not known");
+        let slot = self.insert(ask.uuid, at);
+        self.begin(stamp, slot, ask, out);
+    }
+
+    /// Begins the new session in this slot.
+    fn begin(
+        &mut self,
+        stamp: Stamp,
+        slot: SessionSlot,
+        ask: &NegotiateSession,
+        out: &mut impl Outbox,
+    ) {
+        let NegotiateSession { uuid, conn, timestamp, .. } = *ask;
         self.machine.begin_session(slot);
         let expire_at = self.expiry(slot, stamp.time);
         let gives_way = self.gives_way();
@@ -107,6 +130,7 @@ impl<M: OrderMachine> Sessioned<M> {
                 (session.away_since, session.is_awaited) = (stamp.time, true);
             }
         });
+        self.join_firm(slot.0 as usize);
         let body = NegotiationAccepted { uuid, conn, timestamp, slot, reserved: [0; 4] };
         out.push(Report::negotiation_accepted(stamp, SessionSlot::NONE, &body));
     }
@@ -117,7 +141,10 @@ impl<M: OrderMachine> Sessioned<M> {
         ask: &EstablishSession,
         out: &mut impl Outbox,
     ) -> StepResult {
-        match self.may_establish(ask) {
+        let role = self.role_of(ask.key_id, ask.role);
+        let ask = &EstablishSession { role: role.unwrap_or(ask.role), ..*ask };
+        let is_admitted = role.ok_or((EstablishmentRejectCode::Credentials, None));
+        match is_admitted.and_then(|_| self.may_establish(ask)) {
             Ok(slot) => self.bind(stamp, slot, ask, out),
             Err((code, known)) => {
                 let (next_number, expected_seq) = known.map_or((ReportNo(0), SeqNo(0)), |slot| {
@@ -146,10 +173,10 @@ impl<M: OrderMachine> Sessioned<M> {
         &self,
         ask: &EstablishSession,
     ) -> Result<SessionSlot, (EstablishmentRejectCode, Option<SessionSlot>)> {
-        let slot =
-            self.find(&ask.uuid).map_err(|_| (EstablishmentRejectCode::Unnegotiated, None))?;
+        let slot = self.slot(&ask.uuid).filter(|slot| !self.sessions[slot.0 as usize].is_dormant);
+        let slot = slot.ok_or((EstablishmentRejectCode::Unnegotiated, None))?;
         let session = &self.sessions[slot.0 as usize];
-        if session.key_id != ask.key_id {
+        if !self.may_take(session, ask.key_id, ask.role) {
             // The session belongs to another key, so its sequence numbers are not disclosed.
             return Err((EstablishmentRejectCode::Credentials, None));
         }
@@ -178,8 +205,12 @@ impl<M: OrderMachine> Sessioned<M> {
         out: &mut impl Outbox,
     ) {
         let cod_at = self.sessions[slot.0 as usize].cod_at;
+        let reads_notices = self.has_register() && ask.reads_notices == 1;
         self.change(slot, |session| {
             session.conn = Some(ask.conn);
+            session.key_id = ask.key_id;
+            session.reads_notices = reads_notices;
+            session.is_subscribed &= reads_notices;
             session.role = ask.role;
             session.cod_type = ask.cod_type;
             session.cod_window_ns = ask.cod_window_ms.saturating_mul(1_000_000);

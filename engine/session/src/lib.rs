@@ -25,6 +25,9 @@
 //! awaits its Establish is safe for [`AWAITED_NS`]. If none can be evicted, operators still get one
 //! of a few reserved slots. Establish for an evicted session is answered Unnegotiated.
 //!
+//! A session with risk limits or a kill switch is not evicted, and expires into a *dormant* one:
+//! it keeps its slot and those controls, and a Negotiate with its id begins it anew.
+//!
 //! These timers run on log time and fire on Tick records only. A new leader restarts them, because
 //! clients could not reconnect during the outage (SAFETY 21). The inner machine's time advances on
 //! every record, including those that are not passed to it.
@@ -40,6 +43,7 @@
 //! 21.
 #![cfg_attr(not(test), no_std)]
 #![forbid(unsafe_code)]
+#![allow(clippy::inline_always, reason = "the instruction gate counts the path of an order")]
 
 extern crate alloc;
 
@@ -48,6 +52,7 @@ mod connect;
 pub mod moves;
 mod numbering;
 mod places;
+pub mod register;
 mod state;
 #[cfg(test)]
 mod tests;
@@ -59,9 +64,10 @@ use alloc::vec::Vec;
 use apply::Right;
 use gavel_contract::{CopyRuleAt, OrderMachine, SessionPlan};
 use gavel_types::{
-    ConnId, Index, KeyRole, Nanos, Regime, ReportNo, RulesVersion, SeqNo, SessionSlot, SessionUuid,
-    Term, TermRun, VenueLimits,
+    Account, ConnId, FirmId, Index, KeyRole, Nanos, Regime, ReportNo, RulesVersion, SeqNo,
+    SessionSlot, SessionUuid, Term, TermRun, VenueLimits,
 };
+use register::{Notices, Register, Turns};
 use timers::{Deadlines, Pause};
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 
@@ -88,6 +94,22 @@ pub enum Mutation {
     CancelsAlthoughBack,
     /// A leader's start forgets the pending cancel-on-disconnect timers.
     TimersForgotten,
+    /// A change is applied although another one came first.
+    RevisionIgnored,
+    /// A change is applied step by step, although one step is refused.
+    ChangeUnchecked,
+    /// A revoked key's session goes on trading.
+    RevokedKeyTrades,
+    /// A key trades for another firm's account.
+    ForeignAccountTaken,
+    /// A day that ends as the next begins does not end.
+    MissedDayGoesOn,
+    /// A calendar opens a halted symbol.
+    CalendarEndsHalt,
+    /// The seller is not told of a bust.
+    BustTellsBuyerOnly,
+    /// A busted trade stays in the positions that risk counts.
+    BustKeepsPositions,
 }
 
 /// The replicated state of one session.
@@ -121,6 +143,16 @@ pub struct Session {
     pub away_since: Nanos,
     /// The session was negotiated, but not yet established.
     pub is_awaited: bool,
+    /// The firm of the session's key, if any.
+    pub firm: FirmId,
+    /// That firm's account for orders that name none.
+    pub default_account: Account,
+    /// The last Establish named a schema version that has notices.
+    pub reads_notices: bool,
+    /// The session is told of every change of an instrument.
+    pub is_subscribed: bool,
+    /// The session has expired, and only its limits or its kill switch are kept.
+    pub is_dormant: bool,
 }
 
 impl Session {
@@ -140,7 +172,16 @@ impl Session {
         expire_at: NEVER,
         away_since: Nanos(0),
         is_awaited: false,
+        firm: FirmId::NONE,
+        default_account: Account(0),
+        reads_notices: false,
+        is_subscribed: false,
+        is_dormant: false,
     };
+
+    fn new(uuid: SessionUuid) -> Self {
+        Self { uuid, key: xxh3_64(&uuid.0), is_finished: false, ..Self::FREE }
+    }
 
     /// True if this slot holds a session.
     #[must_use]
@@ -154,7 +195,7 @@ impl Session {
         match right {
             Right::Ask => true,
             Right::Trade => self.role.may_trade(),
-            Right::Steer => self.role.may_steer() || self.key_id == 0,
+            Right::Steer => self.role.may_steer() || self.key_id == 0 && self.role.may_trade(),
         }
     }
 
@@ -185,6 +226,9 @@ pub struct Sessioned<M> {
     /// The cluster's acknowledgement rule, if the log has set one.
     ack: Option<CopyRuleAt>,
     moves: moves::Moves,
+    register: Register,
+    turns: Turns,
+    notices: Notices,
     term_runs: Vec<TermRun>,
     applied: Index,
     pause: Option<Pause>,
@@ -209,6 +253,9 @@ impl<M: OrderMachine> Sessioned<M> {
             idle_expiry_ns: 0,
             ack: None,
             moves: moves::Moves::new(places),
+            register: Register::new(M::HAS_VENUE),
+            turns: Turns::new(),
+            notices: Notices::default(),
             term_runs: Vec::with_capacity(TERM_RUNS_MAX),
             applied: Index(0),
             pause: None,
@@ -246,6 +293,19 @@ impl<M: OrderMachine> Sessioned<M> {
     #[must_use]
     pub fn ack(&self) -> Option<CopyRuleAt> {
         self.ack
+    }
+
+    /// True if the rules in force have the venue's register. Until its first AdminStart a machine
+    /// has the newest rules.
+    #[must_use]
+    pub fn has_register(&self) -> bool {
+        self.regime.rules >= RulesVersion::REGISTER
+    }
+
+    /// The venue's register; empty under older rules.
+    #[must_use]
+    pub fn register(&self) -> &Register {
+        &self.register
     }
 
     /// The machine inside.
@@ -309,8 +369,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Puts the session in the lowest free slot.
     fn insert(&mut self, uuid: SessionUuid, at: usize) -> SessionSlot {
         let slot = self.free.pop().unwrap_or(SessionSlot(self.sessions.len() as u32));
-        let key = xxh3_64(&uuid.0);
-        let session = Session { uuid, key, is_finished: false, ..Session::FREE };
+        let session = Session::new(uuid);
         match self.sessions.get_mut(slot.0 as usize) {
             Some(place) => *place = session,
             None => self.sessions.push(session),

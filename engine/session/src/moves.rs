@@ -25,7 +25,7 @@ use gavel_contract::{MoveRefusal, MoveRow, OrderMachine, Outbox, StepResult};
 use gavel_types::{
     Body, BusinessRejectReason, Command, Index, LogRecord, MassActionScope, MoveCommand, MoveStep,
     Nanos, Price, RejectedMessage, RulesVersion, SeqNo, SessionSlot, SetPhase, Stamp, SymbolId,
-    routing,
+    TradingPhase, routing,
 };
 use gavel_wire::client::refusal;
 use table::Entry;
@@ -95,12 +95,10 @@ impl<M: OrderMachine> Sessioned<M> {
             self.moves.receipt.note(stamp.index, command.request_id, outcome.err());
             outcome.unwrap_or(StepResult::Done)
         } else if let Some(phase) = self.moves.take_deferred(command.symbol) {
-            let (symbol, reference) = (command.symbol, Price::NULL);
-            let hours = SetPhase { request_id: 0, reference, symbol, phase, reserved: [0; 3] };
-            let command = Command::set_phase(SessionSlot::NONE, SeqNo(0), &hours);
-            let mut numbering = Numbering { out, sessions: &mut self.sessions };
-            self.machine.apply(&LogRecord { stamp, command }, &mut numbering)
+            self.take_up(stamp, command.symbol, phase, out)
         } else {
+            let ends = [MoveStep::Open, MoveStep::Thaw, MoveStep::Release].contains(&command.step);
+            self.notices.changed = ends.then_some(command.symbol);
             return StepResult::Done;
         };
         self.pause = Some(match progress {
@@ -108,6 +106,25 @@ impl<M: OrderMachine> Sessioned<M> {
             StepResult::Done => Pause::Waiting(*record),
         });
         StepResult::Paused
+    }
+
+    /// Applies a phase change that was deferred during a move.
+    fn take_up(
+        &mut self,
+        stamp: Stamp,
+        symbol: SymbolId,
+        phase: TradingPhase,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        if self.register.settings().is_some() && phase != TradingPhase::Closed {
+            let phase = self.phase_by_calendar(symbol, stamp.time);
+            return self.turn(stamp, symbol, (phase, true), out);
+        }
+        let reference = Price::NULL;
+        let hours = SetPhase { request_id: 0, reference, symbol, phase, reserved: [0; 3] };
+        let command = Command::set_phase(SessionSlot::NONE, SeqNo(0), &hours);
+        let mut numbering = Numbering { out, sessions: &mut self.sessions };
+        self.machine.apply(&LogRecord { stamp, command }, &mut numbering)
     }
 
     fn try_step(

@@ -2,7 +2,7 @@
 
 use super::Session;
 use gavel_contract::Outbox;
-use gavel_types::{Event, Report, ReportNo};
+use gavel_types::{Account, Event, Report, ReportNo};
 
 pub(super) struct Numbering<'a, O> {
     pub(super) out: &'a mut O,
@@ -23,7 +23,21 @@ impl<O: Outbox> Outbox for Numbering<'_, O> {
     }
 
     #[inline(always)]
-    fn push(&mut self, mut report: Report) {
+    fn push(&mut self, report: Report) {
+        let report = self.numbered(report);
+        self.out.push(report);
+    }
+
+    #[inline(always)]
+    fn fill(&mut self, report: Report, account: Account) {
+        let report = self.numbered(report);
+        self.out.fill(report, account);
+    }
+}
+
+impl<O> Numbering<'_, O> {
+    #[inline(always)]
+    fn numbered(&mut self, mut report: Report) -> Report {
         if report.is_sequenced() {
             let session = &mut self.sessions[report.session.0 as usize];
             report.number = session.next_number;
@@ -31,6 +45,6 @@ impl<O: Outbox> Outbox for Numbering<'_, O> {
                 session.next_number = ReportNo(session.next_number.0 + 1);
             }
         }
-        self.out.push(report);
+        report
     }
 }

@@ -80,6 +80,11 @@ impl<M: OrderMachine> Sessioned<M> {
         true
     }
 
+    /// True if the session keeps its slot for the sake of its limits or its kill switch.
+    pub(super) fn is_held(&self, slot: SessionSlot) -> bool {
+        self.has_register() && self.machine.has_controls(slot)
+    }
+
     /// The current number of slots, including those reserved for operators.
     fn places_now(&self) -> usize {
         let limits = VenueLimits { sessions_max: self.sessions_max, ..self.regime.limits };
@@ -92,7 +97,10 @@ impl<M: OrderMachine> Sessioned<M> {
         slots.zip(&self.sessions).filter(move |(slot, session)| {
             let is_away = session.is_negotiated() && session.conn.is_none();
             let is_on_its_way = session.is_awaited && now.since(session.away_since) < AWAITED_NS;
-            is_away && !is_on_its_way && self.machine.live_orders(*slot) == 0
+            is_away
+                && !is_on_its_way
+                && self.machine.live_orders(*slot) == 0
+                && !self.is_held(*slot)
         })
     }
 

@@ -7,7 +7,7 @@
 //! All little endian. Version 1, the first release's format and digest, has no regime (limits and
 //! matching rules) and no times. Version 2 adds those. The acknowledgement rule is saved only if
 //! the log has set one. From version 3 of the rules on, the state of symbols' moves between
-//! clusters comes before it.
+//! clusters comes before it, and from version 4 on the venue's register after that.
 //!
 //! Inputs -> outputs: state -> bytes -> the same state.
 //! Invariants: all state that affects later reports is saved or derived (the index by id, the free
@@ -59,7 +59,11 @@ struct SavedSession {
     role: u8,
     is_finished: u8,
     cod_type: u8,
-    reserved: [u8; 5],
+    /// This field and the next two are 0 before version 4 of the rules.
+    reads_notices: u8,
+    is_subscribed: u8,
+    is_dormant: u8,
+    reserved: [u8; 2],
 }
 
 #[derive(Clone, Copy, FromBytes, IntoBytes, Immutable, KnownLayout)]
@@ -128,7 +132,10 @@ impl SavedSession {
             role: session.role.code(),
             is_finished: u8::from(session.is_finished),
             cod_type: session.cod_type,
-            reserved: [0; 5],
+            reads_notices: session.reads_notices.into(),
+            is_subscribed: session.is_subscribed.into(),
+            is_dormant: session.is_dormant.into(),
+            reserved: [0; 2],
         }
     }
 
@@ -136,7 +143,10 @@ impl SavedSession {
         let uuid = SessionUuid(self.uuid);
         need(self.is_finished <= 1, "a session's finished flag is neither 0 nor 1")?;
         need(self.cod_type <= COD_TYPE_MAX, "a cancel-on-disconnect type is unknown")?;
-        need(self.reserved == [0; 5], "a session has reserved bytes set")?;
+        need(self.reserved == [0; 2], "a session has reserved bytes set")?;
+        let are_flags =
+            self.is_subscribed <= self.reads_notices && self.reads_notices | self.is_dormant <= 1;
+        need(are_flags, "a session's flags of notices or dormancy are invalid")?;
         need(self.expected_seq > 0 && self.next_number > 0, "a session's sequence number is 0")?;
         let session = Session {
             uuid,
@@ -151,8 +161,10 @@ impl SavedSession {
             cod_window_ns: self.cod_window_ns,
             cod_at: Nanos(self.cod_at),
             expire_at: Nanos(self.expire_at),
-            away_since: Nanos(0),
-            is_awaited: false,
+            reads_notices: self.reads_notices == 1,
+            is_subscribed: self.is_subscribed == 1,
+            is_dormant: self.is_dormant == 1,
+            ..Session::FREE
         };
         let is_free = !session.is_negotiated();
         need(!is_free || session == Session::FREE, "a free session slot is not empty")?;
@@ -199,6 +211,9 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         if self.has_moves() {
             self.moves.save(self.sessions.len(), out);
+        }
+        if self.has_register() {
+            self.save_register(out);
         }
     }
 
@@ -276,6 +291,9 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         if self.has_moves() {
             self.moves.restore(self.sessions.len(), from)?;
+        }
+        if self.has_register() {
+            self.restore_register(from)?;
         }
         Ok(())
     }

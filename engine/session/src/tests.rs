@@ -91,7 +91,8 @@ fn establish(uuid: u8, conn: u64, next_seq: u64) -> EstablishSession {
         keepalive_ms: 1_000,
         cod_type: 0,
         role: KeyRole::Trade,
-        reserved: [0; 2],
+        reads_notices: 0,
+        reserved: 0,
         cod_window_ms: 0,
         key_id: 0,
     }

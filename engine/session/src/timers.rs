@@ -21,7 +21,7 @@ pub const TICK_NS: u64 = 10_000_000;
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Pause {
     /// The inner machine is applying the record.
-    Machine,
+    Machine(Stamp),
     /// The inner machine is firing its due timers before this record is handled.
     Ending(LogRecord),
     /// This record is waiting for free outbox slots.
@@ -30,6 +30,11 @@ pub(super) enum Pause {
     Cancelling(Stamp),
     /// A Tick is between two sessions whose timers are due.
     Sweep(Stamp),
+    /// Calendars are changing phases before this record is handled. `is_inside` if the inner
+    /// machine has paused.
+    Turning { record: LogRecord, is_inside: bool },
+    /// The record is applied, and subscribers are being told what it changed.
+    Telling(Stamp),
 }
 
 /// Every session's deadline, ascending. A sorted vector is enough: most inserts are at the end, and
@@ -130,11 +135,17 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     fn expire(&mut self, slot: SessionSlot, now: Nanos) {
-        if self.machine.live_orders(slot) == 0 {
-            self.forget(slot);
-        } else {
+        if self.machine.live_orders(slot) > 0 {
             let expire_at = self.expiry(slot, now);
             self.change(slot, |session| session.expire_at = expire_at);
+        } else if self.is_held(slot) {
+            self.change(slot, |session| {
+                (session.is_dormant, session.is_finished) = (true, true);
+                (session.reads_notices, session.is_subscribed) = (false, false);
+                (session.cod_at, session.expire_at) = (NEVER, NEVER);
+            });
+        } else {
+            self.forget(slot);
         }
     }
 }

@@ -61,6 +61,8 @@ code! {
         Operator = 37,
         /// A step of a symbol's move between clusters.
         Move = 38,
+        /// A step of a change of the venue.
+        Venue = 39,
         /// The next bytes of a stream of commands of any length: the directory's log.
         Fragment = 48,
     }
@@ -113,6 +115,7 @@ mod operator;
 mod session;
 mod steering;
 mod symbol_move;
+mod venue;
 pub use opening::Opening;
 pub use operator::{OperatorAction, OperatorCommand, RiskLimits};
 pub use session::{
@@ -121,6 +124,7 @@ pub use session::{
 };
 pub use steering::{DefineSymbol, Kill, SetBands, SetPhase, SetRisk};
 pub use symbol_move::{MoveCommand, MoveStep, routing};
+pub use venue::{InstrumentQuery, VenueCommand, VenueStep};
 
 body! {
     /// NewOrderSingle (D).
@@ -236,7 +240,7 @@ body! {
         symbol: SymbolId,
         /// MarketDepth (FIX tag 264): levels per side, 1 to 64.
         depth: u8,
-        /// Must be zero.
+        /// Zero, except in an [`InstrumentQuery`].
         reserved: [u8; 3],
     }
 }
@@ -324,6 +328,8 @@ pub enum Body<'a> {
     Operator(&'a OperatorCommand),
     /// A step of a symbol's move.
     Move(&'a MoveCommand),
+    /// A step of a change of the venue.
+    Venue(&'a VenueCommand),
     /// Part of a byte stream; [`Command::len`] bytes of it count.
     Fragment(&'a [u8; COMMAND_BODY_BYTES]),
 }
@@ -407,6 +413,12 @@ impl Command {
         Self::from_parts(CommandKind::Move, SessionSlot::NONE, SeqNo(0), body.as_bytes())
     }
 
+    /// A step of a change of the venue.
+    #[must_use]
+    pub fn venue(body: &VenueCommand) -> Self {
+        Self::from_parts(CommandKind::Venue, SessionSlot::NONE, SeqNo(0), body.as_bytes())
+    }
+
     /// A command that carries the next bytes of a byte stream.
     ///
     /// # Panics
@@ -470,6 +482,7 @@ impl Command {
             CommandKind::Kill => view!(Kill, Kill),
             CommandKind::Operator => view!(Operator, OperatorCommand),
             CommandKind::Move => view!(Move, MoveCommand),
+            CommandKind::Venue => view!(Venue, VenueCommand),
             CommandKind::Fragment => Ok(Body::Fragment(&self.body)),
         }
     }

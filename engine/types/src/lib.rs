@@ -22,21 +22,22 @@ mod random;
 mod reason;
 mod record;
 mod regime;
+mod register;
 mod report;
 mod session;
 
 pub use command::{
     AdminStart, BadCommand, Body, CancelOrder, Command, CommandKind, DefineSymbol,
-    DisconnectSession, EstablishSession, FinishSending, Kill, MarketDataQuery, MassAction,
-    MoveCommand, MoveStep, NegotiateSession, NewOrder, Opening, OperatorAction, OperatorCommand,
-    OrderStatusQuery, ReduceOrder, RejectedMessage, ReplaceOrder, RiskLimits, SetAck, SetBands,
-    SetPhase, SetRisk, SkipSequence, routing,
+    DisconnectSession, EstablishSession, FinishSending, InstrumentQuery, Kill, MarketDataQuery,
+    MassAction, MoveCommand, MoveStep, NegotiateSession, NewOrder, Opening, OperatorAction,
+    OperatorCommand, OrderStatusQuery, ReduceOrder, RejectedMessage, ReplaceOrder, RiskLimits,
+    SetAck, SetBands, SetPhase, SetRisk, SkipSequence, VenueCommand, VenueStep, routing,
 };
 pub use decimal::Decimal;
 pub use event::{Event, EventKind};
 pub use number::{
-    Account, ClOrdId, ConnId, ExecId, Index, MdReqId, Nanos, NodeId, OrderId, Price, Qty, ReportNo,
-    SeqNo, SessionSlot, SessionUuid, SymbolId, Term, TrdMatchId,
+    Account, CalendarId, ClOrdId, ConnId, ExecId, FirmId, Index, MdReqId, Nanos, NodeId, OrderId,
+    Price, Qty, ReportNo, SeqNo, SessionSlot, SessionUuid, SymbolId, Term, TradingDay, TrdMatchId,
 };
 pub use order::{
     BandAction, KillAction, KillScope, MassActionRejectReason, MassActionResponse, MassActionScope,
@@ -52,12 +53,17 @@ pub use reason::{
 };
 pub use record::{LogRecord, Stamp};
 pub use regime::{NamedLimit, Regime, RulesVersion, VenueLimits};
+pub use register::{
+    BustEntry, BustSide, FirmEntry, InstrumentEntry, KeyEntry, Listing, Name, ROW_BYTES,
+    SettingsEntry, Table, Turn,
+};
 pub use report::{
     BadReport, BusinessReject, CancelReject, ConnectionClosed, EstablishmentAccepted,
-    EstablishmentRefused, ExecCanceled, ExecNew, ExecRejected, ExecReplaced, ExecRestated,
-    ExecStatus, ExecTrade, ExecTriggered, FlowFinished, MarketDataPart, MassActionReport, MdLevel,
-    NegotiationAccepted, NegotiationRefused, NotAppliedRange, OrderState, Report, ReportBody,
-    ReportKind, SteeringReport,
+    EstablishmentRefused, ExecBust, ExecCanceled, ExecNew, ExecRejected, ExecReplaced,
+    ExecRestated, ExecStatus, ExecTrade, ExecTriggered, FlowFinished, InstrumentNotice,
+    InstrumentsEnd, MarketDataPart, MassActionReport, MdLevel, NegotiationAccepted,
+    NegotiationRefused, NotAppliedRange, OrderState, Report, ReportBody, ReportKind,
+    SteeringReport,
 };
 pub use session::{
     AckRule, ExecType, FlowType, Identity, IntakeReason, IntakeState, KeyRole, RetransmitRejectCode,

@@ -29,6 +29,36 @@ pub const SPARE_CONNECTIONS: u32 = 64;
 /// Account entries beyond `accounts_max`, reserved for accounts that a kill switch targets.
 pub const ACCOUNT_SWITCHES_MAX: usize = 1_024;
 
+/// Most firms that a venue ever admits.
+pub const FIRMS_MAX: u32 = 4_096;
+
+/// Most accounts that belong to firms, all firms together.
+pub const FIRM_ACCOUNTS_MAX: u32 = 262_144;
+
+/// The accounts that firms may own for each of `accounts_max`, up to [`FIRM_ACCOUNTS_MAX`].
+const FIRM_ACCOUNTS_PER_ACCOUNT: u32 = 256;
+
+/// Most accounts that belong to firms under this `accounts_max`; with the default, the maximum.
+#[must_use]
+pub fn firm_accounts_max(accounts_max: u32) -> u32 {
+    accounts_max.saturating_mul(FIRM_ACCOUNTS_PER_ACCOUNT).min(FIRM_ACCOUNTS_MAX)
+}
+
+/// Most calendars.
+pub const CALENDARS_MAX: u32 = 128;
+
+/// Most rows of the venue's register. An instrument takes one, a key two, 18 accounts one.
+pub const REGISTER_ROWS_MAX: usize = 98_304;
+
+/// Most steps of one change of the venue. Listing an instrument takes up to four.
+pub const CHANGE_STEPS_MAX: usize = 98_304;
+
+/// Most bytes of the note that says who made a change, and why.
+pub const NOTE_BYTES_MAX: usize = 16_384;
+
+/// The bytes of audit entries that the state keeps; the oldest are dropped first.
+pub const AUDIT_BYTES_MAX: usize = 2 << 20;
+
 /// Bytes of a command's body.
 pub const COMMAND_BODY_BYTES: usize = 88;
 

@@ -40,6 +40,18 @@ number! {
     Account(u32)
 }
 number! {
+    /// A firm, from 1 to [`crate::limits::FIRMS_MAX`]; 0 is none. An id is never reused.
+    FirmId(u32)
+}
+number! {
+    /// A calendar, from 1 to [`crate::limits::CALENDARS_MAX`]; 0 is none.
+    CalendarId(u32)
+}
+number! {
+    /// The date of a trading day, in days since 1970-01-01.
+    TradingDay(u16)
+}
+number! {
     /// OrderID (FIX tag 37): the engine's id for an order, made of (generation << 32 | slot).
     OrderId(u64)
 }
@@ -164,6 +176,16 @@ impl Index {
 impl SessionSlot {
     /// Stands for "no session": a command or report that belongs to a connection only.
     pub const NONE: Self = Self(u32::MAX);
+}
+
+impl FirmId {
+    /// Stands for "no firm".
+    pub const NONE: Self = Self(0);
+}
+
+impl CalendarId {
+    /// Stands for "no calendar".
+    pub const NONE: Self = Self(0);
 }
 
 impl ConnId {

@@ -111,8 +111,11 @@ impl RulesVersion {
     pub const TRADING_DAYS: Self = Self(2);
     /// Symbols move between clusters.
     pub const SYMBOLS_MOVE: Self = Self(3);
+    /// The log holds the venue's register: names, calendars, firms, keys, busts and the audit
+    /// trail. Kill switches come before price bands, and a session's controls outlast it.
+    pub const REGISTER: Self = Self(4);
     /// The newest version, used for new records.
-    pub const CURRENT: Self = Self(3);
+    pub const CURRENT: Self = Self(4);
 }
 
 /// The limits and rules in force from one AdminStart to the next.

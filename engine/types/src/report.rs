@@ -55,6 +55,12 @@ code! {
         Restated = 26,
         /// SteeringReport: answers an administrative command.
         Steering = 27,
+        /// SecurityDefinition.
+        Instrument = 28,
+        /// SecurityListEnd.
+        InstrumentsEnd = 29,
+        /// ExecutionReport, ExecType Trade Cancel.
+        Bust = 30,
     }
 }
 
@@ -104,10 +110,12 @@ macro_rules! body {
 }
 
 mod connection;
+mod notice;
 pub use connection::{
     ConnectionClosed, EstablishmentAccepted, EstablishmentRefused, FlowFinished,
     NegotiationAccepted, NegotiationRefused,
 };
+pub use notice::{ExecBust, InstrumentNotice, InstrumentsEnd};
 
 body! {
     /// Client sequence numbers that were never received, and never will be accepted.
@@ -376,6 +384,12 @@ pub enum ReportBody<'a> {
     Restated(&'a ExecRestated),
     /// SteeringReport.
     Steering(&'a SteeringReport),
+    /// SecurityDefinition.
+    Instrument(&'a InstrumentNotice),
+    /// SecurityListEnd.
+    InstrumentsEnd(&'a InstrumentsEnd),
+    /// ExecutionReport Trade Cancel.
+    Bust(&'a ExecBust),
 }
 
 macro_rules! constructors {
@@ -446,6 +460,12 @@ constructors! {
     exec_restated(Restated, ExecRestated),
     /// SteeringReport.
     steering(Steering, SteeringReport),
+    /// SecurityDefinition.
+    instrument(Instrument, InstrumentNotice),
+    /// SecurityListEnd.
+    instruments_end(InstrumentsEnd, InstrumentsEnd),
+    /// ExecutionReport Trade Cancel.
+    exec_bust(Bust, ExecBust),
 }
 
 impl Report {

@@ -9,7 +9,8 @@
     appends to a block is to be skipped by blockLength, and what an older one does not have is null
     (sinceVersion says which). Version 1 has more kinds of orders and reports, and steering; version
     2 has Redirect and NewLeaderEvent, by which a cluster's clients find the node that leads.
-    Version 3 has two more codes of Terminate, and no other change: the node writes 2 in headers.
+    Version 3 has instruments, busts and two more codes of Terminate. The node writes 3 in the
+    headers of those messages, and 2 in all others.
 
     Codes are FIXP's and FIX's; those that neither has are numbered from 100 on. Versions 0 and 1
     number some codes in another way. The version in the header of Negotiate and Establish says
@@ -207,6 +208,7 @@
             <validValue name="Triggered" sinceVersion="1">L</validValue>
             <validValue name="Restated" sinceVersion="1">D</validValue>
             <validValue name="Expired" sinceVersion="2">C</validValue>
+            <validValue name="TradeCancel" sinceVersion="3">H</validValue>
         </enum>
         <enum name="OrdStatus" encodingType="char">
             <validValue name="New">0</validValue>
@@ -346,6 +348,20 @@
             <validValue name="ValueIncorrect">3</validValue>
             <validValue name="OrdersLive">4</validValue>
             <validValue name="NoRoom">5</validValue>
+        </enum>
+        <enum name="SecurityListRequestType" encodingType="uint8" sinceVersion="3">
+            <validValue name="Symbol">0</validValue>
+            <validValue name="AllSecurities">4</validValue>
+        </enum>
+        <enum name="SubscriptionRequestType" encodingType="char" sinceVersion="3">
+            <validValue name="Snapshot">0</validValue>
+            <validValue name="Subscribe">1</validValue>
+            <validValue name="Unsubscribe">2</validValue>
+        </enum>
+        <enum name="SecurityStatus" encodingType="uint8" sinceVersion="3">
+            <validValue name="Listed">1</validValue>
+            <validValue name="Delisted">5</validValue>
+            <validValue name="Suspended">9</validValue>
         </enum>
     </types>
 
@@ -681,6 +697,17 @@
                description="the reduction; LeavesQty or more cancels the order"/>
         <field name="SecurityID" id="48" type="SecurityID" offset="32"/>
         <field name="Side" id="54" type="Side" offset="36"/>
+    </sbe:message>
+    <sbe:message name="SecurityListRequest" id="107" blockLength="14" semanticType="x"
+            sinceVersion="3"
+            description="answered by a SecurityDefinition for each instrument, then SecurityListEnd">
+        <field name="SecurityReqID" id="320" type="ID" offset="0"
+               description="name of this request, not 0"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="8"
+               description="0 if the request is for all"/>
+        <field name="SecurityListRequestType" id="559" type="SecurityListRequestType" offset="12"/>
+        <field name="SubscriptionRequestType" id="263" type="SubscriptionRequestType" offset="13"
+               description="a subscription is to all instruments, and outlasts the connection"/>
     </sbe:message>
 
     <!-- Application, from the server. -->
@@ -1086,6 +1113,101 @@
         <field name="RefMsgType" id="372" type="TemplateID" offset="66"
                description="template id of the request"/>
         <field name="SteeringResult" id="20060" type="SteeringResult" offset="68"/>
+    </sbe:message>
+
+    <!-- Notices: only for a session whose last Establish had version 3 or later. An older client
+         that resumes such a session gets, for each notice made before, a BusinessMessageReject with
+         RefSeqNum 0. -->
+    <sbe:message name="SecurityDefinition" id="125" blockLength="138" semanticType="d"
+            sinceVersion="3"
+            description="an instrument as it is now: on request, and to subscribers at each change">
+        <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
+               description="number in the session's server flow"/>
+        <field name="LogIndex" id="20001" type="Index" offset="8"
+               description="record that it answers"/>
+        <field name="LogTerm" id="20002" type="Term" offset="16"
+               description="term of that record"/>
+        <field name="TransactTime" id="60" type="UTCNanos" offset="24"
+               description="time of that record"/>
+        <field name="SenderTerm" id="20003" type="Term" offset="32"
+               description="envelope: term in which the sender leads"/>
+        <field name="CommitIndex" id="20004" type="Index" offset="40"
+               description="envelope: the sender's commit index"/>
+        <field name="AckRule" id="20005" type="AckRule" offset="48"
+               description="envelope: rule under which it was released"/>
+        <field name="PossResend" id="97" type="Flag" offset="49"
+               description="envelope: it was sent before"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="50"/>
+        <field name="Symbol" id="55" type="Bytes32" offset="54"
+               description="the instrument's name in UTF-8, padded with zeros"/>
+        <field name="TickIncrement" id="1208" type="Price" offset="86"/>
+        <field name="StartTickPriceRange" id="1206" type="Price" offset="94"/>
+        <field name="EndTickPriceRange" id="1207" type="Price" offset="102"/>
+        <field name="RoundLot" id="561" type="Qty" offset="110"/>
+        <field name="MaxTradeVol" id="1140" type="Qty" offset="118"/>
+        <field name="MarketProtection" id="20043" type="Price" offset="126"/>
+        <field name="QtyScale" id="20042" type="Scale" offset="134"/>
+        <field name="SMPInstruction" id="2964" type="SMPInstruction" offset="135"/>
+        <field name="SecurityTradingStatus" id="326" type="TradingPhase" offset="136"/>
+        <field name="SecurityStatus" id="965" type="SecurityStatus" offset="137"/>
+    </sbe:message>
+    <sbe:message name="SecurityListEnd" id="126" blockLength="66" semanticType="y"
+            sinceVersion="3"
+            description="ends the answer to SecurityListRequest">
+        <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
+               description="number in the session's server flow"/>
+        <field name="LogIndex" id="20001" type="Index" offset="8"
+               description="record that it answers"/>
+        <field name="LogTerm" id="20002" type="Term" offset="16"
+               description="term of that record"/>
+        <field name="TransactTime" id="60" type="UTCNanos" offset="24"
+               description="time of that record"/>
+        <field name="SenderTerm" id="20003" type="Term" offset="32"
+               description="envelope: term in which the sender leads"/>
+        <field name="CommitIndex" id="20004" type="Index" offset="40"
+               description="envelope: the sender's commit index"/>
+        <field name="AckRule" id="20005" type="AckRule" offset="48"
+               description="envelope: rule under which it was released"/>
+        <field name="PossResend" id="97" type="Flag" offset="49"
+               description="envelope: it was sent before"/>
+        <field name="SecurityReqID" id="320" type="ID" offset="50"/>
+        <field name="TotNoRelatedSym" id="393" type="Count" offset="58"
+               description="instruments in the answer; 0 if the one asked for is unknown"/>
+    </sbe:message>
+    <sbe:message name="ExecutionReportTradeCancel" id="127" blockLength="116" semanticType="8"
+            sinceVersion="3"
+            description="an operator has busted a fill; the order and its CumQty are unchanged">
+        <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
+               description="number in the session's server flow"/>
+        <field name="LogIndex" id="20001" type="Index" offset="8"
+               description="record that it answers"/>
+        <field name="LogTerm" id="20002" type="Term" offset="16"
+               description="term of that record"/>
+        <field name="TransactTime" id="60" type="UTCNanos" offset="24"
+               description="time of that record"/>
+        <field name="SenderTerm" id="20003" type="Term" offset="32"
+               description="envelope: term in which the sender leads"/>
+        <field name="CommitIndex" id="20004" type="Index" offset="40"
+               description="envelope: the sender's commit index"/>
+        <field name="AckRule" id="20005" type="AckRule" offset="48"
+               description="envelope: rule under which it was released"/>
+        <field name="PossResend" id="97" type="Flag" offset="49"
+               description="envelope: it was sent before"/>
+        <field name="OrderID" id="37" type="ID" offset="50"/>
+        <field name="ClOrdID" id="11" type="ID" offset="58"
+               description="at the time of the fill"/>
+        <field name="ExecID" id="17" type="ID" offset="66"/>
+        <field name="ExecRefID" id="19" type="ID" offset="74"
+               description="ExecID of the fill"/>
+        <field name="TrdMatchID" id="880" type="ID" offset="82"
+               description="the trade's id"/>
+        <field name="LastPx" id="31" type="Price" offset="90"/>
+        <field name="LastQty" id="32" type="Qty" offset="98"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="106"/>
+        <field name="Account" id="1" type="Account" offset="110"/>
+        <field name="Side" id="54" type="Side" offset="114"/>
+        <field name="ExecType" id="150" type="ExecType" offset="115"
+               description="TradeCancel"/>
     </sbe:message>
 
     <!-- Steering, from clients: the venue itself, its symbols, phases and limits. Each takes the

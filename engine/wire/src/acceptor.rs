@@ -193,6 +193,8 @@ pub struct Acceptor {
     bound: Option<SessionSlot>,
     /// True for one of the spare connections reserved for operators.
     is_spare: bool,
+    /// The client's schema version has notices.
+    reads_notices: bool,
     opened: Nanos,
     heard: Nanos,
     refusals: u8,
@@ -223,10 +225,16 @@ impl Acceptor {
             uuid: SessionUuid::default(),
             bound: None,
             is_spare: false,
+            reads_notices: false,
             opened: now,
             heard: now,
             refusals: 0,
         }
+    }
+
+    /// Notes the schema version of the Negotiate or Establish that comes next.
+    pub fn set_version(&mut self, version: u16) {
+        self.reads_notices = version >= crate::frame::NOTICES_VERSION;
     }
 
     /// A spare connection, on which only operators may open a session. Other clients get NoRoom, as

@@ -26,11 +26,15 @@ pub const SCHEMA_ID: u16 = 18262;
 pub const SCHEMA_VERSION: u16 = 3;
 
 /// The version that this build writes in headers. No message has changed since that version, and
-/// its clients may refuse a later one. Only Negotiate and Establish carry [`SCHEMA_VERSION`].
+/// its clients may refuse a later one. Only Negotiate, Establish and the newer messages carry
+/// [`SCHEMA_VERSION`].
 pub const WRITTEN_VERSION: u16 = 2;
 
 /// First version that has the codes KeyWithdrawn and OperatorRequest.
 pub const EXACT_CODES_VERSION: u16 = 3;
+
+/// First version that has notices: instruments and busts.
+pub const NOTICES_VERSION: u16 = 3;
 
 /// SOFH encoding type of SBE 1.0, little endian.
 pub const ENCODING_SBE_LE: u16 = 0xEB50;
@@ -228,12 +232,20 @@ pub(crate) fn put<T: Template>(block: &T, out: &mut [u8]) -> usize {
     put_with_groups(block, 0, out)
 }
 
-/// Like [`put`], but writes [`SCHEMA_VERSION`], to tell the node which version the client reads.
-pub(crate) fn put_opening<T: Template>(block: &T, out: &mut [u8]) -> usize {
+/// Like [`put`], but writes [`SCHEMA_VERSION`].
+pub(crate) fn put_newest<T: Template>(block: &T, out: &mut [u8]) -> usize {
     let whole_bytes = put(block, out);
-    let (preamble, _) = Preamble::mut_from_prefix(out).expect("a frame has a preamble");
-    preamble.version = SCHEMA_VERSION.into();
+    set_version(out, SCHEMA_VERSION);
     whole_bytes
+}
+
+/// Sets the version in a frame's header. In Establish, it says which version the client reads.
+///
+/// # Panics
+/// If `frame` is shorter than the headers.
+pub fn set_version(frame: &mut [u8], version: u16) {
+    let (preamble, _) = Preamble::mut_from_prefix(frame).expect("a frame has a preamble");
+    preamble.version = version.into();
 }
 
 /// Writes a frame's headers and root block, and returns the whole frame's length. The caller then

@@ -12,7 +12,7 @@
 //! Source: FIXP 1.1, FIX 5.0 SP2 (Reserved100Plus).
 
 use gavel_types::{
-    CancelReason, CancelRejectReason, ExecType, FlowType, MassActionRejectReason,
+    CancelReason, CancelRejectReason, ExecType, FlowType, Listing, MassActionRejectReason,
     NegotiationRejectCode, StpInstruction,
 };
 
@@ -24,6 +24,8 @@ pub enum Numbers {
     Early,
     /// The FIXP and FIX numbering, from version 2 on.
     Standard,
+    /// As `Standard`, for a client that also reads notices: from version 3 on.
+    WithNotices,
 }
 
 impl Numbers {
@@ -33,12 +35,18 @@ impl Numbers {
         if version < 2 { Self::Early } else { Self::Standard }
     }
 
+    /// What a client reads whose Establish has this version.
+    #[must_use]
+    pub const fn read_by(version: u16) -> Self {
+        if version < crate::frame::NOTICES_VERSION { Self::of(version) } else { Self::WithNotices }
+    }
+
     /// The schema version written in the header of a message with this numbering.
     #[must_use]
     pub const fn version(self) -> u16 {
         match self {
             Self::Early => 1,
-            Self::Standard => crate::frame::WRITTEN_VERSION,
+            Self::Standard | Self::WithNotices => crate::frame::WRITTEN_VERSION,
         }
     }
 }
@@ -59,7 +67,7 @@ macro_rules! numbered {
             fn number(self, numbers: Numbers) -> u8 {
                 match numbers {
                     Numbers::Early => self.code(),
-                    Numbers::Standard => match self { $(Self::$variant => $standard),+ },
+                    Numbers::Standard | Numbers::WithNotices => match self { $(Self::$variant => $standard),+ },
                 }
             }
 
@@ -67,7 +75,7 @@ macro_rules! numbered {
             fn from_number(number: u8, numbers: Numbers) -> Option<Self> {
                 match numbers {
                     Numbers::Early => Self::from_code(number),
-                    Numbers::Standard => match number {
+                    Numbers::Standard | Numbers::WithNotices => match number {
                         $($standard => Some(Self::$variant),)+
                         _ => None,
                     },
@@ -78,6 +86,7 @@ macro_rules! numbered {
 }
 
 numbered! {
+    Listing { Listed = 1, Suspended = 9, Delisted = 5 }
     FlowType { Recoverable = 0, Idempotent = 1, Unsequenced = 2, None = 3 }
     NegotiationRejectCode {
         Credentials = 0,
@@ -142,7 +151,7 @@ pub(crate) const PARTIAL_DECLINE: u8 = 5;
 /// versions 0 and 1 report as Canceled.
 pub(crate) const fn exec_type_of_end(reason: CancelReason, numbers: Numbers) -> u8 {
     match (reason, numbers) {
-        (CancelReason::Expired, Numbers::Standard) => b'C',
+        (CancelReason::Expired, Numbers::Standard | Numbers::WithNotices) => b'C',
         _ => ExecType::Canceled.code(),
     }
 }
@@ -154,7 +163,7 @@ const NOTHING_WRONG: u8 = 120;
 /// The wire value of OrdRejReason (tag 103) in a status report. A `detail` of 0 means no reason.
 pub(crate) const fn status_reason_number(detail: u8, numbers: Numbers) -> u8 {
     match (detail, numbers) {
-        (0, Numbers::Standard) => NOTHING_WRONG,
+        (0, Numbers::Standard | Numbers::WithNotices) => NOTHING_WRONG,
         _ => detail,
     }
 }
@@ -162,8 +171,8 @@ pub(crate) const fn status_reason_number(detail: u8, numbers: Numbers) -> u8 {
 /// The inverse of [`status_reason_number`].
 pub(crate) const fn status_reason(number: u8, numbers: Numbers) -> Option<u8> {
     match (number, numbers) {
-        (NOTHING_WRONG, Numbers::Standard) => Some(0),
-        (0, Numbers::Standard) => None,
+        (NOTHING_WRONG, Numbers::Standard | Numbers::WithNotices) => Some(0),
+        (0, Numbers::Standard | Numbers::WithNotices) => None,
         _ => Some(number),
     }
 }

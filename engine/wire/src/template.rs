@@ -329,6 +329,12 @@ templates! {
         security_id: U32,
         side: u8,
     };
+    107 SecurityListRequest(14) {
+        security_req_id: U64,
+        security_id: U32,
+        security_list_request_type: u8,
+        subscription_request_type: u8,
+    };
     110 ExecutionReportNew(113) {
         common: Common,
         order: OrderBlock,
@@ -412,6 +418,40 @@ templates! {
         total_affected_orders: U64,
         ref_msg_type: U16,
         steering_result: u8,
+    };
+    125 SecurityDefinition(138) {
+        common: Common,
+        security_id: U32,
+        symbol: [u8; 32],
+        tick_increment: I64,
+        start_tick_price_range: I64,
+        end_tick_price_range: I64,
+        round_lot: U64,
+        max_trade_vol: U64,
+        market_protection: I64,
+        qty_scale: u8,
+        smp_instruction: u8,
+        security_trading_status: u8,
+        security_status: u8,
+    };
+    126 SecurityListEnd(66) {
+        common: Common,
+        security_req_id: U64,
+        tot_no_related_sym: U64,
+    };
+    127 ExecutionReportTradeCancel(116) {
+        common: Common,
+        order_id: U64,
+        cl_ord_id: U64,
+        exec_id: U64,
+        exec_ref_id: U64,
+        trd_match_id: U64,
+        last_px: I64,
+        last_qty: U64,
+        security_id: U32,
+        account: U32,
+        side: u8,
+        exec_type: u8,
     };
     130 SecurityDefinitionRequest(62) {
         security_req_id: U64,

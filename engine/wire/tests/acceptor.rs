@@ -119,7 +119,8 @@ fn negotiate_establish_trade_terminate() {
         keepalive_ms: ask.keepalive_ms,
         cod_type: 0,
         role: KeyRole::Trade,
-        reserved: [0; 2],
+        reads_notices: 0,
+        reserved: 0,
         cod_window_ms: 0,
         key_id: 0,
     };

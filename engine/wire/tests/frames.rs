@@ -466,7 +466,7 @@ fn unknown_and_server_templates_from_a_client_are_refused() {
                 assert_eq!(outcome, Err(DecodeFault::Size { template }));
             }
             (0..100, outcome) => assert_eq!(outcome, Err(DecodeFault::Template { template })),
-            (100..=106 | 130..=134, outcome) => {
+            (100..=107 | 130..=134, outcome) => {
                 assert_eq!(reason_of(outcome.unwrap()), BusinessRejectReason::Other);
             }
             (_, outcome) => {

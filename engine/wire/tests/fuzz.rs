@@ -70,7 +70,8 @@ fn try_server(bytes: &[u8]) -> bool {
     let Ok(Some(frame)) = split_server(bytes) else { return false };
     let Ok(message) = server::decode(&frame) else { return false };
     let again = samples::server_frame(&message);
-    if frame.version == WRITTEN_VERSION {
+    // A notice decodes to its stand-in, which is another frame.
+    if frame.version == WRITTEN_VERSION && !server::is_notice(frame.template) {
         assert_eq!(again, &bytes[..frame.whole_bytes], "{message:?}");
     }
     true

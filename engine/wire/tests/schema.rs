@@ -234,13 +234,20 @@ fn every_enumeration_has_the_values_of_ours() {
         ("NegotiationRejectCode", numbered(NegotiationRejectCode::ALL)),
         ("SMPInstruction", numbered(StpInstruction::ALL)),
         ("ExecRestatementReason", numbered(CancelReason::ALL)),
+        ("SecurityStatus", numbered(gavel_types::Listing::ALL)),
         ("CxlRejReason", numbered(CancelRejectReason::ALL)),
         ("MassActionRejectReason", numbered(MassActionRejectReason::ALL)),
     ]);
     ours.entry("ExecRestatementReason").or_default().push(("PartialDecline".to_owned(), 5));
     ours.entry("ExecType").or_default().push(("Expired".to_owned(), b'C'));
+    ours.entry("ExecType").or_default().push(("TradeCancel".to_owned(), b'H'));
     // Enumerations that gavel-types stores as plain bytes.
     let plain = |values: &[(&str, u8)]| values.iter().map(|&(n, v)| (n.to_owned(), v)).collect();
+    ours.insert("SecurityListRequestType", plain(&[("Symbol", 0), ("AllSecurities", 4)]));
+    ours.insert(
+        "SubscriptionRequestType",
+        plain(&[("Snapshot", b'0'), ("Subscribe", b'1'), ("Unsubscribe", b'2')]),
+    );
     ours.insert("Flag", plain(&[("No", 0), ("Yes", 1)]));
     ours.insert("StatusRejReason", plain(&[("None", 120), ("UnknownOrder", 5)]));
     ours.insert("SideOrBoth", plain(&[("Both", 0), ("Buy", b'1'), ("Sell", b'2')]));

@@ -12,6 +12,7 @@
 //! | OrderMassActionRequest | OrderMassActionReport |
 //! | OrderStatusRequest | ExecutionReportStatus |
 //! | MarketDataRequest | MarketDataSnapshotFullRefresh |
+//! | SecurityListRequest | SecurityListEnd |
 //! | whatever steers the venue | SteeringReport |
 //! | any | BusinessMessageReject, which names its number; NotApplied, which names a range |
 //!
@@ -180,6 +181,12 @@ pub(crate) fn answer_of(body: &SequencedBody<'_>) -> Option<Answer> {
         | SequencedBody::NotApplied(_) => return None,
     };
     Some(Answer::To(Request { kind, name }))
+}
+
+/// What a notice answers. A SecurityListRequest is pending as a request for market data.
+pub(crate) fn answer_in(notice: &gavel_wire::server::NoticeBody) -> Option<Answer> {
+    let gavel_wire::server::NoticeBody::InstrumentsEnd(end) = notice else { return None };
+    Some(Answer::To(Request { kind: RequestKind::MarketData, name: end.request_id }))
 }
 
 fn change(exec: &ExecReplaced) -> Answer {

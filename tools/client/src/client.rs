@@ -121,6 +121,22 @@ impl Client {
         self.session.require_ack(rule);
     }
 
+    /// Speaks version 3 of the schema: the session gets busts, instruments on request, and the
+    /// exact reason when an operator ends its connection. They are no [`Event`]s: call
+    /// [`Client::take_notice`] after each poll until it returns `None`.
+    ///
+    /// # Panics
+    /// If the client is already connected: call this before the first [`Client::poll`].
+    pub fn read_notices(&mut self) {
+        self.session.read_notices();
+    }
+
+    /// The oldest notice that has arrived and was not taken. The queue allocates as it grows, and
+    /// [`Client::checkpoint`] counts its notices as delivered.
+    pub fn take_notice(&mut self) -> Option<crate::Notice> {
+        self.session.take_notice()
+    }
+
     /// True while the session is established on a connection.
     #[must_use]
     pub fn is_established(&self) -> bool {

@@ -113,6 +113,8 @@ pub struct Initiator {
     finish: Finish,
     nonce: [u8; 32],
     ack_rule: Option<gavel_types::AckRule>,
+    /// The notices that the application has not taken; `None` unless it reads notices.
+    notices: Option<std::collections::VecDeque<crate::Notice>>,
     history: History,
     /// The last report that survives a rollback that is not confirmed yet.
     surviving: LastReport,
@@ -151,6 +153,7 @@ impl Initiator {
             finish: Finish::No,
             nonce: [0; 32],
             ack_rule: None,
+            notices: None,
             history: History::new(config.acknowledged_max),
             surviving: LastReport::default(),
             standing: Standing::Unknown { next, negotiate: config.resume.is_none() },

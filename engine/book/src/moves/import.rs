@@ -47,7 +47,7 @@ impl Book {
                 let net = i128::from_le_bytes(net);
                 require(net.unsigned_abs() <= NET_MAX, No::Damaged)?;
                 let at = self.risk.account(account).ok_or(No::AccountLimits(account.0))?;
-                let position = self.position_of((account, at), book, Slot::NIL);
+                let position = self.position_of(at, book, Slot::NIL);
                 self.risk.positions.set_net(position.ok_or(No::NoRoom("book.positions_max"))?, net);
             }
             MoveStep::Order => self.import_order(book, row.owner, &read(row)?)?,
@@ -99,7 +99,8 @@ impl Book {
         let OrderRow { cl_ord_id, price, qty, leaves, account, side, time_in_force, stp, .. } =
             *row;
         let OrderRow { stop_px, display, hidden, expire_time, smp_id, .. } = *row;
-        let flags = row.flags() | self.risk.account(account).map_or(0, |_| flag::RISK_TRACKED);
+        let is_tracked = self.risk.parties_of(account) != [None; 2];
+        let flags = row.flags() | if is_tracked { flag::RISK_TRACKED } else { 0 };
         let order = Order {
             cl_ord_id,
             price,

@@ -51,7 +51,8 @@ impl ReferenceBook {
         let may_be_collected = (order.may_rest() || order.is_stop()) && order.exec_inst == 0;
         ensure(symbol.takes(may_be_collected), No::ExchangeClosed)?;
         if !symbol.is_within_static_band(order.price) {
-            self.symbol_mut(order.symbol).band_was_left();
+            ensure(!self.is_blocked_before_band(order), No::Killed)?;
+            self.band_was_left(order.symbol);
             return Err(No::PriceExceedsBand);
         }
         ensure(order.expire_time.is_none_or(|time| time > self.now), No::TooLateToEnter)?;

@@ -21,7 +21,7 @@ impl ReferenceBook {
         while order.open() > 0 {
             let Some(at) = self.met_by(&order, &bounds) else { break };
             if !bounds.is_within_band(self.live[at].resting_price()) {
-                self.symbol_mut(order.symbol).band_was_left();
+                self.band_was_left(order.symbol);
                 return self.canceled(&order, CancelReason::PriceBand, order.cl_ord_id);
             }
             if let Some(how) = self.prevention(&order, &self.live[at]) {

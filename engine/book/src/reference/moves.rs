@@ -9,6 +9,7 @@ use super::risk::Party;
 use super::room::Ladder;
 use super::symbols::{Bands, Symbol, Terms};
 use super::{ReferenceBook, ensure};
+use crate::Holder;
 use crate::moves::Custody;
 use crate::moves::rows::{
     DefinitionRow, HistoryRow, MarketRow, OrderRow, PositionRow, SessionRow, read,
@@ -38,6 +39,7 @@ impl ReferenceBook {
             )?;
             ensure(has_room || self.symbols.contains_key(&id), No::NoRoom("book.symbols_max"))?;
             ensure(self.orders_of(id).is_empty(), No::OrdersLive)?;
+            self.defined.extend(Some(id).filter(|id| !self.symbols.contains_key(id)));
             self.symbols.entry(id).or_insert(Symbol::defined(terms)).terms = terms;
         }
         let symbol = *self.symbols.get(&id).ok_or(No::UnknownSymbol)?;
@@ -75,7 +77,10 @@ impl ReferenceBook {
     fn delete(&mut self, id: SymbolId, custody: Custody) {
         self.orders_of(id).iter().for_each(|order| self.free(order.id));
         self.live.retain(|order| order.symbol != id);
-        self.positions.iter_mut().filter(|(key, _)| key.1 == id).for_each(|(_, net)| *net = 0);
+        self.positions
+            .iter_mut()
+            .filter(|(key, _)| matches!(key.0, Holder::Account(_)) && key.1 == id)
+            .for_each(|(_, net)| *net = 0);
         self.past.values_mut().for_each(|memory| memory.rows.retain(|row| row.symbol != id));
         let symbol = self.symbol_mut(id);
         (symbol.phase, symbol.custody) = (TradingPhase::Closed, custody);
@@ -87,7 +92,8 @@ impl ReferenceBook {
 
     fn is_under_switch(&self, order: &Order) -> bool {
         let of_party = self.parties_of(order).iter().flatten().any(|party| party.killed);
-        of_party || self.killed || self.symbol(order.symbol).killed
+        let of_firm = self.firms.get(&self.firm(order.account)).is_some_and(|firm| firm.killed);
+        of_party || of_firm || self.killed || self.symbol(order.symbol).killed
     }
 
     fn import(&mut self, row: &MoveRow) -> Result<(), No> {
@@ -116,7 +122,7 @@ impl ReferenceBook {
                 let PositionRow { account, net } = read(row)?;
                 ensure(self.accounts.contains_key(&account), No::AccountLimits(account.0))?;
                 self.begin_position(account, row.symbol);
-                let position = self.positions.get_mut(&(account, row.symbol));
+                let position = self.positions.get_mut(&(Holder::Account(account), row.symbol));
                 *position.ok_or(No::NoRoom("book.positions_max"))? = i128::from_le_bytes(net);
             }
             MoveStep::Order => self.import_order(row, &read(row)?)?,

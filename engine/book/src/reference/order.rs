@@ -4,8 +4,8 @@
 //! hidden quantity.
 
 use gavel_types::{
-    Account, ClOrdId, Nanos, NewOrder, OrdStatus, OrdType, OrderId, Price, SessionSlot, Side,
-    StpInstruction, SymbolId, TimeInForce, exec_inst,
+    Account, ClOrdId, FirmId, Nanos, NewOrder, OrdStatus, OrdType, OrderId, Price, SessionSlot,
+    Side, StpInstruction, SymbolId, TimeInForce, exec_inst,
 };
 
 #[derive(Clone, Debug)]
@@ -47,7 +47,8 @@ pub(super) struct Order {
 /// The owner of an order, for self-trade prevention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Owner {
-    Smp(u64),
+    Smp(u64, FirmId),
+    Firm(FirmId),
     Account(Account),
     Session(SessionSlot),
 }
@@ -113,16 +114,6 @@ impl Order {
 
     pub(super) fn is_sliding(&self) -> bool {
         self.exec_inst & exec_inst::POST_ONLY_SLIDE != 0
-    }
-
-    pub(super) fn owner(&self) -> Owner {
-        if self.stp_id != 0 {
-            Owner::Smp(self.stp_id)
-        } else if self.account != Account(0) {
-            Owner::Account(self.account)
-        } else {
-            Owner::Session(self.session)
-        }
     }
 
     pub(super) fn resting_price(&self) -> Price {

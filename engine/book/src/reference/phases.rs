@@ -9,7 +9,7 @@ use gavel_types::{
 };
 
 impl ReferenceBook {
-    pub(super) fn set_phase(&mut self, session: SessionSlot, asked: &SetPhase) {
+    pub(super) fn set_phase(&mut self, (session, by_hours): (SessionSlot, bool), asked: &SetPhase) {
         let (mut affected, mut begins) = (0, false);
         let result = if !self.symbols.contains_key(&asked.symbol) {
             SteeringResult::UnknownSymbol
@@ -17,7 +17,7 @@ impl ReferenceBook {
             SteeringResult::ValueIncorrect
         } else {
             let was_continuous = self.symbol(asked.symbol).is_continuous();
-            affected = self.move_to_phase(session, asked);
+            affected = self.move_to_phase(by_hours, asked);
             begins = !was_continuous && self.symbol(asked.symbol).is_continuous();
             SteeringResult::Done
         };
@@ -30,10 +30,9 @@ impl ReferenceBook {
     }
 
     /// Changes the symbol's phase; returns the number of day orders that expired.
-    fn move_to_phase(&mut self, session: SessionSlot, asked: &SetPhase) -> u64 {
+    fn move_to_phase(&mut self, by_hours: bool, asked: &SetPhase) -> u64 {
         let (rules, before) = (self.rules, self.symbol(asked.symbol).phase);
         let is_closing = asked.phase == TradingPhase::Closed;
-        let by_hours = session == SessionSlot::NONE;
         // The trading schedule opens only closed symbols; it never lifts a halt.
         if by_hours && !is_closing && before != TradingPhase::Closed {
             return 0;

@@ -113,7 +113,8 @@ impl ReferenceBook {
         }
         ensure(symbol.takes(new.may_rest() || new.is_stop()), No::ExchangeClosed)?;
         if !symbol.is_within_static_band(new.price) {
-            self.symbol_mut(old.symbol).band_was_left();
+            ensure(!self.is_blocked_before_band(new), No::Killed)?;
+            self.band_was_left(old.symbol);
             return Err(No::PriceExceedsBand);
         }
         self.pass_risk(new, false).map_err(refused_by_risk)?;

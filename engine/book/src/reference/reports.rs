@@ -33,6 +33,7 @@ impl ReferenceBook {
             last_qty: Qty(qty),
             trd_match_id: TrdMatchId(self.matches),
         };
+        self.filled.push_back(order.account);
         self.pending.push_back(Report::exec_trade(self.stamp, order.session, &body));
     }
 
@@ -89,7 +90,7 @@ impl ReferenceBook {
         self.pending.push_back(Report::steering(self.stamp, session, &body));
     }
 
-    fn exec_id(&mut self) -> ExecId {
+    pub(super) fn exec_id(&mut self) -> ExecId {
         self.execs += 1;
         ExecId(self.execs)
     }

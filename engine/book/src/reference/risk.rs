@@ -6,17 +6,23 @@
 use super::order::Order;
 use super::symbols::Symbol;
 use super::{ReferenceBook, ensure, ten_to};
+use crate::Holder;
 use alloc::vec::Vec;
-use gavel_types::{Account, Nanos, OrderRejectReason as No, Price, SetRisk, Side, SymbolId};
+use gavel_types::{
+    Account, Nanos, OrderRejectReason as No, Price, RulesVersion, SetRisk, Side, SymbolId,
+};
 
 /// The size of one token in bucket units; each order takes one token.
 const TOKEN: u128 = 1_000_000_000;
 
-/// The risk state of a session or account that a SetRisk or Kill has targeted.
+/// The risk state of a session, an account or a firm that has, or had, limits or a switch.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Party {
     pub(super) limits: Limits,
     pub(super) killed: bool,
+    pub(super) stopped: bool,
+    /// The last match before the party was tracked.
+    pub(super) since: u64,
     /// The token bucket's content at `filled_at`.
     pub(super) units: u64,
     pub(super) filled_at: Nanos,
@@ -70,13 +76,27 @@ impl Limits {
 impl Party {
     /// A party without limits.
     pub(super) fn new(now: Nanos) -> Self {
-        Self::limited(Limits::default(), now)
+        let limits = Limits::default();
+        Self {
+            limits,
+            killed: false,
+            stopped: false,
+            since: 0,
+            units: 0,
+            filled_at: now,
+            last_order: None,
+        }
     }
 
     /// "Buckets are full anew, and the last order for the duplicate check is forgotten."
-    pub(super) fn limited(limits: Limits, now: Nanos) -> Self {
-        let units = limits.bucket() as u64;
-        Self { limits, killed: false, units, filled_at: now, last_order: None }
+    pub(super) fn limit(&mut self, limits: Limits, now: Nanos) {
+        *self = Self {
+            limits,
+            units: limits.bucket() as u64,
+            filled_at: now,
+            last_order: None,
+            ..*self
+        };
     }
 
     /// The token bucket's content at `now`, in units.
@@ -108,24 +128,57 @@ impl ReferenceBook {
     /// Check 9: runs the risk checks and takes tokens. For a replace, `order` has the new terms.
     pub(super) fn pass_risk(&mut self, order: &Order, is_new: bool) -> Result<(), No> {
         self.begin_position(order.account, order.symbol);
-        self.check_risk(order, is_new)?;
+        ensure(!self.is_blocked(order), No::Killed)?;
+        let firm = self.firm(order.account);
+        self.check_risk(order, is_new, (None, Holder::Firm(firm)))?;
+        let session = self.sessions.get(&order.session);
+        self.check_risk(order, is_new, (session, Holder::Account(order.account)))?;
         let now = self.now;
         let likeness = is_new.then(|| likeness_of(order));
         let session = self.sessions.get_mut(&order.session);
         let account = self.accounts.get_mut(&order.account);
-        for party in session.into_iter().chain(account) {
+        for party in session.into_iter().chain(account).chain(self.firms.get_mut(&firm)) {
             party.passed(now, likeness);
         }
         Ok(())
     }
 
-    fn check_risk(&self, order: &Order, is_new: bool) -> Result<(), No> {
-        let symbol = *self.symbol(order.symbol);
-        let session = self.sessions.get(&order.session);
-        let account = self.accounts.get(&order.account);
+    pub(super) fn party(&self, holder: Holder) -> Option<&Party> {
+        match holder {
+            Holder::Account(account) => self.accounts.get(&account),
+            Holder::Firm(firm) => self.firms.get(&firm),
+        }
+    }
+
+    /// An account and its firm.
+    fn holders(&self, account: Account) -> [Holder; 2] {
+        [Holder::Account(account), Holder::Firm(self.firm(account))]
+    }
+
+    /// True if a stop or a kill switch covers the order.
+    fn is_blocked(&self, order: &Order) -> bool {
+        let holders = self.holders(order.account).into_iter().filter_map(|it| self.party(it));
+        let mut parties = holders.chain(self.sessions.get(&order.session));
+        self.killed
+            || self.stopped
+            || self.symbol(order.symbol).killed
+            || parties.any(|p| p.killed || p.stopped)
+    }
+
+    /// "An order under a kill switch or a stop halts nothing."
+    pub(super) fn is_blocked_before_band(&self, order: &Order) -> bool {
+        self.rules >= RulesVersion::REGISTER && self.is_blocked(order)
+    }
+
+    /// Checks 2 to 8 for a session, if given, and an account or a firm.
+    fn check_risk(
+        &self,
+        order: &Order,
+        is_new: bool,
+        (session, holder): (Option<&Party>, Holder),
+    ) -> Result<(), No> {
+        let (symbol, account) = (*self.symbol(order.symbol), self.party(holder));
         let parties: Vec<&Party> = session.into_iter().chain(account).collect();
-        let killed = self.killed || symbol.killed || parties.iter().any(|p| p.killed);
-        ensure(!killed, No::Killed)?;
         ensure(parties.iter().all(|p| p.has_token(self.now)), No::RiskRate)?;
         let limits: Vec<Limits> = parties.iter().map(|p| p.limits).collect();
         let exceeds_qty = |l: &Limits| l.qty_max != 0 && order.qty > l.qty_max;
@@ -141,11 +194,12 @@ impl ReferenceBook {
             let live = self.live.iter().filter(|o| o.session == order.session).count();
             ensure(of_session == 0 || live < of_session as usize, No::RiskOpenOrders)?;
             let of_account = account.map_or(0, |p| p.limits.orders_max);
-            let live = self.live.iter().filter(|o| o.account == order.account).count();
+            let live =
+                self.live.iter().filter(|o| self.holders(o.account).contains(&holder)).count();
             ensure(of_account == 0 || live < of_account as usize, No::RiskOpenOrders)?;
         }
         let position_max = account.map_or(0, |p| p.limits.position_max);
-        ensure(self.is_within_position(order, position_max), No::RiskPosition)?;
+        ensure(self.is_within_position(order, holder, position_max), No::RiskPosition)?;
         ensure(limits.iter().all(|l| is_within_collar(order, &symbol, l.collar)), No::RiskCollar)?;
         let is_duplicate = |p: &&Party| p.is_duplicate(&likeness_of(order), self.now);
         ensure(!(is_new && parties.iter().any(is_duplicate)), No::RiskDuplicate)
@@ -164,15 +218,16 @@ impl ReferenceBook {
 
     /// "A buy fails if net + open buys + quantity > position_max, a sale if open sells + quantity -
     /// net > position_max."
-    fn is_within_position(&self, order: &Order, position_max: u64) -> bool {
+    fn is_within_position(&self, order: &Order, holder: Holder, position_max: u64) -> bool {
         if position_max == 0 {
             return true;
         }
-        let key = (order.account, order.symbol);
+        let key = (holder, order.symbol);
         let Some(net) = self.positions.get(&key).copied() else { return false };
         let is_counted = |o: &&Order| {
             // For a replace, skip the old version of the order; the new one is added below.
-            (o.account, o.symbol, o.side) == (order.account, order.symbol, order.side)
+            self.holders(o.account).contains(&holder)
+                && (o.symbol, o.side) == (order.symbol, order.side)
                 && o.id != order.id
         };
         let others: i128 = self.live.iter().filter(is_counted).map(|o| i128::from(o.open())).sum();
@@ -180,20 +235,25 @@ impl ReferenceBook {
         signed_net + others + i128::from(order.open()) <= i128::from(position_max)
     }
 
-    /// Starts to track a position at 0, if the account is tracked and there is room.
+    /// Starts to track the positions of an account and its firm at 0, each if it is tracked and
+    /// there is room.
     pub(super) fn begin_position(&mut self, account: Account, symbol: SymbolId) {
-        let has_room = self.positions.len() < self.plan.positions_max as usize;
-        if has_room && self.accounts.contains_key(&account) {
-            self.positions.entry((account, symbol)).or_insert(0);
+        for holder in self.holders(account) {
+            let has_room = self.positions.len() < self.plan.positions_max as usize;
+            if has_room && self.party(holder).is_some() {
+                self.positions.entry((holder, symbol)).or_insert(0);
+            }
         }
     }
 
-    /// Adds a trade to the account's position, starting to track the position if necessary.
+    /// Adds a trade to the positions of the account and its firm, starting to track them if
+    /// necessary.
     pub(super) fn count_trade(&mut self, order: &Order, qty: u64) {
         self.begin_position(order.account, order.symbol);
-        if let Some(net) = self.positions.get_mut(&(order.account, order.symbol)) {
-            let qty = i128::from(qty);
-            *net += if order.side == Side::Buy { qty } else { -qty };
+        for holder in self.holders(order.account) {
+            if let Some(net) = self.positions.get_mut(&(holder, order.symbol)) {
+                *net += i128::from(qty) * if order.side == Side::Buy { 1 } else { -1 };
+            }
         }
     }
 }

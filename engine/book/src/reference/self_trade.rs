@@ -3,8 +3,8 @@
 //! Source: RULES.md, "The aggressor", 2, and "Owner".
 
 use super::ReferenceBook;
-use super::order::Order;
-use gavel_types::{CancelReason, StpInstruction};
+use super::order::{Order, Owner};
+use gavel_types::{Account, CancelReason, StpInstruction};
 
 /// Whether the aggressor continues to match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,11 +18,27 @@ impl ReferenceBook {
     /// The self-trade prevention to apply between the two orders; `None` if they may trade.
     pub(super) fn prevention(&self, order: &Order, other: &Order) -> Option<StpInstruction> {
         let how = match order.stp {
-            StpInstruction::Default => self.symbol(order.symbol).terms.stp,
+            StpInstruction::Default => {
+                let of_firm = self.preventions.get(&self.firm(order.account)).copied();
+                of_firm.unwrap_or(self.symbol(order.symbol).terms.stp)
+            }
             said => said,
         };
         let is_in_force = how != StpInstruction::Allow;
-        (is_in_force && order.owner() == other.owner()).then_some(how)
+        (is_in_force && self.owner(order) == self.owner(other)).then_some(how)
+    }
+
+    fn owner(&self, order: &Order) -> Owner {
+        let firm = self.firm(order.account);
+        if order.stp_id != 0 {
+            Owner::Smp(order.stp_id, firm)
+        } else if self.preventions.contains_key(&firm) {
+            Owner::Firm(firm)
+        } else if order.account != Account(0) {
+            Owner::Account(order.account)
+        } else {
+            Owner::Session(order.session)
+        }
     }
 
     /// Applies self-trade prevention to the aggressor and the resting order at index `at`.

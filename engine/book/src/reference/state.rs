@@ -13,6 +13,8 @@ use super::order::Order;
 use super::past::Remembered;
 use super::risk::{Likeness, Limits, Party};
 use super::symbols::Symbol;
+use crate::Holder;
+use alloc::vec::Vec;
 use gavel_contract::StateSink;
 use gavel_types::{Nanos, OrdStatus, Price};
 
@@ -24,14 +26,15 @@ impl ReferenceBook {
         counters.into_iter().for_each(&mut put);
         put(self.now.0);
         put(self.killed.into());
+        put(self.stopped.into());
         put(self.generations.len() as u64);
         self.generations.iter().for_each(|&generation| put(generation.into()));
         put(self.free_slots.len() as u64);
         self.free_slots.iter().for_each(|&slot| put(slot.into()));
         put(self.symbols.len() as u64);
-        for (id, symbol) in &self.symbols {
+        for id in &self.defined {
             put(id.0.into());
-            symbol_words(symbol).into_iter().for_each(&mut put);
+            symbol_words(self.symbol(*id)).into_iter().for_each(&mut put);
         }
         put(self.sessions.len() as u64);
         for (session, party) in &self.sessions {
@@ -43,9 +46,14 @@ impl ReferenceBook {
             put(account.0.into());
             party_words(party).into_iter().for_each(&mut put);
         }
+        self.firm_words().into_iter().for_each(&mut put);
         put(self.positions.len() as u64);
-        for ((account, symbol), net) in &self.positions {
-            [account.0.into(), symbol.0.into()].into_iter().for_each(&mut put);
+        for ((holder, symbol), net) in &self.positions {
+            let [is_firm, id] = match holder {
+                Holder::Account(account) => [0, account.0],
+                Holder::Firm(firm) => [1, firm.0],
+            };
+            [is_firm, id, symbol.0].map(u64::from).into_iter().for_each(&mut put);
             [*net as u64, (*net >> 64) as u64].into_iter().for_each(&mut put);
         }
         put(self.past.len() as u64);
@@ -59,6 +67,21 @@ impl ReferenceBook {
         for order in &self.live {
             order_words(order).into_iter().for_each(&mut put);
         }
+    }
+
+    fn firm_words(&self) -> Vec<u64> {
+        let mut words = Vec::from([self.firms.len() as u64]);
+        for (firm, party) in &self.firms {
+            words.push(firm.0.into());
+            words.extend(party_words(party));
+        }
+        words.push(self.owners.len() as u64);
+        words.extend(self.owners.iter().flat_map(|(it, firm)| [it.0, firm.0].map(u64::from)));
+        words.push(self.preventions.len() as u64);
+        words.extend(
+            self.preventions.iter().flat_map(|(it, stp)| [u64::from(it.0), stp.code().into()]),
+        );
+        words
     }
 }
 
@@ -86,7 +109,7 @@ fn symbol_words(symbol: &Symbol) -> [u64; 17] {
 }
 
 /// Encodes a party. A quantity of 0 in the last order means that there is no last order.
-fn party_words(party: &Party) -> [u64; 17] {
+fn party_words(party: &Party) -> [u64; 19] {
     let Limits { qty_max, notional_max, position_max, collar, .. } = party.limits;
     let Limits { orders_max, rate_per_s, rate_burst, duplicate_ms, .. } = party.limits;
     let last = party.last_order.map_or([0; 6], |(order, at)| {
@@ -104,6 +127,8 @@ fn party_words(party: &Party) -> [u64; 17] {
         rate_burst.into(),
         duplicate_ms.into(),
         party.killed.into(),
+        party.stopped.into(),
+        party.since,
         party.units,
         party.filled_at.0,
         last[0],

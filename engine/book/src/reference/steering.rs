@@ -4,6 +4,7 @@
 //! Invariants: a refused command changes nothing.
 //! Source: RULES.md, "Steering".
 
+use super::order::Order;
 use super::risk::{Limits, Party};
 use super::symbols::{Bands, Symbol, Terms};
 use super::{ReferenceBook, ensure};
@@ -20,20 +21,26 @@ impl ReferenceBook {
         self.steered_or_not(session, asked.request_id, CommandKind::DefineSymbol, result);
     }
 
-    fn try_define(&mut self, asked: &DefineSymbol) -> Result<(), Outcome> {
+    pub(super) fn try_define(&mut self, asked: &DefineSymbol) -> Result<(), Outcome> {
         let terms = Terms::asked(asked);
         ensure(terms.are_correct(self.plan.orders_max), Outcome::ValueIncorrect)?;
-        let has_orders = self.live.iter().any(|o| o.symbol == asked.symbol);
+        ensure(self.keeps_orders(asked.symbol, &terms), Outcome::OrdersLive)?;
         if let Some(known) = self.symbols.get_mut(&asked.symbol) {
-            let suits = terms.suit_the_orders_of(&known.terms);
-            ensure(suits || !has_orders, Outcome::OrdersLive)?;
             known.terms = terms;
         } else {
             let room = self.symbols.len() < self.plan.symbols_max as usize;
             ensure(room, Outcome::NoRoom)?;
             self.symbols.insert(asked.symbol, Symbol::defined(terms));
+            self.defined.push(asked.symbol);
         }
         Ok(())
+    }
+
+    /// True if the symbol's live orders, if it has any, may stay under new terms.
+    pub(super) fn keeps_orders(&self, symbol: SymbolId, terms: &Terms) -> bool {
+        let may_widen = self.rules >= RulesVersion::REGISTER;
+        let suit = |old: &Terms| terms.suit_the_orders_of(old) || may_widen && terms.widen(old);
+        self.live.iter().all(|o| o.symbol != symbol) || suit(&self.symbol(symbol).terms)
     }
 
     pub(super) fn set_bands(&mut self, session: SessionSlot, asked: &SetBands) {
@@ -41,7 +48,7 @@ impl ReferenceBook {
         self.steered_or_not(session, asked.request_id, CommandKind::SetBands, result);
     }
 
-    fn try_bands(&mut self, asked: &SetBands) -> Result<(), Outcome> {
+    pub(super) fn try_bands(&mut self, asked: &SetBands) -> Result<(), Outcome> {
         let symbol = self.symbols.get_mut(&asked.symbol).ok_or(Outcome::UnknownSymbol)?;
         let is_correct =
             asked.low >= Price(0) && asked.high >= asked.low && asked.dynamic >= Price(0);
@@ -60,7 +67,7 @@ impl ReferenceBook {
         self.steered_or_not(session, asked.request_id, CommandKind::SetRisk, result);
     }
 
-    fn try_risk(&mut self, asked: &SetRisk) -> Result<(), Outcome> {
+    pub(super) fn try_risk(&mut self, asked: &SetRisk) -> Result<(), Outcome> {
         let has_burst = asked.rate_per_s == 0 || asked.rate_burst > 0;
         ensure(has_burst && asked.collar >= Price(0), Outcome::ValueIncorrect)?;
         let now = self.now;
@@ -73,7 +80,7 @@ impl ReferenceBook {
             }
             RiskScope::Account => self.account_named(Account(asked.target), 0)?,
         };
-        *party = Party { killed: party.killed, ..Party::limited(Limits::asked(asked), now) };
+        party.limit(Limits::asked(asked), now);
         Ok(())
     }
 
@@ -83,8 +90,8 @@ impl ReferenceBook {
         let is_known = self.accounts.contains_key(&account);
         let has_room = self.accounts.len() < self.plan.accounts_max as usize + spare;
         ensure(is_known || has_room, Outcome::NoRoom)?;
-        let now = self.now;
-        Ok(self.accounts.entry(account).or_insert_with(|| Party::new(now)))
+        let since = if self.rules >= RulesVersion::REGISTER { self.matches } else { 0 };
+        Ok(self.accounts.entry(account).or_insert(Party { since, ..Party::new(self.now) }))
     }
 
     pub(super) fn kill(&mut self, session: SessionSlot, asked: &Kill) {
@@ -97,7 +104,7 @@ impl ReferenceBook {
         self.steered(session, asked.request_id, CommandKind::Kill, (result, affected));
     }
 
-    fn try_kill(&mut self, asked: &Kill) -> Result<(), Outcome> {
+    pub(super) fn try_kill(&mut self, asked: &Kill) -> Result<(), Outcome> {
         let now = self.now;
         let has_spare = self.rules >= RulesVersion::SWITCHES_FIND_ROOM;
         let is_on = asked.action != KillAction::Reinstate;
@@ -120,22 +127,21 @@ impl ReferenceBook {
     }
 
     /// Cancels the orders under a kill switch: "Sessions ascending, each in its order of entry."
-    fn cancel_in_scope(&mut self, asked: &Kill) -> u64 {
+    pub(super) fn cancel_in_scope(&mut self, asked: &Kill) -> u64 {
+        self.cancel_killed(|o| match asked.scope {
+            KillScope::Venue => true,
+            KillScope::Account => o.account == Account(asked.target),
+            KillScope::Session => o.session == SessionSlot(asked.target),
+            KillScope::Symbol => o.symbol == SymbolId(asked.target),
+        })
+    }
+
+    pub(super) fn cancel_killed(&mut self, is_meant: impl Fn(&Order) -> bool) -> u64 {
         let mut sessions: Vec<SessionSlot> = self.live.iter().map(|o| o.session).collect();
         sessions.sort_unstable();
         sessions.dedup();
-        let mut affected = 0;
-        for session in sessions {
-            let ended =
-                self.cancel_all(session, CancelReason::Killed, None, |o| match asked.scope {
-                    KillScope::Venue => true,
-                    KillScope::Account => o.account == Account(asked.target),
-                    KillScope::Session => o.session == SessionSlot(asked.target),
-                    KillScope::Symbol => o.symbol == SymbolId(asked.target),
-                });
-            affected += u64::from(ended);
-        }
-        affected
+        let cancel = |session| self.cancel_all(session, CancelReason::Killed, None, &is_meant);
+        sessions.into_iter().map(cancel).map(u64::from).sum()
     }
 
     fn steered_or_not(

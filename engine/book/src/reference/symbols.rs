@@ -2,7 +2,7 @@
 
 use crate::moves::Custody;
 use gavel_contract::SymbolSpec;
-use gavel_types::{BandAction, DefineSymbol, Price, StpInstruction, TradingPhase};
+use gavel_types::{BandAction, DefineSymbol, Price, Qty, StpInstruction, SymbolId, TradingPhase};
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Symbol {
@@ -97,11 +97,13 @@ impl Symbol {
         self.phase == TradingPhase::Continuous
     }
 
-    /// Halts continuous trading after a band breach, if the band's action is Halt.
-    pub(super) fn band_was_left(&mut self) {
-        if self.bands.action == BandAction::Halt && self.is_continuous() {
+    /// Halts continuous trading after a band breach, if the band's action is Halt. True if it did.
+    pub(super) fn halts(&mut self) -> bool {
+        let halts = self.bands.action == BandAction::Halt && self.is_continuous();
+        if halts {
             self.phase = TradingPhase::Halt;
         }
+        halts
     }
 
     /// Makes the last trade price the reference price, and clears the last trade.
@@ -128,6 +130,39 @@ impl Terms {
             stp: asked.stp,
             protection: asked.protection.0,
         }
+    }
+
+    pub(super) fn definition(&self, symbol: SymbolId) -> DefineSymbol {
+        let Self { price_min, price_max, qty_scale, stp, .. } = *self;
+        let (tick, protection) = (Price(self.tick), Price(self.protection));
+        let (lot, qty_max, reserved) = (Qty(self.lot), Qty(self.qty_max), [0; 2]);
+        DefineSymbol {
+            request_id: 0,
+            tick,
+            price_min,
+            price_max,
+            lot,
+            qty_max,
+            protection,
+            symbol,
+            qty_scale,
+            stp,
+            reserved,
+        }
+    }
+
+    /// True if tick and scale are those of `other`, and lot and bounds allow all that it allows.
+    pub(super) fn widen(&self, other: &Self) -> bool {
+        let (price_min, price_max) =
+            (self.price_min.min(other.price_min), self.price_max.max(other.price_max));
+        let widest = Self {
+            price_min,
+            price_max,
+            qty_max: self.qty_max.max(other.qty_max),
+            lot: self.lot,
+            ..*other
+        };
+        other.lot.is_multiple_of(self.lot) && self.suit_the_orders_of(&widest)
     }
 
     /// True if every value is within its range.

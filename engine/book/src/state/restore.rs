@@ -106,7 +106,7 @@ fn check_head2(first: &Head, head: &Head2) -> Result<(), BadState> {
         "a flag of risk limits or of the venue's kill switch is invalid",
     )?;
     let later = first.version == VERSION || (head.ended, head.forgetful) == (0, 0);
-    let is_zero = head.reserved == [0] && head.reserved_2 == [0; 4];
+    let is_zero = head.has_firms <= u8::from(first.version == VERSION) && head.reserved_2 == [0; 4];
     check(later && is_zero, "a reserved byte is not zero")
 }
 

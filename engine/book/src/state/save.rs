@@ -7,7 +7,8 @@
 //! it has very many freed slots.
 
 use super::{
-    ExtraRow, Head2, OrderRow, PartyRow, PositionRow, Section, SymbolRow, planned, put_rows,
+    ExtraRow, FirmRow, FirmsHead, Head2, OrderRow, PartyRow, PositionRow, Section, SymbolRow,
+    planned, put_rows,
 };
 use crate::book::Book;
 use crate::ended::EndedRow;
@@ -16,7 +17,7 @@ use crate::positions::Position;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::StateSink;
-use gavel_types::SessionSlot;
+use gavel_types::{SessionSlot, StpInstruction};
 use zerocopy::IntoBytes;
 
 /// The number of lists followed in parallel: about as many reads as a CPU keeps in flight.
@@ -52,7 +53,7 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
         is_armed: book.risk.is_armed.into(),
         is_venue_killed: book.risk.is_venue_killed.into(),
         is_venue_stopped: book.risk.is_venue_stopped.into(),
-        reserved: [0],
+        has_firms: has_firms(book).into(),
         ended: ended as u32,
         forgetful: forgetful().count() as u32,
         reserved_2: [0; 4],
@@ -81,11 +82,36 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
     let accounts = book.risk.accounts.iter();
     let accounts = accounts.map(|(account, party)| PartyRow::of(account.0, party));
     put_rows(out, Section::Accounts, head2.accounts, accounts);
+    if has_firms(book) {
+        save_firms(book, out);
+    }
     let positions = book.risk.positions.list().iter().map(position_row);
     put_rows(out, Section::Positions, head2.positions, positions);
     put_rows(out, Section::Ended, head2.ended, book.ended_rows());
     let forgetful = forgetful().map(|session| session.0);
     put_rows(out, Section::Forgetful, head2.forgetful, forgetful);
+}
+
+fn firm_rows(book: &Book) -> impl Iterator<Item = FirmRow> + '_ {
+    let firms = (0..).zip(&book.risk.firms.list);
+    let firms = firms.filter(|(_, firm)| firm.is_tracked || firm.stp != StpInstruction::Default);
+    firms.map(|(id, firm)| FirmRow::of(id, firm))
+}
+
+/// False if the sections of firms would say nothing. The state is then one that builds without
+/// firms can read.
+fn has_firms(book: &Book) -> bool {
+    let has_since = book.risk.accounts.iter().any(|(_, party)| party.since != 0);
+    has_since || book.risk.firms.owned > 0 || firm_rows(book).next().is_some()
+}
+
+fn save_firms(book: &Book, out: &mut impl StateSink) {
+    let (accounts, firms) = (&book.risk.accounts, &book.risk.firms);
+    let head = FirmsHead { firms: firm_rows(book).count() as u32, owners: firms.owned };
+    out.put(head.as_bytes());
+    put_rows(out, Section::Since, accounts.len() as u32, accounts.iter().map(|(_, it)| it.since));
+    put_rows(out, Section::Firms, head.firms, firm_rows(book));
+    put_rows(out, Section::Owners, head.owners, firms.owners().into_iter());
 }
 
 impl Book {

@@ -167,7 +167,7 @@ impl<P: Port> Egress<P> {
             return;
         }
         link.abandon();
-        let primary = primary.filter(|_| link.numbers == Numbers::Standard);
+        let primary = primary.filter(|_| link.numbers != Numbers::Early);
         let said = link.say(|out| match primary {
             None => server::terminate(uuid, code, out),
             Some(primary) if was_served => {

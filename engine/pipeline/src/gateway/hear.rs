@@ -13,11 +13,12 @@ impl<P: Ingress> Gateway<P> {
     /// Decodes a frame; None if it is invalid.
     pub(super) fn hear(&mut self, conn: &mut Conn, frame: &Frame<'_>) -> Option<ClientMessage> {
         let message = client::decode(frame).ok()?;
-        let numbers = frame.numbers();
+        let numbers = Numbers::read_by(frame.version);
         let opens = matches!(message, ClientMessage::Negotiate(_) | ClientMessage::Establish(_));
         let opens = opens && conn.acceptor.slot().is_none();
         if opens {
             conn.version = frame.version;
+            conn.acceptor.set_version(frame.version);
         }
         if opens && numbers != conn.numbers {
             // This message takes a second ring slot. One is reserved per frame header's worth of
@@ -26,7 +27,7 @@ impl<P: Ingress> Gateway<P> {
             self.links.requests.push(ToEgress::Reads { conn: conn.acceptor.conn(), numbers });
         }
         Some(match numbers {
-            Numbers::Standard => client::check_form(message),
+            Numbers::Standard | Numbers::WithNotices => client::check_form(message),
             // Older clients expect the machine, not the gateway, to reject a malformed message.
             Numbers::Early => message,
         })

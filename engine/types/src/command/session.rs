@@ -75,8 +75,10 @@ body! {
         cod_type: u8,
         /// The key's role.
         role: KeyRole,
+        /// 1 if the client's schema version has notices, such as busts; else 0.
+        reads_notices: u8,
         /// Must be zero.
-        reserved: [u8; 2],
+        reserved: u8,
         /// Cancel-on-disconnect window (ms).
         cod_window_ms: u64,
         /// Id of the client's verified key; 0 if authentication is off.

@@ -160,7 +160,8 @@ impl Acceptor {
             keepalive_ms: message.keepalive_ms,
             cod_type: message.cod_type,
             role: ANONYMOUS.role,
-            reserved: [0; 2],
+            reads_notices: self.reads_notices.into(),
+            reserved: 0,
             cod_window_ms: message.cod_window_ms,
             key_id: ANONYMOUS.key_id,
         };

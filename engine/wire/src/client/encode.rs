@@ -5,7 +5,7 @@ use super::steering::{
     encode_define_symbol, encode_kill, encode_set_bands, encode_set_phase, encode_set_risk,
 };
 use super::{Application, Credentials, Establish, Negotiate, RetransmitRequest};
-use crate::frame::{put, put_opening};
+use crate::frame::{put, put_newest};
 use crate::numbers::{Numbered, Numbers};
 use crate::template::{self as wire, WireCredentials};
 use gavel_types::{
@@ -24,7 +24,7 @@ pub fn encode_negotiate(message: &Negotiate, out: &mut [u8]) -> usize {
         client_flow: message.client_flow.number(Numbers::Standard),
         credentials: credentials(&message.credentials),
     };
-    put_opening(&block, out)
+    put_newest(&block, out)
 }
 
 pub fn encode_establish(message: &Establish, out: &mut [u8]) -> usize {
@@ -40,7 +40,7 @@ pub fn encode_establish(message: &Establish, out: &mut [u8]) -> usize {
         last_seq_num: message.last.number.0.into(),
         credentials: credentials(&message.credentials),
     };
-    put_opening(&block, out)
+    put_newest(&block, out)
 }
 
 /// Encodes Sequence, which announces the number of the next application message.
@@ -163,6 +163,9 @@ pub fn encode_order_status(query: &OrderStatusQuery, out: &mut [u8]) -> usize {
 
 /// Encodes MarketDataRequest.
 pub fn encode_market_data(query: &MarketDataQuery, out: &mut [u8]) -> usize {
+    if let Some(query) = gavel_types::InstrumentQuery::of(query) {
+        return super::instruments::encode(&query, out);
+    }
     let block = wire::MarketDataRequest {
         md_req_id: query.md_req_id.0.into(),
         security_id: query.symbol.0.into(),

@@ -14,6 +14,7 @@ mod ack_rule;
 mod decode;
 mod encode;
 mod form;
+mod instruments;
 mod steering;
 
 pub use ack_rule::{decode_ack_rule_request, encode_ack_rule_request};
@@ -142,7 +143,8 @@ pub enum Application {
     MassAction(MassAction),
     /// OrderStatusRequest (H).
     OrderStatus(OrderStatusQuery),
-    /// MarketDataRequest (V).
+    /// MarketDataRequest (V), or SecurityListRequest (x) if it is an
+    /// [`InstrumentQuery`](gavel_types::InstrumentQuery).
     MarketData(MarketDataQuery),
     /// OrderReduceRequest.
     Reduce(ReduceOrder),
@@ -208,6 +210,7 @@ pub const fn template_of(kind: CommandKind) -> Option<u16> {
         | CommandKind::Finish
         | CommandKind::Operator
         | CommandKind::Move
+        | CommandKind::Venue
         | CommandKind::Fragment
         | CommandKind::SetAck => return None,
     })

@@ -24,7 +24,7 @@ use gavel_types::{
 };
 use zerocopy::FromBytes;
 
-/// Decodes a server's frame.
+/// Decodes a server's frame. A notice decodes to its stand-in; see [`super::decode_notice`].
 ///
 /// # Errors
 /// [`DecodeFault`] for an invalid frame: close the connection.
@@ -94,11 +94,15 @@ pub fn decode<'a>(frame: &Frame<'a>) -> Result<ServerMessage<'a>, DecodeFault> {
     }
 }
 
-fn view<'a, T: Template>(frame: &Frame<'a>) -> Result<&'a T, DecodeFault> {
+pub(super) fn view<'a, T: Template>(frame: &Frame<'a>) -> Result<&'a T, DecodeFault> {
     frame.view().map_err(|_| DecodeFault::Size { template: frame.template })
 }
 
-fn known<T>(value: Option<T>, frame: &Frame<'_>, field: &'static str) -> Result<T, DecodeFault> {
+pub(super) fn known<T>(
+    value: Option<T>,
+    frame: &Frame<'_>,
+    field: &'static str,
+) -> Result<T, DecodeFault> {
     value.ok_or(DecodeFault::Value { template: frame.template, field })
 }
 
@@ -258,7 +262,11 @@ fn sequenced<'a>(frame: &Frame<'a>) -> Result<ServerMessage<'a>, DecodeFault> {
             return with_head(frame, &block.common, body);
         }
         wire::SteeringReport::ID => steering(frame)?,
-        template => return Err(DecodeFault::Template { template }),
+        template => {
+            super::decode_notice(frame)?;
+            let (common, _) = Common::ref_from_prefix(frame.block).expect("a notice begins so");
+            (common, SequencedBody::BusinessReject(super::notice::stand_in(template)))
+        }
     };
     with_head(frame, common, body)
 }

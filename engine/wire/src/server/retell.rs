@@ -7,10 +7,11 @@
 //! converted in place.
 //! Invariants: a round trip gives the same bytes, except for the acknowledgement rule, which has
 //! one value in versions 0 and 1. A frame that already has the wanted numbering is otherwise
-//! unchanged.
+//! unchanged. A notice becomes its stand-in (notice.rs) for a client that cannot read it.
 //! Limits: [`RETOLD_GROWTH_MAX`].
 //! Not here: the numberings themselves (`numbers.rs`), each client's version (egress).
 
+use super::notice;
 use crate::frame::{PREAMBLE_BYTES, Preamble, block_prefix_mut};
 use crate::numbers::{Numbered, Numbers, exec_type_of_end, status_reason, status_reason_number};
 use crate::template::{self as wire, Block, Common, ExecutionReportRestated, Grown, Template};
@@ -24,7 +25,12 @@ const REPORT_FIRST: u16 = wire::ExecutionReportNew::ID;
 
 /// The maximum number of bytes by which [`retell`] lengthens a frame.
 pub const RETOLD_GROWTH_MAX: usize =
-    size_of::<ExecutionReportRestated>() - ExecutionReportRestated::FIRST_BYTES;
+    size_of::<wire::BusinessMessageReject>() - size_of::<wire::SecurityListEnd>();
+
+const _: () = assert!(
+    size_of::<ExecutionReportRestated>() - ExecutionReportRestated::FIRST_BYTES
+        <= RETOLD_GROWTH_MAX
+);
 
 /// Converts the frame at the start of `frame` to `numbers`, and returns its new length. The rest of
 /// the slice is room for the frame to grow.
@@ -35,6 +41,14 @@ pub fn retell(frame: &mut [u8], numbers: Numbers) -> usize {
     let (head, _) = Preamble::mut_from_prefix(frame).expect("a frame has a preamble");
     let whole_bytes = head.frame_bytes.get() as usize;
     let (from, template) = (Numbers::of(head.version.get()), head.template.get());
+    if notice::is_notice(template) {
+        if numbers == Numbers::WithNotices {
+            return whole_bytes;
+        }
+        notice::replace(frame, template);
+        return retell(frame, numbers);
+    }
+    let numbers = Numbers::of(numbers.version());
     let is_report = template == wire::NotApplied::ID || template >= REPORT_FIRST;
     if from != numbers {
         head.version = numbers.version().into();

@@ -18,6 +18,7 @@ pub(crate) mod replay_log;
 mod stats;
 mod survey;
 pub(crate) mod trace;
+mod venue_words;
 mod verify;
 mod words;
 

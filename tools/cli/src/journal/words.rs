@@ -187,7 +187,7 @@ fn ordered(body: &Body<'_>) -> (&'static str, Value) {
     }
 }
 
-fn steered(body: &Body<'_>) -> (&'static str, Value) {
+pub(super) fn steered(body: &Body<'_>) -> (&'static str, Value) {
     let name = |value: &dyn core::fmt::Debug| format!("{value:?}");
     match body {
         Body::DefineSymbol(b) => (
@@ -226,6 +226,7 @@ fn steered(body: &Body<'_>) -> (&'static str, Value) {
         ),
         Body::Operator(b) => ("operator", operator(b)),
         Body::Move(b) => ("move", symbol_move(b)),
+        Body::Venue(b) => ("venue", super::venue_words::step(b)),
         Body::Fragment(b) => ("fragment", json!({ "hex": crate::session::hex(&b[..]) })),
         Body::Kill(b) => (
             "kill",
@@ -248,7 +249,7 @@ fn symbol_move(b: &gavel_types::MoveCommand) -> Value {
     })
 }
 
-fn operator(command: &gavel_types::OperatorCommand) -> Value {
+pub(super) fn operator(command: &gavel_types::OperatorCommand) -> Value {
     let name = |value: &dyn core::fmt::Debug| format!("{value:?}");
     let mut fields = json!({
         "request_id": command.request_id, "action": name(&command.action),

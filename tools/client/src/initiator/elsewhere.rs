@@ -52,7 +52,7 @@ impl Initiator {
     /// client has a key. Returns the inquiry and the encoded length.
     pub(crate) fn inquire(&self, now: Now, nonce: &[u8; 32], out: &mut [u8]) -> (Inquiry, usize) {
         let asked = self.opening_seq();
-        let bytes = encode_opening(self.ack_rule, &self.establishment(now, asked, nonce), out);
+        let bytes = encode_opening(self.terms(), &self.establishment(now, asked, nonce), out);
         (Inquiry { asked, last: self.inflow.last(), said_at: now.utc }, bytes)
     }
 

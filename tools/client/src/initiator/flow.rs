@@ -6,12 +6,13 @@
 use super::finish::Finish;
 use super::{Close, Initiator, Now};
 use crate::acknowledged::Acknowledged;
-use crate::answer::answer_of;
+use crate::answer::{answer_in, answer_of};
 use crate::event::Event;
 use crate::inflow::{Refusal, Turn};
+use crate::notice::Notice;
 use gavel_types::{IntakeState, Nanos, SeqNo, SessionUuid};
 use gavel_wire::frame::split_server;
-use gavel_wire::server::{self, Sequenced, SequencedBody, ServerMessage};
+use gavel_wire::server::{self, NoticeBody, Sequenced, SequencedBody, ServerMessage};
 
 impl Initiator {
     pub(super) fn on_flow(
@@ -105,10 +106,13 @@ impl Initiator {
                 return Ok(());
             }
         }
+        let notice = notice_in(report, frame);
         if self.inflow.is_answer(report.number) {
             if let SequencedBody::NotApplied(burnt) = &report.body {
                 self.pending.release_until(SeqNo(burnt.from.0.saturating_add(burnt.count)));
-            } else if let Some(answer) = answer_of(&report.body) {
+            } else if let Some(answer) =
+                notice.as_ref().map_or_else(|| answer_of(&report.body), answer_in)
+            {
                 let released = self.pending.release(answer);
                 let (seq, name) = released
                     .map_err(|_| Close::Protocol("a report answers no message under way"))?;
@@ -116,7 +120,12 @@ impl Initiator {
             }
         }
         self.counters.delivered += 1;
-        sink(Event::Report(*report));
+        match notice.zip(self.notices.as_mut()) {
+            Some((body, notices)) => {
+                notices.push_back(Notice { number: report.number, stamp: report.stamp, body })
+            }
+            None => sink(Event::Report(*report)),
+        }
         Ok(())
     }
 
@@ -139,4 +148,11 @@ impl Initiator {
         self.inflow.give_back(ripe);
         outcome
     }
+}
+
+/// The notice that a frame holds, if `report` is its stand-in.
+#[inline]
+fn notice_in(report: &Sequenced<'_>, frame: &[u8]) -> Option<NoticeBody> {
+    let SequencedBody::BusinessReject(_) = report.body else { return None };
+    server::decode_notice(&split_server(frame).ok()??).ok()
 }

@@ -13,12 +13,19 @@ use gavel_wire::client::{
     encode_sequence,
 };
 use gavel_wire::credentials::Signed;
+use gavel_wire::frame::{NOTICES_VERSION, WRITTEN_VERSION, set_version};
 use gavel_wire::server::{EstablishmentAck, EstablishmentReject};
 
 /// Encodes Establish, preceded by an AckRuleRequest if a rule is required.
-pub(super) fn encode_opening(rule: Option<AckRule>, message: &Establish, out: &mut [u8]) -> usize {
+pub(super) fn encode_opening(
+    (rule, version): (Option<AckRule>, u16),
+    message: &Establish,
+    out: &mut [u8],
+) -> usize {
     let before = rule.map_or(0, |rule| encode_ack_rule_request(rule, out));
-    before + encode_establish(message, &mut out[before..])
+    let bytes = encode_establish(message, &mut out[before..]);
+    set_version(&mut out[before..], version);
+    before + bytes
 }
 
 impl Initiator {
@@ -29,6 +36,25 @@ impl Initiator {
     pub fn require_ack(&mut self, rule: AckRule) {
         assert!(self.state == State::Offline, "a rule is required before the first poll");
         self.ack_rule = Some(rule);
+    }
+
+    /// As [`Client::read_notices`](crate::Client::read_notices).
+    ///
+    /// # Panics
+    /// If there is a connection: its Establish may already have named the older version.
+    pub fn read_notices(&mut self) {
+        assert!(self.state == State::Offline, "notices are asked for before the first poll");
+        self.notices.get_or_insert_default();
+    }
+
+    /// The oldest notice that has arrived and was not taken.
+    pub fn take_notice(&mut self) -> Option<crate::Notice> {
+        self.notices.as_mut()?.pop_front()
+    }
+
+    /// The acknowledgement rule and the schema version that this client's Establish asks for.
+    pub(super) fn terms(&self) -> (Option<AckRule>, u16) {
+        (self.ack_rule, if self.notices.is_some() { NOTICES_VERSION } else { WRITTEN_VERSION })
     }
 
     pub(super) fn negotiate(&mut self, now: Now) {
@@ -57,8 +83,8 @@ impl Initiator {
         let message = self.establishment(now, asked, &self.nonce);
         self.opened_at = now.utc;
         self.state = State::Establishing { since: now.mono, asked };
-        let rule = self.ack_rule;
-        self.say(now, |out| encode_opening(rule, &message, out));
+        let terms = self.terms();
+        self.say(now, |out| encode_opening(terms, &message, out));
     }
 
     /// Builds an Establish from the session's current state. `nonce` is the challenge that a key

@@ -6,11 +6,13 @@
 use crate::shared::mutation::Mutation;
 use gavel_book::Book;
 use gavel_contract::{
-    AuditedOrder, BadState, Machine, OrderMachine, Outbox, StateSink, StateSource, StepResult,
+    Additions, Amendment, AuditedOrder, BadState, Machine, OrderMachine, Outbox, StateSink,
+    StateSource, StepResult, SymbolState,
 };
 use gavel_types::{
-    Body, CancelReason, Command, Event, LogRecord, Nanos, NewOrder, OrderId, Price, Qty, Regime,
-    Report, ReportBody, SessionSlot, Side, Stamp, SymbolId,
+    Account, Body, CancelReason, Command, Event, ExecId, FirmId, LogRecord, Nanos, NewOrder,
+    OrderId, Price, Qty, Regime, Report, ReportBody, SessionSlot, Side, Stamp, SteeringResult,
+    SymbolId,
 };
 use std::cell::Cell;
 
@@ -178,6 +180,8 @@ impl Machine for SimBook {
 }
 
 impl OrderMachine for SimBook {
+    const HAS_VENUE: bool = true;
+
     fn begin_session(&mut self, session: SessionSlot) {
         self.book.begin_session(session);
     }
@@ -202,6 +206,46 @@ impl OrderMachine for SimBook {
         out: &mut impl Outbox,
     ) -> StepResult {
         self.book.cancel_session(stamp, session, why, out)
+    }
+
+    fn check_amendment(
+        &self,
+        amendment: &Amendment,
+        additions: &mut Additions,
+    ) -> Result<(), SteeringResult> {
+        self.book.check_amendment(amendment, additions)
+    }
+
+    fn amend(&mut self, stamp: Stamp, amendment: &Amendment, out: &mut impl Outbox) -> StepResult {
+        self.book.amend(stamp, amendment, out)
+    }
+
+    fn all_live_orders(&self) -> u32 {
+        self.book.all_live_orders()
+    }
+
+    fn firm_of(&self, account: Account) -> FirmId {
+        self.book.firm_of(account)
+    }
+
+    fn nth_symbol(&self, nth: usize) -> Option<SymbolId> {
+        self.book.nth_symbol(nth)
+    }
+
+    fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
+        self.book.symbol_state(symbol)
+    }
+
+    fn take_halted(&mut self) -> Option<SymbolId> {
+        self.book.take_halted()
+    }
+
+    fn take_exec_id(&mut self) -> ExecId {
+        self.book.take_exec_id()
+    }
+
+    fn has_controls(&self, session: SessionSlot) -> bool {
+        self.book.has_controls(session)
     }
 
     fn govern(&mut self, regime: &Regime) -> Result<(), BadState> {

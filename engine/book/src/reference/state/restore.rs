@@ -8,14 +8,15 @@ use super::super::past::{Memory, Remembered};
 use super::super::risk::{Likeness, Limits, Party};
 use super::super::symbols::{Bands, Symbol, Terms};
 use super::super::{ReferenceBook, kinds};
+use crate::Holder;
 use crate::ended::ENDED_MAX;
 use crate::moves::Custody;
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSource};
-use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
+use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, FIRMS_MAX};
 use gavel_types::{
-    Account, BandAction, ClOrdId, Nanos, OrdStatus, OrdType, OrderId, Price, SessionSlot, Side,
-    StpInstruction, SymbolId, TimeInForce, TradingPhase,
+    Account, BandAction, ClOrdId, FirmId, Nanos, OrdStatus, OrdType, OrderId, Price, SessionSlot,
+    Side, StpInstruction, SymbolId, TimeInForce, TradingPhase,
 };
 
 impl ReferenceBook {
@@ -28,10 +29,11 @@ impl ReferenceBook {
         check(counters.iter().all(|&count| count < u64::MAX / 4), "a counter is out of range")?;
         [self.entries, self.execs, self.matches, self.mass_reports] = counters;
         self.now = Nanos(word(from)?);
-        self.killed = flag(from)?;
+        (self.killed, self.stopped) = (flag(from)?, flag(from)?);
         self.take_slots(from)?;
         self.take_symbols(from)?;
         self.take_parties(from)?;
+        self.take_firms(from)?;
         self.take_positions(from)?;
         self.take_past(from)?;
         let live = word(from)?;
@@ -63,6 +65,7 @@ impl ReferenceBook {
 
     fn take_symbols(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
         let planned = core::mem::take(&mut self.symbols);
+        self.defined.clear();
         let most = (self.plan.symbols_max as usize).max(planned.len());
         let count = word(from)?;
         check(count <= most as u64, "there are more symbols than allowed")?;
@@ -70,6 +73,7 @@ impl ReferenceBook {
             let id = SymbolId(small(from)?);
             let symbol = self.take_symbol(from)?;
             check(self.symbols.insert(id, symbol).is_none(), "a symbol is there twice")?;
+            self.defined.push(id);
         }
         let stay = planned.keys().all(|id| self.symbols.contains_key(id));
         check(stay, "a symbol of the plan is missing")
@@ -131,18 +135,42 @@ impl ReferenceBook {
         Ok(())
     }
 
+    fn take_firms(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
+        let firm = |id: u32| {
+            (1..=FIRMS_MAX)
+                .contains(&id)
+                .then_some(FirmId(id))
+                .ok_or(BadState::new("a firm is unknown"))
+        };
+        for _ in 0..word(from)? {
+            self.firms.insert(firm(small(from)?)?, take_party(from)?);
+        }
+        for _ in 0..word(from)? {
+            self.owners.insert(Account(small(from)?), firm(small(from)?)?);
+        }
+        for _ in 0..word(from)? {
+            self.preventions
+                .insert(firm(small(from)?)?, code(word(from)?, StpInstruction::from_code)?);
+        }
+        check(
+            self.preventions.values().all(|it| *it != StpInstruction::Default),
+            "a firm's prevention is none",
+        )
+    }
+
     fn take_positions(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
         let positions = word(from)?;
         check(positions <= self.plan.positions_max.into(), "there are too many positions")?;
         for _ in 0..positions {
-            let (account, symbol) = (Account(small(from)?), SymbolId(small(from)?));
-            let is_known =
-                self.accounts.contains_key(&account) && self.symbols.contains_key(&symbol);
+            let (is_firm, id, symbol) = (flag(from)?, small(from)?, SymbolId(small(from)?));
+            let holder =
+                if is_firm { Holder::Firm(FirmId(id)) } else { Holder::Account(Account(id)) };
+            let is_known = self.party(holder).is_some() && self.symbols.contains_key(&symbol);
             check(is_known, "a position's account or symbol is unknown")?;
             let (low, high) = (word(from)?, word(from)? as i64);
             let net = i128::from(high) << 64 | i128::from(low);
             check(net.unsigned_abs() < 1 << 120, "a position's net quantity is out of range")?;
-            let was_there = self.positions.insert((account, symbol), net).is_some();
+            let was_there = self.positions.insert((holder, symbol), net).is_some();
             check(!was_there, "a position is there twice")?;
         }
         Ok(())
@@ -307,12 +335,12 @@ fn take_party(from: &mut impl StateSource) -> Result<Party, BadState> {
     };
     let has_burst = limits.rate_per_s == 0 || limits.rate_burst > 0;
     check(has_burst && limits.collar >= 0, "risk limits are invalid")?;
-    let killed = flag(from)?;
+    let (killed, stopped, since) = (flag(from)?, flag(from)?, word(from)?);
     let (units, filled_at) = (word(from)?, Nanos(word(from)?));
     check(u128::from(units) <= limits.bucket(), "a rate limiter holds more tokens than its burst")?;
     let [symbol, side, price, stop_px, qty, at] =
         [word(from)?, word(from)?, word(from)?, word(from)?, word(from)?, word(from)?];
-    let mut party = Party { limits, killed, units, filled_at, last_order: None };
+    let mut party = Party { limits, killed, stopped, since, units, filled_at, last_order: None };
     if qty > 0 {
         let symbol = u32::try_from(symbol).map_err(|_| BadState::new("a number is too large"))?;
         let likeness = Likeness {

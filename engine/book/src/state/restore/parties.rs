@@ -1,14 +1,15 @@
-//! Restores risk limits, kill switches and positions.
+//! Restores risk limits, kill switches, firms and positions.
 
-use super::super::{Head2, PartyRow, PositionRow, Section, check, take_rows};
+use super::super::{FirmRow, FirmsHead, Head2, PartyRow, PositionRow, Section, check, take_rows};
 use crate::book::Book;
-use crate::orders::flag;
+use crate::firms::{Firm, is_firm};
 use crate::positions::Position;
-use crate::risk::AccountIndex;
+use crate::risk::{AccountIndex, Party};
 use crate::symbol::BookIndex;
 use gavel_contract::{BadState, StateSource};
-use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
-use gavel_types::{Account, Qty};
+use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, firm_accounts_max};
+use gavel_types::{Account, FirmId, StpInstruction};
+use zerocopy::{FromZeros, IntoBytes};
 
 /// No real trading reaches a larger net position. Adding open quantities to it cannot overflow.
 const NET_MAX: u128 = 1 << 120;
@@ -52,32 +53,65 @@ pub(super) fn take(
         }
         Ok(())
     })?;
-    know_accounts(book);
+    if head.has_firms == 1 {
+        take_firms(book, from)?;
+    }
     take_rows(from, Section::Positions, head.positions, |rows: &[PositionRow]| {
         rows.iter().try_for_each(|row| begin(book, row))
     })?;
-    count_open(book);
+    book.risk.needs_recount = !book.risk.accounts.is_empty() || book.risk.firms.tracks_any;
+    book.recount();
     Ok(())
 }
 
-/// Flags the live orders of tracked accounts with RISK_TRACKED, and counts them.
-fn know_accounts(book: &mut Book) {
-    if book.risk.accounts.is_empty() {
-        return;
-    }
-    for slot in book.orders.used_slots() {
-        let node = book.orders.node(slot);
-        let account = book.risk.account(node.order.account).filter(|_| node.is_live());
-        if let Some(account) = account {
-            book.orders.order_mut(slot).flags |= flag::RISK_TRACKED;
-            book.risk.accounts[account.index()].1.live += 1;
+fn take_firms(book: &mut Book, from: &mut impl StateSource) -> Result<(), BadState> {
+    let bad = BadState::new("a firm or one of its accounts is invalid");
+    let (mut head, books, risk) =
+        (FirmsHead::new_zeroed(), book.books.len() as u32, &mut book.risk);
+    from.take(head.as_mut_bytes())?;
+    let (count, mut accounts) = (risk.accounts.len() as u32, risk.accounts.iter_mut());
+    take_rows(from, Section::Since, count, |rows: &[u64]| {
+        rows.iter().zip(accounts.by_ref()).for_each(|(since, (_, party))| party.since = *since);
+        Ok(())
+    })?;
+    let (firms, mut last) = (&mut risk.firms, 0);
+    take_rows(from, Section::Firms, head.firms, |rows: &[FirmRow]| {
+        for row in rows {
+            let (id, is_tracked) = (FirmId(row.party.party), row.is_tracked == 1);
+            let party = Party { since: row.since, ..row.party.party(books).ok_or(bad)? };
+            let firm =
+                Firm { party, is_tracked, stp: StpInstruction::from_code(row.stp).ok_or(bad)? };
+            let is_sound = is_firm(id) && id.0 > last && FirmRow::of(id.0, &firm) == *row;
+            let is_needed = if is_tracked { risk.is_armed } else { !party.is_somebody() };
+            (is_sound && is_needed).then_some(()).ok_or(bad)?;
+            *firms.firm_mut(id) = firm;
+            firms.set_stp(id, firm.stp);
+            (firms.tracks_any, last) = (firms.tracks_any || is_tracked, id.0);
         }
-    }
+        Ok(())
+    })?;
+    check(
+        head.owners <= firm_accounts_max(book.regime.limits.accounts_max),
+        "firms own too many accounts",
+    )?;
+    let mut last = 0;
+    take_rows(from, Section::Owners, head.owners, |rows: &[[u32; 2]]| {
+        rows.iter().try_for_each(|&[account, firm]| {
+            let is_next = core::mem::replace(&mut last, account) < account;
+            (is_next && is_firm(FirmId(firm)))
+                .then(|| firms.own(Account(account), FirmId(firm)))
+                .ok_or(bad)
+        })
+    })
 }
 
 fn begin(book: &mut Book, row: &PositionRow) -> Result<(), BadState> {
     let (account, symbol) = (AccountIndex(row.account), BookIndex(row.place));
-    let is_known = account.index() < book.risk.accounts.len() && symbol.index() < book.books.len();
+    let is_tracked = match account.firm() {
+        Some(firm) => book.risk.firms.firm(firm).is_tracked,
+        None => account.index() < book.risk.accounts.len(),
+    };
+    let is_known = is_tracked && symbol.index() < book.books.len();
     let positions = &mut book.risk.positions;
     let is_new = is_known && positions.find(account, symbol).is_none() && !positions.is_full();
     check(
@@ -88,16 +122,4 @@ fn begin(book: &mut Book, row: &PositionRow) -> Result<(), BadState> {
     check(net.unsigned_abs() <= NET_MAX, "a position's net quantity is out of range")?;
     positions.begin(Position { account, book: symbol, net, open: [0; 2] });
     Ok(())
-}
-
-fn count_open(book: &mut Book) {
-    if book.risk.positions.list().is_empty() {
-        return;
-    }
-    for slot in book.orders.used_slots() {
-        let node = book.orders.node(slot);
-        if node.is_live() && node.order.is(flag::RISK_TRACKED) {
-            book.opened(slot, Qty(0), book.orders.open(slot));
-        }
-    }
 }

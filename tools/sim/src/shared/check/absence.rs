@@ -278,7 +278,8 @@ mod tests {
             keepalive_ms: 1_000,
             cod_type: 1,
             role: KeyRole::Trade,
-            reserved: [0; 2],
+            reads_notices: 0,
+            reserved: 0,
             cod_window_ms: 2_000,
             key_id: 0,
         };

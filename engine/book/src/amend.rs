@@ -1,0 +1,182 @@
+//! Amendments: the parts of an operator's change of the venue.
+//!
+//! Inputs -> outputs: an [`Amendment`] -> whether it would be refused; the reports of its orders.
+//! Invariants: an amendment does what the administrative command of the same name does, without a
+//! SteeringReport.
+//! Not here: the order of amendments, and making them all or nothing (the session layer).
+
+use crate::book::{Book, Step, Task};
+use crate::firms::is_firm;
+use crate::operator::as_set_risk;
+use crate::reports::Emit;
+use crate::risk::Limits;
+use crate::steering::are_bands;
+use gavel_contract::{Additions, Amendment, Outbox};
+use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, firm_accounts_max};
+use gavel_types::{
+    Account, FirmId, KillScope, OperatorAction, OperatorCommand, Price, SessionSlot,
+    SteeringResult as No, SymbolId,
+};
+
+fn need(holds: bool, why: No) -> Result<(), No> {
+    if holds { Ok(()) } else { Err(why) }
+}
+
+impl Book {
+    pub(crate) fn vet(&self, amendment: &Amendment, additions: &mut Additions) -> Result<(), No> {
+        let (limits, defined) = (&self.regime.limits, additions.defined);
+        let known = |symbol| {
+            need(self.book_of(symbol).is_some() || defined == Some(symbol), No::UnknownSymbol)
+        };
+        match amendment {
+            Amendment::Define { definition, cancels } => {
+                match self.checked_rules(definition) {
+                    Err(No::OrdersLive) if *cancels => {}
+                    checked => _ = checked?,
+                }
+                additions.symbols += u32::from(known(definition.symbol).is_err());
+                additions.defined = Some(definition.symbol);
+                need(self.books.len() as u32 + additions.symbols <= limits.symbols_max, No::NoRoom)
+            }
+            Amendment::Bands(asked) => {
+                known(asked.symbol).and(need(are_bands(asked), No::ValueIncorrect))
+            }
+            Amendment::Phase(asked) => {
+                known(asked.symbol).and(need(asked.reference >= Price(1), No::ValueIncorrect))
+            }
+            Amendment::Control(command) if command.scope == KillScope::Symbol => {
+                use OperatorAction::{Kill, MassCancel, Release};
+                known(SymbolId(command.target))?;
+                need(matches!(command.action, Kill | Release | MassCancel), No::ValueIncorrect)
+            }
+            Amendment::Control(command) => self.check_control(command, additions),
+            Amendment::FirmControl(command) => {
+                need(is_firm(FirmId(command.target)), No::ValueIncorrect)
+                    .and(check_limits(&OperatorCommand { scope: KillScope::Account, ..*command }))
+            }
+            Amendment::Firm(firm, _) => need(is_firm(*firm), No::ValueIncorrect),
+            Amendment::Own(account, firm) => {
+                need(is_firm(*firm) && *account != Account(0), No::ValueIncorrect)?;
+                additions.firm_accounts += 1;
+                let owned = i64::from(self.risk.firms.owned) + additions.firm_accounts;
+                need(owned <= firm_accounts_max(limits.accounts_max).into(), No::NoRoom)
+            }
+            Amendment::Disown(account, firm) => {
+                additions.firm_accounts -= i64::from(self.risk.firms.of(*account) == *firm);
+                Ok(())
+            }
+            Amendment::Unwind(_) | Amendment::End => Ok(()),
+        }
+    }
+
+    /// Checks a command for the venue, a session or an account.
+    fn check_control(
+        &self,
+        command: &OperatorCommand,
+        additions: &mut Additions,
+    ) -> Result<(), No> {
+        self.check_target(command)?;
+        check_limits(command)?;
+        let spare = match (command.scope, command.action) {
+            (KillScope::Account, OperatorAction::Stop | OperatorAction::Start) => {
+                return Err(No::ValueIncorrect);
+            }
+            (KillScope::Account, OperatorAction::Kill) => ACCOUNT_SWITCHES_MAX,
+            (KillScope::Account, OperatorAction::Release | OperatorAction::SetLimits) => 0,
+            _ => return Ok(()),
+        };
+        need(command.target != 0, No::ValueIncorrect)?;
+        if self.risk.account(Account(command.target)).is_some() {
+            return Ok(());
+        }
+        additions.accounts += 1;
+        let accounts = self.risk.accounts.len() + additions.accounts as usize;
+        need(accounts <= self.regime.limits.accounts_max as usize + spare, No::NoRoom)
+    }
+
+    pub(crate) fn apply_amendment(
+        &mut self,
+        amendment: &Amendment,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Step {
+        let none = SessionSlot::NONE;
+        let is_refused = || self.vet(amendment, &mut Additions::default()).is_err();
+        match *amendment {
+            Amendment::Own(account, firm) if !is_refused() => self.reown(account, firm),
+            Amendment::Disown(account, firm)
+                if is_firm(firm) && self.risk.firms.of(account) == firm =>
+            {
+                self.reown(account, FirmId::NONE)
+            }
+            Amendment::Firm(firm, stp) if is_firm(firm) => self.risk.firms.set_stp(firm, stp),
+            Amendment::FirmControl(command) if !is_refused() => {
+                return self.control_firm(&command, emit);
+            }
+            Amendment::Control(command) => return self.operate(&command, emit),
+            Amendment::Unwind(fill) => self.unwind(&fill),
+            Amendment::End => self.recount(),
+            Amendment::Define { definition, .. } => {
+                self.recount();
+                return self.define_symbol(none, &definition, emit);
+            }
+            Amendment::Bands(asked) => {
+                self.recount();
+                return self.set_bands(none, &asked, emit);
+            }
+            Amendment::Phase(asked) => {
+                self.recount();
+                return self.set_phase((none, false), &asked, emit);
+            }
+            Amendment::Own(..)
+            | Amendment::Disown(..)
+            | Amendment::Firm(..)
+            | Amendment::FirmControl(_) => {}
+        }
+        Step::Done
+    }
+
+    fn reown(&mut self, account: Account, firm: FirmId) {
+        let firms = &mut self.risk.firms;
+        self.risk.needs_recount |= firms.tracked(account).is_some() || firms.firm(firm).is_tracked;
+        match firm {
+            FirmId::NONE => firms.disown(account),
+            _ => firms.own(account, firm),
+        }
+    }
+
+    fn control_firm(
+        &mut self,
+        command: &OperatorCommand,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Step {
+        let (firm, now) = (FirmId(command.target), self.now);
+        match command.action {
+            OperatorAction::Stop => self.track_firm(firm).is_stopped = true,
+            OperatorAction::Kill => self.track_firm(firm).is_killed = true,
+            OperatorAction::Start => self.risk.firms.firm_mut(firm).party.is_stopped = false,
+            OperatorAction::Release => self.risk.firms.firm_mut(firm).party.is_killed = false,
+            OperatorAction::SetLimits => {
+                let asked = as_set_risk(&OperatorCommand { scope: KillScope::Account, ..*command });
+                let limits = Limits::of(&asked.expect("an account can have limits"));
+                // A firm that never had limits stays untracked.
+                if limits != Limits::default() || self.risk.firms.firm(firm).is_tracked {
+                    self.track_firm(firm).limit(limits, now);
+                }
+            }
+            OperatorAction::MassCancel => {}
+        }
+        if !matches!(command.action, OperatorAction::Kill | OperatorAction::MassCancel) {
+            return self.finish(emit);
+        }
+        self.recount();
+        self.continue_with(Task::MassCancel(self.whole_firm(firm)))
+    }
+}
+
+/// Checks the limits of a SetLimits; every other command passes.
+fn check_limits(command: &OperatorCommand) -> Result<(), No> {
+    match command.action {
+        OperatorAction::SetLimits => crate::steering::check_risk(&as_set_risk(command)?),
+        _ => Ok(()),
+    }
+}

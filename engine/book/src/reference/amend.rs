@@ -1,0 +1,217 @@
+//! Operators' commands and amendments in the naive book.
+//!
+//! Source: RULES.md, "Operators" and "Firms".
+
+use super::risk::{Limits, Party};
+use super::symbols::Terms;
+use super::{ReferenceBook, ensure};
+use crate::Holder;
+use gavel_contract::{Additions, Amendment, BustedFill};
+use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, FIRMS_MAX, firm_accounts_max};
+use gavel_types::{
+    Account, FirmId, Kill, KillAction, KillScope, OperatorAction as Action, OperatorCommand, Price,
+    Qty, RiskScope, SessionSlot, SetRisk, Side, SteeringResult as No, StpInstruction, SymbolId,
+};
+
+impl ReferenceBook {
+    /// The firm that owns an account, or [`FirmId::NONE`].
+    pub(super) fn firm(&self, account: Account) -> FirmId {
+        self.owners.get(&account).copied().unwrap_or(FirmId::NONE)
+    }
+
+    pub(super) fn vet(&self, amendment: &Amendment, more: &mut Additions) -> Result<(), No> {
+        let defined = more.defined;
+        let known = |symbol| {
+            ensure(self.symbols.contains_key(&symbol) || defined == Some(symbol), No::UnknownSymbol)
+        };
+        let is_firm = |firm: u32| ensure((1..=FIRMS_MAX).contains(&firm), No::ValueIncorrect);
+        match *amendment {
+            Amendment::Define { definition, cancels } => {
+                let terms = Terms::asked(&definition);
+                ensure(terms.are_correct(self.plan.orders_max), No::ValueIncorrect)?;
+                ensure(cancels || self.keeps_orders(definition.symbol, &terms), No::OrdersLive)?;
+                more.symbols += u32::from(known(definition.symbol).is_err());
+                more.defined = Some(definition.symbol);
+                ensure(
+                    self.symbols.len() as u32 + more.symbols <= self.plan.symbols_max,
+                    No::NoRoom,
+                )
+            }
+            Amendment::Bands(asked) => {
+                known(asked.symbol)?;
+                ensure(
+                    Price(0) <= asked.low.min(asked.dynamic) && asked.low <= asked.high,
+                    No::ValueIncorrect,
+                )
+            }
+            Amendment::Phase(asked) => {
+                known(asked.symbol).and(ensure(asked.reference > Price(0), No::ValueIncorrect))
+            }
+            Amendment::Control(command) => {
+                if command.scope == KillScope::Symbol {
+                    known(SymbolId(command.target))?;
+                }
+                self.check_control(&command, more)
+            }
+            Amendment::FirmControl(command) => is_firm(command.target).and(check_limits(&command)),
+            Amendment::Firm(firm, _) => is_firm(firm.0),
+            Amendment::Own(account, firm) => {
+                is_firm(firm.0).and(ensure(account != Account(0), No::ValueIncorrect))?;
+                more.firm_accounts += 1;
+                let most = i64::from(firm_accounts_max(self.plan.accounts_max));
+                ensure(self.owners.len() as i64 + more.firm_accounts <= most, No::NoRoom)
+            }
+            Amendment::Disown(account, firm) => {
+                more.firm_accounts -= i64::from(self.firm(account) == firm);
+                Ok(())
+            }
+            Amendment::Unwind(_) | Amendment::End => Ok(()),
+        }
+    }
+
+    fn check_control(&self, command: &OperatorCommand, more: &mut Additions) -> Result<(), No> {
+        let OperatorCommand { scope, target, action, limits, .. } = *command;
+        ensure(scope != KillScope::Session || target < self.plan.sessions_max, No::UnknownSession)?;
+        let has_scope = match action {
+            Action::Stop | Action::Start => matches!(scope, KillScope::Venue | KillScope::Session),
+            Action::SetLimits => {
+                scope == KillScope::Account
+                    || scope == KillScope::Session && limits.position_max == Qty(0)
+            }
+            Action::Kill | Action::Release | Action::MassCancel => true,
+        };
+        ensure(has_scope, No::ValueIncorrect).and(check_limits(command))?;
+        if scope != KillScope::Account || action == Action::MassCancel {
+            return Ok(());
+        }
+        ensure(target != 0, No::ValueIncorrect)?;
+        if self.accounts.contains_key(&Account(target)) {
+            return Ok(());
+        }
+        more.accounts += 1;
+        let spare = if action == Action::Kill { ACCOUNT_SWITCHES_MAX } else { 0 };
+        ensure(
+            self.accounts.len() + more.accounts as usize <= self.plan.accounts_max as usize + spare,
+            No::NoRoom,
+        )
+    }
+
+    pub(super) fn apply_amendment(&mut self, amendment: &Amendment) {
+        if self.vet(amendment, &mut Additions::default()).is_err() {
+            return;
+        }
+        match *amendment {
+            Amendment::Define { definition, .. } => _ = self.try_define(&definition),
+            Amendment::Bands(asked) => _ = self.try_bands(&asked),
+            Amendment::Phase(asked) => {
+                self.set_phase((SessionSlot::NONE, false), &asked);
+                self.elect_stops(asked.symbol);
+            }
+            Amendment::Control(command) => self.operate(&command),
+            Amendment::FirmControl(command) => self.control_firm(&command),
+            Amendment::Firm(firm, StpInstruction::Default) => _ = self.preventions.remove(&firm),
+            Amendment::Firm(firm, stp) => _ = self.preventions.insert(firm, stp),
+            Amendment::Own(account, firm) => _ = self.owners.insert(account, firm),
+            Amendment::Disown(account, firm) => {
+                self.owners.retain(|it, of| (*it, *of) != (account, firm))
+            }
+            Amendment::Unwind(fill) => self.unwind(&fill),
+            Amendment::End => {}
+        }
+    }
+
+    /// Applies a command of the admin API. A refused one does nothing.
+    pub(super) fn operate(&mut self, command: &OperatorCommand) {
+        let OperatorCommand { scope, target, action, reserved, .. } = *command;
+        let (kill, now) = (
+            Kill { request_id: 0, target, scope, action: KillAction::Suspend, reserved },
+            self.now,
+        );
+        match (action, scope) {
+            (Action::Stop | Action::Start, KillScope::Venue) => {
+                self.stopped = action == Action::Stop
+            }
+            (Action::Stop | Action::Start, KillScope::Session)
+                if target < self.plan.sessions_max =>
+            {
+                self.sessions.entry(SessionSlot(target)).or_insert(Party::new(now)).stopped =
+                    action == Action::Stop;
+            }
+            (Action::Kill, _) if self.try_kill(&kill).is_ok() => _ = self.cancel_in_scope(&kill),
+            (Action::Release, _) => {
+                _ = self.try_kill(&Kill { action: KillAction::Reinstate, ..kill })
+            }
+            (Action::MassCancel, _) => _ = self.cancel_in_scope(&kill),
+            (Action::SetLimits, KillScope::Account) => {
+                _ = self.try_risk(&risk_of(command, RiskScope::Account))
+            }
+            (Action::SetLimits, KillScope::Session) => {
+                _ = self.try_risk(&risk_of(command, RiskScope::Session))
+            }
+            _ => {}
+        }
+    }
+
+    fn control_firm(&mut self, command: &OperatorCommand) {
+        let (firm, now) = (FirmId(command.target), self.now);
+        let limits = Limits::asked(&risk_of(command, RiskScope::Account));
+        let begins = match command.action {
+            Action::Stop | Action::Kill => true,
+            Action::SetLimits => limits != Limits::default(),
+            Action::Start | Action::Release | Action::MassCancel => false,
+        };
+        if begins {
+            self.firms.entry(firm).or_insert(Party { since: self.matches, ..Party::new(now) });
+        }
+        if let Some(party) = self.firms.get_mut(&firm) {
+            match command.action {
+                Action::Stop | Action::Start => party.stopped = command.action == Action::Stop,
+                Action::Kill | Action::Release => party.killed = command.action == Action::Kill,
+                Action::SetLimits => party.limit(limits, now),
+                Action::MassCancel => {}
+            }
+        }
+        if matches!(command.action, Action::Kill | Action::MassCancel) {
+            let owners = self.owners.clone();
+            self.cancel_killed(|order| owners.get(&order.account) == Some(&firm));
+        }
+    }
+
+    /// "A bust takes the trade out of the positions that counted it."
+    fn unwind(&mut self, fill: &BustedFill) {
+        for holder in [Holder::Account(fill.account), Holder::Firm(fill.firm)] {
+            let has_counted = self.party(holder).is_some_and(|party| party.since < fill.trade.0);
+            if let Some(net) =
+                self.positions.get_mut(&(holder, fill.symbol)).filter(|_| has_counted)
+            {
+                *net += i128::from(fill.qty.0) * if fill.side == Side::Buy { -1 } else { 1 };
+            }
+        }
+    }
+}
+
+fn check_limits(command: &OperatorCommand) -> Result<(), No> {
+    let limits = &command.limits;
+    let are_sound = (limits.rate_per_s == 0 || limits.rate_burst > 0) && limits.collar >= Price(0);
+    ensure(command.action != Action::SetLimits || are_sound, No::ValueIncorrect)
+}
+
+fn risk_of(command: &OperatorCommand, scope: RiskScope) -> SetRisk {
+    let (limits, target) = (command.limits, command.target);
+    let gavel_types::RiskLimits { qty_max, notional_max, position_max, collar, .. } = limits;
+    let gavel_types::RiskLimits { orders_max, rate_per_s, rate_burst, duplicate_ms, .. } = limits;
+    SetRisk {
+        request_id: 0,
+        qty_max,
+        notional_max,
+        position_max,
+        collar,
+        orders_max,
+        rate_per_s,
+        rate_burst,
+        duplicate_ms,
+        target,
+        scope,
+        reserved: [0; 3],
+    }
+}

@@ -1,0 +1,62 @@
+//! What the session layer and a machine exchange when an operator or a calendar changes the venue.
+
+use gavel_types::{
+    Account, DefineSymbol, FirmId, OperatorCommand, Qty, SetBands, SetPhase, Side, StpInstruction,
+    SymbolId, TradingPhase, TrdMatchId,
+};
+
+/// One part of a change of the venue. It has no report of its own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Amendment {
+    /// Adds or changes a symbol. If its live orders do not fit the new definition, it is refused;
+    /// with `cancels` it passes the check, because the caller will cancel them first.
+    Define {
+        definition: DefineSymbol,
+        cancels: bool,
+    },
+    Bands(SetBands),
+    Phase(SetPhase),
+    Control(OperatorCommand),
+    /// As `Control`, for the firm that is the command's target.
+    FirmControl(OperatorCommand),
+    /// Sets a firm's self-trade prevention.
+    Firm(FirmId, StpInstruction),
+    /// The account belongs to this firm from now on.
+    Own(Account, FirmId),
+    /// The account belongs to no firm, unless another firm has taken it.
+    Disown(Account, FirmId),
+    /// Takes one side of a busted trade out of the positions that counted it.
+    Unwind(BustedFill),
+    /// Ends a change. Every change that has other amendments needs it.
+    End,
+}
+
+/// One side of a busted trade.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct BustedFill {
+    pub trade: TrdMatchId,
+    pub symbol: SymbolId,
+    pub side: Side,
+    pub qty: Qty,
+    pub account: Account,
+    pub firm: FirmId,
+}
+
+/// What the amendments of one change that were checked so far will add to a machine.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Additions {
+    pub symbols: u32,
+    /// Accounts that get limits or a kill switch for the first time.
+    pub accounts: u32,
+    /// Accounts that firms gain, less those that they lose.
+    pub firm_accounts: i64,
+    /// The symbol that was defined last. Only that one may be named before it exists.
+    pub defined: Option<SymbolId>,
+}
+
+/// A symbol's definition and phase.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SymbolState {
+    pub definition: DefineSymbol,
+    pub phase: TradingPhase,
+}

@@ -1,0 +1,189 @@
+//! The venue's register: names, calendars, firms, keys and busts, as part of the replicated state.
+//!
+//! ```text
+//! Draft --records--> Begin, steps (staged), Commit --check all--> apply all --> audit entry
+//! ```
+//!
+//! Inputs -> outputs: Venue records -> entries, amendments of the inner machine, notices, and a
+//! [`ChangeReceipt`].
+//! Invariants: a change applies whole, within its Commit record, or not at all. A new leader drops
+//! a change that has no Commit yet. Nothing here allocates but the readers that return owned data.
+//! Limits: [`REGISTER_ROWS_MAX`], [`CHANGE_STEPS_MAX`], [`NOTE_BYTES_MAX`], [`AUDIT_BYTES_MAX`].
+//! Not here: time zones, files and the uniqueness of names. The node checks those before it drafts
+//! a change, and the change's revision makes sure that no other change came between.
+
+mod admission;
+mod audit;
+mod check;
+mod commit;
+mod draft;
+mod notices;
+mod rows;
+mod state;
+mod turns;
+
+pub use audit::{AuditCause, AuditEntry};
+pub use check::ChangeRefusal;
+pub use commit::ChangeReceipt;
+pub use draft::Draft;
+pub(crate) use notices::Notices;
+pub(crate) use turns::Turns;
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use audit::Trail;
+use commit::Staged;
+use gavel_types::limits::{AUDIT_BYTES_MAX, CHANGE_STEPS_MAX, NOTE_BYTES_MAX, REGISTER_ROWS_MAX};
+use gavel_types::{
+    Account, BustEntry, BustSide, CalendarId, FirmEntry, FirmId, InstrumentEntry, KeyEntry,
+    Listing, Nanos, SettingsEntry, SymbolId, Table, TradingDay, TrdMatchId, Turn, VenueCommand,
+};
+use rows::Rows;
+use zerocopy::{FromBytes, TryFromBytes};
+
+/// The entries in force, the audit trail, and the change that is being logged.
+#[derive(Debug)]
+pub struct Register {
+    rows: Rows,
+    trail: Trail,
+    staged: Staged,
+    /// True if a firm has an entry: orders' accounts are checked only then.
+    pub(crate) has_firms: bool,
+    receipt: Option<ChangeReceipt>,
+}
+
+impl Register {
+    /// An empty register; without `has_room`, one that stays empty and takes no memory.
+    pub(crate) fn new(has_room: bool) -> Self {
+        let room = |most: usize| if has_room { most } else { 0 };
+        Self {
+            rows: Rows::new(room(REGISTER_ROWS_MAX)),
+            trail: Trail::new(room(AUDIT_BYTES_MAX)),
+            staged: Staged::new(room(CHANGE_STEPS_MAX), room(NOTE_BYTES_MAX)),
+            has_firms: false,
+            receipt: None,
+        }
+    }
+
+    /// Rises with every change and every administrative request: the number of the newest audit
+    /// entry.
+    #[must_use]
+    pub fn revision(&self) -> u64 {
+        self.trail.last
+    }
+
+    /// The outcome of the last Commit that this process applied to its end.
+    #[must_use]
+    pub fn receipt(&self) -> Option<ChangeReceipt> {
+        self.receipt
+    }
+
+    /// The kept audit entries after the one with this number, oldest first.
+    pub fn audit(&self, after: u64) -> impl Iterator<Item = AuditEntry> + '_ {
+        self.trail.after(after)
+    }
+
+    /// The ids of a table's entries, ascending.
+    pub fn ids(&self, table: Table) -> impl Iterator<Item = u64> + '_ {
+        self.rows.table(table).filter(|row| row.part == 0).map(|row| row.id)
+    }
+
+    /// `None` until the venue is founded. From then on its calendars replace the trading hours of
+    /// the nodes' configuration.
+    #[must_use]
+    pub fn settings(&self) -> Option<SettingsEntry> {
+        self.first(Table::Settings, 0)
+    }
+
+    #[must_use]
+    pub fn instrument(&self, symbol: SymbolId) -> Option<InstrumentEntry> {
+        self.first(Table::Instrument, symbol.0.into())
+    }
+
+    #[must_use]
+    pub fn listing(&self, symbol: SymbolId) -> Listing {
+        self.instrument(symbol).map_or(Listing::Listed, |entry| entry.listing)
+    }
+
+    /// The calendar of a symbol's entry; without an entry, the venue's.
+    #[must_use]
+    pub fn calendar_of(&self, symbol: SymbolId) -> CalendarId {
+        let own = self.instrument(symbol).map(|entry| entry.calendar);
+        own.unwrap_or_else(|| self.settings().unwrap_or_default().calendar)
+    }
+
+    /// A calendar's definition; empty if there is no such calendar.
+    #[must_use]
+    pub fn calendar_text(&self, calendar: CalendarId) -> String {
+        text(self.rows.entry(Table::Calendar, calendar.0.into()))
+    }
+
+    /// A calendar's turns, ascending.
+    pub fn schedule(&self, calendar: CalendarId) -> impl Iterator<Item = Turn> + '_ {
+        self.rows.entry(Table::Schedule, calendar.0.into()).flat_map(turns_in).flatten()
+    }
+
+    /// A calendar's last turn up to `now`.
+    #[must_use]
+    pub fn turn_at(&self, calendar: CalendarId, now: Nanos) -> Option<Turn> {
+        self.schedule(calendar).take_while(|turn| turn.at() <= now).last()
+    }
+
+    /// The trading day of a calendar that began last by `now`; if it has none, the date in UTC.
+    #[must_use]
+    pub fn trading_day(&self, calendar: CalendarId, now: Nanos) -> TradingDay {
+        self.turn_at(calendar, now).map_or(TradingDay::utc(now), |turn| turn.day)
+    }
+
+    #[must_use]
+    pub fn firm(&self, firm: FirmId) -> Option<FirmEntry> {
+        self.first(Table::Firm, firm.0.into())
+    }
+
+    /// A firm's accounts, in the order in which they were stored.
+    pub fn accounts(&self, firm: FirmId) -> impl Iterator<Item = Account> + '_ {
+        self.rows.entry(Table::Accounts, firm.0.into()).flat_map(accounts_in)
+    }
+
+    #[must_use]
+    pub fn key(&self, key_id: u64) -> Option<KeyEntry> {
+        self.first(Table::Key, key_id)
+    }
+
+    /// The text that was stored with a key.
+    #[must_use]
+    pub fn key_text(&self, key_id: u64) -> String {
+        text(self.rows.entry(Table::Key, key_id).skip(1))
+    }
+
+    /// A busted trade, with its buyer and its seller.
+    #[must_use]
+    pub fn bust(&self, trade: TrdMatchId) -> Option<(BustEntry, [BustSide; 2])> {
+        let mut rows = self.rows.entry(Table::Bust, trade.0);
+        Some((rows.next()?.read()?, [rows.next()?.read()?, rows.next()?.read()?]))
+    }
+
+    fn first<T: TryFromBytes>(&self, table: Table, id: u64) -> Option<T> {
+        self.rows.entry(table, id).next()?.read()
+    }
+
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.rows.memory_bytes() + self.trail.capacity + self.staged.memory_bytes()
+    }
+}
+
+fn text<'a>(rows: impl Iterator<Item = &'a VenueCommand>) -> String {
+    let bytes: Vec<u8> = rows.flat_map(|row| row.payload).collect();
+    String::from_utf8_lossy(&bytes).trim_end_matches('\0').into()
+}
+
+fn accounts_in(row: &VenueCommand) -> impl Iterator<Item = Account> + '_ {
+    let words = row.payload.chunks_exact(size_of::<Account>());
+    words.flat_map(Account::read_from_bytes).filter(|account| *account != Account(0))
+}
+
+/// The turns of a row, without its padding; `None` for an invalid one.
+fn turns_in(row: &VenueCommand) -> impl Iterator<Item = Option<Turn>> + '_ {
+    let used = row.payload.chunks_exact(size_of::<Turn>()).filter(|it| it.iter().any(|b| *b != 0));
+    used.map(|bytes| Turn::try_read_from_bytes(bytes).ok())
+}

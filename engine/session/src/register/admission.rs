@@ -1,0 +1,136 @@
+//! Who may do what under the register: keys and their roles, firms and their accounts, listings.
+//!
+//! Inputs -> outputs: a session's key and its request -> the request goes on, or a refusal.
+//! Invariants: a key of a firm trades only for that firm's accounts. A revoked key trades no more
+//! from the record that revokes it, whenever its connection ends.
+
+use super::check::allows;
+use crate::apply::Right;
+use crate::{Session, Sessioned};
+use gavel_contract::{OrderMachine, Outbox, StepResult};
+use gavel_types::{
+    Account, Body, BusinessRejectReason, Command, FirmId, InstrumentQuery, KeyRole, Listing,
+    LogRecord, NewOrder, RejectedMessage, Report, SteeringReport, SteeringResult, planted,
+};
+use gavel_wire::client::refusal;
+
+/// FIX tag of Account.
+const TAG_ACCOUNT: u32 = 1;
+
+impl<M: OrderMachine> Sessioned<M> {
+    /// The role of a key that the authenticator has verified with `role`; `None` if it is revoked,
+    /// or the register requires keys and does not have this one.
+    pub(crate) fn role_of(&self, key_id: u64, role: KeyRole) -> Option<KeyRole> {
+        match self.register.key(key_id) {
+            Some(key) => (!key.is_revoked).then_some(key.role),
+            None => (!self.register.settings().is_some_and(|it| it.requires_keys)).then_some(role),
+        }
+    }
+
+    /// Derives the firm and the default account of the session in this slot from its key.
+    pub(crate) fn join_firm(&mut self, slot: usize) {
+        let firm = self.firm_of_key(self.sessions[slot].key_id);
+        let account = self.register.firm(firm).map_or(Account(0), |it| it.default_account);
+        (self.sessions[slot].firm, self.sessions[slot].default_account) = (firm, account);
+    }
+
+    fn firm_of_key(&self, key_id: u64) -> FirmId {
+        self.register.key(key_id).map_or(FirmId::NONE, |key| key.firm)
+    }
+
+    /// True if a key may establish a session: its own, or with the right to trade, its firm's. So
+    /// a firm keeps its orders when it replaces a key.
+    pub(crate) fn may_take(&self, session: &Session, key_id: u64, role: KeyRole) -> bool {
+        let is_of_firm = session.firm != FirmId::NONE && session.firm == self.firm_of_key(key_id);
+        session.key_id == key_id || is_of_firm && role.may_trade()
+    }
+
+    /// Gives each session the firm and the role that its key has now.
+    pub(super) fn review_sessions(&mut self) {
+        for at in 0..self.sessions.len() {
+            let Session { key_id, role, .. } = self.sessions[at];
+            if self.sessions[at].is_negotiated() {
+                self.join_firm(at);
+                if !planted!(self, RevokedKeyTrades) {
+                    self.sessions[at].role = self.role_of(key_id, role).unwrap_or(KeyRole::Read);
+                }
+            }
+        }
+    }
+
+    /// True for an order of a firm's session for one of the firm's accounts, and of a session
+    /// without a firm for an account without one.
+    #[inline(always)]
+    pub(crate) fn is_for_own_account(&self, record: &LogRecord, order: &NewOrder) -> bool {
+        let firm = self.sessions[record.command.session.0 as usize].firm;
+        self.machine.firm_of(order.account) == firm
+    }
+
+    /// Applies any other order: for the firm's default account, as an administrator's, or not at
+    /// all.
+    #[inline(never)]
+    pub(crate) fn enter_for_other(
+        &mut self,
+        record: &LogRecord,
+        order: &NewOrder,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        let Command { session: slot, client_seq, .. } = record.command;
+        let session = &self.sessions[slot.0 as usize];
+        let (firm, account) = (session.firm, session.default_account);
+        if firm == FirmId::NONE && session.may(Right::Steer) || planted!(self, ForeignAccountTaken)
+        {
+            return self.pass_on(record, out);
+        }
+        if order.account == Account(0) && self.machine.firm_of(account) == firm {
+            let command = Command::new_order(slot, client_seq, &NewOrder { account, ..*order });
+            return self.pass_on(&LogRecord { command, ..*record }, out);
+        }
+        let why = refusal(&record.command, BusinessRejectReason::NotAuthorized);
+        self.refuse(record, &RejectedMessage { ref_tag: TAG_ACCOUNT, ..why }, out);
+        StepResult::Done
+    }
+
+    /// Handles the part of a query or an administrative request that concerns the register.
+    /// Returns `None` if the inner machine is to answer it.
+    #[cold]
+    pub(crate) fn consult(
+        &mut self,
+        record: &LogRecord,
+        body: &Body<'_>,
+        out: &mut impl Outbox,
+    ) -> Option<StepResult> {
+        let (stamp, command) = (record.stamp, &record.command);
+        let session = self.sessions[command.session.0 as usize];
+        match body {
+            Body::MarketData(query) => {
+                let query = InstrumentQuery::of(query).filter(|_| session.reads_notices)?;
+                return Some(self.list(record, query, out));
+            }
+            Body::OrderStatus(_) => return None,
+            _ => self.register.trail.add_request(stamp, session.key_id, command),
+        }
+        match body {
+            Body::SetPhase(asked) if !allows(self.register.listing(asked.symbol), asked.phase) => {
+                let is_gone = self.register.listing(asked.symbol) == Listing::Delisted;
+                let report = SteeringReport {
+                    request_id: asked.request_id,
+                    total_affected: 0,
+                    command: command.kind,
+                    result: if is_gone {
+                        SteeringResult::UnknownSymbol
+                    } else {
+                        SteeringResult::ValueIncorrect
+                    },
+                    reserved: [0; 6],
+                };
+                self.push(Report::steering(stamp, command.session, &report), out);
+                return Some(StepResult::Done);
+            }
+            Body::SetPhase(asked) => self.notices.changed = Some(asked.symbol),
+            Body::DefineSymbol(asked) => self.notices.changed = Some(asked.symbol),
+            _ => {}
+        }
+        None
+    }
+}

@@ -1,0 +1,203 @@
+//! Checks a whole change before any of it is applied.
+//!
+//! Inputs -> outputs: the steps of a change and the present state -> a [`ChangeRefusal`], or none.
+//! Invariants: the check changes nothing, and a dry run makes the same one as a Commit.
+
+use super::{accounts_in, turns_in};
+use crate::Sessioned;
+use crate::moves::MoveState;
+use gavel_contract::{Additions, Amendment, OrderMachine};
+use gavel_types::limits::{CALENDARS_MAX, CHANGE_STEPS_MAX, FIRMS_MAX};
+use gavel_types::{
+    BustEntry, BustSide, FirmEntry, FirmId, InstrumentEntry, KeyEntry, Listing, SettingsEntry,
+    SteeringResult, SymbolId, Table, TradingPhase, TrdMatchId, VenueCommand, VenueStep,
+};
+
+/// Why a change was refused. Nothing of it was applied.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ChangeRefusal {
+    /// Another change came after the revision that this one was made for.
+    Outdated,
+    /// Not all its steps are in the log, because the leader changed.
+    Incomplete,
+    /// It has more than [`CHANGE_STEPS_MAX`] steps.
+    TooLarge,
+    /// The register would have more than [`gavel_types::limits::REGISTER_ROWS_MAX`] rows.
+    RegisterFull,
+    /// A step is malformed, or its id is out of range.
+    Invalid { step: VenueStep, id: u64 },
+    /// The inner machine refuses a step. `id` is its symbol, account, session slot or firm.
+    Refused { step: VenueStep, id: u64, why: SteeringResult },
+    /// The symbol is moving between clusters, or has left this one.
+    Moving(SymbolId),
+    /// The symbol is suspended or delisted, and cannot have the phase.
+    NotListed(SymbolId),
+    /// The trade is busted already.
+    Busted(TrdMatchId),
+}
+
+/// What the steps checked so far will have done.
+#[derive(Default)]
+struct Tally<'a> {
+    additions: Additions,
+    /// Rows added, less those removed.
+    rows: i64,
+    previous: Option<&'a VenueCommand>,
+    /// The instrument whose entry was stored last.
+    listing: Option<(SymbolId, Listing)>,
+}
+
+impl<M: OrderMachine> Sessioned<M> {
+    /// Checks the steps of a [`super::Draft`] against the present state.
+    ///
+    /// # Errors
+    /// Why a Commit would refuse them now.
+    pub fn check_change(&self, steps: &[VenueCommand]) -> Result<(), ChangeRefusal> {
+        if steps.len() > CHANGE_STEPS_MAX {
+            return Err(ChangeRefusal::TooLarge);
+        }
+        let mut tally = Tally::default();
+        for step in steps {
+            match step.step {
+                VenueStep::Put | VenueStep::Remove => self.check_row(step, &mut tally)?,
+                VenueStep::Bust => {
+                    let last_row = (VenueStep::Put, Table::Bust.code(), step.id, 2);
+                    let previous = tally.previous.map(|it| (it.step, it.table, it.id, it.part));
+                    (previous == Some(last_row)).then_some(()).ok_or(invalid(step))?;
+                }
+                _ => self.check_command(step, &mut tally)?,
+            }
+            tally.previous = Some(step);
+        }
+        Ok(())
+    }
+
+    fn check_row(&self, row: &VenueCommand, tally: &mut Tally<'_>) -> Result<(), ChangeRefusal> {
+        let table = Table::from_code(row.table).ok_or(invalid(row))?;
+        let (rows, is_put) = (&self.register.rows, row.step == VenueStep::Put);
+        let follows = tally.previous.is_some_and(|it| {
+            (it.step, it.table, it.id) == (row.step, row.table, row.id)
+                && it.part.checked_add(1) == Some(row.part)
+        });
+        if is_put && !is_valid(row) || row.part != 0 && !(is_put && follows) {
+            return Err(invalid(row));
+        }
+        let former = || rows.entry(table, row.id).filter(|_| row.part == 0);
+        if table == Table::Bust && is_put && former().next().is_some() {
+            return Err(ChangeRefusal::Busted(TrdMatchId(row.id)));
+        }
+        tally.rows += i64::from(is_put) - former().count() as i64;
+        if rows.len() as i64 + tally.rows > rows.capacity as i64 {
+            return Err(ChangeRefusal::RegisterFull);
+        }
+        if table == Table::Instrument {
+            let listing = row.read::<InstrumentEntry>().map_or(Listing::Listed, |it| it.listing);
+            tally.listing = Some((SymbolId(row.id as u32), listing));
+        }
+        if table == Table::Accounts {
+            let firm = FirmId(row.id as u32);
+            let lost = former().flat_map(accounts_in).map(|it| Amendment::Disown(it, firm));
+            let gained = accounts_in(row).map(|it| Amendment::Own(it, firm));
+            lost.chain(gained).try_for_each(|it| self.check_amendment(row, &it, tally))?;
+        }
+        Ok(())
+    }
+
+    fn check_command(
+        &self,
+        step: &VenueCommand,
+        tally: &mut Tally<'_>,
+    ) -> Result<(), ChangeRefusal> {
+        if let Some(symbol) = symbol_of(step) {
+            if self.move_state(symbol).0 != MoveState::Open {
+                return Err(ChangeRefusal::Moving(symbol));
+            }
+            if step.step == VenueStep::Align {
+                return Ok(());
+            }
+        }
+        let amendment = amendment_of(step).ok_or(invalid(step))?;
+        if let Amendment::Phase(asked) = amendment {
+            let stored = tally.listing.filter(|(symbol, _)| *symbol == asked.symbol);
+            let listing = stored.map_or_else(|| self.register.listing(asked.symbol), |it| it.1);
+            if !allows(listing, asked.phase) {
+                return Err(ChangeRefusal::NotListed(asked.symbol));
+            }
+        }
+        self.check_amendment(step, &amendment, tally)
+    }
+
+    fn check_amendment(
+        &self,
+        step: &VenueCommand,
+        amendment: &Amendment,
+        tally: &mut Tally<'_>,
+    ) -> Result<(), ChangeRefusal> {
+        let refused = |why| ChangeRefusal::Refused { step: step.step, id: step.id, why };
+        self.machine.check_amendment(amendment, &mut tally.additions).map_err(refused)
+    }
+}
+
+fn invalid(step: &VenueCommand) -> ChangeRefusal {
+    ChangeRefusal::Invalid { step: step.step, id: step.id }
+}
+
+/// True if an instrument with this listing may be put into the phase.
+pub(super) fn allows(listing: Listing, phase: TradingPhase) -> bool {
+    match listing {
+        Listing::Listed => true,
+        Listing::Suspended => matches!(phase, TradingPhase::Halt | TradingPhase::Closed),
+        Listing::Delisted => phase == TradingPhase::Closed,
+    }
+}
+
+/// The symbol whose definition, bands or phase a step sets.
+pub(super) fn symbol_of(step: &VenueCommand) -> Option<SymbolId> {
+    use VenueStep::{Align, Bands, Define, Phase, Redefine};
+    matches!(step.step, Define | Redefine | Bands | Phase | Align)
+        .then_some(SymbolId(step.id as u32))
+}
+
+/// The amendment that a step carries; `None` if it has none, or a malformed one.
+pub(super) fn amendment_of(step: &VenueCommand) -> Option<Amendment> {
+    Some(match step.step {
+        VenueStep::Define => Amendment::Define { definition: step.read()?, cancels: false },
+        VenueStep::Redefine => Amendment::Define { definition: step.read()?, cancels: true },
+        VenueStep::Bands => Amendment::Bands(step.read()?),
+        VenueStep::Phase => Amendment::Phase(step.read()?),
+        VenueStep::Control => Amendment::Control(step.read()?),
+        VenueStep::FirmControl => Amendment::FirmControl(step.read()?),
+        _ => return None,
+    })
+}
+
+/// True if a row fits its table.
+pub(super) fn is_valid(row: &VenueCommand) -> bool {
+    let is_up_to = |most: u32| (1..=u64::from(most)).contains(&row.id);
+    let Some(table) = Table::from_code(row.table) else { return false };
+    match (table, row.part) {
+        (Table::Settings, 0) => {
+            row.id == 0
+                && row.read::<SettingsEntry>().is_some_and(|it| it.calendar.0 <= CALENDARS_MAX)
+        }
+        (Table::Instrument, 0) => {
+            let entry = row.read::<InstrumentEntry>();
+            u32::try_from(row.id).is_ok() && entry.is_some_and(|it| it.calendar.0 <= CALENDARS_MAX)
+        }
+        (Table::Calendar, _) => is_up_to(CALENDARS_MAX),
+        (Table::Schedule, _) => {
+            let mut turns = turns_in(row);
+            is_up_to(CALENDARS_MAX)
+                && turns.all(|it| it.is_some_and(|it| it.phase != TradingPhase::Halt))
+        }
+        (Table::Firm, 0) => is_up_to(FIRMS_MAX) && row.read::<FirmEntry>().is_some(),
+        (Table::Accounts, _) => is_up_to(FIRMS_MAX),
+        (Table::Key, 0) => {
+            row.id != 0 && row.read::<KeyEntry>().is_some_and(|it| it.firm.0 <= FIRMS_MAX)
+        }
+        (Table::Key, _) => true,
+        (Table::Bust, 0) => row.read::<BustEntry>().is_some(),
+        (Table::Bust, 1 | 2) => row.read::<BustSide>().is_some(),
+        (Table::Settings | Table::Instrument | Table::Firm | Table::Bust, _) => false,
+    }
+}

@@ -1,0 +1,325 @@
+//! Stages the steps of a change, and applies them at its Commit.
+//!
+//! Inputs -> outputs: Venue records -> rows, amendments, the reports that those cause, a receipt.
+//! Invariants: no other record is applied between a change's first step and its last.
+//! Limits: a Commit pauses after [`STEPS_PER_CALL`] steps, so that other agents get their turn.
+
+use super::accounts_in;
+use super::check::{ChangeRefusal, allows, amendment_of, symbol_of};
+use super::draft::ANY_REVISION;
+use crate::Sessioned;
+use crate::numbering::Numbering;
+use crate::timers::Pause;
+use alloc::vec::Vec;
+use gavel_contract::{Additions, Amendment, Discard, OrderMachine, Outbox, StepResult};
+use gavel_types::limits::BURST;
+use gavel_types::{
+    CancelReason, DefineSymbol, FirmEntry, FirmId, KillScope, LogRecord, OperatorAction,
+    OperatorCommand, RiskLimits, SessionSlot, Stamp, StpInstruction, SymbolId, Table, TrdMatchId,
+    VenueCommand, VenueStep, planted,
+};
+
+const STEPS_PER_CALL: usize = 16;
+
+/// The outcome of a change. It is not saved.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ChangeReceipt {
+    pub request_id: u64,
+    /// The stamp of the Commit.
+    pub stamp: Stamp,
+    pub outcome: Result<(), ChangeRefusal>,
+    /// The live orders that the change ended: cancelled, expired, or filled by an uncross.
+    pub cancelled: u32,
+}
+
+/// The change whose steps are being logged.
+#[derive(Debug)]
+pub(super) struct Staged {
+    /// The request id of its Begin; 0 if there is no such change.
+    pub(super) request_id: u64,
+    /// The steps logged since Begin, notes and those that found no room included.
+    pub(super) logged: u64,
+    pub(super) steps: Vec<VenueCommand>,
+    pub(super) note: Vec<u8>,
+    /// Most steps, and most bytes of the note.
+    pub(super) room: (usize, usize),
+    applying: Option<Applying>,
+}
+
+/// The progress of a Commit.
+#[derive(Clone, Copy, Debug)]
+struct Applying {
+    next: usize,
+    /// How many parts of the step `next` are done, for steps that take several.
+    parts: u32,
+    live_before: u32,
+    /// The symbol that the latest steps changed. Subscribers hear of it once, after the last.
+    changed: Option<SymbolId>,
+    has_ended: bool,
+}
+
+impl Staged {
+    pub(super) fn new(steps_max: usize, note_bytes_max: usize) -> Self {
+        // One step beyond the limit is kept, which marks the change as too large.
+        let steps = Vec::with_capacity(steps_max + 1);
+        let (note, room) = (Vec::with_capacity(note_bytes_max), (steps_max, note_bytes_max));
+        Self { request_id: 0, logged: 0, steps, note, room, applying: None }
+    }
+
+    fn begin(&mut self, request_id: u64) {
+        (self.request_id, self.logged, self.applying) = (request_id, 0, None);
+        self.steps.clear();
+        self.note.clear();
+    }
+
+    fn add(&mut self, step: &VenueCommand) {
+        self.logged += 1;
+        if step.step == VenueStep::Note {
+            let bytes = usize::from(step.part).min(self.room.1 - self.note.len());
+            self.note.extend(step.payload.iter().take(bytes));
+        } else if self.steps.len() <= self.room.0 {
+            self.steps.push(*step);
+        }
+    }
+
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.steps.capacity() * size_of::<VenueCommand>() + self.note.capacity()
+    }
+}
+
+impl<M: OrderMachine> Sessioned<M> {
+    /// Drops a change that has no Commit yet.
+    pub(crate) fn drop_staged(&mut self) {
+        self.register.staged.begin(0);
+    }
+
+    /// Applies a Venue record. Called again after each pause.
+    #[cold]
+    pub(crate) fn venue_step(
+        &mut self,
+        record: &LogRecord,
+        step: &VenueCommand,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        if !self.has_register() {
+            return StepResult::Done;
+        }
+        match step.step {
+            VenueStep::Begin => self.register.staged.begin(step.id),
+            VenueStep::Commit => return self.commit(record, step, out),
+            _ => self.register.staged.add(step),
+        }
+        StepResult::Done
+    }
+
+    fn commit(
+        &mut self,
+        record: &LogRecord,
+        commit: &VenueCommand,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        let (stamp, request_id) = (record.stamp, commit.id);
+        let mut applying =
+            match self.register.staged.applying.map_or_else(|| self.admit_change(commit), Ok) {
+                Ok(applying) => applying,
+                Err(refusal) => {
+                    return self.conclude(ChangeReceipt {
+                        request_id,
+                        stamp,
+                        outcome: Err(refusal),
+                        cancelled: 0,
+                    });
+                }
+            };
+        let mut pause = Pause::Waiting(*record);
+        for _ in 0..STEPS_PER_CALL {
+            if self.tell(stamp, out) == StepResult::Paused || out.free() < BURST {
+                break;
+            }
+            if applying.has_ended {
+                let staged = &self.register.staged;
+                self.register.trail.add_change(stamp, &staged.note);
+                self.after_change(stamp);
+                let cancelled = applying.live_before.saturating_sub(self.machine.all_live_orders());
+                return self.conclude(ChangeReceipt {
+                    request_id,
+                    stamp,
+                    outcome: Ok(()),
+                    cancelled,
+                });
+            }
+            if self.apply_next(stamp, &mut applying, out) == StepResult::Paused {
+                pause = Pause::Ending(*record);
+                break;
+            }
+        }
+        (self.register.staged.applying, self.pause) = (Some(applying), Some(pause));
+        StepResult::Paused
+    }
+
+    fn admit_change(&self, commit: &VenueCommand) -> Result<Applying, ChangeRefusal> {
+        let (staged, [revision, steps]) =
+            (&self.register.staged, commit.read::<[u64; 2]>().unwrap_or_default());
+        if (staged.request_id, staged.logged) != (commit.id, steps) {
+            return Err(ChangeRefusal::Incomplete);
+        }
+        if ![ANY_REVISION, self.register.revision()].contains(&revision)
+            && !planted!(self, RevisionIgnored)
+        {
+            return Err(ChangeRefusal::Outdated);
+        }
+        if !planted!(self, ChangeUnchecked) {
+            self.check_change(&staged.steps)?;
+        }
+        let live_before = self.machine.all_live_orders();
+        Ok(Applying { next: 0, parts: 0, live_before, changed: None, has_ended: false })
+    }
+
+    fn conclude(&mut self, receipt: ChangeReceipt) -> StepResult {
+        self.register.receipt = Some(receipt);
+        self.drop_staged();
+        StepResult::Done
+    }
+
+    /// Derives what follows from the entries in force.
+    fn after_change(&mut self, stamp: Stamp) {
+        let changes =
+            |table: Table| self.register.staged.steps.iter().any(|it| it.table == table.code());
+        let (of_keys, of_turns) = (
+            [Table::Key, Table::Firm, Table::Settings].into_iter().any(changes),
+            changes(Table::Schedule),
+        );
+        self.register.has_firms = self.register.rows.table(Table::Firm).len() > 0;
+        if of_keys {
+            self.review_sessions();
+        }
+        if of_turns {
+            self.turns.go_on(&self.register, stamp.time);
+        }
+    }
+
+    /// Applies the next step, or the next part of it.
+    fn apply_next(
+        &mut self,
+        stamp: Stamp,
+        applying: &mut Applying,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        let step = self.register.staged.steps.get(applying.next).copied();
+        let symbol = step.as_ref().and_then(|step| {
+            symbol_of(step)
+                .or((step.table == Table::Instrument.code()).then_some(SymbolId(step.id as u32)))
+        });
+        if applying.changed.is_some() && applying.changed != symbol {
+            self.notices.changed = applying.changed.take();
+            return StepResult::Done;
+        }
+        let Some(step) = step else {
+            applying.has_ended = true;
+            return self.amend(stamp, &Amendment::End, out);
+        };
+        if step.step != VenueStep::Bands {
+            applying.changed = symbol;
+        }
+        let parts = core::mem::take(&mut applying.parts);
+        if let Some((done, progress)) = self.cancel_for(stamp, &step, parts, out) {
+            applying.parts = done;
+            return progress;
+        }
+        applying.next += 1;
+        match (step.step, amendment_of(&step)) {
+            (_, Some(Amendment::Phase(asked)))
+                if !allows(self.register.listing(asked.symbol), asked.phase) => {}
+            (_, Some(amendment)) => return self.amend(stamp, &amendment, out),
+            (VenueStep::Align, None) => {
+                return self.align(stamp, SymbolId(step.id as u32), step.part == 1, out);
+            }
+            (VenueStep::Bust, None) => self.bust(stamp, TrdMatchId(step.id), out),
+            (_, None) => self.store(stamp, &step),
+        }
+        StepResult::Done
+    }
+
+    /// Cancels the next orders that must go before a step, of which `parts` are done. Returns how
+    /// many are done then; `None` if the step itself is next.
+    fn cancel_for(
+        &mut self,
+        stamp: Stamp,
+        step: &VenueCommand,
+        parts: u32,
+        out: &mut impl Outbox,
+    ) -> Option<(u32, StepResult)> {
+        match amendment_of(step)? {
+            Amendment::Define { definition, cancels: true } if parts == 0 => {
+                let keeping = Amendment::Define { definition, cancels: false };
+                self.machine.check_amendment(&keeping, &mut Additions::default()).err()?;
+                Some((1, self.amend(stamp, &cancel_all(&definition), out)))
+            }
+            // A session of the firm may have orders for other accounts, from before its key joined.
+            Amendment::FirmControl(OperatorCommand {
+                action: OperatorAction::Kill | OperatorAction::MassCancel,
+                target,
+                ..
+            }) => {
+                let slots =
+                    (parts..).map(SessionSlot).zip(self.sessions.iter().skip(parts as usize));
+                let (slot, _) =
+                    slots.into_iter().find(|(_, session)| session.firm == FirmId(target))?;
+                let mut numbering = Numbering { out, sessions: &mut self.sessions };
+                Some((
+                    slot.0 + 1,
+                    self.machine.cancel_session(stamp, slot, CancelReason::Killed, &mut numbering),
+                ))
+            }
+            _ => None,
+        }
+    }
+
+    /// Applies a Put or a Remove.
+    fn store(&mut self, stamp: Stamp, row: &VenueCommand) {
+        let Some(table) = Table::from_code(row.table) else { return };
+        let (firm, Self { machine, register, .. }) = (FirmId(row.id as u32), self);
+        let mut amend = |amendment| {
+            let progress = machine.amend(stamp, &amendment, &mut Discard);
+            assert!(progress == StepResult::Done, "a firm's entries change no order");
+        };
+        if row.part == 0 {
+            let former = register.rows.entry(table, row.id).filter(|_| table == Table::Accounts);
+            former.flat_map(accounts_in).for_each(|it| amend(Amendment::Disown(it, firm)));
+            register.rows.remove(table, row.id);
+        }
+        let is_stored = row.step == VenueStep::Put && register.rows.append(table, row);
+        match table {
+            Table::Accounts if is_stored => {
+                accounts_in(row).for_each(|it| amend(Amendment::Own(it, firm)))
+            }
+            Table::Firm => {
+                let stp =
+                    register.firm(firm).map_or(StpInstruction::Default, |it: FirmEntry| it.stp);
+                amend(Amendment::Firm(firm, stp));
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn amend(
+        &mut self,
+        stamp: Stamp,
+        amendment: &Amendment,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        self.machine.amend(stamp, amendment, &mut Numbering { out, sessions: &mut self.sessions })
+    }
+}
+
+/// The mass cancel of a symbol's orders.
+fn cancel_all(definition: &DefineSymbol) -> Amendment {
+    Amendment::Control(OperatorCommand {
+        request_id: 0,
+        limits: RiskLimits::default(),
+        target: definition.symbol.0,
+        scope: KillScope::Symbol,
+        action: OperatorAction::MassCancel,
+        reserved: [0; 2],
+    })
+}

@@ -1,0 +1,176 @@
+//! Builds the records of one change of the venue.
+//!
+//! Inputs -> outputs: entries and commands, in the order in which they are to apply -> records.
+//! Invariants: a draft is only data; the machine checks it when its Commit is applied.
+//! Not here: which changes make sense together, such as unique names (gavel-config).
+
+use alloc::vec::Vec;
+use gavel_types::limits::NOTE_BYTES_MAX;
+use gavel_types::{
+    Account, BustEntry, BustSide, CalendarId, Command, DefineSymbol, FirmEntry, FirmId,
+    InstrumentEntry, KeyEntry, KillScope, OperatorAction, OperatorCommand, Price, ROW_BYTES,
+    RiskLimits, SetBands, SetPhase, SettingsEntry, SymbolId, Table, TradingPhase, TrdMatchId, Turn,
+    VenueCommand, VenueStep,
+};
+use zerocopy::IntoBytes;
+
+/// Stands for "whatever the revision is" in a Commit.
+pub(super) const ANY_REVISION: u64 = u64::MAX;
+
+/// The steps of a change. Those about a new symbol must follow its definition before the next
+/// definition, and an instrument's entry must precede the steps that depend on it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Draft {
+    steps: Vec<VenueCommand>,
+}
+
+impl Draft {
+    #[must_use]
+    pub fn steps(&self) -> &[VenueCommand] {
+        &self.steps
+    }
+
+    /// The change's records. With a `revision`, it is refused if another change came first. The
+    /// audit trail keeps the first [`NOTE_BYTES_MAX`] bytes of the note.
+    #[must_use]
+    pub fn commands(&self, request_id: u64, revision: Option<u64>, note: &[u8]) -> Vec<Command> {
+        let note =
+            note[..note.len().min(NOTE_BYTES_MAX)].chunks(ROW_BYTES).map(|bytes| VenueCommand {
+                part: bytes.len() as u16,
+                ..VenueCommand::new(VenueStep::Note, 0, bytes)
+            });
+        let mut steps = Vec::from([VenueCommand::new(VenueStep::Begin, request_id, &[])]);
+        steps.extend(note.chain(self.steps.iter().copied()));
+        let facts = [revision.unwrap_or(ANY_REVISION), steps.len() as u64 - 1];
+        steps.push(VenueCommand::new(VenueStep::Commit, request_id, facts.as_bytes()));
+        steps.iter().map(Command::venue).collect()
+    }
+
+    pub fn settings(&mut self, entry: &SettingsEntry) -> &mut Self {
+        self.put(Table::Settings, 0, &[entry.as_bytes()])
+    }
+
+    /// Stores an instrument's entry. It changes neither phase nor orders.
+    pub fn instrument(&mut self, symbol: SymbolId, entry: &InstrumentEntry) -> &mut Self {
+        self.put(Table::Instrument, symbol.0.into(), &[entry.as_bytes()])
+    }
+
+    /// Stores a calendar's definition.
+    pub fn calendar(&mut self, calendar: CalendarId, text: &str) -> &mut Self {
+        self.put(Table::Calendar, calendar.0.into(), &[text.as_bytes()])
+    }
+
+    /// Replaces a calendar's turns. Those that are past have no effect but on [`Draft::align`].
+    pub fn schedule(&mut self, calendar: CalendarId, turns: &[Turn]) -> &mut Self {
+        self.put(Table::Schedule, calendar.0.into(), &[turns.as_bytes()])
+    }
+
+    pub fn firm(&mut self, firm: FirmId, entry: &FirmEntry) -> &mut Self {
+        self.put(Table::Firm, firm.0.into(), &[entry.as_bytes()])
+    }
+
+    /// Replaces a firm's accounts.
+    pub fn accounts(&mut self, firm: FirmId, accounts: &[Account]) -> &mut Self {
+        self.put(Table::Accounts, firm.0.into(), &[accounts.as_bytes()])
+    }
+
+    /// Stores a key, and text about it that no rule reads.
+    pub fn key(&mut self, key_id: u64, entry: &KeyEntry, text: &str) -> &mut Self {
+        self.put(Table::Key, key_id, &[entry.as_bytes(), text.as_bytes()])
+    }
+
+    /// Busts a trade. `sides` are the buyer and the seller. It is refused while the register has
+    /// an entry for the trade.
+    pub fn bust(
+        &mut self,
+        trade: TrdMatchId,
+        entry: &BustEntry,
+        sides: &[BustSide; 2],
+    ) -> &mut Self {
+        self.put(
+            Table::Bust,
+            trade.0,
+            &[entry.as_bytes(), sides[0].as_bytes(), sides[1].as_bytes()],
+        );
+        self.step(VenueStep::Bust, trade.0, &[])
+    }
+
+    pub fn remove(&mut self, table: Table, id: u64) -> &mut Self {
+        let step = VenueCommand::new(VenueStep::Remove, id, &[]);
+        self.steps.push(VenueCommand { table: table.code(), ..step });
+        self
+    }
+
+    /// Adds or changes a symbol. `cancels` allows it to cancel live orders that do not fit.
+    pub fn define(&mut self, definition: &DefineSymbol, cancels: bool) -> &mut Self {
+        let step = if cancels { VenueStep::Redefine } else { VenueStep::Define };
+        self.step(step, definition.symbol.0.into(), definition.as_bytes())
+    }
+
+    pub fn bands(&mut self, bands: &SetBands) -> &mut Self {
+        self.step(VenueStep::Bands, bands.symbol.0.into(), bands.as_bytes())
+    }
+
+    /// Sets a phase, and the reference price if one is given.
+    pub fn phase(
+        &mut self,
+        symbol: SymbolId,
+        phase: TradingPhase,
+        reference: Option<Price>,
+    ) -> &mut Self {
+        let reference = reference.unwrap_or(Price::NULL);
+        let asked = SetPhase { request_id: 0, reference, symbol, phase, reserved: [0; 3] };
+        self.step(VenueStep::Phase, symbol.0.into(), asked.as_bytes())
+    }
+
+    /// Moves a listed symbol to the phase that its calendar has when the change applies; without a
+    /// calendar, to Continuous.
+    pub fn align(&mut self, symbol: SymbolId, ends_halt: bool) -> &mut Self {
+        let step = VenueCommand::new(VenueStep::Align, symbol.0.into(), &[]);
+        self.steps.push(VenueCommand { part: ends_halt.into(), ..step });
+        self
+    }
+
+    /// Applies a stop, a kill switch, a mass cancel or limits. `limits` count only for SetLimits.
+    pub fn control(
+        &mut self,
+        (scope, target): (KillScope, u32),
+        action: OperatorAction,
+        limits: RiskLimits,
+    ) -> &mut Self {
+        let command =
+            OperatorCommand { request_id: 0, limits, target, scope, action, reserved: [0; 2] };
+        self.step(VenueStep::Control, target.into(), command.as_bytes())
+    }
+
+    /// As [`Draft::control`], for a firm.
+    pub fn firm_control(
+        &mut self,
+        firm: FirmId,
+        action: OperatorAction,
+        limits: RiskLimits,
+    ) -> &mut Self {
+        self.control((KillScope::Account, firm.0), action, limits);
+        self.steps.last_mut().expect("it was just added").step = VenueStep::FirmControl;
+        self
+    }
+
+    fn step(&mut self, step: VenueStep, id: u64, bytes: &[u8]) -> &mut Self {
+        self.steps.push(VenueCommand::new(step, id, bytes));
+        self
+    }
+
+    /// Replaces an entry. Each piece begins a new row; an entry without bytes is removed.
+    fn put(&mut self, table: Table, id: u64, pieces: &[&[u8]]) -> &mut Self {
+        if pieces.iter().all(|piece| piece.is_empty()) {
+            return self.remove(table, id);
+        }
+        for (part, bytes) in pieces.iter().flat_map(|piece| piece.chunks(ROW_BYTES)).enumerate() {
+            let step = VenueCommand::new(VenueStep::Put, id, bytes);
+            // The machine refuses a repeated part, so an entry that is too long is not cut.
+            let part = u16::try_from(part).unwrap_or(u16::MAX);
+            self.steps.push(VenueCommand { part, table: table.code(), ..step });
+        }
+        self
+    }
+}

@@ -1,0 +1,161 @@
+//! Notices: the list of instruments, news of their changes, and busts.
+//!
+//! Inputs -> outputs: a request for instruments, a changed symbol, a Bust step -> reports.
+//! Invariants: only a session whose last Establish named schema version 3 or later gets a notice.
+//! A change is told within the record that made it.
+//! Limits: a change of a symbol costs a pass over the sessions, if any has subscribed.
+
+use crate::numbering::Numbering;
+use crate::timers::Pause;
+use crate::{Session, Sessioned};
+use gavel_contract::{Amendment, BustedFill, OrderMachine, Outbox, StepResult};
+use gavel_types::{
+    BustSide, ExecBust, FirmId, InstrumentNotice, InstrumentQuery, InstrumentsEnd, Listing,
+    LogRecord, Name, Report, SessionSlot, Side, Stamp, SymbolId, TrdMatchId, planted,
+};
+
+/// The notices of the current record that are not made yet.
+#[derive(Debug, Default)]
+pub(crate) struct Notices {
+    /// False only if no session has subscribed.
+    pub(crate) may_have_subscribers: bool,
+    /// A symbol that has changed.
+    pub(crate) changed: Option<SymbolId>,
+    /// The symbol that subscribers are being told of, and the next slot.
+    telling: Option<(SymbolId, usize)>,
+    /// The number of instruments listed so far for the current request.
+    pub(crate) listed: Option<usize>,
+}
+
+impl<M: OrderMachine> Sessioned<M> {
+    /// Tells the subscribers of the symbols that have changed. Pauses without setting `pause`.
+    pub(crate) fn tell(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
+        while self.notices.may_have_subscribers {
+            let next = self.notices.telling.take().or_else(|| {
+                let (changed, halted) = (self.notices.changed.take(), self.machine.take_halted());
+                self.notices.changed = changed.and(halted).filter(|it| Some(*it) != changed);
+                Some((changed.or(halted)?, 0))
+            });
+            let Some((symbol, first)) = next else { break };
+            let Some(notice) = self.instrument_notice(symbol) else { continue };
+            for slot in first..self.sessions.len() {
+                if !self.sessions[slot].is_subscribed {
+                    continue;
+                }
+                if out.free() == 0 {
+                    self.notices.telling = Some((symbol, slot));
+                    return StepResult::Paused;
+                }
+                self.push(Report::instrument(stamp, SessionSlot(slot as u32), &notice), out);
+            }
+            self.notices.may_have_subscribers = self.sessions.iter().any(|it| it.is_subscribed);
+        }
+        StepResult::Done
+    }
+
+    /// Answers a request for instruments. Called again after each pause.
+    pub(crate) fn list(
+        &mut self,
+        record: &LogRecord,
+        query: InstrumentQuery,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        let (stamp, slot) = (record.stamp, record.command.session);
+        let mut listed = self.notices.listed.take().unwrap_or(0);
+        while out.free() > 0 {
+            let symbol = match query.symbol {
+                Some(symbol) => Some(symbol).filter(|_| listed == 0),
+                None => self.machine.nth_symbol(listed),
+            };
+            let Some(notice) = symbol.and_then(|symbol| self.instrument_notice(symbol)) else {
+                let end = InstrumentsEnd { request_id: query.request_id, count: listed as u64 };
+                self.push(Report::instruments_end(stamp, slot, &end), out);
+                query.subscribes.into_iter().for_each(|is_on| self.subscribe(slot, is_on));
+                return StepResult::Done;
+            };
+            self.push(Report::instrument(stamp, slot, &notice), out);
+            listed += 1;
+        }
+        (self.notices.listed, self.pause) = (Some(listed), Some(Pause::Waiting(*record)));
+        StepResult::Paused
+    }
+
+    fn subscribe(&mut self, slot: SessionSlot, is_on: bool) {
+        self.sessions[slot.0 as usize].is_subscribed = is_on;
+        // Without subscribers nobody took these, and a restored machine does not have them.
+        (self.notices.changed, _) = (None, self.machine.take_halted());
+        self.notices.may_have_subscribers |= is_on;
+    }
+
+    /// An instrument as clients see it. One that has moved to another cluster counts as delisted.
+    #[must_use]
+    pub fn instrument_notice(&self, symbol: SymbolId) -> Option<InstrumentNotice> {
+        use crate::moves::MoveState::{Discarded, Released};
+        let (state, entry) = (self.machine.symbol_state(symbol)?, self.register.instrument(symbol));
+        let (definition, has_left) =
+            (state.definition, matches!(self.move_state(symbol).0, Released | Discarded));
+        Some(InstrumentNotice {
+            tick: definition.tick,
+            price_min: definition.price_min,
+            price_max: definition.price_max,
+            lot: definition.lot,
+            qty_max: definition.qty_max,
+            protection: definition.protection,
+            symbol,
+            qty_scale: definition.qty_scale,
+            stp: definition.stp,
+            phase: state.phase,
+            listing: if has_left { Listing::Delisted } else { self.register.listing(symbol) },
+            name: Name::cut(entry.as_ref().map_or("", |it| it.name.as_str())),
+        })
+    }
+
+    /// Applies a Bust step: corrects the positions, and reports to both sides.
+    pub(super) fn bust(&mut self, stamp: Stamp, trade: TrdMatchId, out: &mut impl Outbox) {
+        let Some((entry, sides)) = self.register.bust(trade) else { return };
+        let told = if planted!(self, BustTellsBuyerOnly) { 1 } else { 2 };
+        for (nth, (side, of)) in [Side::Buy, Side::Sell].into_iter().zip(sides).enumerate() {
+            let (symbol, qty, account) = (entry.symbol, entry.qty, of.account);
+            let fill = BustedFill { trade, symbol, side, qty, account, firm: of.firm };
+            if !planted!(self, BustKeepsPositions) {
+                let progress = self.amend(stamp, &Amendment::Unwind(fill), out);
+                assert!(progress == StepResult::Done, "a bust changes no order");
+            }
+            let Some(slot) = self.reader_of(&of).filter(|_| nth < told) else { continue };
+            let report = ExecBust {
+                order_id: of.order_id,
+                cl_ord_id: of.cl_ord_id,
+                exec_id: self.machine.take_exec_id(),
+                exec_ref_id: of.exec_id,
+                trd_match_id: trade,
+                last_px: entry.price,
+                last_qty: qty,
+                symbol,
+                account,
+                side,
+                reserved: [0; 7],
+            };
+            self.push(Report::exec_bust(stamp, slot, &report), out);
+        }
+    }
+
+    /// The session that is told of a bust: the one that traded. If that has ended or reads no
+    /// notices, the firm's first connected one that does, or else its first.
+    fn reader_of(&self, side: &BustSide) -> Option<SessionSlot> {
+        let reads = |it: &Session| it.reads_notices && !(it.is_finished && it.conn.is_none());
+        let is_of_firm = |it: &Session| side.firm != FirmId::NONE && it.firm == side.firm;
+        let own = self.slot(&side.session).filter(|slot| {
+            let session = &self.sessions[slot.0 as usize];
+            reads(session) && (session.key_id == side.key_id || is_of_firm(session))
+        });
+        let others = (0..)
+            .map(SessionSlot)
+            .zip(&self.sessions)
+            .filter(|(_, it)| reads(it) && is_of_firm(it));
+        own.or_else(|| others.min_by_key(|(_, it)| it.conn.is_none()).map(|(slot, _)| slot))
+    }
+
+    pub(super) fn push(&mut self, report: Report, out: &mut impl Outbox) {
+        Numbering { out, sessions: &mut self.sessions }.push(report);
+    }
+}

@@ -1,0 +1,187 @@
+//! Calendars: moves symbols to their next phase when log time reaches a turn.
+//!
+//! Inputs -> outputs: the time of a record -> phase changes, before that record is applied.
+//! Invariants: no order is handled in a phase whose turn has passed. After downtime a missed day
+//! ends, and a symbol goes straight to the current phase. A halt is never ended here.
+//! Limits: each turn costs a pass over all symbols, [`SYMBOLS_PER_CALL`] at a time.
+
+use super::Register;
+use crate::moves::MoveState;
+use crate::numbering::Numbering;
+use crate::timers::Pause;
+use crate::{NEVER, Sessioned};
+use alloc::vec;
+use alloc::vec::Vec;
+use gavel_contract::{Amendment, OrderMachine, Outbox, StepResult};
+use gavel_types::limits::{BURST, CALENDARS_MAX};
+use gavel_types::{
+    CalendarId, Command, Listing, LogRecord, Nanos, Price, SeqNo, SessionSlot, SetPhase, Stamp,
+    SymbolId, Table, TradingPhase, planted,
+};
+
+const SYMBOLS_PER_CALL: usize = 64;
+
+#[derive(Debug)]
+pub(crate) struct Turns {
+    /// The first turn after `done`, or [`NEVER`].
+    pub(crate) due: Nanos,
+    /// All turns up to this time are applied.
+    pub(super) done: Nanos,
+    /// During a pass: twice the number of the next symbol, plus 1 once its day has ended.
+    pass: Option<usize>,
+    /// During a pass: what is due, by calendar.
+    by_calendar: Vec<Due>,
+}
+
+/// The sum of a calendar's due turns.
+#[derive(Clone, Copy, Debug, Default)]
+struct Due {
+    ends_day: bool,
+    /// The phase after that, unless it is Closed.
+    phase: Option<TradingPhase>,
+    begins_day: bool,
+}
+
+impl Turns {
+    pub(crate) fn new() -> Self {
+        let by_calendar = vec![Due::default(); CALENDARS_MAX as usize + 1];
+        Self { due: NEVER, done: Nanos(0), pass: None, by_calendar }
+    }
+
+    /// Takes all turns up to `done` as applied, and finds the next.
+    pub(super) fn go_on(&mut self, register: &Register, done: Nanos) {
+        let turns = calendars(register).flat_map(|calendar| register.schedule(calendar));
+        let due = turns.map(|turn| turn.at()).filter(|at| *at > done).min();
+        (self.done, self.due, self.pass) = (done, due.unwrap_or(NEVER), None);
+    }
+
+    fn sum_up(&mut self, register: &Register, now: Nanos) {
+        self.by_calendar.fill(Due::default());
+        for calendar in calendars(register) {
+            let due = &mut self.by_calendar[calendar.0 as usize];
+            for turn in
+                register.schedule(calendar).filter(|it| self.done < it.at() && it.at() <= now)
+            {
+                *due = match turn.phase {
+                    TradingPhase::Closed => Due { ends_day: true, ..Due::default() },
+                    phase => Due {
+                        phase: Some(phase),
+                        begins_day: due.begins_day || turn.begins_day,
+                        ..*due
+                    },
+                };
+            }
+        }
+    }
+}
+
+fn calendars(register: &Register) -> impl Iterator<Item = CalendarId> + '_ {
+    register.ids(Table::Schedule).map(|id| CalendarId(id as u32))
+}
+
+impl<M: OrderMachine> Sessioned<M> {
+    /// Applies the due turns, and then the record. Called again after each pause.
+    #[cold]
+    pub(crate) fn turn_then(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
+        let stamp = record.stamp;
+        let mut is_inside = false;
+        for _ in 0..SYMBOLS_PER_CALL {
+            if self.tell(stamp, out) == StepResult::Paused || out.free() < BURST {
+                break;
+            }
+            if self.turns.due > stamp.time {
+                return self.dispatch(record, out);
+            }
+            is_inside = self.turn_next(stamp, out) == StepResult::Paused;
+            if is_inside {
+                break;
+            }
+        }
+        self.pause = Some(Pause::Turning { record: *record, is_inside });
+        StepResult::Paused
+    }
+
+    /// Takes the next step of the pass over all symbols. The first expires the due orders.
+    fn turn_next(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
+        let Some(step) = self.turns.pass else {
+            self.turns.sum_up(&self.register, stamp.time);
+            self.turns.pass = Some(0);
+            return self
+                .machine
+                .advance(stamp, &mut Numbering { out, sessions: &mut self.sessions });
+        };
+        let Some(symbol) = self.machine.nth_symbol(step / 2) else {
+            self.turns.go_on(&self.register, stamp.time);
+            return StepResult::Done;
+        };
+        self.turns.pass = Some(step + 1);
+        let due = self.turns.by_calendar[self.register.calendar_of(symbol).0 as usize];
+        let ends_day = due.ends_day && !(planted!(self, MissedDayGoesOn) && due.phase.is_some());
+        let phase =
+            if step % 2 == 0 { ends_day.then_some(TradingPhase::Closed) } else { due.phase };
+        phase.map_or(StepResult::Done, |phase| {
+            self.turn(stamp, symbol, (phase, due.begins_day), out)
+        })
+    }
+
+    /// Moves a symbol to a phase as a calendar does. `opens` allows it to leave Closed.
+    pub(crate) fn turn(
+        &mut self,
+        stamp: Stamp,
+        symbol: SymbolId,
+        (phase, opens): (TradingPhase, bool),
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        let Some(before) = self.machine.symbol_state(symbol).map(|it| it.phase) else {
+            return StepResult::Done;
+        };
+        let asked =
+            SetPhase { request_id: 0, reference: Price::NULL, symbol, phase, reserved: [0; 3] };
+        let stays = before == TradingPhase::Halt && !planted!(self, CalendarEndsHalt)
+            || before == TradingPhase::Closed && !opens
+            || self.register.listing(symbol) != Listing::Listed;
+        if stays && phase != TradingPhase::Closed || self.moves.defer(&asked) || before == phase {
+            return StepResult::Done;
+        }
+        self.notices.changed = Some(symbol);
+        if phase != TradingPhase::Closed {
+            return self.amend(stamp, &Amendment::Phase(asked), out);
+        }
+        // Without a session, SetPhase ends a halted symbol's day and leaves it halted.
+        let command = Command::set_phase(SessionSlot::NONE, SeqNo(0), &asked);
+        let mut numbering = Numbering { out, sessions: &mut self.sessions };
+        self.machine.apply(&LogRecord { stamp, command }, &mut numbering)
+    }
+
+    /// The phase that a symbol's calendar has at this time; without a calendar, Continuous.
+    #[must_use]
+    pub fn phase_by_calendar(&self, symbol: SymbolId, now: Nanos) -> TradingPhase {
+        match self.register.calendar_of(symbol) {
+            CalendarId::NONE => TradingPhase::Continuous,
+            calendar => {
+                self.register.turn_at(calendar, now).map_or(TradingPhase::Closed, |it| it.phase)
+            }
+        }
+    }
+
+    /// Applies an Align step.
+    pub(super) fn align(
+        &mut self,
+        stamp: Stamp,
+        symbol: SymbolId,
+        ends_halt: bool,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        let (phase, before) =
+            (self.phase_by_calendar(symbol, stamp.time), self.machine.symbol_state(symbol));
+        let moves = before
+            .is_some_and(|it| it.phase != phase && (it.phase != TradingPhase::Halt || ends_halt));
+        let is_here = self.move_state(symbol).0 == MoveState::Open;
+        if !moves || !is_here || self.register.listing(symbol) != Listing::Listed {
+            return StepResult::Done;
+        }
+        let asked =
+            SetPhase { request_id: 0, reference: Price::NULL, symbol, phase, reserved: [0; 3] };
+        self.amend(stamp, &Amendment::Phase(asked), out)
+    }
+}

@@ -1,0 +1,135 @@
+//! Random orders between random changes: the fast book and the naive one agree, through restarts.
+
+use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, zeroed};
+use crate::venue::{FIRMS, SECOND, bust, days, entry, firm, order, with_firms};
+use gavel_session::register::Draft;
+use gavel_types::*;
+use gavel_wire::client::Application;
+use proptest::prelude::*;
+
+const ACCOUNTS: [u32; 7] = [0, 0, 10, 11, 20, 21, 30];
+
+fn one_of<T: Copy>(random: &mut Random, all: &[T]) -> T {
+    all[random.index(all.len())]
+}
+
+fn request(random: &mut Random, name: u64) -> Application {
+    let (side, price) = (one_of(random, Side::ALL), 2 * random.between(4, 7) as i64);
+    let (symbol, qty) = (one_of(random, &[SYMBOL, SYMBOL, OTHER]), Qty(random.between(1, 20)));
+    let plain = NewOrder { symbol, qty, ..order(name, side, price, one_of(random, &ACCOUNTS)) };
+    let (cl_ord_id, price, time_in_force) = (ClOrdId(name), plain.price, TimeInForce::Gtc);
+    let orig_cl_ord_id = ClOrdId(name.saturating_sub(random.below(12)));
+    let (order_id, stop_px) = (OrderId(0), Price(0));
+    Application::NewOrder(match random.below(9) {
+        0 => NewOrder { stp_id: 1, stp: one_of(random, StpInstruction::ALL), ..plain },
+        1 => NewOrder { display_qty: Qty(2), ..plain },
+        2 => NewOrder { ord_type: OrdType::StopLimit, stop_px: price, ..plain },
+        3 => NewOrder {
+            time_in_force: one_of(random, &[TimeInForce::Fok, TimeInForce::Ioc]),
+            ..plain
+        },
+        4 | 5 => {
+            let (exec_inst, reserved) = (0, 0);
+            return Application::Replace(ReplaceOrder {
+                cl_ord_id,
+                orig_cl_ord_id,
+                order_id,
+                price,
+                qty,
+                symbol,
+                side,
+                time_in_force,
+                exec_inst,
+                reserved,
+                stop_px,
+            });
+        }
+        _ => plain,
+    })
+}
+
+fn limits(random: &mut Random) -> RiskLimits {
+    let mut sometimes = |most| if random.one_in(3) { random.between(1, most) } else { 0 };
+    RiskLimits {
+        qty_max: Qty(sometimes(30)),
+        position_max: Qty(sometimes(80)),
+        collar: Price(sometimes(6) as i64),
+        orders_max: sometimes(9) as u32,
+        rate_per_s: sometimes(3) as u32,
+        rate_burst: 2,
+        duplicate_ms: sometimes(9_000) as u32,
+        ..zeroed()
+    }
+}
+
+fn step(random: &mut Random, venue: &Cluster, draft: &mut Draft) {
+    use OperatorAction::{Release, SetLimits, Start};
+    let (symbol, id) = (one_of(random, &[SYMBOL, OTHER]), one_of(random, &FIRMS));
+    let (of, old) = (FirmId(id.into()), venue.definition(symbol));
+    let any = one_of(random, OperatorAction::ALL);
+    let action = one_of(random, &[any, Release, Start, SetLimits]);
+    match random.below(11) {
+        0 | 1 => draft.firm_control(of, action, limits(random)),
+        2 => draft.control((KillScope::Account, one_of(random, &ACCOUNTS)), action, limits(random)),
+        3 => draft.control(
+            (one_of(random, KillScope::ALL), random.below(3) as u32),
+            action,
+            limits(random),
+        ),
+        4 => draft.firm(of, &firm(id, one_of(random, StpInstruction::ALL))),
+        5 => {
+            // Account 30 goes to one firm, and the other loses it.
+            let own = |id: u8| [0, 1].map(|nth| Account(10 * u32::from(id) + nth));
+            draft.accounts(of, &[&own(id)[..], &[Account(30)]].concat());
+            draft.accounts(FirmId(3 - of.0), &own(3 - id))
+        }
+        6 => {
+            let (tick, qty_max) = (Price(random.between(1, 2) as i64), Qty(random.between(18, 22)));
+            draft.define(&DefineSymbol { tick, qty_max, ..old }, random.one_in(2))
+        }
+        7 => draft.phase(symbol, one_of(random, TradingPhase::ALL), None),
+        8 => draft.bands(&SetBands {
+            high: Price(13),
+            dynamic: Price(3),
+            action: one_of(random, BandAction::ALL),
+            symbol,
+            ..zeroed()
+        }),
+        9 => bust(draft, random.between(1, 20)),
+        _ => draft.align(symbol, true),
+    };
+}
+
+fn run(seed: u64) {
+    let (mut random, mut venue) = (Random::new(seed), with_firms());
+    venue.must(|draft| {
+        draft.schedule(CalendarId(1), &days(9)).instrument(OTHER, &entry("B", 1, Listing::Listed))
+    });
+    venue.reconnect(1, 1, true);
+    venue.subscribe(1);
+    for name in 1..400 {
+        venue.now.0 += random.below(SECOND);
+        if random.one_in(8) {
+            let mut written = Draft::default();
+            (0..random.between(1, 3)).for_each(|_| step(&mut random, &venue, &mut written));
+            let _ = venue.change(|draft| {
+                *draft = written;
+                draft
+            });
+            venue.fast.machine().verify();
+        } else if random.one_in(100) {
+            venue.restart();
+        } else {
+            venue.send(one_of(&mut random, &[1, 2, ADMIN]), request(&mut random, name));
+        }
+    }
+    venue.restart();
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(std::env::var("PROPTEST_CASES").map_or(48, |it| it.parse().unwrap())))]
+    #[test]
+    fn both_books_agree_under_random_changes(seed: u64) {
+        run(seed);
+    }
+}

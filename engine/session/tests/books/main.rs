@@ -1,0 +1,12 @@
+//! The session layer over the fast book and the naive one, without a network: the venue's register,
+//! and moves of a symbol between two clusters.
+#![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
+
+mod calendars;
+mod changes;
+mod changes_property;
+mod cluster;
+mod firms;
+mod moves;
+mod moves_property;
+mod venue;

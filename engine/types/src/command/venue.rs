@@ -1,0 +1,117 @@
+//! The steps of a change of the venue, and a client's request for its instruments.
+//!
+//! A change is a Begin, any number of other steps, and a Commit. Only the Commit has an effect: it
+//! applies all the steps in their order, or none.
+
+use crate::limits::COMMAND_BODY_BYTES;
+use crate::order::code;
+use crate::register::ROW_BYTES;
+use crate::{MarketDataQuery, MdReqId, SymbolId};
+use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
+
+code! {
+    /// A step of a change of the venue. Values are part of the log format.
+    VenueStep {
+        /// Begins the change whose request id is `id`, and drops an unfinished one.
+        Begin = 1,
+        /// The next `part` bytes of the note that the audit trail keeps.
+        Note = 2,
+        /// Ends the change `id`. The payload is the revision that it was made for, and the number
+        /// of steps since Begin.
+        Commit = 3,
+        /// Stores row `part` of the entry `id` in `table`. Row 0 removes the former entry first.
+        Put = 16,
+        /// Removes the entry `id` from `table`.
+        Remove = 17,
+        /// A [`crate::DefineSymbol`]. It is refused if the symbol's live orders do not fit it.
+        Define = 18,
+        /// A [`crate::DefineSymbol`]. If the symbol's live orders do not fit it, all are cancelled.
+        Redefine = 19,
+        /// A [`crate::SetBands`].
+        Bands = 20,
+        /// A [`crate::SetPhase`].
+        Phase = 21,
+        /// Moves symbol `id` to its calendar's current phase; without a calendar, to Continuous.
+        /// It ends a halt only if `part` is 1.
+        Align = 22,
+        /// An [`crate::OperatorCommand`].
+        Control = 23,
+        /// An [`crate::OperatorCommand`] whose target is a firm, whatever its scope.
+        FirmControl = 24,
+        /// Busts the trade `id`, whose entry in [`crate::Table::Bust`] this change has stored.
+        Bust = 25,
+    }
+}
+
+body! {
+    /// One step of a change of the venue.
+    VenueCommand {
+        id: u64,
+        part: u16,
+        step: VenueStep,
+        /// A [`crate::Table`] code for Put and Remove; otherwise zero.
+        table: u8,
+        /// Must be zero.
+        reserved: [u8; 4],
+        /// The step's data, padded with zeros.
+        payload: [u8; ROW_BYTES],
+    }
+}
+
+impl VenueCommand {
+    /// A step with this data.
+    ///
+    /// # Panics
+    /// If the data is longer than [`ROW_BYTES`].
+    #[must_use]
+    pub fn new(step: VenueStep, id: u64, bytes: &[u8]) -> Self {
+        let mut payload = [0; ROW_BYTES];
+        payload[..bytes.len()].copy_from_slice(bytes);
+        Self { id, part: 0, step, table: 0, reserved: [0; 4], payload }
+    }
+
+    /// The payload as a `T`; `None` if a field is outside its enumeration.
+    #[must_use]
+    pub fn read<T: TryFromBytes>(&self) -> Option<T> {
+        T::try_read_from_prefix(&self.payload).ok().map(|(value, _)| value)
+    }
+}
+
+/// SecurityListRequest: asks for instruments, and for notices of their changes.
+///
+/// It is logged as a [`MarketDataQuery`] of depth 0. Builds and rules without instruments reject
+/// that alike, so a client may send it while a cluster is being upgraded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct InstrumentQuery {
+    /// SecurityReqID (FIX tag 320).
+    pub request_id: u64,
+    /// One instrument, or `None` for all.
+    pub symbol: Option<SymbolId>,
+    /// Whether the session gets a notice of every later change; `None` leaves that as it is.
+    pub subscribes: Option<bool>,
+}
+
+impl InstrumentQuery {
+    /// The query in its logged form.
+    #[must_use]
+    pub fn logged(&self) -> MarketDataQuery {
+        let subscribes = self.subscribes.map_or(0, |is_on| if is_on { 1 } else { 2 });
+        MarketDataQuery {
+            md_req_id: MdReqId(self.request_id),
+            symbol: self.symbol.unwrap_or_default(),
+            depth: 0,
+            reserved: [1, self.symbol.is_some().into(), subscribes],
+        }
+    }
+
+    /// The query that a logged one stands for; `None` if that asks for market data.
+    #[must_use]
+    pub fn of(logged: &MarketDataQuery) -> Option<Self> {
+        let [1, is_one, subscribes] = logged.reserved else { return None };
+        Some(Self {
+            request_id: logged.md_req_id.0,
+            symbol: (is_one == 1).then_some(logged.symbol),
+            subscribes: (subscribes != 0).then_some(subscribes == 1),
+        })
+    }
+}

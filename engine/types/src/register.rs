@@ -1,0 +1,201 @@
+//! The entries of the venue's register: instruments, calendars, firms, keys and busts.
+//!
+//! An entry has a table and an id, and is one or more rows of [`ROW_BYTES`]. The layouts here are
+//! the rows that the rules read; they are part of the log's and the snapshots' formats.
+//! Not here: the register itself (gavel-session), the text of calendars and keys (gavel-config).
+
+use crate::order::code;
+use crate::{
+    Account, CalendarId, ClOrdId, ExecId, FirmId, KeyRole, Nanos, OrderId, Price, Qty, SessionUuid,
+    StpInstruction, SymbolId, TradingDay, TradingPhase,
+};
+use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, TryFromBytes};
+
+/// Bytes of one row.
+pub const ROW_BYTES: usize = 72;
+
+code! {
+    /// A table of the register.
+    #[derive(PartialOrd, Ord)]
+    Table {
+        /// Id 0: a [`SettingsEntry`]. The venue is founded once it has one.
+        Settings = 1,
+        /// By symbol: an [`InstrumentEntry`].
+        Instrument = 2,
+        /// By calendar: its definition as text, which no rule reads.
+        Calendar = 3,
+        /// By calendar: its [`Turn`]s, ascending.
+        Schedule = 4,
+        /// By firm: a [`FirmEntry`].
+        Firm = 5,
+        /// By firm: its accounts.
+        Accounts = 6,
+        /// By key id: a [`KeyEntry`], then text that no rule reads.
+        Key = 7,
+        /// By TrdMatchID: a [`BustEntry`], then a [`BustSide`] for the buyer and the seller.
+        Bust = 8,
+    }
+}
+
+code! {
+    /// Whether an instrument may trade.
+    Listing {
+        Listed = 0,
+        /// Halted until an operator resumes it. Its orders stay, and its days end.
+        Suspended = 1,
+        /// Closed for good, unless an operator lists it again.
+        Delisted = 2,
+    }
+}
+
+/// UTF-8 text of at most `N` bytes, padded with zeros.
+#[derive(Clone, Copy, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout)]
+#[repr(transparent)]
+pub struct Name<const N: usize>(pub [u8; N]);
+
+impl<const N: usize> Name<N> {
+    /// As many whole characters of `text` as fit.
+    #[must_use]
+    pub fn cut(text: &str) -> Self {
+        let (mut bytes, end) = ([0; N], text.floor_char_boundary(N));
+        bytes[..end].copy_from_slice(&text.as_bytes()[..end]);
+        Self(bytes)
+    }
+
+    /// The text before the padding, and before any invalid byte.
+    #[must_use]
+    pub fn as_str(&self) -> &str {
+        let end = self.0.iter().position(|byte| *byte == 0).unwrap_or(N);
+        self.0[..end].utf8_chunks().next().map_or("", |chunk| chunk.valid())
+    }
+}
+
+impl<const N: usize> core::fmt::Debug for Name<N> {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        core::fmt::Debug::fmt(self.as_str(), f)
+    }
+}
+
+macro_rules! row {
+    ($(#[$doc:meta])* $name:ident { $($(#[$fdoc:meta])* $field:ident: $ty:ty),+ $(,)? }) => {
+        $(#[$doc])*
+        #[derive(
+            Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable, KnownLayout,
+        )]
+        #[repr(C)]
+        pub struct $name { $($(#[$fdoc])* pub $field: $ty),+ }
+
+        const _: () = assert!(size_of::<$name>() <= ROW_BYTES);
+    };
+}
+
+row! {
+    /// What holds for the whole venue.
+    #[derive(Default)]
+    SettingsEntry {
+        /// The calendar of every symbol that has no entry.
+        calendar: CalendarId,
+        /// Only a key of the register that is not revoked opens a session.
+        requires_keys: bool,
+        /// Must be zero.
+        reserved: [u8; 3],
+    }
+}
+row! {
+    /// What the register adds to a symbol's definition.
+    InstrumentEntry {
+        calendar: CalendarId,
+        listing: Listing,
+        /// Must be zero.
+        reserved: [u8; 3],
+        /// Empty if the symbol has no name.
+        name: Name<64>,
+    }
+}
+row! {
+    /// A firm.
+    FirmEntry {
+        /// The account of its orders that name none; 0 if those are refused.
+        default_account: Account,
+        /// Unless it is `Default`, all the firm's accounts are one owner, and this is the
+        /// self-trade prevention of their orders that ask for the default.
+        stp: StpInstruction,
+        /// The firm has left the venue. The entry stays for its name.
+        has_left: bool,
+        /// Must be zero.
+        reserved: [u8; 2],
+        name: Name<64>,
+    }
+}
+row! {
+    /// A key. A revoked one keeps its entry, so that its id is never reused.
+    KeyEntry {
+        public_key: [u8; 32],
+        firm: FirmId,
+        role: KeyRole,
+        is_revoked: bool,
+        /// Must be zero.
+        reserved: [u8; 2],
+    }
+}
+row! {
+    /// A trade that was busted.
+    BustEntry {
+        /// When the trade happened (UTC).
+        time: Nanos,
+        price: Price,
+        qty: Qty,
+        symbol: SymbolId,
+        day: TradingDay,
+        /// Must be zero.
+        reserved: [u8; 2],
+    }
+}
+row! {
+    /// One side of a trade that was busted.
+    BustSide {
+        session: SessionUuid,
+        /// The key of that session when it traded.
+        key_id: u64,
+        order_id: OrderId,
+        cl_ord_id: ClOrdId,
+        /// ExecID (FIX tag 17) of the fill.
+        exec_id: ExecId,
+        account: Account,
+        /// The account's firm when it traded.
+        firm: FirmId,
+    }
+}
+row! {
+    /// An instant at which a calendar changes the phase of its instruments. A calendar's turns
+    /// end with one to Closed.
+    Turn {
+        /// Seconds since 1970 (UTC); 0 in the padding of the last row.
+        at_s: u32,
+        /// The trading day that the turn belongs to.
+        day: TradingDay,
+        /// Never Halt.
+        phase: TradingPhase,
+        /// This is the day's first turn: only that one opens a Closed symbol.
+        begins_day: bool,
+    }
+}
+
+const _: () = assert!(ROW_BYTES.is_multiple_of(size_of::<Turn>()));
+
+impl Turn {
+    /// The instant, in log time.
+    #[must_use]
+    pub const fn at(&self) -> Nanos {
+        Nanos(self.at_s as u64 * 1_000_000_000)
+    }
+}
+
+impl TradingDay {
+    /// The date of an instant in UTC.
+    #[must_use]
+    pub const fn utc(at: Nanos) -> Self {
+        const DAY_NS: u64 = 86_400_000_000_000;
+        Self((at.0 / DAY_NS) as u16)
+    }
+}

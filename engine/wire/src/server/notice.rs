@@ -1,0 +1,162 @@
+//! Notices: the sequenced messages that came with version 3 of the schema.
+//!
+//! Inputs -> outputs: a report -> its frame; a frame -> a [`NoticeBody`], or its *stand-in*.
+//! Invariants: a client that cannot read a notice gets a stand-in with the same number: a
+//! BusinessMessageReject with RefSeqNum 0, whose RefMsgType is the notice's template. That happens
+//! only if it resumes a session which a newer client has used.
+
+use super::decode::{known, view};
+use crate::client::DecodeFault;
+use crate::frame::{Frame, block_prefix_mut, put, put_newest};
+use crate::numbers::{Numbered, Numbers};
+use crate::template::{self as wire, Common, Template};
+use gavel_types::{
+    Account, BusinessReject, BusinessRejectReason, ClOrdId, ExecBust, ExecId, InstrumentNotice,
+    InstrumentsEnd, Listing, Name, OrderId, Price, Qty, SeqNo, Side, StpInstruction, SymbolId,
+    TradingPhase, TrdMatchId,
+};
+
+/// ExecType (FIX tag 150) of a bust.
+pub const TRADE_CANCEL: u8 = b'H';
+
+/// The body of a notice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum NoticeBody {
+    /// SecurityDefinition.
+    Instrument(InstrumentNotice),
+    /// SecurityListEnd.
+    InstrumentsEnd(InstrumentsEnd),
+    /// ExecutionReport Trade Cancel.
+    Bust(ExecBust),
+}
+
+/// True if the template is a notice's.
+#[must_use]
+#[inline]
+pub fn is_notice(template: u16) -> bool {
+    (wire::SecurityDefinition::ID..=wire::ExecutionReportTradeCancel::ID).contains(&template)
+}
+
+/// Decodes a notice's body. [`super::decode`] gives its number and stamps, with its stand-in.
+///
+/// # Errors
+/// [`DecodeFault`] if the frame is invalid, or not a notice.
+pub fn decode_notice(frame: &Frame<'_>) -> Result<NoticeBody, DecodeFault> {
+    match frame.template {
+        wire::SecurityDefinition::ID => instrument(frame).map(NoticeBody::Instrument),
+        wire::SecurityListEnd::ID => {
+            let block: &wire::SecurityListEnd = view(frame)?;
+            let (request_id, count) = (block.security_req_id.get(), block.tot_no_related_sym.get());
+            Ok(NoticeBody::InstrumentsEnd(InstrumentsEnd { request_id, count }))
+        }
+        wire::ExecutionReportTradeCancel::ID => bust(frame).map(NoticeBody::Bust),
+        template => Err(DecodeFault::Template { template }),
+    }
+}
+
+fn instrument(frame: &Frame<'_>) -> Result<InstrumentNotice, DecodeFault> {
+    let block: &wire::SecurityDefinition = view(frame)?;
+    let stp = StpInstruction::from_number(block.smp_instruction, Numbers::Standard);
+    let phase = TradingPhase::from_code(block.security_trading_status);
+    Ok(InstrumentNotice {
+        tick: Price(block.tick_increment.get()),
+        price_min: Price(block.start_tick_price_range.get()),
+        price_max: Price(block.end_tick_price_range.get()),
+        lot: Qty(block.round_lot.get()),
+        qty_max: Qty(block.max_trade_vol.get()),
+        protection: Price(block.market_protection.get()),
+        symbol: SymbolId(block.security_id.get()),
+        qty_scale: block.qty_scale,
+        stp: known(stp, frame, "SMPInstruction")?,
+        phase: known(phase, frame, "SecurityTradingStatus")?,
+        listing: known(
+            Listing::from_number(block.security_status, Numbers::Standard),
+            frame,
+            "SecurityStatus",
+        )?,
+        name: Name(block.symbol),
+    })
+}
+
+fn bust(frame: &Frame<'_>) -> Result<ExecBust, DecodeFault> {
+    let block: &wire::ExecutionReportTradeCancel = view(frame)?;
+    known((block.exec_type == TRADE_CANCEL).then_some(()), frame, "ExecType")?;
+    Ok(ExecBust {
+        order_id: OrderId(block.order_id.get()),
+        cl_ord_id: ClOrdId(block.cl_ord_id.get()),
+        exec_id: ExecId(block.exec_id.get()),
+        exec_ref_id: ExecId(block.exec_ref_id.get()),
+        trd_match_id: TrdMatchId(block.trd_match_id.get()),
+        last_px: Price(block.last_px.get()),
+        last_qty: Qty(block.last_qty.get()),
+        symbol: SymbolId(block.security_id.get()),
+        account: Account(block.account.get()),
+        side: known(Side::from_code(block.side), frame, "Side")?,
+        reserved: [0; 7],
+    })
+}
+
+/// The stand-in of a notice with this template.
+pub(super) fn stand_in(ref_template: u16) -> BusinessReject {
+    let reason = BusinessRejectReason::UnsupportedMessageType;
+    BusinessReject { ref_seq: SeqNo(0), ref_id: 0, ref_tag: 0, ref_template, reason, reserved: 0 }
+}
+
+/// Overwrites a notice's frame with its stand-in, and returns the new length.
+pub(super) fn replace(frame: &mut [u8], template: u16) -> usize {
+    let common: Common = *block_prefix_mut(frame).expect("a notice holds the common block");
+    let reject = wire::BusinessMessageReject {
+        common,
+        ref_seq_num: 0.into(),
+        business_reject_ref_id: 0.into(),
+        ref_tag_id: 0.into(),
+        ref_msg_type: template.into(),
+        business_reject_reason: stand_in(template).reason.code(),
+    };
+    put(&reject, frame)
+}
+
+pub(super) fn encode(common: Common, body: &NoticeBody, out: &mut [u8]) -> usize {
+    match body {
+        NoticeBody::Instrument(it) => {
+            let block = wire::SecurityDefinition {
+                common,
+                security_id: it.symbol.0.into(),
+                symbol: it.name.0,
+                tick_increment: it.tick.0.into(),
+                start_tick_price_range: it.price_min.0.into(),
+                end_tick_price_range: it.price_max.0.into(),
+                round_lot: it.lot.0.into(),
+                max_trade_vol: it.qty_max.0.into(),
+                market_protection: it.protection.0.into(),
+                qty_scale: it.qty_scale,
+                smp_instruction: it.stp.number(Numbers::Standard),
+                security_trading_status: it.phase.code(),
+                security_status: it.listing.number(Numbers::Standard),
+            };
+            put_newest(&block, out)
+        }
+        NoticeBody::InstrumentsEnd(it) => {
+            let (security_req_id, tot_no_related_sym) = (it.request_id.into(), it.count.into());
+            put_newest(&wire::SecurityListEnd { common, security_req_id, tot_no_related_sym }, out)
+        }
+        NoticeBody::Bust(it) => {
+            let block = wire::ExecutionReportTradeCancel {
+                common,
+                order_id: it.order_id.0.into(),
+                cl_ord_id: it.cl_ord_id.0.into(),
+                exec_id: it.exec_id.0.into(),
+                exec_ref_id: it.exec_ref_id.0.into(),
+                trd_match_id: it.trd_match_id.0.into(),
+                last_px: it.last_px.0.into(),
+                last_qty: it.last_qty.0.into(),
+                security_id: it.symbol.0.into(),
+                account: it.account.0.into(),
+                side: it.side.code(),
+                exec_type: TRADE_CANCEL,
+            };
+            put_newest(&block, out)
+        }
+    }
+}

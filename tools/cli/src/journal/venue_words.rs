@@ -1,0 +1,49 @@
+//! The steps of a change of the venue, in words.
+
+use super::words::{operator, steered};
+use gavel_types::{Body, FirmEntry, InstrumentEntry, KeyEntry, Table, VenueCommand, VenueStep};
+use serde_json::{Value, json};
+
+/// The fields of one step: its kind, its id, and what can be read of its payload.
+pub(super) fn step(step: &VenueCommand) -> Value {
+    let mut fields =
+        payload(step).unwrap_or_else(|| json!({ "hex": crate::session::hex(used(step)) }));
+    (fields["step"], fields["id"]) = (format!("{:?}", step.step).into(), step.id.into());
+    if let Some(table) = Table::from_code(step.table) {
+        (fields["table"], fields["part"]) = (format!("{table:?}").into(), step.part.into());
+    }
+    fields
+}
+
+/// The payload without its padding.
+fn used(step: &VenueCommand) -> &[u8] {
+    &step.payload[..step.payload.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)]
+}
+
+fn payload(step: &VenueCommand) -> Option<Value> {
+    use VenueStep::{Bands, Control, Define, FirmControl, Note, Phase, Put, Redefine};
+    let name = |value: &dyn core::fmt::Debug| format!("{value:?}");
+    Some(match (step.step, Table::from_code(step.table), step.part) {
+        (Define | Redefine, ..) => steered(&Body::DefineSymbol(&step.read()?)).1,
+        (Bands, ..) => steered(&Body::SetBands(&step.read()?)).1,
+        (Phase, ..) => steered(&Body::SetPhase(&step.read()?)).1,
+        (Control | FirmControl, ..) => operator(&step.read()?),
+        (Note, ..) | (Put, Some(Table::Calendar), _) | (Put, Some(Table::Key), 1..) => {
+            json!({ "text": String::from_utf8_lossy(used(step)) })
+        }
+        (Put, Some(Table::Instrument), _) => {
+            let entry: InstrumentEntry = step.read()?;
+            json!({ "name": entry.name.as_str(), "listing": name(&entry.listing), "calendar": entry.calendar.0 })
+        }
+        (Put, Some(Table::Firm), _) => {
+            let entry: FirmEntry = step.read()?;
+            json!({ "name": entry.name.as_str(), "default_account": entry.default_account.0, "stp": name(&entry.stp) })
+        }
+        (Put, Some(Table::Key), 0) => {
+            let entry: KeyEntry = step.read()?;
+            json!({ "firm": entry.firm.0, "role": name(&entry.role), "revoked": entry.is_revoked })
+        }
+        _ if used(step).is_empty() => json!({}),
+        _ => return None,
+    })
+}

@@ -1,0 +1,59 @@
+//! Notices: instruments and busts, for a program that has asked for them.
+
+use gavel_types::{InstrumentQuery, ReportNo, Stamp, SymbolId};
+use gavel_wire::client::Application;
+use gavel_wire::server::NoticeBody;
+
+/// An instrument, the end of a list of them, or a bust; see
+/// [`Client::read_notices`](crate::Client::read_notices).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Notice {
+    /// Notices and reports share the session's numbers.
+    pub number: ReportNo,
+    /// Index, term and time of the log record that produced the notice.
+    pub stamp: Stamp,
+    pub body: NoticeBody,
+}
+
+/// Builds a SecurityListRequest. Its answer is a notice for each instrument, and one for the end.
+///
+/// ```
+/// use gavel_client::Instruments;
+///
+/// let request = Instruments::all(1).subscribe().message();
+/// ```
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Instruments(InstrumentQuery);
+
+impl Instruments {
+    /// Asks for all instruments. `request_id` is not 0.
+    #[must_use]
+    pub const fn all(request_id: u64) -> Self {
+        Self(InstrumentQuery { request_id, symbol: None, subscribes: None })
+    }
+
+    /// Asks for one instrument.
+    #[must_use]
+    pub const fn one(request_id: u64, symbol: SymbolId) -> Self {
+        Self(InstrumentQuery { request_id, symbol: Some(symbol), subscribes: None })
+    }
+
+    /// Also asks for a notice of every later change of any instrument's definition or phase.
+    #[must_use]
+    pub const fn subscribe(self) -> Self {
+        Self(InstrumentQuery { subscribes: Some(true), ..self.0 })
+    }
+
+    /// Also ends the session's subscription.
+    #[must_use]
+    pub const fn unsubscribe(self) -> Self {
+        Self(InstrumentQuery { subscribes: Some(false), ..self.0 })
+    }
+
+    /// The message to submit.
+    #[must_use]
+    pub fn message(self) -> Application {
+        Application::MarketData(self.0.logged())
+    }
+}
