@@ -32,7 +32,7 @@ use gavel_contract::{
 use gavel_types::limits::BURST;
 use gavel_types::{
     Account, Body, CancelReason, ExecId, FirmId, LogRecord, Nanos, Regime, RulesVersion,
-    SessionSlot, Stamp, SteeringResult, SymbolId, VenueLimits,
+    SessionSlot, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
 use zerocopy::IntoBytes;
 
@@ -444,6 +444,10 @@ impl OrderMachine for Book {
     #[inline]
     fn take_halted(&mut self) -> Option<SymbolId> {
         self.halted.take()
+    }
+
+    fn last_trade(&self) -> TrdMatchId {
+        TrdMatchId(self.counters.trd_match)
     }
 
     fn take_exec_id(&mut self) -> ExecId {

@@ -46,7 +46,7 @@ use gavel_contract::{
 use gavel_types::{
     Account, Body, CancelReason, Command, CommandKind, ExecId, FirmId, Index, LogRecord, Nanos,
     Price, Qty, Regime, Report, ReportKind, RulesVersion, SessionSlot, Side, Stamp, SteeringResult,
-    StpInstruction, SymbolId, Term, TimeInForce, VenueLimits,
+    StpInstruction, SymbolId, Term, TimeInForce, TrdMatchId, VenueLimits,
 };
 use order::Order;
 use past::Memory;
@@ -408,6 +408,10 @@ impl OrderMachine for ReferenceBook {
 
     fn take_halted(&mut self) -> Option<SymbolId> {
         self.halted.take()
+    }
+
+    fn last_trade(&self) -> TrdMatchId {
+        TrdMatchId(self.matches)
     }
 
     fn take_exec_id(&mut self) -> ExecId {

@@ -220,6 +220,12 @@ impl Check<'_> {
             journal: self.journal(raw)?,
             snapshot: self.snapshot(raw)?,
             reports: self.reports(raw)?,
+            trades_bytes_max: MIB as u64
+                * u64::from(self.range(
+                    ("trades", "store_mib"),
+                    raw.trades.store_mib,
+                    (0, 1 << 20),
+                )?),
             ring: self.rings(raw, &session)?,
             session,
             ack: AckRule::Local,

@@ -1,4 +1,4 @@
-//! The ports for files beside the log (snapshots, stored reports) and for compression.
+//! The ports for files beside the log (snapshots, stored reports and trades) and for compression.
 //!
 //! Only housekeeping agents use this port, so calls may block. Every call is one step that can fail
 //! or be the last before a crash.
@@ -18,6 +18,8 @@ pub enum FileName {
     SnapshotPart(Index),
     /// Stored reports; files are numbered from 1.
     Reports(u64),
+    /// Stored trades; files are numbered from 1.
+    Trades(u64),
 }
 
 /// A directory entry.

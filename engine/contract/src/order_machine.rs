@@ -7,7 +7,7 @@ use crate::{
 use alloc::vec::Vec;
 use gavel_types::{
     Account, CancelReason, ExecId, FirmId, Nanos, Regime, SessionSlot, Stamp, SteeringResult,
-    SymbolId,
+    SymbolId, TrdMatchId,
 };
 
 /// A machine that keeps the orders of client sessions.
@@ -111,6 +111,11 @@ pub trait OrderMachine: Machine {
     /// The symbol that a price band has halted since the last call.
     fn take_halted(&mut self) -> Option<SymbolId> {
         None
+    }
+
+    /// The highest TrdMatchID that was assigned or skipped; 0 if there is none.
+    fn last_trade(&self) -> TrdMatchId {
+        TrdMatchId(0)
     }
 
     /// Takes the next ExecID, for an execution report that the session layer makes.

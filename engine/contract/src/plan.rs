@@ -266,6 +266,8 @@ pub struct Plan {
     pub snapshot: SnapshotPlan,
     /// The report store.
     pub reports: ReportStorePlan,
+    /// The size limit of the trade store on disk; the oldest trades are deleted first. 0 disables it.
+    pub trades_bytes_max: u64,
     /// Depths of the rings.
     pub ring: RingPlan,
     /// When an order counts as acknowledged.

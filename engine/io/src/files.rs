@@ -1,10 +1,11 @@
-//! Files beside the log: snapshots and stored reports, in the log's directory.
+//! Files beside the log: snapshots, stored reports and trades, in the log's directory.
 //!
 //! ```text
 //! snap-<index>.gvs         a complete snapshot
 //! snap-<index>.gvs.tmp     a snapshot that this node is still writing
 //! snap-<index>.gvs.part    a snapshot that is still being received from another node
 //! rep-<number>.gvr         stored reports
+//! trd-<number>.gvt         stored trades
 //! (indexes and numbers have 16 hex digits)
 //! ```
 //!
@@ -291,10 +292,11 @@ pub fn text(name: FileName) -> String {
         FileName::SnapshotHalf(Index(index)) => format!("snap-{index:016x}.gvs.tmp"),
         FileName::SnapshotPart(Index(index)) => format!("snap-{index:016x}.gvs.part"),
         FileName::Reports(number) => format!("rep-{number:016x}.gvr"),
+        FileName::Trades(number) => format!("trd-{number:016x}.gvt"),
     }
 }
 
-/// Parses a file name. `None` if it is neither a snapshot's nor a report file's.
+/// Parses a file name. `None` if it is not that of a snapshot, a report file or a trade file.
 #[must_use]
 pub fn parse(text: &str) -> Option<FileName> {
     let number = |digits: &str| {
@@ -310,6 +312,9 @@ pub fn parse(text: &str) -> Option<FileName> {
         }
         let digits = rest.strip_suffix(".gvs")?;
         return number(digits).map(|index| FileName::Snapshot(Index(index)));
+    }
+    if let Some(rest) = text.strip_prefix("trd-") {
+        return number(rest.strip_suffix(".gvt")?).map(FileName::Trades);
     }
     let digits = text.strip_prefix("rep-")?.strip_suffix(".gvr")?;
     number(digits).map(FileName::Reports)
@@ -344,6 +349,7 @@ mod tests {
             (FileName::SnapshotHalf(Index(1)), "snap-0000000000000001.gvs.tmp"),
             (FileName::SnapshotPart(Index(2)), "snap-0000000000000002.gvs.part"),
             (FileName::Reports(u64::MAX), "rep-ffffffffffffffff.gvr"),
+            (FileName::Trades(3), "trd-0000000000000003.gvt"),
         ];
         for (name, written) in names {
             assert_eq!(text(name), written);

@@ -36,6 +36,7 @@ mod supplier;
 #[cfg(test)]
 mod testing;
 mod throttle;
+pub mod trades;
 mod wires;
 
 pub use assemble::{

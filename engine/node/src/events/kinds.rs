@@ -68,6 +68,7 @@ kinds! {
     SnapshotFailed "snapshot_failed" Warning,
     SnapshotsStopped "snapshots_stopped" Error,
     ReportsLost "reports_lost" Warning,
+    TradesLost "trades_lost" Warning,
     CleanupFailed "cleanup_failed" Warning,
     DayOrdersLeft "day_orders_left" Warning,
     ClockBehind "clock_behind" Warning,

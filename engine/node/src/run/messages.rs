@@ -87,6 +87,11 @@ pub(crate) fn shadow(news: &ShadowNews) {
             "stored reports of {sessions} sessions are lost: {why}. A client that asks for them \
              gets the number of the oldest available report. Trading continues"
         ),
+        ShadowNews::TradesLost { why } => event!(
+            TradesLost,
+            "stored trades are lost: {why}. Whoever asks this node for them is told so; export \
+             them from another node. Trading continues"
+        ),
         ShadowNews::Damaged { what } => event!(
             DiskDamage,
             "{}. The state in memory is sound, and a new snapshot will take the place of what is \

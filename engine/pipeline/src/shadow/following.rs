@@ -9,6 +9,7 @@ use super::{BLOCKS_PER_CYCLE, Context, ShadowNews, Sizes, TruncationLinks};
 use crate::configuration::Given;
 use crate::decided::DecidedTail;
 use crate::snapshot::{self, Header, Written};
+use crate::trades::{Collector, TradeStore};
 use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -105,6 +106,9 @@ pub(super) struct Following<M, R> {
     /// The records of the last block that was read.
     block: Vec<LogRecord>,
     pub(super) store: ReportStore,
+    collector: Collector,
+    /// `None` if the Plan keeps no trades.
+    pub(super) trades: Option<TradeStore>,
     given: Given,
     kept: KeptList,
     /// A start could still replay the log from its first record.
@@ -162,6 +166,9 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         let sessions = machine.sessions();
         let store = ReportStore::open(sizes.reports, &mut context.files, sessions, reports_file);
         let store = store.map_err(text)?;
+        let (bytes_max, as_of) = (sizes.trades_bytes_max, (&machine, point.last.time));
+        let open = || TradeStore::open(bytes_max, as_of, &mut context.files, &mut context.codec);
+        let trades = (M::HAS_VENUE && bytes_max > 0).then(open).transpose().map_err(text)?;
         // Make durable any rename or removal that the previous process did just before it crashed.
         context.files.sync_directory().map_err(text)?;
         let tail = Source::new(origin, sizes.segment_bytes, point);
@@ -170,6 +177,8 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
             tail,
             block: Vec::new(),
             store,
+            collector: Collector::new(sizes.names.clone()),
+            trades,
             given: sizes.given.clone(),
             kept,
             has_origin: has_first && !begins_log,
@@ -244,14 +253,17 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
     }
 
     fn apply_block<F: FileStore, C: Codec>(&mut self, context: &mut Context<F, C>) {
-        let Self { machine, block, store, given, .. } = self;
+        let Self { machine, block, store, collector, trades, given, .. } = self;
         let Context { files, codec, auditor, .. } = context;
         for batch in block.chunks(crate::batch::RECORDS) {
             machine.prefetch(batch);
             for record in batch {
                 let admitted = given.admit(record, machine);
                 admitted.expect("a log that is served is one of what was given");
-                machine.apply_whole(record, &mut Gather { store, files, codec });
+                collector.apply(machine, record, &mut Gather { store, files, codec });
+                if let Some(trades) = trades {
+                    collector.trades(machine, |trade| trades.gather(trade, files, codec));
+                }
                 if let Some((slice, auditor)) = marker_slice(&record.command).zip(auditor.as_mut())
                 {
                     auditor.on_marker(machine, slice);
@@ -261,6 +273,9 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
     }
 
     fn tell_faults<F, C>(&mut self, context: &mut Context<F, C>) {
+        if let Some(why) = self.trades.as_mut().and_then(TradeStore::take_loss) {
+            context.links.tell(ShadowNews::TradesLost { why });
+        }
         match self.store.take_fault() {
             Some((0, what)) => context.links.tell(ShadowNews::Litter { what }),
             Some((sessions, why)) => context.links.tell(ShadowNews::ReportsLost { sessions, why }),
@@ -328,7 +343,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         self.tell_faults(context);
     }
 
-    /// Stored reports are synced first, so that every durable snapshot has its reports.
+    /// Stored reports and trades are synced first, so that every durable snapshot has them.
     fn snapshot<F: FileStore, C: Codec>(
         &mut self,
         context: &mut Context<F, C>,
@@ -340,6 +355,9 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         } else {
             self.store.settle(&mut context.files, &mut context.codec)?
         };
+        if let Some(trades) = &mut self.trades {
+            trades.settle(&self.machine, &mut context.files, &mut context.codec)?;
+        }
         #[cfg(feature = "mutate")]
         self.err_before(context, kept);
         let header = self.header(reports_file, context.codec.id());

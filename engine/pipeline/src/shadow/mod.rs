@@ -1,5 +1,5 @@
 //! The shadow: a second machine that follows the log on disk, off the hot path. It writes
-//! snapshots, keeps the report store, and publishes which part of the log is still needed.
+//! snapshots, keeps the stores of reports and trades, and publishes which part of the log is needed.
 //!
 //! ```text
 //! the log's files --> machine --> reports --> report store --pages--> egress
@@ -36,6 +36,7 @@ pub(crate) use auditor::Auditor;
 use crate::configuration::Given;
 use crate::repair;
 use crate::stored_pages::{Fetch, Fetched};
+use crate::trades::{StoredTrades, SymbolNames};
 use alloc::string::String;
 use desk::Desk;
 use following::{Following, Origin};
@@ -99,6 +100,8 @@ pub enum ShadowNews {
     },
     /// Stored reports are lost: some sessions cannot ask for their older reports any more.
     ReportsLost { sessions: u64, why: String },
+    /// Trades could not be stored, or stored ones cannot be read.
+    TradesLost { why: String },
     /// A file beside the log could not be removed, or is damaged. Nothing depends on it.
     Litter {
         /// The file and the error.
@@ -161,6 +164,8 @@ struct Sizes {
     session: SessionPlan,
     snapshot: SnapshotPlan,
     reports: ReportStorePlan,
+    trades_bytes_max: u64,
+    names: SymbolNames,
     segment_bytes: u64,
     given: Given,
 }
@@ -275,6 +280,8 @@ where
             session: plan.session,
             snapshot: plan.snapshot,
             reports: plan.reports,
+            trades_bytes_max: plan.trades_bytes_max,
+            names: SymbolNames::new(&plan.book.symbols),
             segment_bytes: plan.journal.segment_bytes,
             given: Given::of(plan),
         };
@@ -326,6 +333,13 @@ where
             State::Following(following) => Some(following.machine()),
             State::Fresh(_) | State::Stopped => None,
         }
+    }
+
+    /// The stored trades up to the last record of [`Shadow::machine`]; `None` if the store is off.
+    #[must_use]
+    pub fn trades(&self) -> Option<&StoredTrades> {
+        let State::Following(following) = &self.state else { return None };
+        following.trades.as_ref().map(|store| store.stored())
     }
 
     /// Plants a bug, to test the simulator's checkers.

@@ -71,7 +71,7 @@ pub fn list(files: &mut impl FileStore) -> Result<Vec<Index>, StoreFault> {
         .iter()
         .filter_map(|file| match file.name {
             FileName::Snapshot(index) => Some(index),
-            FileName::SnapshotHalf(_) | FileName::SnapshotPart(_) | FileName::Reports(_) => None,
+            _ => None,
         })
         .collect();
     found.sort_unstable_by(|a, b| b.cmp(a));

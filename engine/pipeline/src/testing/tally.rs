@@ -17,6 +17,8 @@ pub(crate) struct Tally {
     pub(crate) owed: Option<(Stamp, SessionSlot, u64)>,
     /// The records that were passed to `prefetch`.
     pub(crate) shown: RefCell<Vec<Index>>,
+    /// The last trade id, which tests set: this machine makes no trades.
+    pub(crate) trades: u64,
 }
 
 /// Reports produced between two pauses.
@@ -98,6 +100,10 @@ impl Machine for Tally {
 }
 
 impl OrderMachine for Tally {
+    fn last_trade(&self) -> gavel_types::TrdMatchId {
+        gavel_types::TrdMatchId(self.trades)
+    }
+
     fn live_orders(&self, session: SessionSlot) -> u32 {
         if session.0 == 0 { self.orders.len() as u32 } else { 0 }
     }

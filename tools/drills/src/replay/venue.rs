@@ -22,6 +22,7 @@ const SECTIONS: &[&str] = &[
     "journal",
     "snapshots",
     "reports",
+    "trades",
     "rings",
     "book",
     "conventions",

@@ -233,6 +233,7 @@ impl Node {
                 ShadowNews::AlreadyThere { .. } => "a snapshot asked for that is there",
                 ShadowNews::GaveUp { .. } => "a snapshot given up",
                 ShadowNews::ReportsLost { .. } => "stored reports lost",
+                ShadowNews::TradesLost { .. } => "stored trades lost",
                 ShadowNews::Litter { .. } => "a file that could not be removed",
                 ShadowNews::Diverged { .. }
                 | ShadowNews::PeerDiverged { .. }

@@ -12,7 +12,7 @@ use gavel_contract::{
 use gavel_types::{
     Account, Body, CancelReason, Command, Event, ExecId, FirmId, LogRecord, Nanos, NewOrder,
     OrderId, Price, Qty, Regime, Report, ReportBody, SessionSlot, Side, Stamp, SteeringResult,
-    SymbolId,
+    SymbolId, TrdMatchId,
 };
 use std::cell::Cell;
 
@@ -184,6 +184,10 @@ impl OrderMachine for SimBook {
 
     fn begin_session(&mut self, session: SessionSlot) {
         self.book.begin_session(session);
+    }
+
+    fn last_trade(&self) -> TrdMatchId {
+        self.book.last_trade()
     }
 
     fn show_past(&self, out: &mut impl StateSink) {

@@ -89,7 +89,7 @@ impl Manifest {
 
 /// True if `name` is a file that a backup may hold. This also prevents path traversal in a restore.
 fn is_data_file(name: &str) -> bool {
-    let starts = ["meta", "wal-", "snap-", "rep-", stored_config::NAME, kind::MARKER];
+    let starts = ["meta", "wal-", "snap-", "rep-", "trd-", stored_config::NAME, kind::MARKER];
     starts.iter().any(|start| name.starts_with(start))
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '.')
 }

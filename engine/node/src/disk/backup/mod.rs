@@ -1,4 +1,4 @@
-//! Backups: the newest snapshot, the log after it and the stored reports, compressed.
+//! Backups: the newest snapshot, the log after it, the stored reports and trades, compressed.
 //!
 //! Inputs -> outputs: a data directory, in use or not -> a backup directory -> a data directory.
 //! Invariants: the node is never paused. A backup gets its manifest only after it was unpacked and
@@ -115,7 +115,7 @@ fn attempt(
     for (name, file) in snapshot.into_iter().map(|(name, file)| (name, Ok(file))).chain(others) {
         let unreadable = |why| anyhow!("cannot read {}: {why}", data.join(&name).display());
         let mut file = match file {
-            // Skip a report file that the node has just deleted as its oldest.
+            // Skip a file of reports or trades that the node has just deleted as its oldest.
             Err(why) if why.kind() == io::ErrorKind::NotFound => continue,
             file => file.map_err(unreadable)?,
         };
@@ -157,14 +157,15 @@ fn open_snapshot(data: &Path, index: Index) -> Result<Option<((String, File), u6
     Ok(Some(((name, file), header.reports_file)))
 }
 
-/// Opens, one at a time, the `meta` files, a directory node's marker, and the report files up to
-/// number `reports_file`. Later reports are regenerated from the log.
+/// Opens, one at a time, the `meta` files, a directory node's marker, the trade files, and the report
+/// files up to number `reports_file`. Later reports are regenerated from the log.
 fn other_files(
     data: &Path,
     reports_file: u64,
 ) -> Result<impl Iterator<Item = (String, io::Result<File>)>> {
     let is_needed = |name: &String| match parse(name) {
         Some(FileName::Reports(number)) => number <= reports_file,
+        Some(FileName::Trades(_)) => true,
         _ => name == "meta" || name == kind::MARKER || name.starts_with("meta.started-"),
     };
     let entries = fs::read_dir(data)?.collect::<io::Result<Vec<_>>>()?;

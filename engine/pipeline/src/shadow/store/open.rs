@@ -95,7 +95,7 @@ impl History {
 fn numbers(listed: &[FileInfo]) -> Vec<(u64, u64)> {
     let reports = listed.iter().filter_map(|info| match info.name {
         FileName::Reports(number) => Some((number, info.bytes)),
-        FileName::Snapshot(_) | FileName::SnapshotHalf(_) | FileName::SnapshotPart(_) => None,
+        _ => None,
     });
     reports.collect()
 }

@@ -1,0 +1,247 @@
+//! Turns the two fills of a trade into one [`Trade`], and notices busts.
+//!
+//! Inputs -> outputs: a machine and its next record -> the record's trades, then its busts.
+//! Invariants: no result depends on an earlier record, so a collector may begin at any snapshot.
+//! Limits: the fills of one record in memory.
+
+use super::Trade;
+use alloc::collections::BTreeMap;
+use alloc::string::ToString;
+use alloc::vec::Vec;
+use gavel_contract::{Machine, OrderMachine, Outbox, SymbolSpec};
+use gavel_session::Sessioned;
+use gavel_types::{
+    Account, Body, BustEntry, BustSide, CalendarId, CommandKind, Event, ExecTrade, LogRecord, Name,
+    Nanos, Report, ReportBody, SessionSlot, Side, Stamp, SymbolId, Table, TradingDay, TrdMatchId,
+    VenueStep,
+};
+
+/// The fills for which memory is kept between records. An auction may have many more.
+const FILLS_KEPT: usize = 4_096;
+
+/// Names instruments by the register; before it has their entry, by the configuration.
+#[derive(Clone, Debug, Default)]
+pub struct SymbolNames(BTreeMap<SymbolId, Name<64>>);
+
+impl SymbolNames {
+    #[must_use]
+    pub fn new(configured: &[SymbolSpec]) -> Self {
+        Self(configured.iter().map(|spec| (spec.symbol, Name::cut(&spec.name))).collect())
+    }
+
+    /// An instrument's name; its id in digits if it has none.
+    #[must_use]
+    pub fn of<M: OrderMachine>(&self, machine: &Sessioned<M>, symbol: SymbolId) -> Name<64> {
+        let registered = machine.register().instrument(symbol).map(|entry| entry.name);
+        let name = registered.or_else(|| self.0.get(&symbol).copied());
+        name.filter(|name| name.0[0] != 0).unwrap_or_else(|| Name::cut(&symbol.to_string()))
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Fill {
+    body: ExecTrade,
+    session: SessionSlot,
+    account: Account,
+}
+
+/// A calendar's trading day, valid until the instant `until` under one revision of the register.
+#[derive(Clone, Copy, Debug)]
+struct KnownDay {
+    day: TradingDay,
+    until: Nanos,
+    revision: u64,
+}
+
+/// Applies records to a machine, and collects their trades and busts.
+#[derive(Debug, Default)]
+pub struct Collector {
+    names: SymbolNames,
+    stamp: Option<Stamp>,
+    fills: Vec<Fill>,
+    /// If the record may change the venue: the register's busts before it, ascending.
+    busts_before: Option<Vec<u64>>,
+    /// If the record may change definitions: the scales before it. A new scale cancels all orders,
+    /// so the record's trades have the old one.
+    scales_before: BTreeMap<SymbolId, u8>,
+    days: BTreeMap<CalendarId, KnownDay>,
+}
+
+/// An outbox that notes the fills that pass through it.
+struct Tap<'a, O> {
+    fills: &'a mut Vec<Fill>,
+    out: &'a mut O,
+}
+
+impl<O: Outbox> Outbox for Tap<'_, O> {
+    const KEEPS_EVENTS: bool = O::KEEPS_EVENTS;
+
+    fn free(&self) -> usize {
+        self.out.free()
+    }
+
+    fn push(&mut self, report: Report) {
+        self.out.push(report);
+    }
+
+    fn fill(&mut self, report: Report, account: Account) {
+        let Ok(ReportBody::Trade(body)) = report.parse() else {
+            unreachable!("a fill is the report of a trade")
+        };
+        self.fills.push(Fill { body: *body, session: report.session, account });
+        self.out.fill(report, account);
+    }
+
+    fn event(&mut self, event: &Event) {
+        self.out.event(event);
+    }
+}
+
+impl Collector {
+    #[must_use]
+    pub fn new(names: SymbolNames) -> Self {
+        Self { names, ..Self::default() }
+    }
+
+    /// Applies a whole record, and passes its reports on to `out`. Call [`Collector::trades`] before
+    /// the next record.
+    pub fn apply<M: OrderMachine>(
+        &mut self,
+        machine: &mut Sessioned<M>,
+        record: &LogRecord,
+        out: &mut impl Outbox,
+    ) {
+        self.fills.clear();
+        self.fills.shrink_to(FILLS_KEPT);
+        self.scales_before.clear();
+        (self.stamp, self.busts_before) = (Some(record.stamp), None);
+        let kinds = [CommandKind::Venue, CommandKind::DefineSymbol].map(CommandKind::code);
+        if kinds.contains(&record.command.kind) {
+            self.note_state_before(machine, record);
+        }
+        machine.apply_whole(record, &mut Tap { fills: &mut self.fills, out });
+    }
+
+    fn note_state_before<M: OrderMachine>(&mut self, machine: &Sessioned<M>, record: &LogRecord) {
+        let book = machine.machine();
+        let scale = |symbol| Some((symbol, book.symbol_state(symbol)?.definition.qty_scale));
+        match record.command.parse() {
+            Ok(Body::DefineSymbol(new)) => self.scales_before.extend(scale(new.symbol)),
+            Ok(Body::Venue(step)) if step.step == VenueStep::Commit => {
+                let symbols = (0..).map_while(|nth| book.nth_symbol(nth));
+                self.scales_before = symbols.filter_map(scale).collect();
+                self.busts_before = Some(machine.register().ids(Table::Bust).collect());
+            }
+            _ => {}
+        }
+    }
+
+    /// Calls `visit` for each trade of the record that was applied last, and then for each bust.
+    pub fn trades<M: OrderMachine>(
+        &mut self,
+        machine: &Sessioned<M>,
+        mut visit: impl FnMut(&Trade),
+    ) {
+        let Some(stamp) = self.stamp else { return };
+        assert!(self.fills.len().is_multiple_of(2), "a trade has two fills");
+        let mut nth = 0;
+        for at in (0..self.fills.len()).step_by(2) {
+            let fills = [self.fills[at], self.fills[at + 1]];
+            visit(&Trade { nth, ..self.trade(machine, stamp, fills) });
+            nth += 1;
+        }
+        let Some(before) = &self.busts_before else { return };
+        let register = machine.register();
+        let new = register.ids(Table::Bust).filter(|id| before.binary_search(id).is_err());
+        for id in new.map(TrdMatchId) {
+            let Some((entry, sides)) = register.bust(id) else { continue };
+            visit(&Trade { nth, is_bust: true, ..self.named(machine, stamp, id, entry, sides) });
+            nth += 1;
+        }
+    }
+
+    fn trade<M: OrderMachine>(
+        &mut self,
+        machine: &Sessioned<M>,
+        stamp: Stamp,
+        mut fills: [Fill; 2],
+    ) -> Trade {
+        let ExecTrade { order, last_px: price, last_qty: qty, trd_match_id, .. } = fills[0].body;
+        assert!(fills[1].body.trd_match_id == trd_match_id, "the fills of a trade are adjacent");
+        if order.side == Side::Sell {
+            fills.reverse();
+        }
+        let sides = fills.map(|Fill { body, session, account }| {
+            let session = &machine.sessions()[session.0 as usize];
+            BustSide {
+                session: session.uuid,
+                key_id: session.key_id,
+                order_id: body.order.order_id,
+                cl_ord_id: body.order.cl_ord_id,
+                exec_id: body.exec_id,
+                account,
+                firm: machine.machine().firm_of(account),
+            }
+        });
+        let (time, symbol) = (stamp.time, order.symbol);
+        let day = self.day(machine, symbol, time);
+        let entry = BustEntry { time, price, qty, symbol, day, reserved: [0; 2] };
+        let aggressor = if order.detail == b'Y' { order.side.code() } else { 0 };
+        Trade { aggressor, ..self.named(machine, stamp, trd_match_id, entry, sides) }
+    }
+
+    /// Adds the names and the scale in force to the facts of a trade.
+    fn named<M: OrderMachine>(
+        &self,
+        machine: &Sessioned<M>,
+        stamp: Stamp,
+        id: TrdMatchId,
+        BustEntry { time, price, qty, symbol, day, .. }: BustEntry,
+        sides: [BustSide; 2],
+    ) -> Trade {
+        let scale = || Some(machine.machine().symbol_state(symbol)?.definition.qty_scale);
+        let firm_name = |side: BustSide| {
+            machine.register().firm(side.firm).map_or(Name([0; 64]), |firm| firm.name)
+        };
+        Trade {
+            id,
+            index: stamp.index,
+            time,
+            price,
+            qty,
+            sides,
+            symbol,
+            nth: 0,
+            day,
+            qty_scale: self.scales_before.get(&symbol).copied().or_else(scale).unwrap_or(0),
+            aggressor: 0,
+            is_bust: false,
+            reserved: [0; 3],
+            symbol_name: self.names.of(machine, symbol),
+            firm_names: sides.map(firm_name),
+        }
+    }
+
+    /// An instrument's trading day. `now` must not fall from one call to the next. A schedule is
+    /// searched only once for each of its turns.
+    pub fn day<M: OrderMachine>(
+        &mut self,
+        machine: &Sessioned<M>,
+        symbol: SymbolId,
+        now: Nanos,
+    ) -> TradingDay {
+        let register = machine.register();
+        let (calendar, revision) = (register.calendar_of(symbol), register.revision());
+        let is_valid = |known: &&KnownDay| known.revision == revision && now < known.until;
+        if let Some(known) = self.days.get(&calendar).filter(is_valid) {
+            return known.day;
+        }
+        let Some(day) = register.turn_at(calendar, now).map(|turn| turn.day) else {
+            return TradingDay::utc(now);
+        };
+        let next = register.schedule(calendar).map(|turn| turn.at()).find(|at| *at > now);
+        self.days
+            .insert(calendar, KnownDay { day, until: next.unwrap_or(Nanos(u64::MAX)), revision });
+        day
+    }
+}

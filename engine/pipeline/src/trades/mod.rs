@@ -1,0 +1,120 @@
+//! Trades and busts: collected from a machine, stored beside the log, and read back.
+//!
+//! ```text
+//! records -> machine -> Collector -> Trade -> TradeStore -> Trades(n), Trades(n + 1), ...
+//!                                                 \-> StoredTrades (a copy of the index) -> readers
+//! ```
+//!
+//! Inputs -> outputs: committed records -> one [`Trade`] for each trade and each bust, in log order.
+//! Invariants: a trade and its [`Cursor`] are a function of the log, so every node has the same.
+//! What a store lacks is a [`Gap`], which its readers are told.
+//! Not here: text formats and sums (gavel-node).
+
+mod chunk;
+mod collector;
+mod open;
+mod read;
+mod store;
+#[cfg(test)]
+mod tests;
+
+pub use chunk::{CHUNK_ROWS, Filter};
+pub use collector::{Collector, SymbolNames};
+pub use read::{Gap, Piece, StoredTrades};
+pub(crate) use store::TradeStore;
+
+use core::fmt;
+use gavel_types::{
+    BustEntry, BustSide, Index, Name, Nanos, Price, Qty, Side, SymbolId, TradingDay, TrdMatchId,
+};
+use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
+
+/// A trade as it was when it happened, or the bust of one. The layout is that of the store's files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable, KnownLayout)]
+#[repr(C)]
+pub struct Trade {
+    pub id: TrdMatchId,
+    /// The record that made the trade or the bust.
+    pub index: Index,
+    /// When the trade happened (UTC), also in its bust.
+    pub time: Nanos,
+    pub price: Price,
+    pub qty: Qty,
+    /// The buyer, then the seller.
+    pub sides: [BustSide; 2],
+    pub symbol: SymbolId,
+    /// The position among the trades and busts of its record, from 0.
+    pub nth: u32,
+    pub day: TradingDay,
+    /// A quantity of 1 is 10^-scale units of the instrument.
+    pub qty_scale: u8,
+    /// The aggressor's [`Side`] code; 0 in an auction and in a bust.
+    pub aggressor: u8,
+    pub is_bust: bool,
+    /// Must be zero.
+    pub reserved: [u8; 3],
+    /// The instrument's name; its id in digits if it has none.
+    pub symbol_name: Name<64>,
+    /// The buyer's and the seller's firm; empty for an account of no firm.
+    pub firm_names: [Name<64>; 2],
+}
+
+const _: () = assert!(size_of::<Trade>() == 360);
+
+impl Trade {
+    #[must_use]
+    pub const fn cursor(&self) -> Cursor {
+        Cursor { index: self.index, nth: self.nth }
+    }
+
+    #[must_use]
+    pub fn aggressor(&self) -> Option<Side> {
+        Side::from_code(self.aggressor)
+    }
+
+    /// The register's entry that busts this trade.
+    #[must_use]
+    pub const fn bust_entry(&self) -> BustEntry {
+        let Self { time, price, qty, symbol, day, .. } = *self;
+        BustEntry { time, price, qty, symbol, day, reserved: [0; 2] }
+    }
+}
+
+/// A position in the sequence of all trades and busts. Its text is `INDEX_NTH`, or `INDEX` for the
+/// end of a record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Cursor {
+    pub index: Index,
+    pub nth: u32,
+}
+
+impl Cursor {
+    /// The position before the first trade.
+    pub const START: Self = Self::end_of(Index(0));
+
+    /// The position after all trades and busts of a record.
+    #[must_use]
+    pub const fn end_of(index: Index) -> Self {
+        Self { index, nth: u32::MAX }
+    }
+}
+
+impl fmt::Display for Cursor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.nth {
+            u32::MAX => write!(f, "{}", self.index),
+            nth => write!(f, "{}_{nth}", self.index),
+        }
+    }
+}
+
+impl core::str::FromStr for Cursor {
+    type Err = core::num::ParseIntError;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        match text.split_once('_') {
+            Some((index, nth)) => Ok(Self { index: Index(index.parse()?), nth: nth.parse()? }),
+            None => Ok(Self::end_of(Index(text.parse()?))),
+        }
+    }
+}

@@ -1,0 +1,198 @@
+//! The trade store against a model: the list of all rows.
+
+use super::store::WAITING_ROWS_MAX;
+use super::*;
+use crate::snapshot::Plain;
+use crate::testing::{Tally, plan};
+use gavel_contract::{Discard, FileName, Machine, StoreFaultKind};
+use gavel_journal::memory::{MemoryDisk, MemoryFiles, Random};
+use gavel_session::Sessioned;
+use gavel_types::{Command, FirmId, LogRecord, Stamp, Term};
+use zerocopy::TryFromBytes;
+
+const LARGE: u64 = 1 << 30;
+
+/// The n-th trade, which record n made.
+fn trade(n: u64) -> Trade {
+    let zero = Trade::try_read_from_bytes(&[0; size_of::<Trade>()]).unwrap();
+    let (symbol, day) = (SymbolId(n as u32 / 1_000), TradingDay(n as u16 / 2_000));
+    Trade { id: TrdMatchId(n), index: Index(n), qty: Qty(n), symbol, day, ..zero }
+}
+
+/// A machine after record n, which has made n trades.
+fn machine(n: u64) -> Sessioned<Tally> {
+    let mut machine = Sessioned::new(&plan().session, Tally::default());
+    for index in (1..=n).map(Index) {
+        let stamp = Stamp { index, term: Term(1), time: Nanos(index.0) };
+        machine.apply_whole(&LogRecord { stamp, command: Command::tick() }, &mut Discard);
+    }
+    machine.machine_mut().trades = n;
+    machine
+}
+
+struct Bench {
+    disk: MemoryDisk,
+    files: MemoryFiles,
+    store: TradeStore,
+    last: u64,
+}
+
+impl Bench {
+    fn open(disk: MemoryDisk, bytes_max: u64, last: u64) -> Self {
+        let mut files = disk.files();
+        let store = TradeStore::open(bytes_max, (&machine(last), Nanos(0)), &mut files, &mut Plain);
+        Self { disk, files, store: store.unwrap(), last }
+    }
+
+    fn new(bytes_max: u64) -> Self {
+        Self::open(MemoryDisk::new(4_096), bytes_max, 0)
+    }
+
+    fn trade_until(&mut self, last: u64) {
+        for n in self.last + 1..=last {
+            self.store.gather(&trade(n), &mut self.files, &mut Plain);
+        }
+        self.last = last;
+    }
+
+    fn settle(&mut self) -> bool {
+        self.store.settle(&machine(self.last), &mut self.files, &mut Plain).is_ok()
+    }
+
+    /// The ids of the gaps and of the damaged pieces, after checking that the rest is as made.
+    fn missing(&mut self) -> Vec<(u64, u64)> {
+        let stored = self.store.stored();
+        let (mut gaps, mut rows) = (stored.gaps(Cursor::START), Vec::new());
+        for piece in stored.pieces(Cursor::START) {
+            match piece.read(&mut self.files, &mut Plain) {
+                Ok(read) => rows.extend(read),
+                Err(_) => gaps.push(piece.extent()),
+            }
+        }
+        let kept = (1..=self.last).filter(|n| !gaps.iter().any(|gap| gap.ids.contains(n)));
+        assert!(
+            rows.into_iter().eq(kept.map(trade)),
+            "a trade is there once, or said to be missing"
+        );
+        gaps.iter().map(|gap| (*gap.ids.start(), *gap.ids.end())).collect()
+    }
+}
+
+#[test]
+fn after_any_crash_a_start_from_either_snapshot_has_every_trade_once() {
+    for seed in 0..20 {
+        let (mut random, mut bench, mut snapshots) =
+            (Random::new(seed), Bench::new(LARGE), vec![0]);
+        for round in 0..8 {
+            bench.trade_until(bench.last + random.below(700) as u64);
+            if random.below(2) == 0 {
+                assert!(bench.settle());
+                snapshots.push(bench.last);
+                bench.trade_until(bench.last + random.below(1_200) as u64);
+            }
+            if snapshots.len() > 1 && random.below(4) == 0 {
+                snapshots.pop();
+            }
+            bench = Bench::open(bench.disk.crash(seed + round), LARGE, *snapshots.last().unwrap());
+            assert_eq!(bench.missing(), [], "seed {seed}");
+        }
+    }
+}
+
+#[test]
+fn trades_cost_one_write_a_chunk_and_no_sync() {
+    let mut bench = Bench::new(LARGE);
+    let before = bench.disk.file_calls();
+    bench.trade_until(10 * CHUNK_ROWS as u64 + 7);
+    assert_eq!(bench.disk.file_calls() - before, 1 + 10, "one file is created");
+}
+
+#[test]
+fn a_start_from_a_later_snapshot_leaves_a_gap_that_stays() {
+    let mut bench = Bench::new(LARGE);
+    bench.trade_until(100);
+    assert!(bench.settle());
+    bench = Bench::open(bench.disk.crash(1), LARGE, 300);
+    assert_eq!(bench.missing(), [(101, 300)]);
+    bench.trade_until(400);
+    assert!(bench.settle());
+    bench = Bench::open(bench.disk.crash(2), LARGE, 400);
+    assert_eq!(bench.missing(), [(101, 300)]);
+    assert_eq!(bench.store.stored().gaps(Cursor::end_of(Index(300))), []);
+    assert_eq!(Bench::open(MemoryDisk::new(4_096), LARGE, 50).missing(), [(1, 50)]);
+}
+
+#[test]
+fn the_oldest_files_go_at_the_bound_and_are_a_gap() {
+    let mut bench = Bench::new(1 << 20);
+    bench.trade_until(10_000);
+    let sizes = bench.disk.file_names().into_iter().flat_map(|name| bench.disk.file_bytes(name));
+    assert!(sizes.map(|bytes| bytes.len()).sum::<usize>() <= 1 << 20);
+    assert_eq!(bench.missing(), [(1, 7_168)]);
+}
+
+#[test]
+fn a_flipped_bit_anywhere_is_told_as_missing_trades() {
+    for offset_bytes in (0..1_100 * size_of::<Trade>() as u64).step_by(9_973).chain(0..280) {
+        let mut bench = Bench::new(LARGE);
+        bench.trade_until(1_100);
+        assert!(bench.settle() && bench.disk.flip_file_bit(FileName::Trades(1), offset_bytes, 3));
+        assert_eq!(Bench::open(bench.disk, LARGE, 1_100).missing().len(), 1, "{offset_bytes}");
+    }
+}
+
+#[test]
+fn a_full_disk_loses_nothing_until_the_memory_is_full_too() {
+    let mut bench = Bench::new(LARGE);
+    bench.trade_until(600);
+    bench.disk.set_files_full(true);
+    bench.trade_until(3_000);
+    assert!(!bench.settle(), "no snapshot may give up the log of these trades");
+    bench.disk.set_files_full(false);
+    assert!(bench.settle());
+    assert_eq!((bench.missing(), bench.store.take_loss()), (vec![], None));
+    bench.disk.set_files_full(true);
+    let last_lost = 3_000 + WAITING_ROWS_MAX as u64;
+    bench.trade_until(last_lost + 5);
+    bench.disk.set_files_full(false);
+    assert_eq!(bench.missing(), [(3_001, last_lost)]);
+    assert!(bench.store.take_loss().is_some());
+}
+
+#[test]
+fn any_one_failed_call_loses_nothing() {
+    // One file is created, four chunks are written, and the file and its name are synced.
+    for calls in 0..7 {
+        let mut bench = Bench::new(LARGE);
+        bench.disk.fail_file_call_after(calls, StoreFaultKind::Full);
+        bench.trade_until(1_700);
+        assert!(bench.settle() || bench.settle());
+        assert_eq!(bench.missing(), [], "{calls}");
+    }
+}
+
+#[test]
+fn busts_outlast_a_start_and_a_reader_skips_what_it_does_not_want() {
+    let mut bench = Bench::new(LARGE);
+    bench.trade_until(5_000);
+    let bust = Trade { index: Index(5_000), nth: 1, is_bust: true, ..trade(7) };
+    bench.store.gather(&bust, &mut bench.files, &mut Plain);
+    assert!(bench.settle());
+    let Bench { store, mut files, .. } = Bench::open(bench.disk.crash(1), LARGE, 5_000);
+    let stored = store.stored();
+    assert_eq!([7, 8].map(|id| stored.busted_by(TrdMatchId(id))), [Some(Index(5_000)), None]);
+    for id in [1, 7, 512, 513, 5_000, 5_001] {
+        let found = stored.find(TrdMatchId(id), &mut files, &mut Plain).unwrap();
+        assert_eq!(found, (id <= 5_000).then(|| trade(id)));
+    }
+    let count = |days: [u16; 2], wanted: &Filter| {
+        let days = TradingDay(days[0])..=TradingDay(days[1]);
+        stored.pieces(Cursor::START).filter(|piece| piece.may_have(&days, wanted)).count()
+    };
+    let mut wanted = Filter::default();
+    assert_eq!([count([0, 9], &wanted), count([2, 2], &wanted)], [10, 3]);
+    wanted.add_symbol(SymbolId(1));
+    assert_eq!(count([0, 9], &wanted), 3);
+    wanted.add_firm(FirmId(4));
+    assert_eq!(count([0, 9], &wanted), 0);
+}
