@@ -5,7 +5,7 @@ use crate::call::{Call, Reply};
 use crate::changes::{Begin, Changes, Outcome, Parse, Until};
 use crate::idempotency::Answers;
 use crate::model::Change;
-use crate::node::Node;
+use crate::node::{Caller, Node};
 use crate::problem::Problem;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
@@ -28,7 +28,9 @@ impl Api {
         let [readers, writer, large_body] =
             [READERS_MAX, 1, 1].map(|n| Arc::new(Semaphore::new(n)));
         let target = Arc::clone(&node);
-        let begin = Arc::new(move |change: &Change, dry_run| target.begin(change, dry_run));
+        let begin = Arc::new(move |change: &Change, caller: &Caller, dry_run| {
+            target.begin(change, caller, dry_run)
+        });
         Self { node, changes, readers, writer, large_body, answers: Answers::default(), begin }
     }
 

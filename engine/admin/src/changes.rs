@@ -11,7 +11,7 @@ use crate::access::Role;
 use crate::audit::AuditTrail;
 use crate::call::Call;
 use crate::model::{Applied, AuditRecord, Change, Operation, OperationState};
-use crate::node::Progress;
+use crate::node::{Caller, Progress};
 use crate::primitives::lock;
 use crate::problem::Problem;
 use std::path::Path;
@@ -29,7 +29,7 @@ const AUDIT_WAIT: Duration = Duration::from_millis(500);
 /// Reads the typed change out of a call.
 pub(crate) type Parse = fn(&Call) -> Result<Change, Problem>;
 /// Checks a change and begins it; with `true`, only checks it.
-pub type Begin = Arc<dyn Fn(&Change, bool) -> Result<Progress, Problem> + Send + Sync>;
+pub type Begin = Arc<dyn Fn(&Change, &Caller, bool) -> Result<Progress, Problem> + Send + Sync>;
 /// Reports an audit record to the node's event log, with the error if it could not be stored.
 type Report = Box<dyn Fn(&AuditRecord, Option<&std::io::Error>) + Send + Sync>;
 
@@ -83,15 +83,24 @@ impl Changes {
         until: Until,
     ) -> Result<Outcome, Problem> {
         let (record, dry_run) = (audit_record(call)?, call.is_dry_run()?);
+        let (request, reason) = (record.request.clone(), record.reason.clone());
+        let caller = &Caller { user: call.user().clone(), request, reason };
         let change = admit(call, role).and_then(|()| parse());
         if dry_run {
-            return Ok(Outcome::Applied(Applied { dry_run, ..begin(&change?, true)?.applied }));
+            return Ok(Outcome::Applied(Applied {
+                dry_run,
+                ..begin(&change?, caller, true)?.applied
+            }));
         }
         let outcome = change.and_then(|change| match until {
-            Until::Started => self.start(change, begin, &record).map(Outcome::Started),
-            Until::Accepted => Ok(Outcome::Applied(self.follow(begin(&change, false)?, &record))),
+            Until::Started => {
+                self.start((change, caller.clone()), begin, &record).map(Outcome::Started)
+            }
+            Until::Accepted => {
+                Ok(Outcome::Applied(self.follow(begin(&change, caller, false)?, &record)))
+            }
             Until::InForce => {
-                let applied = begin(&change, false)?.finish()?;
+                let applied = begin(&change, caller, false)?.finish()?;
                 self.audit(&record, 200, &applied.summary);
                 Ok(Outcome::Applied(applied))
             }
@@ -106,11 +115,11 @@ impl Changes {
     /// at a time.
     fn start(
         self: &Arc<Self>,
-        change: Change,
+        (change, caller): (Change, Caller),
         begin: &Begin,
         record: &AuditRecord,
     ) -> Result<Operation, Problem> {
-        begin(&change, true)?;
+        begin(&change, &caller, true)?;
         let mut operations = lock(&self.operations);
         let (request, state) = (record.request.clone(), OperationState::Running);
         if let Some(other) =
@@ -124,7 +133,9 @@ impl Changes {
             Arc::clone(begin),
             AuditRecord { operation: Some(id), ..record.clone() },
         );
-        let run = move || own.conclude(&record, begin(&change, false).and_then(Progress::finish));
+        let run = move || {
+            own.conclude(&record, begin(&change, &caller, false).and_then(Progress::finish))
+        };
         operation_thread().spawn(run).map_err(|error| {
             Problem::conflict("no_thread", format!("A thread cannot be started: {error}."))
         })?;
@@ -250,7 +261,7 @@ mod tests {
             reported.send(record.status).unwrap();
         };
         let changes = Changes::new(data.path(), Box::new(report));
-        let begin: Begin = Arc::new(|change, _| match change {
+        let begin: Begin = Arc::new(|change, _, _| match change {
             Change::Promote => Ok(Applied::new(true, "Done.").into()),
             _ => Err(Problem::conflict("refused", "No.")),
         });

@@ -36,7 +36,7 @@ pub mod tls;
 pub use changes::{Begin, Changes};
 pub use local::LocalRequest;
 pub use metrics::Text;
-pub use node::{Node, Pending, Progress};
+pub use node::{Caller, Node, Pending, Progress};
 pub use primitives::{lock, unix_seconds};
 pub use problem::Problem;
 pub use server::serve;

@@ -2,11 +2,36 @@
 
 use crate::access;
 use crate::model::{
-    Applied, Book, Change, ConfigCheck, Configuration, Consistency, Order, Sessions, SnapshotFile,
-    Status, SymbolSettings, Venue,
+    Applied, Book, Change, ConfigCheck, Configuration, Consistency, Note, Order, Sessions,
+    SnapshotFile, Status, SymbolSettings, Venue,
 };
 use crate::problem::Problem;
 use std::sync::Arc;
+
+/// Who asks for a change, and why.
+#[derive(Clone, Debug)]
+pub struct Caller {
+    pub(crate) user: access::User,
+    pub(crate) request: String,
+    pub(crate) reason: Option<String>,
+}
+
+impl Caller {
+    /// The note to log with the caller's change.
+    #[must_use]
+    pub fn note(&self, summary: impl Into<String>) -> Note {
+        let Self { user, request, reason } = self.clone();
+        Note { user: user.name, request, reason, summary: summary.into(), changes: Vec::new() }
+    }
+
+    /// Checks a role that a part of the change needs beyond that of its route.
+    ///
+    /// # Errors
+    /// 403 if the caller lacks it.
+    pub fn require(&self, role: access::Role) -> Result<(), Problem> {
+        self.user.require(role)
+    }
+}
 
 /// The state of a change that has passed its checks.
 pub struct Progress {
@@ -85,5 +110,5 @@ pub trait Node: Send + Sync {
     ///
     /// # Errors
     /// If the change is refused or its outcome is unknown.
-    fn begin(&self, change: &Change, dry_run: bool) -> Result<Progress, Problem>;
+    fn begin(&self, change: &Change, caller: &Caller, dry_run: bool) -> Result<Progress, Problem>;
 }

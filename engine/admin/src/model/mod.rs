@@ -3,6 +3,7 @@
 mod bypass;
 mod change;
 mod directories;
+mod note;
 mod query;
 mod status;
 mod symbol;
@@ -13,6 +14,7 @@ mod verification;
 pub use bypass::*;
 pub use change::*;
 pub use directories::*;
+pub use note::*;
 pub use query::*;
 pub use status::*;
 pub use symbol::*;

@@ -9,7 +9,7 @@ use gavel_admin::model::{
     Book, Change, ConfigCheck, Configuration, Consistency, Order, Sessions, SnapshotFile, Status,
     SymbolSettings, Venue,
 };
-use gavel_admin::{Node, Problem, Progress};
+use gavel_admin::{Caller, Node, Problem, Progress};
 use gavel_pipeline::Handles;
 use gavel_types::{Nanos, OperatorAction};
 use std::sync::Arc;
@@ -80,7 +80,7 @@ impl Node for Service {
         self.validate(text)
     }
 
-    fn begin(&self, change: &Change, dry_run: bool) -> Result<Progress, Problem> {
+    fn begin(&self, change: &Change, caller: &Caller, dry_run: bool) -> Result<Progress, Problem> {
         if self.examiner.diagnosis.facts().is_stopping {
             return Err(Problem::conflict("stopping", "The node is shutting down."));
         }

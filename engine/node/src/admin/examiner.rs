@@ -65,7 +65,7 @@ impl Examiner {
         }
     }
 
-    /// The status of a node without an admin API.
+    /// The status of a directory node.
     pub(crate) fn status(&self) -> Status {
         let mut status = self.figures(self.await_samples(false));
         health::assess(&mut status, f64::from(self.loaded().settings.lag_ms_max) / 1e3);

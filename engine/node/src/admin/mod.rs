@@ -11,10 +11,12 @@
 //! Not here: HTTP, access, audit and the formats (gavel-admin).
 
 mod api;
+mod ask;
 mod audit;
 pub(crate) mod bypass;
 mod cluster_changes;
 mod cluster_view;
+mod commit;
 pub mod diagnosis;
 mod directories;
 mod episodes;
@@ -40,6 +42,7 @@ mod tables;
 mod venue_changes;
 mod wait;
 
+pub(crate) use ask::answering;
 pub(crate) use examiner::Examiner;
 pub(crate) use listen::{Listener, listen};
 pub(crate) use monitor::Agents;
@@ -61,26 +64,33 @@ pub(crate) fn control(examiner: Examiner, member: Option<&Member>) -> Control {
     Control { cluster: Arc::new(Cluster { examiner: Arc::new(examiner), replicator }), changes }
 }
 
-/// Starts the node's diagnosis, a member's control socket, and the admin API if there is a
+/// Starts the diagnosis and the control socket of a directory node. Their threads run on the
+/// caller's CPUs.
+pub(crate) fn start_hosted(control: &Control) {
+    let Cluster { examiner, replicator } = &*control.cluster;
+    control.serve();
+    let examined = Arc::clone(examiner);
+    examiner.diagnosis.start(move || examined.status(), replicator.clone());
+}
+
+/// Starts a matching node's diagnosis, a member's control socket, and the admin API if there is a
 /// listener. Their threads run on the caller's CPUs.
 pub(crate) fn start(
     control: &Control,
     listener: Option<Listener>,
     handles: &mut Handles,
-) -> std::io::Result<Option<Arc<Service>>> {
+    asker: ask::Asker,
+) -> std::io::Result<Arc<Service>> {
     let Cluster { examiner, replicator } = &*control.cluster;
     if replicator.is_some() {
         control.serve();
     }
-    let Some(listener) = listener else {
-        let examined = Arc::clone(examiner);
-        examiner.diagnosis.start(move || examined.status(), replicator.clone());
-        return Ok(None);
-    };
-    let service = Service::new(&examiner.start, &control.cluster, handles);
-    control.cluster.resume_maintenance();
-    gavel_admin::serve(listener.socket, service.clone(), Arc::clone(&control.changes))?;
+    let service = Service::new(&examiner.start, &control.cluster, handles, asker);
+    if let Some(listener) = listener {
+        control.cluster.resume_maintenance();
+        gavel_admin::serve(listener.socket, service.clone(), Arc::clone(&control.changes))?;
+    }
     let examined = Arc::clone(&service);
     examiner.diagnosis.start(move || examined.health(), replicator.clone());
-    Ok(Some(service))
+    Ok(service)
 }

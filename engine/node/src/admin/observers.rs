@@ -17,6 +17,7 @@ use gavel_pipeline::{
 };
 use gavel_replication::traffic::Traffic;
 use gavel_replication::{MemberStatus, ReplicatorCounts};
+use gavel_session::register::ChangeReceipt;
 use gavel_types::{ConnId, Index, MoveCommand, Nanos, Term};
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
@@ -194,6 +195,8 @@ pub(crate) struct ExecutorSample {
     pub(super) applied: Index,
     pub(super) term: Term,
     pub(super) receipt: Option<Receipt>,
+    pub(super) change: Option<ChangeReceipt>,
+    pub(super) has_register: bool,
     pub(super) next_thaw: Option<(Nanos, MoveCommand)>,
     pub(super) ring: Occupancy,
 }
@@ -234,6 +237,10 @@ impl Observer<Executor<Book>> for ExecutorObserver {
             applied: machine.applied(),
             term: machine.term_runs().last().map_or(Term(0), |run| run.term),
             receipt: machine.machine().receipt(),
+            change: machine.register().receipt(),
+            // Until its first AdminStart record, a machine has the build's matching rules, not the
+            // log's.
+            has_register: machine.has_register() && machine.regime().has_limits(),
             next_thaw: machine.next_thaw(),
             ring: executor.occupancy(),
         }

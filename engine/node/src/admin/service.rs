@@ -3,6 +3,7 @@
 //! Invariants: every wait has a deadline; the monitor is not locked while waiting.
 //! Not here: the dispatch of calls (api.rs).
 
+use super::ask::Asker;
 use super::cluster_changes::{Cluster, not_primary};
 use super::examiner::Examiner;
 use super::export::Pages;
@@ -29,6 +30,7 @@ pub(crate) struct Service {
     pub(super) start: Start,
     /// The control ring to the sequencer.
     pub(super) commands: Mutex<Writer<Command>>,
+    pub(super) asker: Asker,
     pub(super) cluster: Arc<Cluster>,
     /// The session in which symbols are changed, once there is one.
     pub(super) session: Mutex<Option<SessionUuid>>,
@@ -50,7 +52,12 @@ pub(crate) struct Service {
 
 impl Service {
     /// Takes the control ring from `handles`.
-    pub(super) fn new(start: &Start, cluster: &Arc<Cluster>, handles: &mut Handles) -> Arc<Self> {
+    pub(super) fn new(
+        start: &Start,
+        cluster: &Arc<Cluster>,
+        handles: &mut Handles,
+        asker: Asker,
+    ) -> Arc<Self> {
         let examiner = Arc::clone(&cluster.examiner);
         let (clock, queries) = {
             let readers = &examiner.monitor().readers;
@@ -59,6 +66,7 @@ impl Service {
         Arc::new(Self {
             start: start.clone(),
             commands: Mutex::new(std::mem::replace(&mut handles.control, gavel_link::ring(1).0)),
+            asker,
             clock,
             queries,
             applied: handles.applied.clone(),

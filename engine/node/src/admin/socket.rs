@@ -30,7 +30,7 @@ impl Control {
         let Some((route, body)) = route(request) else { return self.read(request) };
         let dry_run = envelope.dry_run || matches!(request, Request::CheckMembers(_));
         let cluster = Arc::clone(&self.cluster);
-        let begin: Begin = Arc::new(move |change, dry_run| {
+        let begin: Begin = Arc::new(move |change, _, dry_run| {
             let progress = cluster.begin(change, dry_run)?;
             // A transfer that changes nothing is a success over HTTP, but existing scripts expect
             // the socket to refuse it.

@@ -18,7 +18,12 @@ pub(super) fn wait<T>(timeout: Duration, poll: impl FnMut() -> Option<T>) -> Opt
 
 /// Polls quickly at first and then ever more slowly, for [`READ_TIMEOUT`] at most.
 pub(super) fn wait_briefly<T>(poll: impl FnMut() -> Option<T>) -> Option<T> {
-    wait_with(READ_TIMEOUT, |waited| Duration::from_micros(50) + waited / 16, poll)
+    wait_closely(READ_TIMEOUT, poll)
+}
+
+/// Polls quickly at first and then ever more slowly.
+pub(super) fn wait_closely<T>(timeout: Duration, poll: impl FnMut() -> Option<T>) -> Option<T> {
+    wait_with(timeout, |waited| Duration::from_micros(50) + waited / 16, poll)
 }
 
 fn wait_with<T>(

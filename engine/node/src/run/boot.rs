@@ -112,9 +112,10 @@ fn run(
     registration::start(start, address, listener.as_ref()).map_err(no_thread)?;
     let probed = (readers, if member.is_some() { Agents::Member } else { Agents::Single });
     let examiner = Examiner::new(start, probed, &handles, member.as_ref(), &watch.diagnosis);
-    let admin = admin::start(&admin::control(examiner, member.as_ref()), listener, &mut handles);
-    let admin = admin.map_err(no_thread)?;
-    let (admin, handles) = (admin.as_deref(), &mut handles);
+    let (shadow, asker) = admin::answering(shadow.paced());
+    let control = admin::control(examiner, member.as_ref());
+    let service = admin::start(&control, listener, &mut handles, asker).map_err(no_thread)?;
+    let (admin, handles) = (Some(&*service), &mut handles);
     let reload = &|| reload::run(start, authenticator.as_ref(), admin);
     let serving = Serving {
         address,
@@ -126,7 +127,7 @@ fn run(
         watch,
         reload,
     };
-    life.serve(shadow.paced(), serving)?;
+    life.serve(shadow, serving)?;
     messages::stopping();
     member.iter().for_each(|member| member.control.step_down());
     handles.stop.set(true);

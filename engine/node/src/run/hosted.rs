@@ -112,7 +112,7 @@ pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
     if !life.signals.begin_serving() {
         return Ok(());
     }
-    admin::start(&operators, None, &mut handles).map_err(no_thread)?;
+    admin::start_hosted(&operators);
     event!(Startup, "the directory serves etcd's API and the binary protocol on {address}");
     let serving = Serving {
         address,

@@ -231,6 +231,7 @@ pub struct Shadow<M, R, F, C> {
     asked: Counter,
     sizes: Sizes,
     pace: Option<Pace>,
+    is_hurried: bool,
 }
 
 impl<M, R, F, C> Shadow<M, R, F, C> {
@@ -305,6 +306,7 @@ where
             asked,
             sizes,
             pace: None,
+            is_hurried: false,
         }
     }
 
@@ -313,6 +315,11 @@ where
     #[must_use]
     pub fn paced(self) -> Self {
         Self { pace: Some(Pace::default()), ..self }
+    }
+
+    /// While somebody waits for its state, a paced shadow follows the log without a pause.
+    pub fn hurry(&mut self, is_hurried: bool) {
+        self.is_hurried = is_hurried;
     }
 
     #[must_use]
@@ -385,7 +392,8 @@ where
         let applied = following.applied();
         let served = self.desk.serve(&mut following.store, &mut self.context, applied);
         let target = self.pace.as_mut().map_or(LogPosition::INDEX_MAX, |pace| {
-            let is_awaited = following.owes_snapshot()
+            let is_awaited = self.is_hurried
+                || following.owes_snapshot()
                 || self.desk.has_waiting()
                 || self.context.auditor.as_mut().is_some_and(Auditor::is_behind_executor);
             let bytes = following.bytes_until(limit);

@@ -1,0 +1,97 @@
+//! Reads of the committed state off the hot path: closures that run on the shadow's thread.
+//!
+//! Invariants: a closure runs between two duty cycles, once the shadow has applied every record
+//! that this node knew to be committed at the call.
+//! Limits: [`CHANGE_TIMEOUT`]. The shadow does not answer while it writes a snapshot.
+//! Not here: confirming with the primary that this node is current (`catch_up` in reads.rs).
+
+use super::service::Service;
+use super::wait::CHANGE_TIMEOUT;
+use gavel_admin::Problem;
+use gavel_book::Book;
+use gavel_contract::{Agent, Codec, FileStore, LogReader, Now};
+use gavel_pipeline::Shadow;
+use gavel_session::Sessioned;
+use gavel_types::Index;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::sync::{Arc, OnceLock};
+use std::thread::{self, Thread};
+use std::time::Instant;
+
+type Read = Box<dyn FnOnce(&Sessioned<Book>) + Send>;
+
+struct Question {
+    /// The record that the shadow must have applied.
+    index: Index,
+    /// When the caller stops waiting.
+    deadline: Instant,
+    read: Read,
+}
+
+/// The asking end.
+pub(crate) struct Asker {
+    questions: Sender<Question>,
+    /// The shadow's thread, once it runs.
+    thread: Arc<OnceLock<Thread>>,
+}
+
+/// The shadow, which answers questions between its duty cycles.
+pub(crate) struct Answering<R, F, C> {
+    shadow: Shadow<Book, R, F, C>,
+    questions: Receiver<Question>,
+    waiting: Vec<Question>,
+    thread: Arc<OnceLock<Thread>>,
+}
+
+pub(crate) fn answering<R, F, C>(shadow: Shadow<Book, R, F, C>) -> (Answering<R, F, C>, Asker) {
+    let ((sender, questions), thread) = (channel(), Arc::default());
+    let asker = Asker { questions: sender, thread: Arc::clone(&thread) };
+    (Answering { shadow, questions, waiting: Vec::new(), thread }, asker)
+}
+
+impl<R: LogReader, F: FileStore, C: Codec> Agent for Answering<R, F, C> {
+    fn name(&self) -> &'static str {
+        self.shadow.name()
+    }
+
+    fn duty_cycle(&mut self, now: Now) -> usize {
+        self.thread.get_or_init(thread::current);
+        self.waiting.extend(self.questions.try_iter());
+        self.waiting.retain(|it| !self.shadow.is_stopped() && Instant::now() < it.deadline);
+        self.shadow.hurry(!self.waiting.is_empty());
+        let work = self.shadow.duty_cycle(now);
+        let Some(machine) = self.shadow.machine() else { return work };
+        let due = self.waiting.extract_if(.., |it| it.index <= machine.applied());
+        work + due.map(|question| (question.read)(machine)).count()
+    }
+}
+
+impl Service {
+    /// Runs `read` on the committed state, at any node. For a linearizable read, call `catch_up`
+    /// first.
+    pub(super) fn ask<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&Sessioned<Book>) -> T + Send + 'static,
+    ) -> Result<T, Problem> {
+        let (answer, answered) = channel();
+        let question = Question {
+            index: self.commit.read().index,
+            deadline: Instant::now() + CHANGE_TIMEOUT,
+            read: Box::new(move |machine| _ = answer.send(read(machine))),
+        };
+        // If the shadow's thread has ended, the question is dropped, which ends the wait below.
+        let _ = self.asker.questions.send(question);
+        self.asker.thread.get().inspect(|thread| thread.unpark());
+        answered.recv_timeout(CHANGE_TIMEOUT).map_err(|why| {
+            let detail = match why {
+                RecvTimeoutError::Timeout => {
+                    "The shadow is behind the log, or writes a snapshot. Try again."
+                }
+                RecvTimeoutError::Disconnected => {
+                    "The shadow is behind the log, or has stopped. See `gavel status`."
+                }
+            };
+            Problem::new(503, "shadow_behind", detail)
+        })
+    }
+}

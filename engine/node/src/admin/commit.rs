@@ -1,0 +1,113 @@
+//! Logs a change of the venue, all of it or nothing, with its note for the audit trail.
+//!
+//! Invariants: an outcome is reported only once the change's last record is committed in the term
+//! that wrote it, whatever the acknowledgement rule. One change is under way at a time. Nothing
+//! here waits for the shadow.
+//! Limits: [`CHANGE_TIMEOUT`] for room in the log, and again for the commit.
+
+use super::service::Service;
+use super::wait::{CHANGE_TIMEOUT, wait_closely};
+use gavel_admin::model::Note;
+use gavel_admin::{Problem, lock};
+use gavel_contract::Clock;
+use gavel_session::register::{ChangeReceipt, Draft};
+use gavel_types::limits::{CHANGE_STEPS_MAX, NOTE_BYTES_MAX};
+
+/// The bytes of a note that are kept free for the line that counts the changes left out.
+const REST_BYTES: usize = 64;
+
+impl Service {
+    /// True if the matching rules in force have the register.
+    pub(super) fn has_register(&self) -> bool {
+        self.monitor().readers.executor.last.counts.has_register
+    }
+
+    /// Refuses unless this node is the primary, under matching rules that have the register.
+    pub(super) fn require_register(&self) -> Result<(), Problem> {
+        self.require_primary()?;
+        if self.has_register() { Ok(()) } else { Err(old_rules()) }
+    }
+
+    /// Logs the draft, and waits until it is applied and committed. The receipt says whether the
+    /// machine took it; with a `revision`, it does not if another change came first.
+    pub(super) fn commit(
+        &self,
+        draft: &Draft,
+        revision: Option<u64>,
+        note: &Note,
+    ) -> Result<ChangeReceipt, Problem> {
+        self.require_register()?;
+        if draft.steps().len() > CHANGE_STEPS_MAX {
+            let detail = format!(
+                "The change has {} steps, and the most is {CHANGE_STEPS_MAX}. Apply it in parts.",
+                draft.steps().len()
+            );
+            return Err(Problem::new(413, "too_large", detail));
+        }
+        let mut ring = lock(&self.commands);
+        let (request_id, term) =
+            (self.clock.now().utc.0, self.monitor().replication(&self.start).term);
+        for command in draft.commands(request_id, revision, &encode(note)) {
+            // Without its last record, the change has no effect.
+            wait_closely(CHANGE_TIMEOUT, || ring.has_room(1).then_some(())).ok_or_else(|| {
+                Problem::conflict("busy", "The log takes no records. See /healthz.")
+            })?;
+            ring.push(command);
+        }
+        let committed = wait_closely(CHANGE_TIMEOUT, || {
+            let monitor = self.monitor();
+            let view = monitor.replication(&self.start);
+            if view.cluster.is_some() && view.term != term {
+                return Some(None);
+            }
+            let receipt = monitor.readers.executor.last.counts.change?;
+            let is_own = receipt.request_id == request_id && receipt.stamp.term.0 == view.term;
+            (is_own && self.commit.read().index >= receipt.stamp.index).then_some(Some(receipt))
+        });
+        committed.flatten().ok_or_else(not_committed)
+    }
+}
+
+pub(super) fn not_committed() -> Problem {
+    Problem::unconfirmed(
+        "The command is not committed: the disk is full or the primary has changed. It may still \
+         take effect. Check the state at the primary.",
+    )
+}
+
+pub(super) fn old_rules() -> Problem {
+    let detail = "The cluster's matching rules have no register of instruments, calendars and \
+                  firms. Once every member runs this build, run `gavel cluster upgrade`.";
+    Problem::conflict("old_rules", detail)
+}
+
+/// The note as JSON, with as many of its changes as the audit trail keeps.
+fn encode(note: &Note) -> Vec<u8> {
+    let json = |note: &Note| serde_json::to_vec(note).expect("a note is only text");
+    let mut kept = Note { changes: Vec::new(), ..note.clone() };
+    let mut bytes = json(&kept).len() + REST_BYTES;
+    let fitting = note.changes.iter().take_while(|change| {
+        bytes += serde_json::Value::from(change.as_str()).to_string().len() + 1;
+        bytes <= NOTE_BYTES_MAX
+    });
+    kept.changes.extend(fitting.cloned());
+    if let rest @ 1.. = note.changes.len() - kept.changes.len() {
+        kept.changes.push(format!("and {rest} more"));
+    }
+    json(&kept)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_note_of_a_large_change_stays_whole_and_counts_what_it_leaves_out() {
+        let changes = vec!["instrument \"A\" is listed".to_owned(); 10_000];
+        let bytes = encode(&Note { user: "alice".into(), changes, ..Note::default() });
+        assert!((NOTE_BYTES_MAX - 100..=NOTE_BYTES_MAX).contains(&bytes.len()));
+        let read: Note = serde_json::from_slice(&bytes).unwrap();
+        let rest = format!("and {} more", 10_001 - read.changes.len());
+        assert_eq!((read.user.as_str(), read.changes.last()), ("alice", Some(&rest)));
+    }
+}
