@@ -36,7 +36,8 @@ use gavel_journal::recovery::Recovered;
 use gavel_journal::{Journal, JournalStart};
 use gavel_link::{LogPosition, Watermark, WatermarkWriter, watermark};
 use gavel_replication::first_term;
-use gavel_types::{Index, Nanos, Report, SessionSlot, Stamp, SymbolId, Term, TermRun};
+use gavel_session::Sessioned;
+use gavel_types::{CalendarId, Index, Nanos, Report, SessionSlot, Stamp, SymbolId, Term, TermRun};
 use member::{MemberHooks, MemberStart};
 
 /// The only term of a single node. A cluster's terms are higher, which tells the two kinds of log
@@ -90,7 +91,7 @@ pub fn assemble<M: OrderMachine, P: PortTypes>(
     };
 
     let Loaded { machine, restart, .. } = loaded;
-    let day_orders = day_orders(plan, machine.machine(), clock.now().utc);
+    let day_orders = day_orders(plan, &machine, clock.now().utc);
     let gateway = Gateway::new(&plan.session, wires.gateway, ingress);
     let memory = memory(plan, &machine, wires.bytes, &egress, gateway.memory_bytes(), &store);
     let mut journal = Journal::new(&plan.journal, store, start, wires.journal);
@@ -213,9 +214,14 @@ fn after(last: Stamp) -> NextRecord {
 }
 
 /// Counts the live Day orders from before today (UTC), for each symbol without trading hours.
-fn day_orders(plan: &Plan, machine: &impl OrderMachine, now: Nanos) -> Vec<(SymbolId, u64)> {
+fn day_orders(
+    plan: &Plan,
+    machine: &Sessioned<impl OrderMachine>,
+    now: Nanos,
+) -> Vec<(SymbolId, u64)> {
     const DAY_NS: u64 = 86_400_000_000_000;
-    let mut counts = machine.day_orders(Nanos(now.0 - now.0 % DAY_NS));
+    let mut counts = machine.machine().day_orders(Nanos(now.0 - now.0 % DAY_NS));
+    counts.retain(|(symbol, _)| machine.register().calendar_of(*symbol) == CalendarId::NONE);
     counts.retain(|(symbol, _)| plan.hours.iter().all(|hours| hours.symbol != *symbol));
     counts
 }
@@ -265,6 +271,6 @@ fn handles(
         recovered,
         day_orders,
         memory,
-        authenticator,
+        authenticator: Some(authenticator),
     }
 }

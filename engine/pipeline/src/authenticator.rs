@@ -44,6 +44,29 @@ pub struct Authenticator<V> {
     grants: BTreeMap<u32, Grant>,
     /// Connections whose grant was revoked and that are not yet reported to the gateway.
     withdrawn: Vec<ConnId>,
+    /// Whether keys are required, until the gateway is told.
+    required: Option<bool>,
+    /// The refusals of the last duty cycle.
+    refused: Vec<RefusedLogon>,
+}
+
+/// A claim that was refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RefusedLogon {
+    pub public_key: [u8; 32],
+    pub session: SessionUuid,
+    pub cause: LogonFault,
+}
+
+/// Why a claim was refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LogonFault {
+    /// The key is not among those in force.
+    UnknownKey,
+    /// The key may not open this session.
+    OtherSession,
+    /// The signature is not the key's, or not for this connection's challenge.
+    BadSignature,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -76,8 +99,9 @@ impl<V: Verifier> Authenticator<V> {
     /// An authenticator that accepts these keys.
     #[must_use]
     pub fn new(keys: Vec<SessionKey>, links: AuthenticatorLinks, verifier: V) -> Self {
-        let (grants, withdrawn) = (BTreeMap::new(), Vec::new());
-        let mut authenticator = Self { links, keys: Vec::new(), verifier, grants, withdrawn };
+        let (grants, withdrawn, refused) = (BTreeMap::new(), Vec::new(), Vec::new());
+        let mut authenticator =
+            Self { links, keys: Vec::new(), verifier, grants, withdrawn, required: None, refused };
         authenticator.know(keys);
         authenticator
     }
@@ -94,20 +118,41 @@ impl<V: Verifier> Authenticator<V> {
         self.keys = keys;
     }
 
+    /// Has the gateway turn authentication on or off.
+    pub fn require(&mut self, is_on: bool) {
+        self.required = Some(is_on);
+    }
+
+    /// The claims that the last duty cycle refused.
+    #[must_use]
+    pub fn refused(&self) -> &[RefusedLogon] {
+        &self.refused
+    }
+
     /// True until the gateway has been told of every connection that is to end.
     #[must_use]
     pub fn is_withdrawing(&self) -> bool {
-        !self.withdrawn.is_empty()
+        !self.withdrawn.is_empty() || self.required.is_some()
     }
 
     fn identify(&mut self, conn: ConnId, claim: &Claim) -> Option<Identity> {
         let public_key = &claim.credentials.public_key;
-        let identity = entitled(&self.keys, public_key, claim.uuid)?;
+        let refusal = |cause| RefusedLogon { public_key: *public_key, session: claim.uuid, cause };
+        let Some(identity) = entitled(&self.keys, public_key, claim.uuid) else {
+            let is_known = self.keys.binary_search_by_key(public_key, |key| key.public_key).is_ok();
+            self.refused.push(refusal(if is_known {
+                LogonFault::OtherSession
+            } else {
+                LogonFault::UnknownKey
+            }));
+            return None;
+        };
         let nonce = self.verifier.challenge(conn);
         let bytes = signed_bytes(&nonce, claim.uuid, claim.timestamp, claim.message);
         let is_signed = self.verifier.is_signed(public_key, &bytes, &claim.credentials.signature);
         let grant = Grant { conn, public_key: *public_key, session: claim.uuid, identity };
         self.grants.extend(is_signed.then_some((conn.0 as u32, grant)));
+        self.refused.extend((!is_signed).then(|| refusal(LogonFault::BadSignature)));
         is_signed.then_some(identity)
     }
 }
@@ -119,6 +164,11 @@ impl<V: Verifier> Agent for Authenticator<V> {
 
     fn duty_cycle(&mut self, _now: Now) -> usize {
         let mut answered = 0;
+        self.refused.clear();
+        if let Some(is_on) = self.required.take_if(|_| self.links.answers.has_room(1)) {
+            self.links.answers.push(FromAuthenticator::Required(is_on));
+            answered += 1;
+        }
         while self.links.answers.has_room(1)
             && let Some(conn) = self.withdrawn.pop()
         {
@@ -260,6 +310,8 @@ mod tests {
             ask.push(ToAuthenticator::Verify { conn: CONN, claim });
             assert_eq!(agent.duty_cycle(now), 1);
             assert_eq!(told.pop(), Some(FromAuthenticator::Verified { conn: CONN, identity }));
+            let cause = agent.refused().first().map(|refusal| refusal.cause);
+            assert_eq!(cause, identity.is_none().then_some(LogonFault::UnknownKey));
         }
     }
 }

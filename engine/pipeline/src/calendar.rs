@@ -92,6 +92,11 @@ impl Calendar {
         if self.hours.is_empty() { NEVER } else { self.done }
     }
 
+    /// Forgets all hours, and keeps their memory: a hot thread calls this.
+    pub(crate) fn clear(&mut self) {
+        self.hours.clear();
+    }
+
     /// Returns the next due command, or `Err` with the time at which the next one is due.
     pub(crate) fn take(&mut self, now: Nanos) -> Result<Command, Nanos> {
         let mut turn = self.turn.unwrap_or(Turn { at: now, next: 0, ended: false });

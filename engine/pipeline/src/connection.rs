@@ -120,6 +120,8 @@ pub enum FromAuthenticator {
     },
     /// The key that authenticated this connection has lost rights that it had then.
     Withdrawn { conn: ConnId },
+    /// Authentication is turned on or off.
+    Required(bool),
 }
 
 /// Egress to gateway: changes in a connection's state.

@@ -19,6 +19,8 @@ pub struct GatewayCounts {
     pub received_bytes: u64,
     /// Connections that were ended because their client read too slowly.
     pub slow_readers: u64,
+    /// Logons that were refused for having no key where one is required, or one where none is.
+    pub wrong_logons: u64,
 }
 
 /// How full a ring is.

@@ -66,7 +66,7 @@ pub struct GatewayLinks {
     pub requests: Writer<ToEgress>,
     /// From egress.
     pub events: Reader<FromEgress>,
-    /// To the authenticator and back, where keys are configured.
+    /// To the authenticator and back. Without one, keys can never be required.
     pub authenticator: Option<AuthenticatorRings>,
     /// Set while intake is stopped because the disk is full.
     pub intake: Flag,
@@ -152,7 +152,7 @@ impl<P: Ingress> Gateway<P> {
         let depth = links.commands.depth().min(links.requests.depth());
         assert!(depth >= GATEWAY_ROOM_MIN, "a ring has the room without which nothing is read");
         let is_guarded = links.authenticator.is_some();
-        assert!(is_guarded == plan.needs_credentials, "a plan with keys has a verifier");
+        assert!(is_guarded || !plan.needs_credentials, "a plan with keys has a verifier");
         Self {
             place: Place::new(links.standing.take()),
             links,
@@ -405,6 +405,7 @@ impl<P: Ingress> Gateway<P> {
             match message {
                 Some(message) => {
                     let verdict = conn.acceptor.on_message(now, &message);
+                    self.counts.wrong_logons += u64::from(verify::is_for_credentials(&verdict));
                     self.carry_out(conn, now, verdict);
                 }
                 None => {

@@ -43,7 +43,9 @@ pub use assemble::{
     Assembly, Handles, Member, MemberFound, MemberPorts, PortTypes, Ports, ReplicatorInputs,
     SINGLE_NODE_TERM, StartMode, assemble,
 };
-pub use authenticator::{Authenticator, AuthenticatorLinks, CLAIMS_PER_CYCLE};
+pub use authenticator::{
+    Authenticator, AuthenticatorLinks, CLAIMS_PER_CYCLE, LogonFault, RefusedLogon,
+};
 pub use configuration::{Difference, Given, configuration};
 pub use connection::{FromAuthenticator, FromEgress, ToAuthenticator, ToEgress};
 pub use counts::{GatewayCounts, Occupancy, ReportCounts};

@@ -115,6 +115,12 @@ impl Sequencer {
         Self { calendar, calendar_at, ..self }
     }
 
+    /// Logs no more phase changes for trading hours: the venue's calendars have replaced them.
+    pub fn end_hours(&mut self) {
+        self.calendar.clear();
+        self.calendar_at = NEVER;
+    }
+
     /// The sequencer of a cluster's member, which follows until it is told to lead.
     #[must_use]
     pub fn of_member(

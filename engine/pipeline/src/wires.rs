@@ -56,7 +56,7 @@ pub(crate) struct Outside {
     pub(crate) snapshot: Watermark,
     pub(crate) floor: Counter<SegmentNo>,
     pub(crate) news: Reader<ShadowNews>,
-    pub(crate) authenticator: Option<AuthenticatorLinks>,
+    pub(crate) authenticator: AuthenticatorLinks,
 }
 
 /// The sources of a node's `commit`, `release` and leadership.
@@ -224,7 +224,7 @@ impl Wires {
         let (intake_in, intake) = flag();
         let (stop, stop_out) = flag();
         let (shadow, ends) = shadow_links(&plan.reports, &durable, &commit, truncation);
-        let (authenticator_rings, authenticator) = authenticator_rings(plan).unzip();
+        let (authenticator_rings, authenticator) = authenticator_rings(plan);
         Self {
             egress: EgressLinks {
                 reports: rings.reports.1,
@@ -252,7 +252,7 @@ impl Wires {
                 commands: rings.commands.0,
                 requests: rings.requests.0,
                 events: rings.events.1,
-                authenticator: authenticator_rings,
+                authenticator: Some(authenticator_rings),
                 intake: intake.clone(),
                 stop: stop_out,
                 standing: to_gateway,
@@ -372,16 +372,16 @@ fn shadow_links(
     (links, ends)
 }
 
-/// The rings between gateway and authenticator, if keys are required. An open connection has at
-/// most a challenge and a claim in flight; a full ring only delays.
-fn authenticator_rings(plan: &Plan) -> Option<(AuthenticatorRings, AuthenticatorLinks)> {
-    if !plan.session.needs_credentials {
-        return None;
-    }
+/// The rings between gateway and authenticator. An open connection has at most a challenge and a
+/// claim in flight; a full ring only delays. A node without keys gets small ones, in case the venue
+/// turns authentication on.
+fn authenticator_rings(plan: &Plan) -> (AuthenticatorRings, AuthenticatorLinks) {
+    const SPARE_SLOTS: usize = 256;
     let depth = (2 * plan.session.connections() as usize).next_power_of_two();
+    let depth = if plan.session.needs_credentials { depth } else { depth.min(SPARE_SLOTS) };
     let conn = ConnId(0);
     let questions = touched_ring(depth, ToAuthenticator::Challenge { conn });
     let answers = touched_ring(depth, FromAuthenticator::Verified { conn, identity: None });
     let gateway = AuthenticatorRings { questions: questions.0, answers: answers.1 };
-    Some((gateway, AuthenticatorLinks { questions: questions.1, answers: answers.0 }))
+    (gateway, AuthenticatorLinks { questions: questions.1, answers: answers.0 })
 }

@@ -120,6 +120,6 @@ pub struct Handles {
     pub day_orders: Vec<(SymbolId, u64)>,
     /// Memory use by component.
     pub memory: Vec<MemoryLine>,
-    /// The rings for an authenticator, if keys are configured. A housekeeping thread runs it.
+    /// The rings for an authenticator, until the housekeeping thread that runs it takes them.
     pub authenticator: Option<AuthenticatorLinks>,
 }

@@ -7,7 +7,9 @@ use super::{Conn, Gateway};
 use crate::connection::{FromAuthenticator, ToAuthenticator, ToEgress};
 use gavel_contract::Ingress;
 use gavel_link::{Reader, Writer};
-use gavel_types::{ConnId, DisconnectCause, Nanos, TerminationCode};
+use gavel_types::{
+    ConnId, DisconnectCause, EstablishmentRejectCode, Nanos, NegotiationRejectCode, TerminationCode,
+};
 use gavel_wire::acceptor::{Close, Verdict};
 
 /// The gateway's side of the authenticator's rings.
@@ -19,7 +21,31 @@ pub struct AuthenticatorRings {
     pub answers: Reader<FromAuthenticator>,
 }
 
+const WITHDRAWN: Close = Close::of(TerminationCode::KeyWithdrawn, DisconnectCause::ShuttingDown);
+
+/// True if the verdict refuses a logon for its credentials.
+pub(super) fn is_for_credentials(verdict: &Verdict) -> bool {
+    matches!(
+        verdict,
+        Verdict::RefuseNegotiate { code: NegotiationRejectCode::Credentials, .. }
+            | Verdict::RefuseEstablish { code: EstablishmentRejectCode::Credentials, .. }
+    )
+}
+
 impl<P: Ingress> Gateway<P> {
+    /// Turns authentication on or off. Connections that were opened the other way are ended.
+    #[cold]
+    pub fn require_keys(&mut self, is_on: bool) {
+        if core::mem::replace(&mut self.limits.needs_credentials, is_on) == is_on {
+            return;
+        }
+        for slot in 0..self.slots_used {
+            if let Some(id) = self.conns[slot].as_ref().map(|conn| conn.acceptor.conn()) {
+                self.lose(id, WITHDRAWN);
+            }
+        }
+    }
+
     /// Handles the authenticator's answers while the outgoing rings have space.
     pub(super) fn take_answers(&mut self) -> usize {
         let mut taken = 0;
@@ -40,10 +66,8 @@ impl<P: Ingress> Gateway<P> {
                     }
                     self.queue(id);
                 }
-                FromAuthenticator::Withdrawn { conn } => {
-                    let code = TerminationCode::KeyWithdrawn;
-                    self.lose(conn, Close::of(code, DisconnectCause::ShuttingDown));
-                }
+                FromAuthenticator::Withdrawn { conn } => self.lose(conn, WITHDRAWN),
+                FromAuthenticator::Required(is_on) => self.require_keys(is_on),
             }
         }
         taken
