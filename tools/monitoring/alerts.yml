@@ -240,6 +240,13 @@ groups:
           summary: "A kill switch of scope {{ $labels.scope }} is active in {{ $labels.cluster }}"
           runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelkillswitchactive
 
+      - alert: GavelSymbolHalted
+        expr: max by (job, cluster) (gavel_symbols_halted) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} symbols are halted in {{ $labels.cluster }}"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelsymbolhalted
+
       - alert: GavelDeadMansSwitch
         expr: count by (job, cluster) (up{job="gavel"})
         labels: {severity: none}

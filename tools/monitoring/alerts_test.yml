@@ -425,6 +425,18 @@ tests:
         eval_time: 1m
         exp_samples: [{labels: '{cluster="fires"}', value: 1}]
 
+  - name: GavelSymbolHalted
+    interval: 5s
+    input_series:
+      - series: 'gavel_symbols_halted{job="gavel", cluster="fires"}'
+        values: 1+0x120
+      - series: 'gavel_symbols_halted{job="gavel", cluster="quiet"}'
+        values: 0+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelSymbolHalted", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
   - name: GavelDeadMansSwitch
     interval: 5s
     input_series:

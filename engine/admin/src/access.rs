@@ -21,7 +21,9 @@ pub enum Role {
     Viewer,
     /// Also runs the node and the cluster.
     Operator,
-    /// Also uses kill switches, mass cancels, limits and disconnects.
+    /// Also reads the trades and positions of firms.
+    Clearing,
+    /// As Clearing, and uses kill switches, mass cancels, limits, disconnects and busts.
     Risk,
     /// Everything.
     Admin,
@@ -31,7 +33,7 @@ impl Role {
     /// The role with this name in the configuration.
     #[must_use]
     pub fn parse(name: &str) -> Option<Self> {
-        let all = [Self::Viewer, Self::Operator, Self::Risk, Self::Admin];
+        let all = [Self::Viewer, Self::Operator, Self::Clearing, Self::Risk, Self::Admin];
         all.into_iter().find(|role| role.name() == name)
     }
 
@@ -39,6 +41,7 @@ impl Role {
         match self {
             Self::Viewer => "viewer",
             Self::Operator => "operator",
+            Self::Clearing => "clearing",
             Self::Risk => "risk",
             Self::Admin => "admin",
         }
@@ -63,7 +66,11 @@ impl User {
     }
 
     pub(crate) fn require(&self, needed: Role) -> Result<(), Problem> {
-        if self.role == needed || self.role == Role::Admin || needed == Role::Viewer {
+        let is_included = matches!(
+            (self.role, needed),
+            (Role::Admin, _) | (_, Role::Viewer) | (Role::Risk, Role::Clearing)
+        );
+        if self.role == needed || is_included {
             return Ok(());
         }
         let (name, role, needed) = (&self.name, self.role.name(), needed.name());

@@ -10,13 +10,14 @@ use crate::problem::Problem;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 
-/// Most reads that run at one time. One more thread is kept for a change.
+/// Most reads that run at one time. As many slow reads run beside them, and one change.
 pub(crate) const READERS_MAX: usize = 4;
 
 pub(crate) struct Api {
     pub(crate) node: Arc<dyn Node>,
     pub(crate) changes: Arc<Changes>,
     pub(crate) readers: Arc<Semaphore>,
+    pub(crate) slow_readers: Arc<Semaphore>,
     pub(crate) writer: Arc<Semaphore>,
     pub(crate) large_body: Arc<Semaphore>,
     answers: Answers,
@@ -25,13 +26,22 @@ pub(crate) struct Api {
 
 impl Api {
     pub(crate) fn new(node: Arc<dyn Node>, changes: Arc<Changes>) -> Self {
-        let [readers, writer, large_body] =
-            [READERS_MAX, 1, 1].map(|n| Arc::new(Semaphore::new(n)));
+        let [readers, slow_readers, writer, large_body] =
+            [READERS_MAX, READERS_MAX, 1, 1].map(|n| Arc::new(Semaphore::new(n)));
         let target = Arc::clone(&node);
         let begin = Arc::new(move |change: &Change, caller: &Caller, dry_run| {
             target.begin(change, caller, dry_run)
         });
-        Self { node, changes, readers, writer, large_body, answers: Answers::default(), begin }
+        Self {
+            node,
+            changes,
+            readers,
+            slow_readers,
+            writer,
+            large_body,
+            answers: Answers::default(),
+            begin,
+        }
     }
 
     pub(crate) fn change(&self, call: &Call, role: Role, parse: Parse, until: Until) -> Reply {

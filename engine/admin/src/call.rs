@@ -126,7 +126,7 @@ impl Reply {
     }
 
     pub(crate) fn into_response(mut self) -> Response<Body> {
-        if !self.body.ends_with(b"\n") {
+        if self.body.last().is_some_and(|last| *last != b'\n') {
             self.body.push(b'\n');
         }
         let mut response = Response::builder()
@@ -136,7 +136,9 @@ impl Reply {
         for (name, value) in self.headers {
             response = response.header(name, value);
         }
-        response.body(self.body.into()).expect("no caller's text is put into a header")
+        response
+            .body(self.body.into())
+            .expect("a caller's text is encoded before it is put into a header")
     }
 }
 

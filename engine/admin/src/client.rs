@@ -7,7 +7,7 @@ use crate::access;
 use crate::problem::Problem;
 use crate::tls::{self, Identity, Stream};
 use axum::body::Body;
-use axum::http::{Request, Uri};
+use axum::http::{HeaderMap, Request, Uri};
 use hyper_util::rt::TokioIo;
 use serde_json::Value;
 use std::sync::Arc;
@@ -16,6 +16,11 @@ use tokio_rustls::TlsConnector;
 
 /// Most bytes of a response.
 pub const RESPONSE_BYTES_MAX: usize = 64 << 20;
+
+/// The header of an export's page with the position up to which trades were read.
+pub(crate) const CURSOR_HEADER: &str = "gavel-cursor";
+/// The header of an export's page with the trades that the node lacks.
+pub(crate) const MISSING_HEADER: &str = "gavel-missing";
 
 /// Why a request has no response.
 pub type Error = Box<dyn std::error::Error + Send + Sync>;
@@ -38,6 +43,7 @@ pub struct Response {
     pub status: u16,
     /// The body.
     pub body: String,
+    headers: HeaderMap,
 }
 
 impl Response {
@@ -55,6 +61,21 @@ impl Response {
             _ => Err(serde_json::from_str(&self.body).unwrap_or_else(foreign)),
         }
     }
+}
+
+/// A page of trades, positions or summaries.
+#[derive(Clone, Debug)]
+pub struct Page {
+    /// The line of column names; empty for JSON lines.
+    pub header: String,
+    /// Whole lines.
+    pub rows: String,
+    /// The position up to which trades were read.
+    pub cursor: String,
+    /// The path and query of the next page, if there is one.
+    pub next: Option<String>,
+    /// The trades that the node lacks, in words.
+    pub missing: Option<String>,
 }
 
 /// A client of one node.
@@ -124,6 +145,26 @@ impl Client {
         self.runtime.block_on(timed).map_err(|_| format!("no answer in {:?}", self.timeout))?
     }
 
+    /// Fetches a page of an export, by its path and query.
+    ///
+    /// # Errors
+    /// The node's [`Problem`] if it refuses; else as [`Client::send`].
+    pub fn page(&self, path: &str) -> Result<Page, Error> {
+        let response = self.send(&format!("GET {path}"), &[], "")?;
+        let header = |name: &str| response.headers.get(name)?.to_str().ok().map(String::from);
+        let Some(cursor) = header(CURSOR_HEADER) else {
+            response.json()?;
+            return Err("the answer is no page of an export".into());
+        };
+        let link = header("link");
+        let next = link.and_then(|it| Some(it.strip_prefix('<')?.split_once('>')?.0.into()));
+        let is_csv = header("content-type").is_some_and(|it| it.starts_with(crate::route::CSV));
+        let (missing, mut header) = (header(MISSING_HEADER), response.body);
+        let rows =
+            header.split_off(if is_csv { header.find('\n').map_or(0, |at| at + 1) } else { 0 });
+        Ok(Page { header, rows, cursor, next, missing })
+    }
+
     async fn exchange(&self, request: Request<String>) -> Result<Response, Error> {
         let host = self.host.trim_matches(['[', ']']);
         let stream = tokio::net::TcpStream::connect((host, self.port)).await?;
@@ -137,7 +178,8 @@ impl Client {
         tokio::spawn(connection);
         let (head, body) = sender.send_request(request).await?.into_parts();
         let body = axum::body::to_bytes(Body::new(body), RESPONSE_BYTES_MAX).await?;
-        Ok(Response { status: head.status.as_u16(), body: String::from_utf8_lossy(&body).into() })
+        let body = String::from_utf8_lossy(&body).into();
+        Ok(Response { status: head.status.as_u16(), body, headers: head.headers })
     }
 }
 

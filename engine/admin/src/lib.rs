@@ -17,6 +17,7 @@ mod audit;
 mod call;
 mod changes;
 pub mod client;
+mod exports;
 pub mod health;
 pub mod histogram;
 mod idempotency;

@@ -5,6 +5,7 @@ use crate::model::{
     Applied, Book, Change, ConfigCheck, Configuration, Consistency, Note, Order, Sessions,
     SnapshotFile, Status, SymbolSettings, Venue,
 };
+use crate::model::{Export, ExportPage, Exposure, ListQuery, Market, TradeQuery};
 use crate::problem::Problem;
 use std::sync::Arc;
 
@@ -96,6 +97,24 @@ pub trait Node: Send + Sync {
     /// # Errors
     /// If the consistency cannot be had in time.
     fn sessions(&self, how: Consistency) -> Result<Sessions, Problem>;
+
+    /// A page of trades, positions or summaries.
+    ///
+    /// # Errors
+    /// If the query names something unknown, or the node lacks trades that it selects.
+    fn export(&self, export: Export, query: &TradeQuery) -> Result<ExportPage, Problem>;
+
+    /// Instruments with their prices and volumes.
+    ///
+    /// # Errors
+    /// If the shadow does not answer.
+    fn market(&self, query: &ListQuery) -> Result<Market, Problem>;
+
+    /// Firms with their use of limits.
+    ///
+    /// # Errors
+    /// If the shadow does not answer.
+    fn exposure(&self, query: &ListQuery) -> Result<Exposure, Problem>;
 
     /// The snapshots on the disk, newest first.
     fn snapshots(&self) -> Vec<SnapshotFile>;

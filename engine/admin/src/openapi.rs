@@ -4,7 +4,7 @@ use crate::call::{JSON, PROBLEM_JSON};
 use crate::changes::TEXT_CHARS_MAX;
 use crate::model::{DEPTH_MAX, Operation};
 use crate::problem::Problem;
-use crate::route::{BOOK, Handler, ORDER, Route, SESSIONS, SYMBOL};
+use crate::route::{BOOK, CSV, Handler, JSON_LINES, ORDER, Route, SESSIONS, SYMBOL, Values};
 use schemars::generate::SchemaSettings;
 use schemars::{Schema, SchemaGenerator};
 use serde_json::{Value, json};
@@ -59,6 +59,13 @@ fn operation(route: &Route, schemas: &mut SchemaGenerator) -> Value {
     {
         responses[*status] = response(meaning, PROBLEM_JSON, schemas.subschema_for::<Problem>());
     }
+    if route.media_type == CSV {
+        responses["200"]["content"][JSON_LINES] = json!({});
+        let lacks = "The node lacks selected trades, or the record that the request names";
+        for (status, meaning) in [("409", lacks), ("422", "A value cannot be used")] {
+            responses[status] = response(meaning, PROBLEM_JSON, schemas.subschema_for::<Problem>());
+        }
+    }
     match route.handler {
         Handler::Probe(_) => responses["503"] = response("No", JSON, (route.response)(schemas)),
         Handler::Operation(_) => {
@@ -108,6 +115,17 @@ fn parameters(route: &Route) -> Vec<Value> {
     }
     if route.request == "GET /admin/audit" {
         add("query", "after", &number, "Records after this seq; by default the newest");
+    }
+    for (name, values, description) in route.parameters {
+        let schema = match values {
+            Values::Text => string.clone(),
+            Values::Flag => json!({ "type": "boolean" }),
+            Values::Between(min, max) => {
+                json!({ "type": "integer", "minimum": min, "maximum": max })
+            }
+            Values::OneOf(words) => json!({ "type": "string", "enum": words }),
+        };
+        add("query", name, &schema, description);
     }
     if route.is_change() {
         let text = json!({ "type": "string", "maxLength": TEXT_CHARS_MAX });

@@ -90,7 +90,7 @@ pub(crate) fn order(api: &Api, call: &Call) -> Result<Reply, Problem> {
     ok(&api.node.order(&call.parameter, cl_ord_id, consistency(call)?)?)
 }
 
-fn consistency(call: &Call) -> Result<Consistency, Problem> {
+pub(crate) fn consistency(call: &Call) -> Result<Consistency, Problem> {
     let is_stale = call.query("stale")? == Some(true);
     Ok(if is_stale { Consistency::Stale } else { Consistency::Linearizable })
 }

@@ -14,6 +14,20 @@ pub(crate) const BOOK: &str = "GET /admin/book/{symbol}";
 pub(crate) const SYMBOL: &str = "GET /admin/symbols/{symbol}";
 pub(crate) const ORDER: &str = "GET /admin/session/{id}/order";
 
+pub(crate) const CSV: &str = "text/csv";
+pub(crate) const JSON_LINES: &str = "application/x-ndjson";
+
+/// A parameter of a query: its name, its values and its meaning.
+pub(crate) type Parameter = (&'static str, Values, &'static str);
+
+#[derive(Clone, Copy)]
+pub(crate) enum Values {
+    Text,
+    Flag,
+    Between(u64, u64),
+    OneOf(&'static [&'static str]),
+}
+
 type Read = fn(&Api, &Call) -> Result<Reply, Problem>;
 type SchemaOf = fn(&mut SchemaGenerator) -> Schema;
 
@@ -38,6 +52,9 @@ pub(crate) struct Route {
     pub(crate) body: Option<SchemaOf>,
     pub(crate) needs_body: bool,
     pub(crate) takes_large_body: bool,
+    pub(crate) parameters: &'static [Parameter],
+    /// The read may wait for the shadow or the disk, so it must not take a thread from the probes.
+    pub(crate) is_slow: bool,
     pub(crate) media_type: &'static str,
     pub(crate) response: SchemaOf,
 }
@@ -77,6 +94,8 @@ impl Route {
             body: None,
             needs_body: false,
             takes_large_body: false,
+            parameters: &[],
+            is_slow: false,
             media_type: JSON,
             response,
         }
@@ -92,6 +111,14 @@ impl Route {
 
     pub(crate) const fn takes<T: JsonSchema>(self) -> Self {
         Self { body: Some(SchemaGenerator::subschema_for::<T>), ..self }
+    }
+
+    pub(crate) const fn query(self, parameters: &'static [Parameter]) -> Self {
+        Self { parameters, ..self }
+    }
+
+    pub(crate) const fn slow(self) -> Self {
+        Self { is_slow: true, ..self }
     }
 
     pub(crate) const fn large(self) -> Self {

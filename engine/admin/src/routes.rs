@@ -1,6 +1,6 @@
 //! The table of routes, from which the router and the OpenAPI document are made.
 
-use crate::access::Role::{Operator, Risk};
+use crate::access::Role::{Clearing, Operator, Risk};
 use crate::call::{Call, ok};
 use crate::health::ProbeKind;
 use crate::model::{
@@ -8,9 +8,10 @@ use crate::model::{
     Join, Leave, Limits, Maintenance, MemberLimits, Operation, Order, PhaseChange, Replication,
     RoleChange, Scope, Sessions, Status, SymbolMove, SymbolSettings, Target, Transfer, Verify,
 };
+use crate::model::{Export, Exposure, Market};
 use crate::problem::Problem;
-use crate::route::{BOOK, ORDER, Route, SESSIONS, SYMBOL, change, operation, probe, read};
-use crate::{metrics, openapi, reads};
+use crate::route::{BOOK, CSV, ORDER, Route, SESSIONS, SYMBOL, change, operation, probe, read};
+use crate::{exports, metrics, openapi, reads};
 use schemars::JsonSchema;
 
 pub(crate) static ROUTES: &[Route] = &[
@@ -47,6 +48,37 @@ pub(crate) static ROUTES: &[Route] = &[
         "Risk limits of an account or a session",
         reads::limits,
     ),
+    read::<String>("GET /admin/trades", "A page of trades", |api, call| {
+        exports::export(api, call, Export::Trades)
+    })
+    .query(exports::TRADES)
+    .media(CSV)
+    .slow()
+    .role(Clearing),
+    read::<String>(
+        "GET /admin/positions",
+        "What accounts or firms bought and sold",
+        |api, call| exports::export(api, call, Export::Positions),
+    )
+    .query(exports::POSITIONS)
+    .media(CSV)
+    .slow()
+    .role(Clearing),
+    read::<String>("GET /admin/summary", "Open, high, low, close and volume", |api, call| {
+        exports::export(api, call, Export::Summary)
+    })
+    .query(exports::SUMMARY)
+    .media(CSV)
+    .slow(),
+    read::<Market>("GET /admin/market", "Instruments with prices and volume", exports::market)
+        .query(exports::MARKET)
+        .slow(),
+    read::<Exposure>("GET /admin/exposure", "Firms with their use of limits", exports::exposure)
+        .query(exports::EXPOSURE)
+        .slow()
+        .role(Clearing),
+    change("POST /admin/trades/{id}/bust", "Bust a trade; it needs a reason", exports::bust)
+        .role(Risk),
     read::<reads::Snapshots>("GET /admin/snapshots", "The snapshots", reads::snapshots),
     read::<Operation>("GET /admin/ops/{id}", "A long operation", |api, call| {
         ok(&api.changes.operation(&call.parameter)?)

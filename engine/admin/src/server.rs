@@ -66,7 +66,7 @@ pub fn serve(
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .thread_name("gavel-admin")
-        .max_blocking_threads(READERS_MAX + 1)
+        .max_blocking_threads(2 * READERS_MAX + 1)
         .thread_keep_alive(Duration::from_secs(u32::MAX.into()))
         .build()?;
     listener.set_nonblocking(true)?;
@@ -172,7 +172,8 @@ async fn handle(
         request.extensions_mut().remove().expect("`connect` has put it there");
     let access = api.node.access();
     let (mut call, large) = read(&api, &access, (route, &connection), request).await?;
-    let gate = if route.is_change() { &api.writer } else { &api.readers };
+    let readers = if route.is_slow { &api.slow_readers } else { &api.readers };
+    let gate = if route.is_change() { &api.writer } else { readers };
     let permit = Arc::clone(gate).acquire_owned().await;
     // A change runs to its end, and is audited, even if its caller goes away.
     let task = tokio::task::spawn_blocking(move || {

@@ -7,6 +7,7 @@
 //! | `cli`     | what `gaveld` does for each flag                                          |
 //! | `run`     | the life cycle: open, recover, serve, stop; threads and signals           |
 //! | `admin`   | status, findings and operators' changes, for the API and the socket       |
+//! | `trades`  | trades, positions and summaries as CSV and JSON lines                     |
 //! | `cluster` | a member's replicator and peer network                                    |
 //! | `disk`    | the files of a data directory; backups; read-only access for tools        |
 //! | `control` | the control socket's messages, and its client                             |
@@ -29,6 +30,7 @@ pub mod events;
 pub mod exit;
 mod run;
 mod start;
+pub mod trades;
 
 pub use admin::diagnosis;
 pub use control::{members, verification};

@@ -61,7 +61,10 @@ const SYSTEM_RUNS: &[SystemRun] = &[
     with_data("day", day!("")),
     with_data("day-4096", day!("--pipeline 4096")),
     with_data("day-killed", day!("--kill-at 30 --kill-at 60")),
-    with_data("day-cluster", day!("--nodes 3 --ack quorum --kill-at 50")),
+    with_data(
+        "day-cluster",
+        day!("--nodes 3 --ack quorum --kill-at 50 --trades-out {RELEASE}/trades.csv"),
+    ),
     always("failover", gavel!("drill failover --trials 5 --json")),
     with_host("cluster-storm", gavel!("drill storm --seconds 0")),
     always("demo-cluster", "cargo xtask demo cluster"),

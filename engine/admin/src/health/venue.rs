@@ -1,10 +1,10 @@
-//! Findings about the venue: blocks on order entry, and the book's capacity.
+//! Findings about the venue: blocks on order entry, halts, and the book's capacity.
 
 use super::findings::Findings;
 use crate::model::Severity::Warning;
 use crate::model::{Scope, Status};
 
-/// Most kill switches named in a finding.
+/// Most kill switches or halted symbols named in a finding.
 const NAMED_MAX: usize = 3;
 
 pub(super) fn check(found: &mut Findings, status: &Status) {
@@ -30,6 +30,16 @@ pub(super) fn check(found: &mut Findings, status: &Status) {
         let flag = if matches!(first, Scope::Member { .. }) { "account" } else { first.kind() };
         let action = format!("To release it, run `gavel venue kill-switch off --{flag}{target}`.");
         found.add(Warning, "kill_switch", summary, &action);
+    }
+    if !venue.halted.is_empty() {
+        let mut names = venue.halted[..venue.halted.len().min(NAMED_MAX)].join(", ");
+        if let rest @ 1.. = venue.halted.len().saturating_sub(NAMED_MAX) {
+            names += &format!(" and {rest} more");
+        }
+        let summary = format!("Trading is halted in {names}.");
+        let action = "A price band or an operator did that, and only an operator ends it: run \
+                      `gavel venue phase SYMBOL continuous`.";
+        found.add(Warning, "symbols_halted", summary, action);
     }
     if venue.orders * 10 > venue.orders_max * 9 {
         let summary = format!("{} of {} orders are live.", venue.orders, venue.orders_max);

@@ -59,6 +59,8 @@ fn orders(page: &mut Text, Status { totals, venue, rates, .. }: &Status) {
         let active = venue.kill_switches.iter().filter(|each| each.kind() == scope);
         page.labelled(&[("scope", scope)], active.count());
     }
+    page.gauge("gavel_symbols_halted", "Halted symbols, suspended ones apart.")
+        .value(venue.halted.len());
     page.gauge("gavel_sessions", "Known sessions.");
     page.labelled(&[("state", "connected")], venue.sessions_connected);
     page.labelled(&[("state", "disconnected")], venue.sessions_disconnected);

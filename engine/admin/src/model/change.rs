@@ -30,6 +30,8 @@ pub enum Change {
     SetPhase(String, PhaseChange),
     /// Change a symbol's price bands.
     SetBands(String, Bands),
+    /// Bust the trade with this id.
+    Bust(u64),
     /// Hand leadership to another node.
     Transfer(Transfer),
     /// Make this node the primary.

@@ -3,21 +3,25 @@
 mod bypass;
 mod change;
 mod directories;
+mod market;
 mod note;
 mod query;
 mod status;
 mod symbol;
 mod symbol_move;
+mod trades;
 mod venue;
 mod verification;
 
 pub use bypass::*;
 pub use change::*;
 pub use directories::*;
+pub use market::*;
 pub use note::*;
 pub use query::*;
 pub use status::*;
 pub use symbol::*;
 pub use symbol_move::*;
+pub use trades::*;
 pub use venue::*;
 pub use verification::*;

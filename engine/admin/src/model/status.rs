@@ -253,6 +253,9 @@ documents! {
         pub stopped: bool,
         /// The active kill switches.
         pub kill_switches: Vec<Scope>,
+        /// The names of the listed symbols that are halted.
+        #[serde(default)]
+        pub halted: Vec<String>,
         /// Sessions with a connection.
         pub sessions_connected: usize,
         /// Known sessions without one.

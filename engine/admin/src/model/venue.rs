@@ -205,6 +205,13 @@ impl Venue {
         Ok((Scope::Session { target: Target::Name(id.clone()) }, MemberLimits::new(id, limits)))
     }
 
+    /// The names of the halted symbols. A suspended one is halted on purpose, and left out.
+    #[must_use]
+    pub fn halted(&self) -> Vec<String> {
+        let halted = self.symbols.iter().filter(|symbol| symbol.phase == "halt");
+        halted.map(|symbol| symbol.name.clone().unwrap_or_else(|| symbol.id.to_string())).collect()
+    }
+
     /// The active kill switches.
     #[must_use]
     pub fn kill_switches(&self) -> Vec<Scope> {

@@ -9,6 +9,7 @@ use gavel_admin::model::{
     Book, Change, ConfigCheck, Configuration, Consistency, Order, Sessions, SnapshotFile, Status,
     SymbolSettings, Venue,
 };
+use gavel_admin::model::{Export, ExportPage, Exposure, ListQuery, Market, TradeQuery};
 use gavel_admin::{Caller, Node, Problem, Progress};
 use gavel_pipeline::Handles;
 use gavel_types::{Nanos, OperatorAction};
@@ -68,6 +69,18 @@ impl Node for Service {
         self.read_sessions(how)
     }
 
+    fn export(&self, export: Export, query: &TradeQuery) -> Result<ExportPage, Problem> {
+        self.export_trades(export, query)
+    }
+
+    fn market(&self, query: &ListQuery) -> Result<Market, Problem> {
+        self.read_market(query)
+    }
+
+    fn exposure(&self, query: &ListQuery) -> Result<Exposure, Problem> {
+        self.read_exposure(query)
+    }
+
     fn snapshots(&self) -> Vec<SnapshotFile> {
         host::list(&self.start.settings.data_dir).1
     }
@@ -95,6 +108,7 @@ impl Node for Service {
             Change::DefineSymbol(symbol, new) => self.define_symbol(symbol, new, dry_run),
             Change::SetPhase(symbol, new) => self.set_phase(symbol, new, dry_run),
             Change::SetBands(symbol, new) => self.set_bands(symbol, new, dry_run),
+            Change::Bust(trade) => self.bust(*trade, caller, dry_run),
             Change::Transfer(_)
             | Change::Promote
             | Change::Maintenance(_)

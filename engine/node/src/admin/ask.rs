@@ -11,6 +11,7 @@ use gavel_admin::Problem;
 use gavel_book::Book;
 use gavel_contract::{Agent, Codec, FileStore, LogReader, Now};
 use gavel_pipeline::Shadow;
+use gavel_pipeline::trades::StoredTrades;
 use gavel_session::Sessioned;
 use gavel_types::Index;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
@@ -18,7 +19,7 @@ use std::sync::{Arc, OnceLock};
 use std::thread::{self, Thread};
 use std::time::Instant;
 
-type Read = Box<dyn FnOnce(&Sessioned<Book>) + Send>;
+type Read = Box<dyn FnOnce(&Sessioned<Book>, Option<&StoredTrades>) + Send>;
 
 struct Question {
     /// The record that the shadow must have applied.
@@ -62,7 +63,7 @@ impl<R: LogReader, F: FileStore, C: Codec> Agent for Answering<R, F, C> {
         let work = self.shadow.duty_cycle(now);
         let Some(machine) = self.shadow.machine() else { return work };
         let due = self.waiting.extract_if(.., |it| it.index <= machine.applied());
-        work + due.map(|question| (question.read)(machine)).count()
+        work + due.map(|question| (question.read)(machine, self.shadow.trades())).count()
     }
 }
 
@@ -73,11 +74,19 @@ impl Service {
         &self,
         read: impl FnOnce(&Sessioned<Book>) -> T + Send + 'static,
     ) -> Result<T, Problem> {
+        self.ask_with_trades(|machine, _| read(machine))
+    }
+
+    /// As [`Service::ask`], with the stored trades up to the same record, unless none are kept.
+    pub(super) fn ask_with_trades<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&Sessioned<Book>, Option<&StoredTrades>) -> T + Send + 'static,
+    ) -> Result<T, Problem> {
         let (answer, answered) = channel();
         let question = Question {
             index: self.commit.read().index,
             deadline: Instant::now() + CHANGE_TIMEOUT,
-            read: Box::new(move |machine| _ = answer.send(read(machine))),
+            read: Box::new(move |machine, trades| _ = answer.send(read(machine, trades))),
         };
         // If the shadow's thread has ended, the question is dropped, which ends the wait below.
         let _ = self.asker.questions.send(question);

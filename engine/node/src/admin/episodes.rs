@@ -27,6 +27,7 @@ const AT_ONCE: &[&str] = &[
     "sessions_stopped",
     "state_mismatch",
     "store_full",
+    "symbols_halted",
     "udp_dropped",
     "two_histories",
 ];
@@ -73,6 +74,8 @@ impl Episodes {
             let mut episode = before.remove(&key).unwrap_or(Episode { began: now, logged: None });
             let is_due = match &episode.logged {
                 None => AT_ONCE.contains(&key.0.as_str()) || now - episode.began >= DURATION_MIN,
+                // Each further halt is news, although the advice stays the same.
+                Some((logged, _)) if key.0 == "symbols_halted" => logged.summary != finding.summary,
                 Some((logged, at)) => logged.action != finding.action && now - *at >= DURATION_MIN,
             };
             if is_due {

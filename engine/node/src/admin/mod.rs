@@ -13,6 +13,7 @@
 mod api;
 mod ask;
 mod audit;
+mod bust;
 pub(crate) mod bypass;
 mod cluster_changes;
 mod cluster_view;
@@ -25,6 +26,7 @@ mod export;
 mod host;
 mod latency;
 mod listen;
+mod market;
 mod monitor;
 mod observers;
 mod probe;
@@ -39,6 +41,7 @@ mod storage_changes;
 mod symbol_changes;
 mod symbol_move;
 mod tables;
+mod trades;
 mod venue_changes;
 mod wait;
 

@@ -217,6 +217,7 @@ impl Monitor {
         VenueSummary {
             stopped: venue.stopped,
             kill_switches: venue.kill_switches(),
+            halted: venue.halted(),
             sessions_connected: connected,
             sessions_disconnected: sessions.len() - connected,
             sessions_stopped: sessions.iter().filter(|session| session.stopped).count(),

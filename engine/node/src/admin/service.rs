@@ -8,6 +8,7 @@ use super::cluster_changes::{Cluster, not_primary};
 use super::examiner::Examiner;
 use super::export::Pages;
 use super::host;
+use super::market::Volumes;
 use super::monitor::Monitor;
 use super::queries::Queries;
 use crate::start::Start;
@@ -17,6 +18,7 @@ use gavel_admin::{Problem, health, lock, unix_seconds};
 use gavel_io::clock::SystemClock;
 use gavel_link::{Watermark, Writer};
 use gavel_pipeline::Handles;
+use gavel_pipeline::trades::SymbolNames;
 use gavel_types::{Command, SessionUuid};
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
@@ -45,6 +47,8 @@ pub(crate) struct Service {
     pub(super) shadowed: Watermark,
     pub(super) snapshot: Watermark,
     pub(super) wants_snapshot: AtomicBool,
+    pub(super) symbol_names: Arc<SymbolNames>,
+    pub(super) volumes: Mutex<Volumes>,
     tuning: Mutex<Option<(Instant, Option<usize>)>>,
     start_time: f64,
     hugepage_bytes: u64,
@@ -79,6 +83,8 @@ impl Service {
             shadowed: handles.shadowed.clone(),
             snapshot: handles.snapshot.clone(),
             wants_snapshot: false.into(),
+            symbol_names: Arc::new(SymbolNames::new(&start.settings.plan.book.symbols)),
+            volumes: Mutex::default(),
             tuning: Mutex::default(),
             start_time: unix_seconds(SystemTime::now()),
             hugepage_bytes: host::hugepage_bytes(),

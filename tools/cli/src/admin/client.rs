@@ -27,7 +27,12 @@ impl UserArgs {
 
 impl Node {
     pub(super) fn find(args: &Connection) -> Result<Self> {
-        let url = match args.admin.clone().or_else(|| std::env::var("GAVEL_ADMIN").ok()) {
+        Self::at(args.admin.clone(), &args.user)
+    }
+
+    /// The node at an admin URL or a data directory; without either, the default one.
+    pub(super) fn at(place: Option<String>, user: &UserArgs) -> Result<Self> {
+        let url = match place.or_else(|| std::env::var("GAVEL_ADMIN").ok()) {
             Some(place) if Path::new(&place).is_dir() => url_of(Path::new(&place))?,
             Some(url) => url,
             None => {
@@ -35,7 +40,7 @@ impl Node {
                 found.unwrap_or_else(|| DEFAULT_ADDRESS.into())
             }
         };
-        let client = Client::new(&url, &args.user.credentials()?).map_err(|error| {
+        let client = Client::new(&url, &user.credentials()?).map_err(|error| {
             anyhow!("{url:?} is no directory that exists, and no admin URL: {error}")
         })?;
         Ok(Self { url, client })
@@ -48,14 +53,15 @@ impl Node {
         headers: &[(&str, &str)],
         body: &str,
     ) -> Result<Value> {
-        let response = self.client.send(request, headers, body).map_err(|error| {
-            anyhow!(
-                "no answer from {}: {error}. Check that the node runs, \
-                 --admin, and --ca if it uses TLS",
-                self.url
-            )
-        })?;
+        let response =
+            self.client.send(request, headers, body).map_err(|error| self.silent(&error))?;
         Ok(response.json()?)
+    }
+
+    /// The error for a request that got no answer.
+    pub(super) fn silent(&self, error: &gavel_admin::client::Error) -> anyhow::Error {
+        let cure = "Check that the node runs, --admin, and --ca if it uses TLS";
+        anyhow!("no answer from {}: {error}. {cure}", self.url)
     }
 
     pub(super) fn read(&self, path: &str) -> Result<Value> {

@@ -6,11 +6,13 @@
 mod args;
 mod client;
 pub(crate) mod cluster;
+mod market;
 pub(crate) mod node_verbs;
 mod print;
 mod screen;
 mod symbol;
 mod top;
+mod trades;
 pub(crate) mod venue;
 
 pub(crate) use args::{Connection, UserArgs};
@@ -37,7 +39,12 @@ pub(crate) fn top(connection: &Connection) -> Result<Outcome> {
     if !connection.json && std::io::stdout().is_terminal() {
         return top::run(Node::find(connection)?);
     }
-    read(connection, "status", print::screen)
+    let outcome = read(connection, "status", print::screen)?;
+    if !connection.json && outcome != Outcome::CouldNotRun {
+        let lines = market::lines(&Node::find(connection)?, &mut 0);
+        lines.iter().for_each(|line| println!("{}", line.content()));
+    }
+    Ok(outcome)
 }
 
 /// Prints the answer to `GET /admin/PATH`.

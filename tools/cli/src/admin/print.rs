@@ -21,7 +21,7 @@ pub(super) fn status(answer: &Value) -> Lines {
 }
 
 pub(super) fn screen(answer: &Value) -> Lines {
-    Ok(screen::whole(&Status::deserialize(answer)?)
+    Ok(screen::whole(&Status::deserialize(answer)?, Vec::new())
         .iter()
         .map(|line| line.content().clone())
         .collect())
@@ -159,7 +159,7 @@ fn cells(object: &Value, fields: &str) -> Vec<String> {
 }
 
 /// Aligned columns under the words of `head`.
-fn table(head: &str, rows: impl Iterator<Item = Vec<String>>) -> Vec<String> {
+pub(super) fn table(head: &str, rows: impl Iterator<Item = Vec<String>>) -> Vec<String> {
     let mut all: Vec<Vec<String>> = vec![head.split(' ').map(String::from).collect()];
     all.extend(rows.map(|row| row.iter().map(|cell| printable(cell)).collect()));
     let width =

@@ -17,9 +17,9 @@ pub(super) fn summary(status: &Status) -> Lines {
         .concat()
 }
 
-/// What `gavel top` shows.
-pub(super) fn whole(status: &Status) -> Lines {
-    [summary(status), stages(status), sessions(&status.venue.busiest_sessions)].concat()
+/// What `gavel top` shows, with the lines about the market.
+pub(super) fn whole(status: &Status, market: Lines) -> Lines {
+    [summary(status), market, stages(status), sessions(&status.venue.busiest_sessions)].concat()
 }
 
 pub(super) fn banner(word: &'static str, color: Color, text: &str) -> Line {

@@ -1,9 +1,10 @@
-//! `gavel top`: the status, redrawn every second.
+//! `gavel top`: the status and the market, redrawn every second.
 //!
 //! Invariants: the terminal is restored on every exit; figures of a node that has stopped answering
 //! are not shown.
 
 use super::client::Node;
+use super::market;
 use super::screen::{self, Line};
 use crate::outcome::Outcome;
 use anyhow::Result;
@@ -41,9 +42,10 @@ pub(super) fn run(mut node: Node) -> Result<Outcome> {
 fn watch(node: &Node, is_over: &AtomicBool) -> Result<()> {
     execute!(stdout(), EnterAlternateScreen, DisableLineWrap, Hide)?;
     let (mut lines, mut due, mut scroll) = (Vec::new(), Instant::now(), 0_usize);
+    let mut chosen = 0;
     while !is_over.load(Ordering::Relaxed) {
         if Instant::now() >= due {
-            lines = fetch(node).unwrap_or_else(|error| {
+            lines = fetch(node, &mut chosen).unwrap_or_else(|error| {
                 vec![screen::banner("NO STATUS", Color::Red, &format!("{error:#}"))]
             });
             due = Instant::now() + REFRESH;
@@ -58,6 +60,8 @@ fn watch(node: &Node, is_over: &AtomicBool) -> Result<()> {
                 KeyCode::Char('c') if key.modifiers == KeyModifiers::CONTROL => break,
                 KeyCode::Down => scroll += 1,
                 KeyCode::Up => scroll = scroll.saturating_sub(1),
+                KeyCode::Right => (chosen, due) = (chosen + 1, Instant::now()),
+                KeyCode::Left => (chosen, due) = (chosen.saturating_sub(1), Instant::now()),
                 _ => {}
             }
         }
@@ -65,8 +69,9 @@ fn watch(node: &Node, is_over: &AtomicBool) -> Result<()> {
     Ok(())
 }
 
-fn fetch(node: &Node) -> Result<Vec<Line>> {
-    Ok(screen::whole(&serde_json::from_value(node.read("status")?)?))
+fn fetch(node: &Node, chosen: &mut usize) -> Result<Vec<Line>> {
+    let status = serde_json::from_value(node.read("status")?)?;
+    Ok(screen::whole(&status, market::lines(node, chosen)))
 }
 
 fn draw(lines: &[Line], url: &str) -> Result<()> {
@@ -75,7 +80,7 @@ fn draw(lines: &[Line], url: &str) -> Result<()> {
     let width = usize::from(columns);
     let mut shown: Vec<_> = lines.iter().flat_map(|line| wrap(line, width)).collect();
     shown.resize(usize::from(rows) - 1, String::new().stylize());
-    shown.push(format!("{url}   q quits, arrows scroll").dim());
+    shown.push(format!("{url}   q quits, ↑↓ scroll, ←→ choose the book").dim());
     let mut frame = Vec::new();
     for (row, line) in (0..rows).zip(shown) {
         let padded = line.style().apply(format!("{:width$}", line.content()));

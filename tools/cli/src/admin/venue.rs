@@ -3,6 +3,7 @@
 use super::args::{ChangeArgs, Connection, LimitArgs, OrderEntryArgs, ReadArgs, ScopedArgs};
 use super::client::Node;
 use super::symbol::{self, SymbolVerb};
+use super::trades::{self, TradeVerb};
 use super::{Answer, call, post, print, read, send};
 use crate::outcome::Outcome;
 use crate::steer::{self, SteerArgs};
@@ -35,6 +36,8 @@ pub(crate) enum VenueVerb {
         #[command(flatten)]
         read: ReadArgs,
     },
+    #[command(flatten)]
+    Trade(TradeVerb),
     /// List the sessions.
     Sessions(ReadArgs),
     /// Close a session's connection.
@@ -91,6 +94,7 @@ pub(crate) fn run(verb: &VenueVerb) -> Result<Outcome> {
             let query = format!("cl_ord_id={cl_ord_id}&stale={stale}");
             read(connection, &format!("session/{}/order?{query}", encode(session)), print::order)
         }
+        V::Trade(verb) => trades::run(verb),
         V::Sessions(ReadArgs { stale, connection }) => {
             read(connection, &format!("sessions?stale={stale}"), print::sessions)
         }

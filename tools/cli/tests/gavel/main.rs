@@ -23,6 +23,7 @@ mod service;
 mod snapshot;
 mod steer;
 mod trade;
+mod trades;
 mod upgrade;
 mod venue;
 mod verbs;

@@ -72,7 +72,7 @@ fn a_day_is_rebuilt_whatever_is_in_flight_and_whenever_the_node_dies() {
     for more in [
         &["--pipeline", "1"][..],
         &["--pipeline", "4096"],
-        &["--pipeline", "64", "--kill-at", "1,50", "--kill-at", "100"],
+        &["--pipeline", "64", "--kill-at", "1,50", "--kill-at", "100", "--trades-out", "out.csv"],
     ] {
         let (status, report) = replay(dir.path(), more);
         assert_eq!(status, 0, "{more:?}: {report}");
@@ -84,6 +84,11 @@ fn a_day_is_rebuilt_whatever_is_in_flight_and_whenever_the_node_dies() {
         assert!(report["orders_per_s"].as_f64().unwrap() > 0.0);
         assert_eq!(field(&report, "kills"), if more.len() > 2 { 3 } else { 0 });
     }
+    let written = std::fs::read_to_string(dir.path().join("out.csv")).unwrap();
+    let fills =
+        written.lines().skip(1).map(|row| row.split(',').collect::<Vec<_>>()[3..6].join(" "));
+    let round = ["100.01 30 buy", "100.01 30 buy", "100.02 5 buy", "99.99 10 sell"];
+    assert_eq!(fills.collect::<Vec<_>>(), round.repeat(150));
 }
 
 /// A node that gets no AF_XDP sockets does not start, and the replay then fails.

@@ -11,9 +11,11 @@
 mod judge;
 mod refusal;
 mod script;
+mod trades;
 mod venue;
 
 pub use judge::Tally;
+pub use trades::Exported;
 
 use crate::cluster::{ClusterSetup, NODES, PrivateCluster};
 use crate::outcome::{self, Broken, Outcome};
@@ -74,6 +76,13 @@ pub struct ReplayArgs {
     #[arg(long, value_name = "PERCENT", conflicts_with = "connect", value_delimiter = ',',
           value_parser = clap::value_parser!(u8).range(0..=100))]
     pub kill_at: Vec<u8>,
+    /// Write the day's trades to this file, as `gavel venue trades` prints them, and check that
+    /// every running node gives the same.
+    #[arg(long, value_name = "FILE")]
+    pub trades_out: Option<PathBuf>,
+    /// With --connect: the admin URL of the node to ask for the trades.
+    #[arg(long, value_name = "URL", requires_all = ["connect", "trades_out"])]
+    pub admin: Option<String>,
     /// Print one line of JSON.
     #[arg(long)]
     pub json: bool,
@@ -130,6 +139,9 @@ pub struct ReplayReport {
     pub resent: u64,
     /// Longest time from a kill to the next session (ms); 0 without kills.
     pub outage_ms_max: f64,
+    /// With `--trades-out`.
+    #[serde(flatten)]
+    pub exported: Option<Exported>,
 }
 
 /// Runs the verb.
@@ -147,7 +159,7 @@ pub fn run(args: &ReplayArgs) -> Result<Outcome> {
     for example in &tally.examples {
         eprintln!("gavel: {example}");
     }
-    Ok(Outcome::agrees_if(tally.agrees()))
+    Ok(Outcome::agrees_if(tally.agrees() && report.exported.is_none_or(|it| it.trades_same)))
 }
 
 fn print_table(report: &ReplayReport) {
@@ -163,6 +175,10 @@ fn print_table(report: &ReplayReport) {
         let (kills, resent, outage) = (report.kills, report.resent, report.outage_ms_max);
         println!("kills     {kills}, {resent} messages sent again, {outage:.0} ms outage at most");
     }
+    if let Some(Exported { trades, trades_nodes, trades_same }) = report.exported {
+        let verdict = if trades_same { "the same" } else { "NOT the same" };
+        println!("trades    {trades} written, {verdict} from {trades_nodes} nodes");
+    }
     println!("digest    {}", report.digest);
 }
 
@@ -172,6 +188,11 @@ fn print_table(report: &ReplayReport) {
 /// As for [`run`].
 pub fn replay(args: &ReplayArgs) -> Result<(ReplayReport, Tally)> {
     let day = Day::open(args)?;
+    ensure!(
+        args.trades_out.is_none() || args.connect.is_none() || args.admin.is_some(),
+        "--trades-out with --connect needs the node's admin API: add --admin URL"
+    );
+    let trades_out = args.trades_out.as_deref().map(trades::create).transpose()?;
     let mut run = Run::new(args, day)?;
     run.establish()?;
     if let Some(node) = &args.connect {
@@ -183,7 +204,13 @@ pub fn replay(args: &ReplayArgs) -> Result<(ReplayReport, Tally)> {
         );
     }
     run.drive()?;
-    Ok(run.report())
+    let nodes = run.nodes.take();
+    let (mut report, tally) = run.report();
+    if let Some(file) = trades_out {
+        let urls = nodes.as_ref().map_or(Ok(Vec::from_iter(args.admin.clone())), trades::urls)?;
+        report.exported = Some(trades::export(&urls, args.symbol, file)?);
+    }
+    Ok((report, tally))
 }
 
 /// The recorded day; it is validated before a node is started.
@@ -453,6 +480,7 @@ impl<'a> Run<'a> {
             kills: self.outages.kills,
             resent: self.outages.resent,
             outage_ms_max: self.outages.longest.as_secs_f64() * 1e3,
+            exported: None,
         };
         self.client.close();
         (report, tally)

@@ -157,8 +157,8 @@ fn open_snapshot(data: &Path, index: Index) -> Result<Option<((String, File), u6
     Ok(Some(((name, file), header.reports_file)))
 }
 
-/// Opens, one at a time, the `meta` files, a directory node's marker, the trade files, and the report
-/// files up to number `reports_file`. Later reports are regenerated from the log.
+/// Opens, one at a time, the `meta` files, a directory node's marker, the trade files, and the
+/// report files up to number `reports_file`. Later reports are regenerated from the log.
 fn other_files(
     data: &Path,
     reports_file: u64,

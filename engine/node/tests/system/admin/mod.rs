@@ -5,6 +5,7 @@ mod bypass;
 mod foreign;
 mod requests;
 mod symbols;
+mod trades;
 mod venue;
 
 use crate::support::{Config, Node, Place, WITHIN};

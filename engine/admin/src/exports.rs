@@ -1,0 +1,160 @@
+//! The handlers of trades, positions, summaries and the market, and the parameters that they take.
+//!
+//! Invariants: an unknown parameter is refused: with a misspelt `firm`, a firm would be sent the
+//! trades of all.
+//! Source: RFC 8288 (the header Link).
+
+use crate::api::Api;
+use crate::call::{Call, Reply, ok};
+use crate::client::{CURSOR_HEADER, MISSING_HEADER};
+use crate::model::{
+    Change, Consistency, Export, LIST_ROWS_MAX, ListQuery, PAGE_ROWS_MAX, RowFormat, TradeQuery,
+};
+use crate::problem::Problem;
+use crate::reads::consistency;
+use crate::route::{JSON_LINES, Parameter, Values};
+
+const TRADE_ROWS_USUAL: usize = 10_000;
+const LIST_ROWS_USUAL: usize = 20;
+
+const DAY: Parameter =
+    ("day", Values::Text, "YYYY-MM-DD, current or all. By default current; with `after`, all");
+const SYMBOL: Parameter = ("symbol", Values::Text, "Only this instrument, by name or id");
+const FIRM: Parameter = ("firm", Values::Text, "Only this firm");
+const AFTER: Parameter = ("after", Values::Text, "Only rows after this cursor; 0 is the beginning");
+const BUST_ROWS: Parameter =
+    ("bust_rows", Values::Flag, "A bust is a row of its own. By default true with `after`");
+const BY: Parameter = ("by", Values::OneOf(&["account", "firm"]), "By default account");
+const PARTIAL: Parameter = ("partial", Values::Flag, "Answer even if this node lacks trades");
+const STALE: Parameter = ("stale", Values::Flag, "Answer without asking the primary");
+const FORMAT: Parameter = ("format", Values::OneOf(&["csv", "jsonl"]), "By default csv");
+const LIMIT: Parameter =
+    ("limit", Values::Between(1, PAGE_ROWS_MAX as u64), "Most rows of the page");
+const UNTIL: Parameter = ("until", Values::Between(0, u64::MAX), "The last record that counts");
+const AT: Parameter =
+    ("at_ns", Values::Between(0, u64::MAX), "The instant (Unix ns) whose trading days are current");
+const FROM: Parameter = ("from", Values::Text, "Where a page begins; the header Link has it");
+const SEARCH: Parameter = ("search", Values::Text, "Only names that contain this text");
+const OFFSET: Parameter = ("offset", Values::Between(0, u32::MAX as u64), "Rows to skip");
+const ROWS: Parameter = ("limit", Values::Between(1, LIST_ROWS_MAX as u64), "Most rows");
+const DEPTH_OF: Parameter = ("depth_of", Values::Text, "Add this instrument's book, by name or id");
+
+pub(crate) const TRADES: &[Parameter] =
+    &[DAY, SYMBOL, FIRM, AFTER, BUST_ROWS, PARTIAL, STALE, FORMAT, LIMIT, UNTIL, AT];
+pub(crate) const POSITIONS: &[Parameter] =
+    &[DAY, SYMBOL, FIRM, BY, PARTIAL, STALE, FORMAT, LIMIT, UNTIL, AT, FROM];
+pub(crate) const SUMMARY: &[Parameter] =
+    &[DAY, SYMBOL, PARTIAL, STALE, FORMAT, LIMIT, UNTIL, AT, FROM];
+pub(crate) const MARKET: &[Parameter] = &[SEARCH, OFFSET, ROWS, DEPTH_OF];
+pub(crate) const EXPOSURE: &[Parameter] = &[SEARCH, OFFSET, ROWS];
+
+/// Refuses a parameter that is not among `known`, and a value that it does not take.
+fn check(call: &Call, known: &[Parameter]) -> Result<(), Problem> {
+    for (name, value) in &call.query {
+        let Some((_, values, _)) = known.iter().find(|(known, ..)| known == name) else {
+            let names = known.iter().map(|(name, ..)| *name).collect::<Vec<_>>().join(", ");
+            return Err(Problem::malformed(format!("{name:?} is no parameter here; {names} are.")));
+        };
+        let allowed = match *values {
+            Values::OneOf(words) if !words.contains(&value.as_str()) => words.join(" or "),
+            Values::Between(least, most)
+                if !value.parse().is_ok_and(|number| (least..=most).contains(&number)) =>
+            {
+                format!("between {least} and {most}")
+            }
+            _ => continue,
+        };
+        return Err(Problem::malformed(format!("{name} is {allowed}, not {value:?}.")));
+    }
+    Ok(())
+}
+
+pub(crate) fn export(api: &Api, call: &Call, export: Export) -> Result<Reply, Problem> {
+    let (known, rows) = match export {
+        Export::Trades => (TRADES, TRADE_ROWS_USUAL),
+        Export::Positions => (POSITIONS, PAGE_ROWS_MAX),
+        Export::Summary => (SUMMARY, PAGE_ROWS_MAX),
+    };
+    check(call, known)?;
+    let says = |name, word: &str| call.query::<String>(name).map(|it| it.as_deref() == Some(word));
+    let from = call.query::<String>("from")?.map(|text| text.parse()).transpose();
+    let query = TradeQuery {
+        day: call.query("day")?,
+        symbol: call.query("symbol")?,
+        firm: call.query("firm")?,
+        after: call.query("after")?,
+        has_bust_rows: call.query("bust_rows")?,
+        is_by_firm: says("by", "firm")?,
+        is_partial: call.query("partial")? == Some(true),
+        consistency: consistency(call)?,
+        format: if says("format", "jsonl")? { RowFormat::Jsonl } else { RowFormat::Csv },
+        limit: call.query("limit")?.unwrap_or(rows),
+        until: call.query("until")?,
+        at_ns: call.query("at_ns")?,
+        from: from.map_err(|_| Problem::invalid("Take `from` from the header Link."))?,
+    };
+    let page = api.node.export(export, &query)?;
+    let media_type = match query.format {
+        RowFormat::Csv => "text/csv; charset=utf-8",
+        RowFormat::Jsonl => JSON_LINES,
+    };
+    let mut reply = Reply::new(200, media_type, page.text.into()).with(CURSOR_HEADER, page.cursor);
+    if let Some(next) = page.next {
+        let path = call.request.split_once(' ').map_or("", |(_, path)| path);
+        reply = reply.with("link", format!("<{path}?{}>; rel=\"next\"", query_string(&next)));
+    }
+    if let Some(missing) = page.missing {
+        reply = reply.with(MISSING_HEADER, missing.escape_default().to_string());
+    }
+    Ok(reply)
+}
+
+fn query_string(query: &TradeQuery) -> String {
+    let word_if = |is_set: bool, word: &str| is_set.then(|| word.to_owned());
+    let pairs = [
+        ("day", query.day.clone()),
+        ("symbol", query.symbol.clone()),
+        ("firm", query.firm.clone()),
+        ("after", query.after.clone()),
+        ("bust_rows", query.has_bust_rows.map(|it| it.to_string())),
+        ("by", word_if(query.is_by_firm, "firm")),
+        ("partial", word_if(query.is_partial, "true")),
+        ("stale", word_if(query.consistency == Consistency::Stale, "true")),
+        ("format", word_if(query.format == RowFormat::Jsonl, "jsonl")),
+        ("limit", Some(query.limit.to_string())),
+        ("until", query.until.map(|it| it.to_string())),
+        ("at_ns", query.at_ns.map(|it| it.to_string())),
+        ("from", query.from.map(|it| it.to_string())),
+    ];
+    let given = pairs.into_iter().filter_map(|(name, value)| Some((name, value?)));
+    form_urlencoded::Serializer::new(String::new()).extend_pairs(given).finish()
+}
+
+pub(crate) fn market(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    ok(&api.node.market(&list_query(call, MARKET)?)?)
+}
+
+pub(crate) fn exposure(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    ok(&api.node.exposure(&list_query(call, EXPOSURE)?)?)
+}
+
+fn list_query(call: &Call, known: &[Parameter]) -> Result<ListQuery, Problem> {
+    check(call, known)?;
+    Ok(ListQuery {
+        search: call.query::<String>("search")?.unwrap_or_default().trim().to_lowercase(),
+        offset: call.query("offset")?.unwrap_or(0),
+        limit: call.query("limit")?.unwrap_or(LIST_ROWS_USUAL),
+        depth_of: call.query("depth_of")?,
+    })
+}
+
+pub(crate) fn bust(call: &Call) -> Result<Change, Problem> {
+    call.json::<crate::model::Empty>()?;
+    let id = call.parameter.parse().map_err(|_| {
+        Problem::not_found(format!("{:?} is no trade id: that is a number.", call.parameter))
+    })?;
+    if call.query::<String>("reason")?.is_none_or(|reason| reason.trim().is_empty()) {
+        return Err(Problem::invalid("A bust needs a reason: give reason=TEXT (--reason)."));
+    }
+    Ok(Change::Bust(id))
+}

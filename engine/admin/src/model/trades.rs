@@ -1,0 +1,56 @@
+//! Requests for trades and their sums. The answers are rows of text, a page at a time.
+
+use super::query::Consistency;
+
+/// Most rows of a page.
+pub const PAGE_ROWS_MAX: usize = 50_000;
+
+/// What an export has in its rows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Export {
+    Trades,
+    /// What each account or firm has bought and sold of each instrument.
+    Positions,
+    /// Prices and volume of each instrument on each day.
+    Summary,
+}
+
+/// How rows are written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RowFormat {
+    /// CSV with a header.
+    Csv,
+    /// One JSON object a line.
+    Jsonl,
+}
+
+/// The parameters of an export. exports.rs describes each.
+#[derive(Clone, Debug)]
+pub struct TradeQuery {
+    pub day: Option<String>,
+    pub symbol: Option<String>,
+    pub firm: Option<String>,
+    pub after: Option<String>,
+    pub has_bust_rows: Option<bool>,
+    pub is_by_firm: bool,
+    pub is_partial: bool,
+    pub consistency: Consistency,
+    pub format: RowFormat,
+    /// At least 1.
+    pub limit: usize,
+    pub until: Option<u64>,
+    pub at_ns: Option<u64>,
+    pub from: Option<u128>,
+}
+
+/// One page of an export.
+#[derive(Clone, Debug)]
+pub struct ExportPage {
+    pub text: String,
+    /// The position up to which trades were read.
+    pub cursor: String,
+    /// The request for the next page, if there is one.
+    pub next: Option<TradeQuery>,
+    /// The trades that the node lacks, in words.
+    pub missing: Option<String>,
+}

@@ -1,0 +1,258 @@
+//! The market for the status page and `gavel top`: prices, volumes, a book's depth, firms' limits.
+//!
+//! Invariants: everything is read from the shadow and the trade store, so it costs the hot threads
+//! nothing, and needs no other node. Volumes are counted only while somebody asks for them.
+//! Limits: [`COUNT_CHUNKS_MAX`], [`POSITIONS_SHOWN_MAX`].
+
+use super::service::Service;
+use super::tables::snake_case;
+use super::trades::{Store, current_days, find_symbol};
+use crate::trades::Amount;
+use crate::trades::selection::{Days, Selection};
+use gavel_admin::model::{
+    Depth, Exposure, FirmExposure, FirmPosition, ListQuery, Market, MarketLine, Quote,
+};
+use gavel_admin::{Problem, lock};
+use gavel_book::{Book, CountedPosition, Holder, SymbolSummary};
+use gavel_contract::{Clock, OrderMachine};
+use gavel_pipeline::trades::{Cursor, SymbolNames};
+use gavel_session::Sessioned;
+use gavel_types::{
+    FirmId, Index, Listing, MdLevel, Name, Price, Qty, Side, SymbolId, Table, TradingDay,
+    TradingPhase,
+};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::ops::ControlFlow::Continue;
+use std::sync::Arc;
+
+/// Most chunks of trades that one request adds to the volumes.
+const COUNT_CHUNKS_MAX: usize = 1_024;
+/// Most positions shown for a firm.
+const POSITIONS_SHOWN_MAX: usize = 3;
+/// Price levels shown of each side of a book.
+const DEPTH_LEVELS: usize = 10;
+const NO_LEVEL: MdLevel = MdLevel { price: Price(0), qty: Qty(0) };
+
+/// Each instrument's volume of its newest trading day, up to a cursor.
+#[derive(Default)]
+pub(super) struct Volumes {
+    cursor: Option<Cursor>,
+    by_symbol: BTreeMap<SymbolId, Volume>,
+    /// The latest day of which trades were missing.
+    short_day: Option<TradingDay>,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Volume {
+    day: TradingDay,
+    qty: Amount,
+    trades: u64,
+}
+
+/// What the shadow copies of an instrument. It is formatted on the caller's thread.
+struct Line {
+    summary: SymbolSummary,
+    name: Name<64>,
+    listing: Listing,
+    scale: u8,
+    /// The best bid and the best ask.
+    best: [Option<MdLevel>; 2],
+    last: Option<Price>,
+}
+
+impl Volumes {
+    /// Counts the trades and busts up to `until`. False if some of the current day are not counted.
+    fn count(&mut self, store: &mut Store, days: Days, until: Index) -> bool {
+        let oldest = match &days {
+            Days::Current(days) => days.values().min().copied(),
+            Days::All | Days::On(_) => None,
+        };
+        let (after, has_bust_rows) = (self.cursor.unwrap_or(Cursor::START), true);
+        let selection = Selection {
+            days,
+            symbol: None,
+            firm: None,
+            after,
+            until,
+            has_bust_rows,
+            has_calendars: true,
+        };
+        let scanned = selection.scan(store, COUNT_CHUNKS_MAX, |trade, is_bust| {
+            let volume = self.by_symbol.entry(trade.symbol).or_default();
+            if volume.day < trade.day {
+                *volume = Volume { day: trade.day, ..Volume::default() };
+            }
+            let qty = Amount::new(trade.qty.0, trade.qty_scale);
+            let counted = match is_bust {
+                true => volume.qty.minus(qty).zip(volume.trades.checked_sub(1)),
+                false => volume.qty.plus(qty).zip(Some(volume.trades + 1)),
+            };
+            match counted {
+                Some(counted) => (volume.qty, volume.trades) = counted,
+                None => self.short_day = self.short_day.max(Some(trade.day)),
+            }
+            Continue(())
+        });
+        self.cursor = Some(scanned.cursor);
+        self.short_day = scanned.missing.iter().map(|it| it.gap.days[1]).max().max(self.short_day);
+        scanned.is_finished && (self.short_day.is_none() || self.short_day < oldest)
+    }
+}
+
+impl Service {
+    pub(super) fn read_market(&self, query: &ListQuery) -> Result<Market, Problem> {
+        let (now, names) = (self.clock.now().utc, Arc::clone(&self.symbol_names));
+        let depth_of = query.depth_of.clone();
+        let (index, mut lines, days, depth, stored) =
+            self.ask_with_trades(move |machine, stored| {
+                let lines: Vec<_> = (0..).map_while(|nth| line(machine, &names, nth)).collect();
+                let depth = depth_of.map(|name| depth(machine, &names, &name)).transpose();
+                (machine.applied(), lines, current_days(machine, None, now), depth, stored.cloned())
+            })?;
+        let mut volumes = lock(&self.volumes);
+        let store = self.trade_store(stored);
+        let volumes_complete =
+            store.is_ok_and(|mut it| volumes.count(&mut it, days.clone(), index));
+        let volume = |line: &Line| {
+            let symbol = line.summary.symbol;
+            let is_current =
+                |it: &&Volume| matches!(&days, Days::Current(all) if it.day >= all[&symbol]);
+            volumes.by_symbol.get(&symbol).filter(is_current).copied().unwrap_or_default()
+        };
+        lines.retain(|line| query.matches(line.name.as_str()));
+        lines.sort_by_cached_key(|line| {
+            let is_halted = line.summary.phase == TradingPhase::Halt;
+            (line.listing.code(), !is_halted, Reverse(volume(line).trades), line.name.0)
+        });
+        let page = lines.iter().skip(query.offset).take(query.limit);
+        let instruments = page.map(|line| line.shown(volume(line))).collect();
+        Ok(Market {
+            index: index.0,
+            total: lines.len(),
+            instruments,
+            volumes_complete,
+            depth: depth?,
+        })
+    }
+
+    pub(super) fn read_exposure(&self, query: &ListQuery) -> Result<Exposure, Problem> {
+        let names = Arc::clone(&self.symbol_names);
+        let (index, mut firms) =
+            self.ask(move |machine| (machine.applied(), firms(machine, &names)))?;
+        firms.retain(|firm| query.matches(&firm.name));
+        let is_blocked = |firm: &FirmExposure| firm.killed || firm.stopped;
+        firms.sort_by(|a, b| {
+            let blocked_first = is_blocked(b).cmp(&is_blocked(a));
+            blocked_first.then(b.used_ratio.total_cmp(&a.used_ratio)).then(a.name.cmp(&b.name))
+        });
+        let total = firms.len();
+        let firms = firms.into_iter().skip(query.offset).take(query.limit).collect();
+        Ok(Exposure { index: index.0, total, firms })
+    }
+}
+
+fn scale(machine: &Sessioned<Book>, symbol: SymbolId) -> u8 {
+    machine.machine().symbol_state(symbol).map_or(0, |state| state.definition.qty_scale)
+}
+
+fn quote(level: &MdLevel, scale: u8) -> Quote {
+    let qty = Amount::new(level.qty.0, scale).to_string();
+    Quote { price: level.price.decimal().to_string(), qty }
+}
+
+fn line(machine: &Sessioned<Book>, names: &SymbolNames, nth: usize) -> Option<Line> {
+    let book = machine.machine();
+    let summary = book.symbol_summary(nth)?;
+    let symbol = summary.symbol;
+    let best = [Side::Buy, Side::Sell].map(|side| {
+        let mut top = [NO_LEVEL];
+        (book.depth(symbol, side, &mut top) == Some(1)).then_some(top[0])
+    });
+    let (name, listing) = (names.of(machine, symbol), machine.register().listing(symbol));
+    Some(Line {
+        summary,
+        name,
+        listing,
+        scale: scale(machine, symbol),
+        best,
+        last: book.last_price(symbol),
+    })
+}
+
+impl Line {
+    fn shown(&self, volume: Volume) -> MarketLine {
+        let [bid, ask] = self.best.map(|level| level.map(|level| quote(&level, self.scale)));
+        MarketLine {
+            id: self.summary.symbol.0,
+            name: self.name.as_str().into(),
+            phase: snake_case(&self.summary.phase),
+            listing: snake_case(&self.listing),
+            killed: self.summary.is_killed,
+            bid,
+            ask,
+            last: self.last.map(|price| price.decimal().to_string()),
+            volume: volume.qty.to_string(),
+            trades: volume.trades,
+        }
+    }
+}
+
+fn depth(machine: &Sessioned<Book>, names: &SymbolNames, name: &str) -> Result<Depth, Problem> {
+    let symbol = find_symbol(machine, names, name)?;
+    let [bids, asks] = [Side::Buy, Side::Sell].map(|side| {
+        let mut levels = [NO_LEVEL; DEPTH_LEVELS];
+        let count = machine.machine().depth(symbol, side, &mut levels).unwrap_or(0);
+        levels[..count].iter().map(|level| quote(level, scale(machine, symbol))).collect()
+    });
+    Ok(Depth { name: names.of(machine, symbol).as_str().into(), bids, asks })
+}
+
+/// What a position limit bounds: the size of the position if all orders of one side were filled.
+fn reach(CountedPosition { net, open: [buys, sells], .. }: &CountedPosition) -> u128 {
+    (net + i128::from(*buys)).max(i128::from(*sells) - net).unsigned_abs()
+}
+
+/// The firms that have not left, each with its largest positions.
+fn firms(machine: &Sessioned<Book>, names: &SymbolNames) -> Vec<FirmExposure> {
+    let (book, register) = (machine.machine(), machine.register());
+    let mut held = BTreeMap::<FirmId, Vec<CountedPosition>>::new();
+    for position in book.counted_positions() {
+        if let Holder::Firm(firm) = position.holder
+            && reach(&position) > 0
+        {
+            held.entry(firm).or_default().push(position);
+        }
+    }
+    let exposure = |firm: FirmId| {
+        let entry = register.firm(firm).filter(|entry| !entry.has_left)?;
+        let (controls, orders) = book.firm_controls(firm);
+        let (limits, mut held) = (controls.limits, held.remove(&firm).unwrap_or_default());
+        let ratio = |used: u128, most: u64| (most > 0).then(|| used as f64 / most as f64);
+        let positions_total = held.len();
+        held.sort_unstable_by_key(|position| (Reverse(reach(position)), position.symbol));
+        let shown = held.iter().take(POSITIONS_SHOWN_MAX).map(
+            |&CountedPosition { symbol, net, .. }| {
+                let (scale, most) = (scale(machine, symbol), limits.position_max.0);
+                FirmPosition {
+                    symbol: names.of(machine, symbol).as_str().into(),
+                    net: Amount::new(net, scale).to_string(),
+                    max: (most > 0).then(|| Amount::new(most, scale).to_string()),
+                }
+            },
+        );
+        let of_orders = ratio(orders.unwrap_or(0).into(), limits.orders_max.into());
+        let of_position = held.first().and_then(|it| ratio(reach(it), limits.position_max.0));
+        Some(FirmExposure {
+            name: entry.name.as_str().into(),
+            killed: controls.is_killed,
+            stopped: controls.is_stopped,
+            orders,
+            orders_max: (limits.orders_max > 0).then_some(limits.orders_max),
+            positions: shown.collect(),
+            positions_total,
+            used_ratio: of_orders.unwrap_or(0.0).max(of_position.unwrap_or(0.0)),
+        })
+    };
+    register.ids(Table::Firm).map(|id| FirmId(id as u32)).filter_map(exposure).collect()
+}

@@ -1,0 +1,203 @@
+//! Answers requests for trades, positions and summaries, at any node.
+//!
+//! The shadow only copies the store's index and looks up names and days. The files are read on the
+//! caller's thread.
+//!
+//! Invariants: all pages of one export show the state after the same record. An answer that lacks
+//! trades is refused, unless the caller accepts that; then it names them.
+//! Limits: [`PAGE_CHUNKS_MAX`] for a page of trades. A page of sums reads all the selected trades.
+
+use super::reads::unknown_symbol;
+use super::service::Service;
+use crate::trades::selection::{Days, Missing, Scanned, Selection, Source};
+use crate::trades::totals::{Page, Position, Summary};
+use crate::trades::{Rows, TRADE_COLUMNS, parse_date};
+use gavel_admin::Problem;
+use gavel_admin::model::{Export, ExportPage, TradeQuery};
+use gavel_book::Book;
+use gavel_contract::{Clock, OrderMachine};
+use gavel_io::codec::Zstd;
+use gavel_io::files::DataFiles;
+use gavel_pipeline::trades::{Collector, Cursor, StoredTrades, SymbolNames, Trade};
+use gavel_session::Sessioned;
+use gavel_types::{FirmId, Index, Nanos, SymbolId, Table};
+use std::ops::ControlFlow::{Break, Continue};
+use std::sync::Arc;
+
+/// Most chunks that one page of trades reads. A page of a rare symbol or firm may therefore be
+/// short.
+const PAGE_CHUNKS_MAX: usize = 512;
+/// Most gaps that an answer names.
+const GAPS_NAMED_MAX: usize = 4;
+
+pub(super) type Store = Source<DataFiles, Zstd>;
+
+impl Service {
+    /// A reader of the files that `stored` indexes.
+    pub(super) fn trade_store(&self, stored: Option<StoredTrades>) -> Result<Store, Problem> {
+        let off = "This node keeps no trades: trades.store_mib is 0. Ask another node.";
+        let stored = stored.ok_or_else(|| Problem::conflict("trades_missing", off))?;
+        let codec =
+            Zstd::new().map_err(|error| Problem::new(503, "no_memory", error.to_string()))?;
+        Ok(Source { stored, files: DataFiles::new(&self.start.settings.data_dir, 0), codec })
+    }
+
+    pub(super) fn export_trades(
+        &self,
+        export: Export,
+        query: &TradeQuery,
+    ) -> Result<ExportPage, Problem> {
+        self.catch_up(query.consistency)?;
+        let at = query.at_ns.map_or_else(|| self.clock.now().utc, Nanos);
+        let (asked, names) = (query.clone(), Arc::clone(&self.symbol_names));
+        let (selection, stored) = self.ask_with_trades(move |machine, stored| {
+            (select(machine, &names, &asked, at), stored.cloned())
+        })?;
+        let (selection, mut store) = (selection?, self.trade_store(stored)?);
+        let (text, scanned, from) = match export {
+            Export::Trades => trades(&selection, &mut store, query),
+            Export::Positions | Export::Summary => sums(export, &selection, &mut store, query)?,
+        };
+        // Whoever asks for all that is kept expects that the oldest trades are not.
+        let asks_for_kept = matches!(selection.days, Days::All) && query.after.is_none();
+        let is_expected =
+            |it: &Missing| asks_for_kept && it.gap.from == Cursor::START && it.damage.is_none();
+        if !query.is_partial && !scanned.missing.iter().all(is_expected) {
+            let cure = "Ask another node, or accept that with partial=true (--partial).";
+            return Err(lacks(&scanned.missing, cure));
+        }
+        let next = (!scanned.is_finished || from.is_some()).then(|| TradeQuery {
+            day: query.day.clone().or_else(|| query.after.is_none().then(|| "current".into())),
+            after: if from.is_some() { None } else { Some(scanned.cursor.to_string()) },
+            from,
+            until: Some(selection.until.0),
+            at_ns: Some(at.0),
+            has_bust_rows: Some(selection.has_bust_rows).filter(|_| export == Export::Trades),
+            ..query.clone()
+        });
+        let missing = (!scanned.missing.is_empty()).then(|| named(&scanned.missing));
+        Ok(ExportPage { text, cursor: scanned.cursor.to_string(), next, missing })
+    }
+}
+
+/// The refusal of a request that needs missing trades.
+pub(super) fn lacks(missing: &[Missing], cure: &str) -> Problem {
+    Problem::conflict("trades_missing", format!("This node lacks {}. {cure}", named(missing)))
+}
+
+fn named(missing: &[Missing]) -> String {
+    let mut all: Vec<_> = missing.iter().take(GAPS_NAMED_MAX).map(Missing::to_string).collect();
+    if let rest @ 1.. = missing.len() - all.len() {
+        all.push(format!("and {rest} more ranges"));
+    }
+    all.join("; ")
+}
+
+fn symbols(machine: &Sessioned<Book>) -> impl Iterator<Item = SymbolId> {
+    (0..).map_while(|nth| machine.machine().nth_symbol(nth))
+}
+
+/// The instrument with this name, or else with this id.
+pub(super) fn find_symbol(
+    machine: &Sessioned<Book>,
+    names: &SymbolNames,
+    name: &str,
+) -> Result<SymbolId, Problem> {
+    let named = symbols(machine).find(|symbol| names.of(machine, *symbol).as_str() == name);
+    let numbered = || symbols(machine).find(|symbol| name.parse() == Ok(symbol.0));
+    named.or_else(numbered).ok_or_else(|| unknown_symbol(name))
+}
+
+fn find_firm(machine: &Sessioned<Book>, name: &str) -> Result<FirmId, Problem> {
+    let register = machine.register();
+    let mut firms = register.ids(Table::Firm).map(|id| FirmId(id as u32));
+    let found = firms.find(|firm| register.firm(*firm).is_some_and(|it| it.name.as_str() == name));
+    found.ok_or_else(|| {
+        Problem::not_found(format!("There is no firm {name:?}. `gavel venue show` lists them."))
+    })
+}
+
+/// Each instrument's trading day at `now`, or only that of `symbol`.
+pub(super) fn current_days(
+    machine: &Sessioned<Book>,
+    symbol: Option<SymbolId>,
+    now: Nanos,
+) -> Days {
+    let mut days = Collector::default();
+    let wanted = symbols(machine).filter(|each| symbol.is_none_or(|symbol| symbol == *each));
+    Days::Current(wanted.map(|symbol| (symbol, days.day(machine, symbol, now))).collect())
+}
+
+fn select(
+    machine: &Sessioned<Book>,
+    names: &SymbolNames,
+    query: &TradeQuery,
+    now: Nanos,
+) -> Result<Selection, Problem> {
+    let after = query.after.as_ref().map_or(Ok(Cursor::START), |text| {
+        let cure = "Take it from the column `cursor`; 0 is the beginning";
+        text.parse().map_err(|_| Problem::invalid(format!("{text:?} is no cursor. {cure}.")))
+    })?;
+    let (applied, until) = (machine.applied(), query.until.map_or(machine.applied(), Index));
+    if let beyond = after.index.max(until)
+        && beyond > applied
+    {
+        let detail = format!(
+            "Record {beyond} is beyond this node's last, {applied}. The cursor is another venue's, \
+             this node is behind, or the venue was restored from an older backup."
+        );
+        return Err(Problem::conflict("cursor_ahead", detail));
+    }
+    let symbol = query.symbol.as_ref().map(|name| find_symbol(machine, names, name)).transpose()?;
+    let firm = query.firm.as_ref().map(|name| find_firm(machine, name)).transpose()?;
+    let has_calendars = machine.register().ids(Table::Calendar).next().is_some();
+    let days = match query.day.as_deref() {
+        None if query.after.is_some() => Days::All,
+        None | Some("current") if has_calendars => current_days(machine, symbol, now),
+        None | Some("current" | "all") => Days::All,
+        Some(text) => Days::On(parse_date(text).ok_or_else(|| {
+            Problem::invalid(format!("{text:?} is no day. Write YYYY-MM-DD, current or all."))
+        })?),
+    };
+    let has_bust_rows = query.has_bust_rows.unwrap_or(query.after.is_some());
+    Ok(Selection { days, symbol, firm, after, until, has_bust_rows, has_calendars })
+}
+
+/// A page's text, the end of its scan, and the key at which the next page of sums begins.
+type Answer = (String, Scanned, Option<u128>);
+
+fn trades(selection: &Selection, store: &mut Store, query: &TradeQuery) -> Answer {
+    let (mut rows, mut room) = (Rows::new(query.format, TRADE_COLUMNS), query.limit);
+    let scanned = selection.scan(store, PAGE_CHUNKS_MAX, |trade, is_busted| {
+        rows.trade(trade, is_busted);
+        room -= 1;
+        if room == 0 { Break(()) } else { Continue(()) }
+    });
+    (rows.text, scanned, None)
+}
+
+fn sums(
+    export: Export,
+    selection: &Selection,
+    store: &mut Store,
+    query: &TradeQuery,
+) -> Result<Answer, Problem> {
+    let mut scan = |add: &mut dyn FnMut(&Trade) -> Option<()>| {
+        selection.scan(store, usize::MAX, |trade, is_busted| {
+            if is_busted || add(trade).is_some() { Continue(()) } else { Break(()) }
+        })
+    };
+    let from = query.from.unwrap_or(0);
+    let (scanned, text, next) = if export == Export::Positions {
+        let mut page = Page::<Position>::new(from, query.limit);
+        let scanned = scan(&mut |trade| page.add(trade, selection.firm, query.is_by_firm));
+        (scanned, page.text(query.format), page.next)
+    } else {
+        let mut page = Page::<Summary>::new(from, query.limit);
+        (scan(&mut |trade| page.add(trade)), Some(page.text(query.format)), page.next)
+    };
+    let too_large =
+        "A sum has more digits than 128 bits hold. Add up `gavel venue trades` instead.";
+    let text = text.filter(|_| scanned.is_finished);
+    Ok((text.ok_or_else(|| Problem::conflict("sum_too_large", too_large))?, scanned, next))
+}

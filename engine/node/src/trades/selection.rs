@@ -1,0 +1,139 @@
+//! Finds the trades that a reader wants in a store.
+//!
+//! Invariants: a scan reads only the chunks that may hold a wanted trade. It passes over nothing
+//! that the store lacks without returning it as [`Missing`].
+
+use super::date;
+use gavel_contract::{Codec, FileStore};
+use gavel_pipeline::trades::{Cursor, Filter, Gap, StoredTrades, Trade};
+use gavel_types::{FirmId, Index, SymbolId, TradingDay};
+use std::collections::BTreeMap;
+use std::fmt;
+use std::ops::{ControlFlow, RangeInclusive};
+
+#[derive(Clone, Debug)]
+pub(crate) enum Days {
+    All,
+    On(TradingDay),
+    /// Each instrument's current trading day.
+    Current(BTreeMap<SymbolId, TradingDay>),
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Selection {
+    pub(crate) days: Days,
+    pub(crate) symbol: Option<SymbolId>,
+    pub(crate) firm: Option<FirmId>,
+    pub(crate) after: Cursor,
+    /// The last record that counts, also for busts.
+    pub(crate) until: Index,
+    /// A bust is a row of its own, and its trade stays as it was.
+    pub(crate) has_bust_rows: bool,
+    /// The venue has calendars, so a trade may belong to the day before that of an earlier trade.
+    pub(crate) has_calendars: bool,
+}
+
+/// Trades that a selection may include, and that the store lacks.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Missing {
+    pub(crate) gap: Gap,
+    /// Why a chunk cannot be read; `None` if the store does not have it.
+    pub(crate) damage: Option<String>,
+}
+
+/// How a scan ended.
+#[derive(Debug)]
+pub(crate) struct Scanned {
+    /// Every wanted row up to here was visited.
+    pub(crate) cursor: Cursor,
+    pub(crate) is_finished: bool,
+    pub(crate) missing: Vec<Missing>,
+}
+
+/// A store, and the ports to its files.
+pub(crate) struct Source<F, C> {
+    pub(crate) stored: StoredTrades,
+    pub(crate) files: F,
+    pub(crate) codec: C,
+}
+
+impl Selection {
+    fn day_range(&self) -> RangeInclusive<TradingDay> {
+        let (first, last) = (TradingDay(0), TradingDay(u16::MAX));
+        match &self.days {
+            Days::All => first..=last,
+            Days::On(day) => *day..=*day,
+            Days::Current(days) => days.values().min().copied().unwrap_or(last)..=last,
+        }
+    }
+
+    fn wants(&self, row: &Trade) -> bool {
+        let is_of_day = match &self.days {
+            Days::All => true,
+            Days::On(day) => row.day == *day,
+            // A later day counts too: this node's clock may be behind the primary's.
+            Days::Current(days) => days.get(&row.symbol).is_some_and(|day| row.day >= *day),
+        };
+        is_of_day
+            && (row.cursor() > self.after && row.index <= self.until)
+            && (self.has_bust_rows || !row.is_bust)
+            && self.symbol.is_none_or(|symbol| symbol == row.symbol)
+            && self.firm.is_none_or(|firm| row.sides.iter().any(|side| side.firm == firm))
+    }
+
+    /// Calls `visit` with each wanted row and whether it is busted, until `visit` breaks or
+    /// `chunks_max` chunks have been read.
+    pub(crate) fn scan(
+        &self,
+        Source { stored, files, codec }: &mut Source<impl FileStore, impl Codec>,
+        chunks_max: usize,
+        mut visit: impl FnMut(&Trade, bool) -> ControlFlow<()>,
+    ) -> Scanned {
+        let (days, end, mut wanted) =
+            (self.day_range(), Cursor::end_of(self.until), Filter::default());
+        self.symbol.inspect(|symbol| wanted.add_symbol(*symbol));
+        self.firm.inspect(|firm| wanted.add_firm(*firm));
+        let matters = |gap: &Gap| {
+            let first = TradingDay(gap.days[0].0.saturating_sub(self.has_calendars.into()));
+            gap.from < end && first <= *days.end() && *days.start() <= gap.days[1]
+        };
+        let gaps = stored.gaps(self.after).into_iter().filter(matters);
+        let mut missing: Vec<_> = gaps.map(|gap| Missing { gap, damage: None }).collect();
+        let pieces = stored.pieces(self.after).take_while(|piece| piece.extent().from < end);
+        for (nth, piece) in pieces.filter(|piece| piece.may_have(&days, &wanted)).enumerate() {
+            if nth == chunks_max {
+                return Scanned { cursor: piece.extent().from, is_finished: false, missing };
+            }
+            let rows = piece.read(files, codec).unwrap_or_else(|why| {
+                missing.push(Missing { gap: piece.extent(), damage: Some(why) });
+                Vec::new()
+            });
+            for row in rows.iter().filter(|row| self.wants(row)) {
+                let flow = if row.is_bust {
+                    // Only the trade itself has its aggressor, and the names of its time.
+                    let trade = stored.find(row.id, files, codec).ok().flatten().unwrap_or(*row);
+                    visit(&Trade { index: row.index, nth: row.nth, ..trade }, true)
+                } else {
+                    let bust = stored.busted_by(row.id).filter(|_| !self.has_bust_rows);
+                    visit(row, bust.is_some_and(|index| index <= self.until))
+                };
+                if flow.is_break() {
+                    return Scanned { cursor: row.cursor(), is_finished: false, missing };
+                }
+            }
+        }
+        Scanned { cursor: end.max(self.after), is_finished: true, missing }
+    }
+}
+
+impl fmt::Display for Missing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Gap { from, to, ids, days } = &self.gap;
+        match ids.is_empty() {
+            true => write!(f, "busts")?,
+            false => write!(f, "trades {} to {}", ids.start(), ids.end())?,
+        }
+        write!(f, " (cursors {from} to {to}, days up to {})", date(days[1]))?;
+        self.damage.iter().try_for_each(|why| write!(f, ": {why}"))
+    }
+}

@@ -1,0 +1,104 @@
+//! Trades, their sums, busts and the market of a real single node.
+
+use super::{Api, start};
+use crate::support::{Client, say};
+use gavel_types::{Price, Side};
+use serde_json::{Value, json};
+
+/// A name that is a formula, with eight decimals.
+const SYMBOL: &str = "[[symbol]]\nid = 1\nname = '=BTC'\ntick = '0.5'\nlot = 1\nqty_scale = 8\n\
+    price_min = '1'\nprice_max = '900'\nqty_max = 1000000000\n";
+
+fn order(client: &mut Client, id: u64, side: Side, price: i64, qty: u64) {
+    client.send(&say::order(id, side, Price(price * 1_000_000_000), qty));
+    while client.hear_next().answers() != Some(id) {}
+}
+
+/// These fields of each row of an export, read two rows a page.
+fn rows(api: &Api, query: &str, fields: &str) -> Vec<String> {
+    let (mut next, mut rows) = (Some(format!("/admin/{query}&format=jsonl&limit=2")), Vec::new());
+    while let Some(path) = next {
+        let page = api.0.page(&path).unwrap();
+        for row in page.rows.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()) {
+            let cells: Vec<_> =
+                fields.split(' ').map(|it| row[it].as_str().unwrap_or("-")).collect();
+            rows.push(cells.join(" "));
+        }
+        next = page.next;
+    }
+    rows
+}
+
+#[track_caller]
+fn refuses(api: &Api, request: &str, code: &str) {
+    let (_, problem) = api.send(request, &[], "");
+    assert_eq!(problem["code"], code, "{request}: {problem}");
+}
+
+#[test]
+fn trades_are_exported_summed_and_busted_and_a_node_says_what_it_lacks() {
+    let (place, node, api) = start(SYMBOL);
+    let mut client = Client::begin(node.address, 1);
+    for (id, price) in [(1, 100), (2, 101), (3, 102)] {
+        order(&mut client, id, Side::Sell, price, 50_000_000);
+    }
+    order(&mut client, 4, Side::Buy, 102, 125_000_000);
+    api.ok("POST /admin/symbols/1/phase", r#"{"phase":"closing_auction"}"#);
+    order(&mut client, 5, Side::Buy, 102, 1);
+    api.ok("POST /admin/symbols/1/phase", r#"{"phase":"continuous"}"#);
+    let fields = "trade_id price qty aggressor buy_cl_ord_id sell_cl_ord_id state";
+    let mut all =
+        ["1 100 0.5 buy 4 1", "2 101 0.5 buy 4 2", "3 102 0.25 buy 4 3", "4 102 0.00000001 - 5 3"]
+            .map(|row| format!("{row} traded"));
+    assert_eq!(rows(&api, "trades?symbol=%3DBTC", fields), all);
+    let first_page = api.0.page("/admin/trades?limit=1").unwrap();
+    assert!(first_page.rows.contains("Z,\"'=BTC\",100,0.5,buy,"), "{first_page:?}");
+
+    refuses(&api, "POST /admin/trades/2/bust", "invalid_value");
+    refuses(&api, "POST /admin/trades/5/bust?reason=x", "not_found");
+    api.ok("POST /admin/trades/2/bust?reason=x&dry_run=true", "");
+    assert_eq!(api.ok("GET /admin/market", "")["instruments"][0]["volume"], "1.25000001");
+    api.ok("POST /admin/trades/2/bust?reason=x", "");
+    refuses(&api, "POST /admin/trades/2/bust?reason=x", "busted_already");
+    let second_page = api.0.page(&first_page.next.unwrap()).unwrap();
+    assert!(second_page.rows.contains(",traded,"), "all pages are of one moment: {second_page:?}");
+    all[1] = all[1].replace("traded", "busted");
+    let after = format!("trades?after={}", rows(&api, "trades?day=all", "cursor")[2]);
+    assert_eq!(rows(&api, &after, fields), [all[3].clone(), all[1].clone()]);
+    let summary = rows(&api, "summary?day=all", "open high low close volume value trades");
+    assert_eq!(summary, ["100 102 100 102 0.75000001 75.50000102 3"]);
+    let market = api.ok("GET /admin/market?search=btc&depth_of=1", "");
+    assert_eq!(market["instruments"][0]["volume"], "0.75000001");
+    assert_eq!(market["depth"]["asks"], json!([{ "price": "102", "qty": "0.24999999" }]));
+    assert_eq!(rows(&api, "trades?day=2001-01-01", fields), [""; 0]);
+    refuses(&api, "GET /admin/trades?frim=a", "malformed_request");
+    refuses(&api, "GET /admin/trades?firm=a", "not_found");
+    refuses(&api, "GET /admin/trades?after=999999", "cursor_ahead");
+
+    api.operation("POST /admin/snapshot");
+    node.kill();
+    let (node, api) = (place.start(), Api::of(&place));
+    assert_eq!(rows(&api, "trades?day=current", fields), all);
+    node.kill();
+    std::fs::remove_file(place.data().join("trd-0000000000000001.gvt")).unwrap();
+    let (_node, api) = (place.start(), Api::of(&place));
+    refuses(&api, "GET /admin/trades?after=0", "trades_missing");
+    refuses(&api, "POST /admin/trades/1/bust?reason=x", "trades_missing");
+    for path in ["/admin/trades", "/admin/trades?after=0&partial=true", "/admin/positions"] {
+        assert!(api.0.page(path).unwrap().missing.unwrap().starts_with("trades 1 to 4"), "{path}");
+    }
+    assert_eq!(api.ok("GET /admin/market", "")["volumes_complete"], false);
+}
+
+#[test]
+fn a_halt_by_a_band_is_a_finding_an_event_and_a_metric() {
+    let (_place, node, api) = start(SYMBOL);
+    api.ok("PATCH /admin/symbols/1/bands", r#"{"low":"90","high":"110","action":"halt"}"#);
+    assert_eq!(api.metric("/metrics", "gavel_symbols_halted"), 0.0);
+    order(&mut Client::begin(node.address, 1), 1, Side::Buy, 500, 1);
+    assert_eq!(api.metric("/metrics", "gavel_symbols_halted"), 1.0);
+    assert!(api.ok("GET /admin/status", "")["findings"].to_string().contains("symbols_halted"));
+    node.wait_until_said("Trading is halted in =BTC");
+    api.ok("POST /admin/symbols/1/phase", r#"{"phase":"continuous"}"#);
+    assert_eq!(api.metric("/metrics", "gavel_symbols_halted"), 0.0);
+}

@@ -1,0 +1,242 @@
+//! `gavel venue trades`, `positions`, `summary` and `bust`.
+//!
+//! Invariants: a page is printed whole or not at all, and the next one is asked for by its cursor.
+//! So any node can continue where another one stopped, without a gap or a repeat.
+//! Limits: one page in memory.
+
+use super::args::{ChangeArgs, UserArgs};
+use super::client::Node;
+use super::{post, refused};
+use crate::outcome::Outcome;
+use crate::pause::pause;
+use anyhow::{Error, Result, anyhow, ensure};
+use gavel_admin::Problem;
+use gavel_admin::client::{Page, encode};
+use gavel_node::events::printable;
+use serde_json::json;
+use std::io::Write;
+use std::time::Duration;
+
+/// The pause between two requests of `--follow`.
+const POLL: Duration = Duration::from_millis(200);
+/// How long `--follow` waits for a node before it asks the next.
+const FOLLOW_TIMEOUT: Duration = Duration::from_secs(5);
+/// Sums over many days read every trade.
+const EXPORT_TIMEOUT: Duration = Duration::from_secs(600);
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum TradeVerb {
+    /// Print the trades of the current trading day as CSV, from any node.
+    Trades {
+        /// Only the trades of this firm.
+        #[arg(long, value_name = "NAME")]
+        firm: Option<String>,
+        /// Only what came after this value of the column `cursor`, on any day; 0 is the beginning.
+        /// A bust is then a row of its own.
+        #[arg(long, value_name = "CURSOR")]
+        after: Option<String>,
+        /// Go on printing trades and busts as they happen, until interrupted.
+        #[arg(long, conflicts_with = "json")]
+        follow: bool,
+        #[command(flatten)]
+        export: ExportArgs,
+    },
+    /// Print what each account or firm has bought and sold, without busted trades.
+    Positions {
+        /// Only the positions of this firm.
+        #[arg(long, value_name = "NAME")]
+        firm: Option<String>,
+        /// Whose positions.
+        #[arg(long, default_value = "account", value_parser = ["account", "firm"])]
+        by: String,
+        #[command(flatten)]
+        export: ExportArgs,
+    },
+    /// Print each instrument's open, high, low, close, volume and value, without busted trades.
+    Summary(ExportArgs),
+    /// Bust a trade of the current trading day. It needs --reason, and cannot be undone.
+    Bust {
+        /// Its trade_id.
+        trade: u64,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct ExportArgs {
+    /// The trading day: YYYY-MM-DD, current or all. In a venue without calendars, current is all.
+    #[arg(long, value_name = "DAY")]
+    day: Option<String>,
+    /// Only this instrument (name or id).
+    #[arg(long, value_name = "NAME")]
+    symbol: Option<String>,
+    /// CSV with a header, or one JSON object a line.
+    #[arg(long, default_value = "csv", value_parser = ["csv", "jsonl"], conflicts_with = "json")]
+    format: String,
+    /// Print what the node has, even if it lacks some of the trades.
+    #[arg(long)]
+    partial: bool,
+    /// Accept a node's state without confirming that it is current.
+    #[arg(long)]
+    stale: bool,
+    /// A node's admin URL or data directory. Repeat it, or use commas: if one node fails, the next
+    /// goes on. Default: $GAVEL_ADMIN, the node in ./gavel-data or /var/lib/gavel, 127.0.0.1:8080.
+    #[arg(long, value_name = "URL|DIR", value_delimiter = ',')]
+    admin: Vec<String>,
+    #[command(flatten)]
+    user: UserArgs,
+    /// Print all rows as one line of JSON.
+    #[arg(long)]
+    json: bool,
+}
+
+pub(crate) fn run(verb: &TradeVerb) -> Result<Outcome> {
+    match verb {
+        TradeVerb::Trades { firm, after, follow, export } => {
+            let always = export.path("trades") + &parameter("firm", firm);
+            let mut first =
+                always.clone() + &parameter("day", &export.day) + &parameter("after", after);
+            let mut then = None;
+            if *follow {
+                first += "&bust_rows=true";
+                then = Some(always + &parameter("day", &export.day));
+            }
+            Reader::new(export, "trades", then).print(first)
+        }
+        TradeVerb::Positions { firm, by, export } => {
+            let more = parameter("day", &export.day) + &parameter("firm", firm);
+            let path = format!("{}{more}&by={by}", export.path("positions"));
+            Reader::new(export, "positions", None).print(path)
+        }
+        TradeVerb::Summary(export) => {
+            let path = export.path("summary") + &parameter("day", &export.day);
+            Reader::new(export, "summary", None).print(path)
+        }
+        TradeVerb::Bust { trade, change } => {
+            ensure!(change.reason.is_some(), "a bust needs a reason: add --reason TEXT");
+            post(change, &format!("trades/{trade}/bust"), json!({}))
+        }
+    }
+}
+
+fn parameter(name: &str, value: &Option<String>) -> String {
+    value.as_ref().map(|value| format!("&{name}={}", encode(value))).unwrap_or_default()
+}
+
+impl ExportArgs {
+    fn path(&self, route: &str) -> String {
+        let Self { partial, stale, .. } = self;
+        let format = if self.json { "jsonl" } else { &self.format };
+        let symbol = parameter("symbol", &self.symbol);
+        format!("/admin/{route}?format={format}&partial={partial}&stale={stale}{symbol}")
+    }
+}
+
+/// Reads the pages of one export from whichever node answers, and prints them.
+struct Reader<'a> {
+    args: &'a ExportArgs,
+    /// The field of the rows in `--json`.
+    field: &'static str,
+    /// With `--follow`: the path that asks for more, without its cursor.
+    follows: Option<String>,
+    /// The place in `--admin` of the node that answered last.
+    nth: usize,
+    pages: u64,
+    has_rows: bool,
+    /// What was said about missing trades.
+    missing: Vec<String>,
+}
+
+impl<'a> Reader<'a> {
+    fn new(args: &'a ExportArgs, field: &'static str, follows: Option<String>) -> Self {
+        Self { args, field, follows, nth: 0, pages: 0, has_rows: false, missing: Vec::new() }
+    }
+
+    fn print(mut self, mut path: String) -> Result<Outcome> {
+        loop {
+            let page = match self.fetch(&path) {
+                Ok(page) => page,
+                Err(error) if self.args.json && self.pages > 0 => {
+                    eprintln!("gavel: {}", printable(&format!("{error:#}")));
+                    println!("],\"error\":{}}}", json!(format!("{error:#}")));
+                    return Ok(Outcome::Disagrees);
+                }
+                Err(error) => return Ok(refused(&error.downcast()?, self.args.json)),
+            };
+            self.show(&page)?;
+            path = match (page.next, &self.follows) {
+                (Some(next), _) => next,
+                (None, Some(more)) => {
+                    pause(POLL);
+                    format!("{more}&after={}", page.cursor)
+                }
+                (None, None) if self.args.json => {
+                    let (cursor, missing) = (json!(page.cursor), json!(self.missing));
+                    println!("],\"cursor\":{cursor},\"missing\":{missing}}}");
+                    return Ok(Outcome::Agrees);
+                }
+                (None, None) => return Ok(Outcome::Agrees),
+            };
+        }
+    }
+
+    fn show(&mut self, page: &Page) -> Result<()> {
+        if let Some(missing) = page.missing.as_ref().filter(|it| !self.missing.contains(it)) {
+            eprintln!("gavel: the node lacks {}. They are left out.", printable(missing));
+            self.missing.push(missing.clone());
+        }
+        if self.pages == 0 && self.args.json {
+            print!("{{\"{}\":[", self.field);
+        } else if self.pages == 0 {
+            print!("{}", page.header);
+        }
+        if !self.args.json {
+            print!("{}", page.rows);
+        } else if !page.rows.is_empty() {
+            let rows = page.rows.trim_end().replace('\n', ",");
+            print!("{}{rows}", if self.has_rows { "," } else { "" });
+            self.has_rows = true;
+        }
+        self.pages += 1;
+        Ok(std::io::stdout().flush()?)
+    }
+
+    /// Asks each node in turn. With `--follow` it goes on asking while some node may yet answer.
+    fn fetch(&mut self, path: &str) -> Result<Page> {
+        let (nodes, mut has_told) = (self.args.admin.len().max(1), false);
+        loop {
+            let mut errors = Vec::new();
+            for _ in 0..nodes {
+                match self.ask(path) {
+                    Ok(page) => return Ok(page),
+                    Err(error) => errors.push(error),
+                }
+                self.nth = (self.nth + 1) % nodes;
+            }
+            let status = |error: &Error| error.downcast_ref::<Problem>().map(|it| it.status);
+            // A node that was never reached is more likely misspelt than down.
+            let may_pass = |error: &Error| status(error).map_or(self.pages > 0, |it| it == 503);
+            let is_final = self.follows.is_none() || !errors.iter().any(may_pass);
+            // A node's refusal says more than another node's silence.
+            errors.sort_by_key(|error| status(error).unwrap_or(u16::MAX));
+            if is_final {
+                return Err(errors.remove(0));
+            }
+            if !std::mem::replace(&mut has_told, true) {
+                eprintln!("gavel: waiting for a node: {}", printable(&format!("{:#}", errors[0])));
+            }
+            pause(POLL);
+        }
+    }
+
+    /// A data directory is looked up each time, because a restarted node may have another port.
+    fn ask(&self, path: &str) -> Result<Page> {
+        let mut node = Node::at(self.args.admin.get(self.nth).cloned(), &self.args.user)?;
+        node.client.timeout = if self.follows.is_some() { FOLLOW_TIMEOUT } else { EXPORT_TIMEOUT };
+        node.client.page(path).map_err(|error| match error.downcast::<Problem>() {
+            Ok(problem) => anyhow!(*problem),
+            Err(error) => node.silent(&error),
+        })
+    }
+}

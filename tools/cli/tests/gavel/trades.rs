@@ -1,0 +1,84 @@
+//! `gavel venue trades` and `bust` against a real cluster whose primary dies.
+
+use crate::gavel;
+use crate::venue::{GAVEL, Venue, trade, wait};
+use gavel_lab::node::{PrivateNode, Setup};
+use std::fs::{self, File};
+use std::path::Path;
+use std::process::{Child, Command};
+
+struct Follower(Child);
+
+impl Drop for Follower {
+    fn drop(&mut self) {
+        let _ = (self.0.kill(), self.0.wait());
+    }
+}
+
+/// Each row's trade id and state.
+fn states(csv: &str) -> Vec<String> {
+    let rows = csv.lines().skip(1).map(|row| row.split(',').collect::<Vec<_>>());
+    rows.map(|row| format!("{} {}", row[0], row.get(12).unwrap_or(&""))).collect()
+}
+
+#[test]
+fn following_goes_on_through_a_failover_and_every_node_and_a_backup_give_the_same_bytes() {
+    let venue = Venue::new();
+    let mut cluster = venue.cluster(Path::new(GAVEL));
+    let (dir, addrs) = (venue.path(""), cluster.addrs());
+    let run = |line: &str| {
+        let mut output = None;
+        wait(line, || {
+            let ended = gavel(&dir, &line.split(' ').collect::<Vec<_>>());
+            output.insert(ended).status.success()
+        });
+        String::from_utf8(output.unwrap().stdout).unwrap()
+    };
+    // Returns the primary.
+    let bust = |id: u64| {
+        let mut nodes = (1..=3).cycle();
+        let mut node = 0;
+        wait("a primary busts", || {
+            node = nodes.next().unwrap();
+            let line = format!("venue bust {id} --reason wrong --admin nodes/node-{node}");
+            let answer = venue.attempt(&line).1;
+            answer["changed"] == true || answer["code"] == "busted_already"
+        });
+        node
+    };
+    trade(addrs[0], "sell 5 @ 10\nbuy 2 @ 10\nbuy 1 @ 10\n");
+    let primary = bust(1);
+    let nodes = [0, 1, 2].map(|step| format!("nodes/node-{}", (primary - 1 + step) % 3 + 1));
+    let mut follow = Command::new(GAVEL);
+    follow.current_dir(&dir).args(["venue", "trades", "--follow", "--admin", &nodes.join(",")]);
+    let _follower =
+        Follower(follow.stdout(File::create(venue.path("out")).unwrap()).spawn().unwrap());
+    let followed = || fs::read_to_string(venue.path("out")).unwrap();
+    wait("the first rows are followed", || followed().lines().count() >= 4);
+
+    cluster.kill(addrs[primary - 1]).unwrap();
+    trade(addrs[primary % 3], "buy 1 @ 10\n");
+    bust(2);
+    wait("the rest is followed", || followed().lines().count() >= 6 && followed().ends_with('\n'));
+    assert_eq!(states(&followed()), ["1 traded", "2 traded", "1 busted", "3 traded", "2 busted"]);
+    assert_eq!(run(&format!("venue trades --after 0 --admin {}", nodes[2])), followed());
+
+    cluster.restart(addrs[primary - 1]).unwrap();
+    let day = run(&format!("venue trades --admin {}", nodes[1]));
+    assert_eq!(states(&day), ["1 busted", "2 busted", "3 traded"]);
+    for node in &nodes {
+        assert_eq!(run(&format!("venue trades --admin {node}")), day, "{node}");
+    }
+    let json = venue.json(0, &format!("venue positions --admin {}", nodes.join(",")));
+    assert_eq!(json["positions"][0]["bought_value"], "10", "{json}");
+
+    run(&format!("node take-snapshot --admin {}", nodes[1]));
+    run(&format!("data backup {} backup --allow-stale", nodes[1]));
+    let names = fs::read_dir(venue.path("backup")).unwrap().map(|file| file.unwrap().file_name());
+    assert_eq!(names.filter(|name| name.to_string_lossy().starts_with("trd-")).count(), 1);
+    run("data restore backup restored");
+    let (data, config) = (Some(venue.path("restored")), Some(venue.path("venue.toml")));
+    let setup = Setup { data, config, reuses_log: true, ..Setup::default() };
+    let _restored = PrivateNode::start_as(GAVEL.into(), &setup).unwrap();
+    assert_eq!(run("venue trades --admin restored"), day);
+}
